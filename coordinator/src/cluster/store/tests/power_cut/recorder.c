@@ -41,6 +41,9 @@ __attribute__((constructor)) static void begin(void) {
     if (records < 0) abort();
 }
 
+// The thread of a store may still close its files when the process ends. Keeping the lock ends it between two records.
+__attribute__((destructor)) static void end(void) { pthread_mutex_lock(&lock); }
+
 static void put(const void *bytes, size_t length) {
     while (length > 0) {
         long written = syscall(SYS_write, records, bytes, length);
