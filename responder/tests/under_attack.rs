@@ -230,7 +230,10 @@ fn a_shield_serves_innocent_clients_of_a_datagram_service_under_a_flood() {
             hosts.len()
         );
         assert_eq!(served, hosts.len());
-        assert!(dropped > 15_000, "the flood ended early");
+        // The flood still arrives, so it lasted as long as the clients.
+        while counter(&namespaces, "shielded") < before + dropped + 1_000 {
+            assert!(started.elapsed() < Duration::from_secs(70), "the flood ended early");
+        }
     }
 }
 
