@@ -109,7 +109,7 @@ pub enum StoreError {
     OtherNode { path: PathBuf, found: String, wanted: String },
     #[error(
         "the log of this node is missing from {path}, and its vote is lost with it: remove the node from the cluster and \
-         join again under a new id"
+         join again under a new id. If there is no other node, use `netguard-coordinator recover` with a backup"
     )]
     Lost { path: PathBuf },
     #[error("{what} is damaged on the disk: remove this node from the cluster and join again under a new id")]

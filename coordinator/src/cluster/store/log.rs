@@ -74,7 +74,9 @@ impl Log {
         if other.exists() {
             return Err(StoreError::OtherKind { path: other, found: kind.other() });
         }
-        marker::check_not_lost(dir, &path)?;
+        if !path.exists() {
+            marker::check_never_used(dir, &path)?;
+        }
         fs::create_dir_all(dir).map_err(|error| failed(&error))?;
         let db = if path.exists() {
             open(kind, &path)?
@@ -85,6 +87,10 @@ impl Log {
         let syncs = SyncTimes::default();
         let flusher = Flusher::start(Arc::clone(&db), syncs.clone()).map_err(|error| failed(&error))?;
         let log = Self { db, flusher, syncs };
+        // Both libraries take an emptied file for a new database. A log that was used has an owner.
+        if log.value(OWNER)?.is_none() {
+            marker::check_never_used(dir, &path)?;
+        }
         log.claim(&path, owner)?;
         marker::create_marker(dir).map_err(|error| failed(&error))?;
         Ok(log)

@@ -17,11 +17,11 @@ fn marker_path(dir: &Path) -> PathBuf {
     dir.with_extension("begun")
 }
 
-/// Checks that the log is not lost.
+/// Checks that a log that is missing or empty has never been used.
 ///
-/// Errors: [`StoreError::Lost`] if a log was created here and is missing now.
-pub(super) fn check_not_lost(dir: &Path, log: &Path) -> Result<(), StoreError> {
-    if marker_path(dir).exists() && !log.exists() {
+/// Errors: [`StoreError::Lost`] if a log was created here before.
+pub(super) fn check_never_used(dir: &Path, log: &Path) -> Result<(), StoreError> {
+    if marker_path(dir).exists() {
         return Err(StoreError::Lost { path: log.to_owned() });
     }
     Ok(())

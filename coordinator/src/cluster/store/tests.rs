@@ -94,6 +94,37 @@ fn a_log_is_opened_only_with_its_own_library_and_node() {
 }
 
 #[test]
+fn an_emptied_log_is_lost_and_not_new() {
+    for kind in StoreKind::ALL {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("raft");
+        Log::open(*kind, &path, "prod/1").unwrap().write(entries(1..=100)).unwrap();
+        drop(reopen(*kind, &path));
+        let file = match kind {
+            StoreKind::Sled => path.join("log.sled/db"),
+            StoreKind::Redb => path.join("log.redb"),
+        };
+        // A new file, since the library's threads may still write to the old one.
+        fs::remove_file(&file).unwrap();
+        fs::write(&file, "").unwrap();
+        // The first attempt leaves a new database in the file.
+        for attempt in 1..=2 {
+            let deadline = Instant::now() + PATIENCE;
+            loop {
+                match Log::open(*kind, &path, "prod/1") {
+                    Err(StoreError::Lost { .. }) => break,
+                    Err(StoreError::Open { why, .. })
+                        if why.contains("lock") && Instant::now() < deadline => {}
+                    // sled also misses the file's content if its own snapshot refers to it.
+                    Err(StoreError::Open { .. }) if *kind == StoreKind::Sled => break,
+                    other => panic!("{kind}, attempt {attempt}: {other:?}"),
+                }
+            }
+        }
+    }
+}
+
+#[test]
 fn a_damaged_store_causes_an_error_and_no_panic() {
     for kind in StoreKind::ALL {
         let dir = tempfile::tempdir().unwrap();
