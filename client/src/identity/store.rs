@@ -2,8 +2,8 @@
 //! together.
 //!
 //! Each new file is first written completely as `<name>.new`. Then all are renamed over the old ones. A crash in
-//! between leaves old and new files. [`IdentityDir::load`] completes the replacement if all new files are there,
-//! and ignores them otherwise: another program may be writing them.
+//! between leaves old and new files. [`IdentityDir::load`] completes the replacement if the newest files form an
+//! identity, and ignores them otherwise. Programs lock the directory meanwhile, so that none sees half of a replacement.
 
 use super::{Identity, IdentityError};
 use crate::{encryption, ownership};
@@ -81,6 +81,7 @@ impl IdentityDir {
 
     /// Reads the identity. If a complete new one is there, it replaces the old one first.
     pub fn load(&self) -> Result<Identity, IdentityError> {
+        let _lock = self.lock();
         let files = self.files();
         if files.iter().any(|file| staged_path(file).exists()) {
             let newest =
@@ -97,7 +98,7 @@ impl IdentityDir {
         let identity = self.read(&files)?;
         if encryption::is_outdated(&read_file(&self.key())?, self.key_file.as_deref())? {
             // The operator has provided a new key since the identity was written.
-            if let Err(error) = self.store(&identity) {
+            if let Err(error) = self.replace(&identity) {
                 tracing::warn!(%error, "the private key could not be encrypted with the new key");
             }
         }
@@ -114,9 +115,21 @@ impl IdentityDir {
         Identity::from_pem(&read_file(cert)?, &key_pem, &read_file(ca)?)
     }
 
-    /// Replaces the identity. After it returns, the new one survives a power failure. If it fails, the old one stays.
+    /// Replaces the identity. After it returns, the new one survives a power failure. If it fails, the directory still
+    /// contains the old or the new one.
     pub fn store(&self, identity: &Identity) -> Result<(), IdentityError> {
         ownership::create_private_dir(&self.directory).map_err(io_error(&self.directory))?;
+        let _lock = self.lock();
+        self.replace(identity)
+    }
+
+    /// Waits until no other program reads or replaces the identity, and keeps them out until the result is dropped.
+    /// Returns `None` if the directory is missing, or its file system has no locks.
+    fn lock(&self) -> Option<File> {
+        File::open(&self.directory).ok().filter(|directory| directory.lock().is_ok())
+    }
+
+    fn replace(&self, identity: &Identity) -> Result<(), IdentityError> {
         let files = self.files();
         let key_pem = encryption::encrypt_key(&identity.key_pem, self.key_file.as_deref())?;
         for (file, text, mode) in [
