@@ -20,6 +20,8 @@ pub(crate) enum Secrecy {
 
 /// `O_NONBLOCK`, with which opening a FIFO does not block. The value is the same on all supported Linux architectures.
 const O_NONBLOCK: i32 = 0o4000;
+/// Editors on Windows write this at the start of a file.
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// Reads a small file that contains one secret, such as a token or a password, without the white space around it.
 pub fn read_secret(path: &Path) -> Result<String, ConfigError> {
@@ -78,6 +80,9 @@ pub(crate) fn read(path: &Path, secrecy: Secrecy) -> Result<String, ConfigError>
         return Err(unusable(format!(
             "is larger than {MAX_FILE_BYTES} bytes, the maximum for a configuration file"
         )));
+    }
+    if bytes.starts_with(BYTE_ORDER_MARK) {
+        bytes.drain(..BYTE_ORDER_MARK.len());
     }
     String::from_utf8(bytes).map_err(|error| {
         let before = error.as_bytes().get(..error.utf8_error().valid_up_to()).unwrap_or_default();

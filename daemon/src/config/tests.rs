@@ -153,6 +153,8 @@ fn secrets_are_read_only_from_private_files() {
     let directory = tempfile::tempdir().unwrap();
     let private = written(&directory, "private", " ngj1.x\n", 0o600);
     assert_eq!(read_secret(&private).unwrap(), "ngj1.x");
+    let from_windows = written(&directory, "windows", "\u{feff}ngj1.x\r\n", 0o600);
+    assert_eq!(read_secret(&from_windows).unwrap(), "ngj1.x");
     let shared = written(&directory, "shared", "ngj1.x\n", 0o640);
     let error = read_secret(&shared).unwrap_err().to_string();
     assert!(error.contains("chmod 600") && !error.contains("ngj1"), "{error}");
