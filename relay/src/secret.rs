@@ -12,6 +12,8 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
+/// Marks the key of a webhook that is written in Base64.
+pub(crate) const WEBHOOK_KEY_PREFIX: &str = "whsec_";
 /// Replaces a secret in texts.
 const REDACTED: &str = "***";
 /// Minimum length of secrets that are searched in texts. Shorter ones would be found in other words.
@@ -79,7 +81,7 @@ pub enum SecretSource {
 impl SecretSource {
     /// Returns the source that two settings name, `NAME_file` and `NAME_env`, or `None` if neither is given.
     ///
-    /// Errors: both are given.
+    /// Errors: both are given, or one seems to contain the secret itself, which later errors would repeat.
     pub fn from_settings(
         name: &str,
         file: Option<&Path>,
@@ -87,6 +89,14 @@ impl SecretSource {
     ) -> anyhow::Result<Option<Self>> {
         match (file, variable) {
             (Some(_), Some(_)) => anyhow::bail!("give either {name}_file or {name}_env"),
+            (Some(file), None) if looks_like_secret(&file.to_string_lossy()) => {
+                anyhow::bail!("{name}_file takes the path of a file, and not the secret itself")
+            }
+            (None, Some(variable)) if looks_like_secret(variable) || !is_variable_name(variable) => {
+                anyhow::bail!(
+                    "{name}_env takes the name of an environment variable, and not the secret itself"
+                )
+            }
             (Some(file), None) => Ok(Some(Self::File(file.to_owned()))),
             (None, Some(variable)) => Ok(Some(Self::Variable(variable.to_owned()))),
             (None, None) => Ok(None),
@@ -112,6 +122,16 @@ impl SecretSource {
         anyhow::ensure!(!text.is_empty(), "{name} is empty");
         Ok(Secret(text))
     }
+}
+
+/// Returns whether a text is an address or the key of a webhook.
+fn looks_like_secret(text: &str) -> bool {
+    text.contains("://") || text.starts_with(WEBHOOK_KEY_PREFIX)
+}
+
+/// Returns whether a text has only the characters that shells or Kubernetes allow in names of environment variables.
+fn is_variable_name(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte))
 }
 
 /// A secret in use. It is read again when its file changes.
@@ -218,6 +238,21 @@ mod tests {
         let known = CurrentSecret::new(SecretSource::Variable("PATH".to_owned()));
         let path = known.get().unwrap();
         assert!(!format!("{known:?}").contains(path.expose()));
+    }
+
+    #[test]
+    fn a_secret_in_the_place_of_its_source_is_refused_and_not_repeated() {
+        let in_file = |text| SecretSource::from_settings("url", Some(Path::new(text)), None);
+        let in_variable = |text| SecretSource::from_settings("url", None, Some(text));
+        for refused in [
+            in_file("https://hooks.example/s3cr3t"),
+            in_file("whsec_s3cr3t"),
+            in_variable("whsec_s3cr3t"),
+            in_variable("s3cr3t+/="),
+        ] {
+            let error = refused.unwrap_err().to_string();
+            assert!(error.starts_with("url_") && !error.contains("s3cr3t"), "{error}");
+        }
     }
 
     #[test]

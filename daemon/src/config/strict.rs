@@ -45,6 +45,13 @@ fn to_fault(error: &serde_norway::Error, text: &str) -> Fault {
     if let Some(end) = problem.rfind(" at line ") {
         problem.truncate(end);
     }
+    // An address in the wrong place may contain a credential.
+    if let Some((before, rest)) = problem.split_once("invalid type: string \"")
+        && let Some((value, expected)) = rest.rsplit_once("\", expected")
+        && value.contains("://")
+    {
+        problem = format!("{before}invalid type: an address, expected{expected}");
+    }
     for (pattern, advice) in [
         ("unknown field", "check the spelling and the indentation"),
         ("duplicate", "remove one of them"),

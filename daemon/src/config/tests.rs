@@ -108,6 +108,13 @@ fn errors_name_empty_files_tabs_and_second_documents() {
 }
 
 #[test]
+fn an_address_in_the_wrong_place_is_not_repeated() {
+    let (line, error) = refused("name: a\nlisten: https://hooks.example/s3cr3t\n");
+    assert_eq!(line, Some(2));
+    assert!(error.contains("an address, expected") && !error.contains("s3cr3t"), "{error}");
+}
+
+#[test]
 fn a_duration_without_a_unit_is_refused() {
     let (line, text) = refused("name: a\ntimeout: 10\n");
     assert_eq!(line, Some(2), "{text}");

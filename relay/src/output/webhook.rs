@@ -5,7 +5,7 @@ use crate::{
     address::Address,
     format::{Encode, Json},
     http::HttpClient,
-    secret::{CurrentSecret, Secret, SecretSource},
+    secret::{CurrentSecret, Secret, SecretSource, WEBHOOK_KEY_PREFIX},
     tls::TlsConfig,
 };
 use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
@@ -19,9 +19,6 @@ use std::{
     path::PathBuf,
     time::{Duration, SystemTime},
 };
-
-/// Marks a key that is written in Base64.
-const KEY_PREFIX: &str = "whsec_";
 
 /// The settings of a webhook.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -133,9 +130,11 @@ impl Webhook {
 
     /// Checks whether the secrets can be read and used.
     ///
-    /// Errors: one is missing, or everybody on this host can read it.
+    /// Errors: one is missing or malformed, or everybody on this host can read it.
     pub(crate) fn check_secrets(&self) -> anyhow::Result<()> {
-        self.credentials().map(drop)
+        let request = self.request("", Vec::new(), &self.credentials()?)?;
+        anyhow::ensure!(request.build().is_ok(), "the token of the webhook has to be a single line of text");
+        Ok(())
     }
 
     /// Sends a request without a body. A server that accepts only POST refuses it, which shows that it answers.
@@ -208,12 +207,15 @@ fn array(batch: &Batch) -> Vec<u8> {
 
 /// Signs `ID.SECONDS.BODY` by HMAC with SHA-256.
 fn sign(key: &Secret, id: &str, seconds: u64, body: &[u8]) -> anyhow::Result<String> {
-    let key = match key.expose().strip_prefix(KEY_PREFIX) {
+    let key = match key.expose().strip_prefix(WEBHOOK_KEY_PREFIX) {
         Some(encoded) => BASE64.decode(encoded).map_err(|_| {
-            anyhow::anyhow!("the key of the webhook begins with {KEY_PREFIX}, but the rest is not Base64")
+            anyhow::anyhow!(
+                "the key of the webhook begins with {WEBHOOK_KEY_PREFIX}, but the rest is not Base64"
+            )
         })?,
         None => key.expose().as_bytes().to_vec(),
     };
+    anyhow::ensure!(!key.is_empty(), "the key of the webhook has nothing after {WEBHOOK_KEY_PREFIX}");
     let mut signature = hmac::Context::with_key(&hmac::Key::new(hmac::HMAC_SHA256, &key));
     signature.update(format!("{id}.{seconds}.").as_bytes());
     signature.update(body);

@@ -23,7 +23,7 @@ async fn outcome(answer: Response) -> Outcome {
 #[test]
 fn a_request_is_signed_with_the_decoded_key() {
     let (id, body) = ("0123456789abcdef0123456789abcdef", &b"[{\"event_id\":\"41.2\"}]"[..]);
-    let encoded = Secret::from(format!("{KEY_PREFIX}{}", BASE64.encode("a key of the receiver")));
+    let encoded = Secret::from(format!("{WEBHOOK_KEY_PREFIX}{}", BASE64.encode("a key of the receiver")));
     let signature = sign(&encoded, id, 1_700_000_000, body).unwrap();
     let plain = Secret::from("a key of the receiver".to_owned());
     assert_eq!(sign(&plain, id, 1_700_000_000, body).unwrap(), signature);
@@ -43,6 +43,21 @@ fn an_address_with_a_credential_has_to_be_in_a_file() {
     assert!(problem(WebhookConfig::default()).contains("url_file"));
     let twice = WebhookConfig { url_env: Some("URL".to_owned()), ..with("https://hooks.example/a") };
     assert!(problem(twice).contains("only one"));
+}
+
+#[test]
+fn a_key_or_token_that_cannot_be_sent_is_found_by_the_check_of_the_settings() {
+    let directory = tempfile::tempdir().unwrap();
+    let secret = |name, text| Some(write_secret(directory.path(), name, text));
+    let config = to("https://hooks.example/a".to_owned());
+    for (config, expected) in [
+        (WebhookConfig { secret_file: secret("a", "whsec_s3cr3t!"), ..config.clone() }, "not Base64"),
+        (WebhookConfig { secret_file: secret("b", "whsec_"), ..config.clone() }, "nothing after"),
+        (WebhookConfig { token_file: secret("c", "s3cr3t\nmore"), ..config }, "a single line"),
+    ] {
+        let error = format!("{:#}", config.validate().unwrap_err());
+        assert!(error.contains(expected) && !error.contains("s3cr3t"), "{error}");
+    }
 }
 
 #[tokio::test]
