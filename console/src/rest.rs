@@ -101,9 +101,10 @@ async fn answer(
 /// Carries an operation out within the budget of the token, and returns the answer as JSON.
 pub(crate) async fn carry_out(
     operation: &Operation,
-    context: Context,
+    mut context: Context,
     input: Input,
 ) -> Result<Vec<u8>, Failure> {
+    context.request_id = request::bind_id(&context.request_id, operation, &input);
     let payer = context.clone();
     within_budget(&payer, operation.row.cost, operation.run(context, input)).await
 }

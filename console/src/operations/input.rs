@@ -66,6 +66,8 @@ pub(crate) fn texts(fields: &Map<String, Value>) -> Vec<(String, String)> {
 ///
 /// Errors: the body is something else. The failure names the line and column.
 pub(crate) fn read_object(json: &[u8]) -> Result<Map<String, Value>, Failure> {
+    // PowerShell writes a byte order mark at the start of a file.
+    let json = json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json);
     check_structure(json)?;
     if json.trim_ascii().is_empty() {
         return Ok(Map::new());

@@ -12,6 +12,8 @@ use axum::{
 };
 use http::{HeaderMap, HeaderName, StatusCode, Uri, header::IF_MATCH, request::Parts};
 use ring::digest::{SHA256, digest};
+use serde_json::json;
+use std::collections::BTreeMap;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// Longest key, in bytes.
@@ -28,17 +30,36 @@ pub(crate) fn context(console: &Console, parts: &Parts) -> Result<Context, Failu
     let client = parts.extensions.get::<Client>().copied();
     let credential = client.and_then(|client| Credential::from_bearer(&parts.headers, client));
     let credential = credential.ok_or_else(|| Failure::new(StatusCode::UNAUTHORIZED, NO_TOKEN))?;
-    let (request_id, base_version) = (request_id(&parts.headers)?, base_version(&parts.headers)?);
+    let (request_id, base_version) = (key_digest(&parts.headers)?, base_version(&parts.headers)?);
     Ok(Context { request_id, base_version, ..Context::new(console.clone(), credential) })
 }
 
-/// Returns the id of a request, which is the same for the same key. The cluster tells those of different people apart.
-fn request_id(headers: &HeaderMap) -> Result<Vec<u8>, Failure> {
+/// Returns the digest of the request's idempotency key, or nothing if it has none. The cluster distinguishes the keys of different people.
+fn key_digest(headers: &HeaderMap) -> Result<Vec<u8>, Failure> {
     let Some(key) = headers.get(IDEMPOTENCY_KEY) else { return Ok(Vec::new()) };
     if !(1..=MAX_KEY).contains(&key.len()) {
         return Err(Failure::at("Idempotency-Key", format!("it has 1 to {MAX_KEY} bytes")));
     }
-    Ok(digest(&SHA256, key.as_bytes()).as_ref().iter().copied().take(ID_BYTES).collect())
+    Ok(to_id(key.as_bytes()))
+}
+
+/// Binds the id of a request to its operation and fields. Otherwise the cluster would take another change with the same key for a
+/// repetition, and report success without making it.
+pub(super) fn bind_id(key_digest: &[u8], operation: &Operation, input: &Input) -> Vec<u8> {
+    if key_digest.is_empty() {
+        return Vec::new();
+    }
+    let fields: BTreeMap<&str, String> = match input {
+        Input::Address(fields) => fields.iter().map(|(name, value)| (name.as_str(), value.clone())).collect(),
+        Input::Json(fields) => {
+            fields.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect()
+        }
+    };
+    to_id(json!([key_digest, operation.row.name, fields]).to_string().as_bytes())
+}
+
+fn to_id(bytes: &[u8]) -> Vec<u8> {
+    digest(&SHA256, bytes).as_ref().iter().copied().take(ID_BYTES).collect()
 }
 
 /// Returns the version of the policy that a request replaces. 0: any.

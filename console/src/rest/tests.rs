@@ -131,6 +131,8 @@ async fn without_a_leader_a_change_may_be_repeated_later_and_takes_effect_once()
     assert_eq!(program.send("POST", "/api/v1/decisions", block("192.0.2.7")).await.status, 200);
     assert_eq!(fake.metadata("Block", "netguard-request-id-bin"), id, "the cluster recognises the request");
     assert!(!id.is_empty());
+    program.send("POST", "/api/v1/decisions", block("192.0.2.8")).await;
+    assert_ne!(fake.metadata("Block", "netguard-request-id-bin"), id, "another change is no repetition");
     program.set("idempotency-key", "order-67");
     program.send("POST", "/api/v1/decisions", block("192.0.2.7")).await;
     assert_ne!(fake.metadata("Block", "netguard-request-id-bin"), id);
