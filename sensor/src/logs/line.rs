@@ -8,6 +8,20 @@ use std::{net::IpAddr, sync::Arc};
 /// Longest text of a line in bytes. The rest of a longer line is skipped and counted.
 pub const MAX_LINE_BYTES: usize = 64 << 10;
 
+/// Returns the text of a line that has no LF any more: without a CR at its end, and without a hole or a byte order mark at its start.
+pub(super) fn line_text(line: &[u8]) -> &[u8] {
+    let text = without_hole(line);
+    let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
+    text.strip_suffix(b"\r").unwrap_or(text)
+}
+
+/// Removes NUL bytes in front of a line. They fill the gap if a file is truncated while a program keeps its
+/// position in it.
+pub(super) fn without_hole(text: &[u8]) -> &[u8] {
+    let start = text.iter().position(|byte| *byte != 0).unwrap_or(text.len());
+    text.get(start..).unwrap_or_default()
+}
+
 /// A name that many lines share.
 pub type Symbol = Arc<str>;
 

@@ -4,7 +4,7 @@ use super::{Explain, STANDALONE, in_directory, on_this_host};
 use crate::{
     config::SensorConfig,
     content::LoadedContent,
-    logs::{MAX_LINE_BYTES, local_clock, readers::LogReaders},
+    logs::{MAX_LINE_BYTES, line::line_text, local_clock, readers::LogReaders},
 };
 use anyhow::Context as _;
 use flate2::read::MultiGzDecoder;
@@ -84,7 +84,7 @@ impl LineExplainer {
         let (mut number, mut line) = (0_u64, Vec::new());
         while read_limited_line(&mut from, &mut line)? {
             number += 1;
-            writeln!(out, "{number}: {}", self.explain(&line))?;
+            writeln!(out, "{number}: {}", self.explain(line_text(&line)))?;
         }
         Ok(())
     }
@@ -247,6 +247,18 @@ mod tests {
         let explained = explain(Some("nginx"), requests);
         assert_eq!(explained[0], "1: nginx: a request of 203.0.113.7 without an attack");
         assert!(explained[1].starts_with("2: nginx: not understood"), "{explained:?}");
+    }
+
+    #[test]
+    fn lines_are_explained_as_the_sensor_reads_them() {
+        let line = "Dec 24 10:43:17 web-1 sshd[7]: Failed password for root from 203.0.113.7 port 4000 ssh2";
+        for log in [format!("{line}\r\n"), format!("\u{feff}{line}\n"), format!("\0\0\0\0{line}\n")] {
+            assert_eq!(
+                explain(None, log.as_bytes()),
+                ["1: sshd: refused_login by 203.0.113.7 (user=root)"],
+                "{log:?}"
+            );
+        }
     }
 
     #[test]

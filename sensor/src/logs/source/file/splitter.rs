@@ -1,6 +1,6 @@
 //! Splits the content of a file into lines.
 
-use crate::logs::line::MAX_LINE_BYTES;
+use crate::logs::line::{MAX_LINE_BYTES, line_text, without_hole};
 use bytes::Bytes;
 use memchr::{memchr, memchr_iter, memrchr};
 
@@ -81,8 +81,7 @@ impl LineSplitter {
 
 impl SplitLines {
     fn add(&mut self, line: &Bytes) {
-        let text = without_hole(line);
-        let text = text.strip_suffix(b"\r").unwrap_or(text);
+        let text = line_text(line);
         let text = match text.get(..MAX_LINE_BYTES) {
             Some(beginning) if text.len() > MAX_LINE_BYTES => {
                 self.cut += 1;
@@ -94,13 +93,6 @@ impl SplitLines {
             self.lines.push(line.slice_ref(text));
         }
     }
-}
-
-/// Removes NUL bytes in front of a line. They fill the gap if a file is truncated while a program keeps its
-/// position in it.
-fn without_hole(text: &[u8]) -> &[u8] {
-    let start = text.iter().position(|byte| *byte != 0).unwrap_or(text.len());
-    text.get(start..).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -116,6 +108,7 @@ mod tests {
     #[test]
     fn a_line_may_arrive_in_pieces_and_ends_with_lf_only() {
         assert_eq!(split(&[b"on", b"e\ntw", b"o\r\nthree"]), [b"one".to_vec(), b"two".to_vec()]);
+        assert_eq!(split(&[b"\xef\xbb\xbfone\n"]), [b"one".to_vec()]);
         assert_eq!(split(&[b"a\0b\rc\x1b[2J\xff\n\n"]), [b"a\0b\rc\x1b[2J\xff".to_vec()]);
     }
 
