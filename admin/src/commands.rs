@@ -55,7 +55,7 @@ pub(crate) async fn execute(
     output.follow(cluster.clock());
     if output.is_preview && !preview::has_preview(&command) {
         return Err(Failure::usage(
-            "--preview is not possible with this command: it changes nothing, or has an option --dry-run",
+            "--preview is not possible with this command; nothing was changed. Some commands have --dry-run instead: see --help",
         ));
     }
     match command {

@@ -9,7 +9,7 @@ use crate::{
     failure::{failure_from_status, is_unreachable},
     output::{Format, Output, json, yaml},
 };
-use netguard_core::event::EventRecord;
+use netguard_core::event::{Event as KnownEvent, EventRecord};
 use netguard_proto::{
     json::Event as JsonEvent,
     v1::{Event, ListEventsRequest, WatchRequest},
@@ -30,6 +30,7 @@ pub(super) async fn follow(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
+    warn_of_unknown_types(&request.types, output);
     let started_at = Instant::now();
     let begins_now = request.after.is_empty() && request.since_seconds == 0;
     let mut remaining = count;
@@ -102,6 +103,7 @@ pub(super) async fn list(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
+    warn_of_unknown_types(&request.types, output);
     let mut found = Vec::new();
     while found.len() < last {
         request.limit = u32::try_from(last - found.len()).map_or(PAGE_SIZE, |missing| missing.min(PAGE_SIZE));
@@ -134,6 +136,14 @@ fn render(event: &Event, format: Format) -> Result<String, Failure> {
         json(&event, serde_json::to_string)
     } else {
         Ok(format!("---\n{}", yaml(&event)?))
+    }
+}
+
+/// Warns of names that are no types of events. They are requested all the same, since a newer coordinator may know them.
+fn warn_of_unknown_types(types: &[String], output: &mut Output<'_>) {
+    let known: Vec<&str> = KnownEvent::TYPES.iter().map(|(name, _)| *name).collect();
+    for unknown in types.iter().filter(|name| !known.contains(&name.as_str())) {
+        output.remark(&format!("{unknown:?} is not a known type of event: use {}", known.join(", ")));
     }
 }
 

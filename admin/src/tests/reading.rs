@@ -186,6 +186,15 @@ async fn decisions_are_counted_and_a_short_list_has_the_number_of_all() {
 }
 
 #[tokio::test]
+async fn a_misspelt_type_of_event_is_named() {
+    let fake = FakeCoordinator::start().await;
+    for (name, is_named) in [("decisions", true), ("decision", false)] {
+        let (code, _, remarks) = run(&[&fake.address], &["events", "--type", name]).await;
+        assert_eq!((code, remarks.contains("not a known type of event")), (0, is_named), "{remarks}");
+    }
+}
+
+#[tokio::test]
 async fn the_last_events_are_printed_oldest_first() {
     let fake = FakeCoordinator::start().await;
     for (last, expected) in [("3", ["c2", "c3", "c4"]), ("50", ["c1", "c2", "c3"])] {
