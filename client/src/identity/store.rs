@@ -8,14 +8,20 @@
 use super::{Identity, IdentityError};
 use crate::{encryption, ownership};
 use std::{
-    fs::{self, File},
+    fs::{self, File, TryLockError},
     io::{self, Write},
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
+    thread,
+    time::{Duration, Instant},
 };
 
 /// Maximum size of each of the three files in bytes: a chain of a few certificates.
 const MAX_BYTES: u64 = 256 << 10;
+/// Longest wait for the lock: enough for the five syncs of a replacement on a slow disk. Every user who can read the directory can
+/// take the lock, and must not stop a daemon with it.
+const LOCK_PATIENCE: Duration = Duration::from_secs(10);
+const LOCK_INTERVAL: Duration = Duration::from_millis(2);
 
 /// A directory with one identity, or with none yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -124,9 +130,18 @@ impl IdentityDir {
     }
 
     /// Waits until no other program reads or replaces the identity, and keeps them out until the result is dropped.
-    /// Returns `None` if the directory is missing, or its file system has no locks.
+    /// Returns `None` if the directory is missing, its file system has no locks, or [`LOCK_PATIENCE`] has passed.
     fn lock(&self) -> Option<File> {
-        File::open(&self.directory).ok().filter(|directory| directory.lock().is_ok())
+        let (directory, began) = (File::open(&self.directory).ok()?, Instant::now());
+        loop {
+            match directory.try_lock() {
+                Ok(()) => return Some(directory),
+                Err(TryLockError::WouldBlock) if began.elapsed() < LOCK_PATIENCE => {
+                    thread::sleep(LOCK_INTERVAL)
+                }
+                Err(_) => return None,
+            }
+        }
     }
 
     fn replace(&self, identity: &Identity) -> Result<(), IdentityError> {
