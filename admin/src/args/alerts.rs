@@ -45,7 +45,7 @@ pub enum AlertCommand {
     Silence(SilenceArgs),
     /// List the silences that are in force
     Silences,
-    /// End a silence: open alerts are sent at once
+    /// End a silence: open alerts are sent within 5 minutes
     Unsilence {
         /// Its id, as `alerts silences` shows it
         id: u64,

@@ -120,7 +120,11 @@ impl Service {
         id: SilenceId,
     ) -> Result<Written, ServiceError> {
         let command = Command::Alert(AlertCommand::Unsilence { id });
-        let describe = |_: &Outcome| format!("silence {id} has ended: open alerts are sent now");
+        let describe = |_: &Outcome| {
+            format!(
+                "silence {id} has ended: open alerts are sent with the next message of their kind, within 5 minutes"
+            )
+        };
         self.writer("alerts.unsilence", by).commit_and_describe(command, describe).await
     }
 
