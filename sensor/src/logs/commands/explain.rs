@@ -113,7 +113,8 @@ impl LineExplainer {
             let mut listed = BTreeSet::new();
             matches.retain(|found| listed.insert((found.rule.name_in_pack(), found.source)));
         }
-        let program = if program.is_empty() { "unknown program".into() } else { one_line(&program) };
+        let program =
+            if program.is_empty() { "unknown program (see --program)".into() } else { one_line(&program) };
         let found = facts
             .iter()
             .map(|fact| describe(fact.rule(), Some(fact.source), fact.sample.as_deref()))
