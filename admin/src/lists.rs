@@ -1,7 +1,7 @@
 //! Reads and writes lists of addresses in the formats of other programs.
 //!
 //! Invariants: reading never panics and never guesses. A line that is not understood is reported with its number,
-//! and the other lines are read anyway; a file without any usable line is an error. Only the coordinator decides
+//! and the other lines are read anyway; the commands fail if no line is usable. Only the coordinator decides
 //! what a valid address is: here, its text is only extracted. Input, entries and rejected lines are bounded.
 
 mod allowlist;
@@ -114,7 +114,7 @@ pub enum ListError {
     #[error("the JSON cannot be read: {0}")]
     Json(String),
     #[error(
-        "the JSON contains no known list (found: {0}). Known are an array, a field such as `decisions` or `data`, and one object per \
+        "the JSON contains no known list (found: {0}). Supported are an array, a field such as `decisions` or `data`, and one object per \
          line, with `address`, `ip`, `cidr` or `prefix` in each entry. To import another part: jq .PART FILE | netguard-admin import -"
     )]
     UnknownStructure(String),
@@ -169,7 +169,7 @@ fn one_line(reason: &str) -> String {
 
 /// Reads a list of sources to block. Its end times are compared with `now`, in microseconds since the Unix epoch.
 ///
-/// Errors: [`ListError`] if no part of it can be used.
+/// Errors: [`ListError`] if the input is refused as a whole. Rejected lines are no error.
 pub fn read(format: ListFormat, input: &[u8], now: u64) -> Result<List, ListError> {
     read_decoded(format, &decode_input(input)?, Purpose::Block, now)
 }
@@ -204,7 +204,7 @@ fn check_comments(list: List, text: &str) -> Result<List, ListError> {
 
 /// Reads a list of addresses that must never be blocked. Its end times are compared with `now`, as in [`read`].
 ///
-/// Errors: [`ListError`] if no part of it can be used.
+/// Errors: [`ListError`] if the input is refused as a whole. Rejected lines are no error.
 pub fn read_allowlist(format: ListFormat, input: &[u8], now: u64) -> Result<List, ListError> {
     let decoded = decode_input(input)?;
     let format = if format == ListFormat::Auto { detect::detect_format(&decoded.text) } else { format };
@@ -249,17 +249,17 @@ fn check_depth(text: &str) -> Result<(), ListError> {
 
 /// Returns the deepest nesting of brackets outside strings.
 fn nesting_depth(text: &str) -> usize {
-    let (mut now, mut deepest, mut quoted, mut escaped) = (0_usize, 0, false, false);
+    let (mut depth, mut deepest, mut quoted, mut escaped) = (0_usize, 0, false, false);
     for byte in text.bytes() {
         match byte {
             _ if escaped => escaped = false,
             b'\\' if quoted => escaped = true,
             b'"' => quoted = !quoted,
             b'[' | b'{' if !quoted => {
-                now += 1;
-                deepest = deepest.max(now);
+                depth += 1;
+                deepest = deepest.max(depth);
             }
-            b']' | b'}' if !quoted => now = now.saturating_sub(1),
+            b']' | b'}' if !quoted => depth = depth.saturating_sub(1),
             _ => {}
         }
     }

@@ -68,8 +68,8 @@ pub trait Sink: Send {
         None
     }
 
-    /// Makes the target store events with the outcome [`Outcome::Held`]. Returns the number of those that it cannot lose
-    /// any more, the oldest first. Before the time of [`flush_at`](Self::flush_at), these are all of them.
+    /// Makes the target store events with the outcome [`Outcome::Held`]. Returns the number of held events, counted from the
+    /// oldest, that are now stored safely. A call before [`flush_at`](Self::flush_at) stores all of them.
     ///
     /// Errors: the outcome for all events that the target still holds. The output reads them again and sends them again.
     async fn flush(&mut self) -> Result<usize, Outcome> {
@@ -113,8 +113,8 @@ impl Outcome {
     }
 }
 
-/// Marks all events after the first one that has to be sent again as to be sent again too, perhaps in smaller batches. For
-/// targets in which the latest event about a subject replaces the earlier ones.
+/// Copies the first outcome that requires another attempt to all later events, so that they are sent again in order. This is
+/// needed for targets in which the latest event about a subject replaces the earlier ones.
 fn in_order(outcomes: Vec<Outcome>) -> Vec<Outcome> {
     let mut failure: Option<Outcome> = None;
     let outcomes = outcomes.into_iter().map(|outcome| {

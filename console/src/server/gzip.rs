@@ -31,7 +31,7 @@ pub(super) fn gzip(plain: &[u8]) -> Option<Vec<u8>> {
     let mut compressor = kept.unwrap_or_else(|| Compress::new(Compression::fast(), false));
     let mut packed = Vec::with_capacity(plain.len());
     packed.extend_from_slice(&HEADER);
-    // It fills the memory that is reserved, and does not reach the end of the text if that is too little.
+    // `compress_vec` never grows the vector, so output that exceeds its capacity ends without `StreamEnd`.
     let status = compressor.compress_vec(plain, &mut packed, FlushCompress::Finish);
     keep(compressor);
     if !matches!(status, Ok(Status::StreamEnd)) {
@@ -41,7 +41,7 @@ pub(super) fn gzip(plain: &[u8]) -> Option<Vec<u8>> {
     checksum.update(plain);
     packed.extend_from_slice(&checksum.sum().to_le_bytes());
     packed.extend_from_slice(&checksum.amount().to_le_bytes());
-    // It stays in memory until the client has read it.
+    // The body stays in memory until the client has read it, so its spare capacity is freed.
     packed.shrink_to_fit();
     (packed.len() < plain.len()).then_some(packed)
 }

@@ -99,7 +99,8 @@ impl AsyncRead for TlsStream {
         if let Some(unknown) = &mut self.unknown {
             let read = buffer.filled().len() - before;
             let Some(left) = unknown.remaining_bytes.checked_sub(read) else {
-                return Poll::Ready(Err(io::ErrorKind::FileTooLarge.into()));
+                let problem = "a peer without a certificate has sent too many bytes";
+                return Poll::Ready(Err(io::Error::new(io::ErrorKind::FileTooLarge, problem)));
             };
             unknown.remaining_bytes = left;
         }

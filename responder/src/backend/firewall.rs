@@ -21,7 +21,7 @@ pub enum Firewall {
 }
 
 impl Firewall {
-    /// Returns all backends except nftables, so that the caller can remove our rules from all of them.
+    /// Returns the backends with rules outside our nftables table (iptables and ufw), so that the caller can remove those rules.
     #[must_use]
     pub fn all_except_nftables(data_dir: &std::path::Path) -> Vec<Self> {
         let ufw = Ufw::new(super::Treatment::default(), data_dir);

@@ -1,12 +1,12 @@
 //! Builds the program that leaves out the traffic with the coordinators: TCP from and to the address *and* port of a
-//! coordinator, whoever is at the other end. On a coordinator's host, these are the reports of all sensors. Every other
-//! frame is accepted, also where the program cannot know (fragments, VLAN tags within the frame).
+//! coordinator, with any peer. On a coordinator's host, these are the reports of all sensors. Every other
+//! frame is accepted, also if the program cannot find its ports (later fragments, VLAN tags within the frame).
 
 use super::{Instruction, branch, length, op, step};
 use netguard_core::packet::LinkType;
 use std::net::{IpAddr, SocketAddr};
 
-/// Coordinators that a program can leave out. It has at most 4,096 instructions, and each coordinator takes up to 26.
+/// Maximum number of coordinators to leave out. Classic BPF allows 4,096 instructions, and a coordinator takes up to 26.
 pub const MAX_COORDINATORS: usize = 64;
 
 const IPV4: u32 = 0x0800;
@@ -51,7 +51,7 @@ pub(super) fn program(link: LinkType, coordinators: &[SocketAddr], snap: u32) ->
     program
 }
 
-/// Returns the instructions for IPv4 packets, which end for each of them.
+/// Returns the instructions for IPv4 packets. Every path through them returns.
 fn section_v4(ip: u32, coordinators: &[(IpAddr, u16)], take: Instruction) -> Vec<Instruction> {
     let mut section = vec![
         step(op::LOAD_BYTE, ip + 9),
@@ -78,7 +78,7 @@ fn section_v4(ip: u32, coordinators: &[(IpAddr, u16)], take: Instruction) -> Vec
     section
 }
 
-/// Returns the instructions for IPv6 packets, which end for each of them. Packets with extension headers are accepted.
+/// Returns the instructions for IPv6 packets. Every path through them returns. Packets with extension headers are accepted.
 fn section_v6(ip: u32, coordinators: &[(IpAddr, u16)], take: Instruction) -> Vec<Instruction> {
     let mut section = vec![step(op::LOAD_BYTE, ip + 6), branch(op::JUMP_EQUAL, TCP, 1, 0), take];
     for (address, port) in coordinators {
