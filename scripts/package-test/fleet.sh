@@ -48,7 +48,7 @@ run_documented 'responder run --test'
 run_documented 'coordinator run --test'
 run_documented 'responder preflight'
 
-say "a relay does nothing at first, and then sends events to a web server"
+say "a relay does nothing at first, and then sends events to a web server and to files"
 sed -i 's/coordinator.example/c1.example/' /etc/netguard/relay.yaml
 token=$(admin token create --role relay)
 run_documented 'relay enroll' "s/ngj1.…/$token/"
@@ -59,11 +59,19 @@ systemctl start nginx
 echo secret >key.txt
 run_documented 'netguard-relay key.txt'
 rm key.txt
-echo 'outputs: [{ to: webhook, url: "http://127.0.0.1:8081", secret_file: /etc/netguard/secrets/webhook.key }]' >>/etc/netguard/relay.yaml
+run_documented 'netguard-relay /srv/netguard'
+cat >>/etc/netguard/relay.yaml <<EOT
+outputs:
+  - { to: webhook, url: "http://127.0.0.1:8081", secret_file: /etc/netguard/secrets/webhook.key }
+  - { to: parquet, path: /srv/netguard }
+EOT
 systemctl restart netguard-relay
 # An output begins with the events that happen after its start.
 delivered() { admin block 203.0.113.8 --reason package && [[ $(admin -o json outputs) =~ \"delivered\":\ *[1-9] ]]; }
 eventually delivered
+# A relay that stops finishes its files.
+has_parquet_file() { delivered && systemctl restart netguard-relay && compgen -G '/srv/netguard/events/*/*.parquet'; }
+eventually has_parquet_file
 systemctl stop nginx
 
 say "a console signs an owner in, by a name of its own and with a certificate"
