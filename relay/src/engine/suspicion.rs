@@ -10,12 +10,17 @@
 /// Number of failures with the event alone after which it is refused. Each has to be followed by accepted events; if the
 /// order matters, only the last one.
 const MAX_FAILURES: u32 = 10;
+/// Number of attempts in a row with the event before it is refused. If the suspect and other events always took turns, a load
+/// balancer with one of two servers down would send only the suspect to that server.
+const LAST_ATTEMPTS: u32 = 4;
 
 /// An event with which the target failed although there was no other one in the request.
 #[derive(Debug)]
 struct Suspect {
     number: u64,
     failures: u32,
+    /// Number of failures without other events in between.
+    failures_in_row: u32,
     why: String,
     turn: Turn,
 }
@@ -50,12 +55,19 @@ impl Suspicion {
         let suspect = self.suspect.get_or_insert_with(|| Suspect {
             number,
             failures: 0,
+            failures_in_row: 0,
             why: String::new(),
             turn: Turn::Others,
         });
         let is_suspected = suspect.number == number;
         if is_suspected {
             (suspect.why, suspect.turn) = (why.to_owned(), Turn::Others);
+        }
+        if is_suspected && !self.keeps_order {
+            suspect.failures_in_row = suspect.failures_in_row.saturating_add(1);
+            if suspect.failures + 1 == MAX_FAILURES && suspect.failures_in_row < LAST_ATTEMPTS {
+                suspect.turn = Turn::Suspect;
+            }
         }
         if is_suspected && self.keeps_order {
             suspect.failures += 1;
@@ -105,7 +117,7 @@ impl Suspicion {
         if suspect.turn != Turn::Others || sent.contains(&suspect.number) {
             return None;
         }
-        suspect.turn = Turn::Suspect;
+        (suspect.turn, suspect.failures_in_row) = (Turn::Suspect, 0);
         suspect.failures += u32::from(has_accepted && !self.keeps_order);
         if !has_accepted || suspect.failures < MAX_FAILURES {
             return None;

@@ -6,7 +6,7 @@ use netguard_core::ledger::OutputActivity;
 use netguard_proto::v1;
 use std::sync::{
     Mutex,
-    atomic::{AtomicBool, Ordering::Relaxed},
+    atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
 };
 use tokio::{sync::mpsc::Sender, task::JoinHandle, time::sleep};
 
@@ -29,6 +29,8 @@ struct Target {
     is_away: Arc<AtomicBool>,
     /// The id of an event that the target cannot process. It then fails with the whole request.
     unprocessable: Option<&'static str>,
+    /// Counts the requests if every second one fails.
+    alternating: Option<Arc<AtomicUsize>>,
     received: Arc<Mutex<Batches>>,
 }
 
@@ -63,6 +65,10 @@ impl Sink for Target {
         if self.is_away.load(Relaxed) {
             let after = Some(Duration::from_secs(1));
             return batch.answer_all(&Outcome::Retry { after, why: "away".into() });
+        }
+        if self.alternating.as_ref().is_some_and(|requests| requests.fetch_add(1, Relaxed).is_multiple_of(2))
+        {
+            return batch.answer_all(&Outcome::Retry { after: None, why: "503".into() });
         }
         if batch.iter().any(|(event, _)| Some(event.id()) == self.unprocessable) {
             return batch.answer_all(&Outcome::Retry { after: None, why: "500".into() });
@@ -172,6 +178,23 @@ async fn an_event_that_a_target_cannot_process_does_not_hold_up_the_others() {
     until(|| output.progress.report().position.as_deref() == Some("499")).await;
     let refused = output.progress.report().refused;
     assert_eq!((target.ids().len(), refused.len(), refused[0].0.as_str()), (499, 1, "77"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_event_is_refused_because_one_of_two_servers_behind_a_load_balancer_is_down() {
+    for in_flight in [1, 4] {
+        let target = Target { in_flight, alternating: Some(Arc::default()), ..Target::default() };
+        let output = start(&target, &[]);
+        for number in 0..500 {
+            output.events.send(vec![event(number)]).await.unwrap();
+        }
+        until(|| output.progress.report().position.as_deref() == Some("499")).await;
+        assert_eq!(
+            (target.ids().len(), output.progress.report().refused.len()),
+            (500, 0),
+            "{in_flight} in flight"
+        );
+    }
 }
 
 #[tokio::test(start_paused = true)]
