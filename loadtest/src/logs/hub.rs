@@ -96,6 +96,7 @@ pub(super) async fn run(args: &HubArgs) -> anyhow::Result<ExitCode> {
         let debian = RuleSet::debian(&args.crowdsec, scratch.join("debian"))?;
         let mut today = RuleSet::copy(&args.data.join("hub"), &args.crowdsec, scratch.join("today"))?;
         loadable::keep(world, &args.crowdsec, &mut today)?;
+        today.shorten_names()?;
         Ok(vec![
             compare(world, args, "Debian's", &debian, &samples).await?,
             compare(world, args, "today's", &today, &samples).await?,

@@ -103,6 +103,18 @@ impl RuleSet {
         Ok(())
     }
 
+    /// Gives the files of scenarios short names. CrowdSec 1.4.6 does not start if their names together have more than 4,095 characters.
+    pub(super) fn shorten_names(&mut self) -> anyhow::Result<()> {
+        let directory = self.directory.join("scenarios");
+        for (number, file) in list(&directory)?.into_iter().enumerate() {
+            let short = directory.join(format!("{number:03}.yaml"));
+            fs::rename(&file, &short)?;
+            self.files.remove(&file);
+            self.files.insert(short);
+        }
+        Ok(())
+    }
+
     /// Returns all files as NetGuard takes them.
     pub(super) fn bundle(&self) -> anyhow::Result<Bundle> {
         let mut bundle = Bundle::default();
