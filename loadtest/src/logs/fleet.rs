@@ -76,6 +76,8 @@ struct Attacker<'a> {
     counter_killed: bool,
     refused_logins: usize,
     last_login: Timestamp,
+    /// From the last login until the decision was first in force on all hosts. Later attempts prolong the decision.
+    enforced_ms: Option<f64>,
 }
 
 /// Runs the attacks and prints the outcome.
@@ -131,6 +133,12 @@ async fn attack(
         if number > 0 {
             tokio::time::sleep(pause).await;
         }
+        for attacker in attackers.iter_mut().filter(|attacker| attacker.enforced_ms.is_none()) {
+            let source = attacker.source.to_string();
+            let effective =
+                fleet.admin.wait_until_effective(&source, fleet.hosts.len(), Duration::ZERO).await;
+            attacker.enforced_ms = effective.ok().map(|(_, last)| milliseconds(attacker.last_login, last));
+        }
         if number == LOGINS_BEFORE_KILL {
             let early = decisions::about_sources(&fleet.admin).await?;
             ensure!(
@@ -165,6 +173,7 @@ fn choose_attackers<'a>(world: &'a World, coordinators: &[NodeId]) -> anyhow::Re
         counter_killed,
         refused_logins: 0,
         last_login: Timestamp::default(),
+        enforced_ms: None,
     };
     Ok(vec![attacker(first, first.address(), false), attacker(second, other, true)])
 }
@@ -201,7 +210,7 @@ async fn report(
     for attacker in attackers {
         let source = attacker.source.to_string();
         let enforced = match fleet.admin.wait_until_effective(&source, hosts, DEADLINE).await {
-            Ok((_, last)) => Some(milliseconds(attacker.last_login, last)),
+            Ok((_, last)) => attacker.enforced_ms.or(Some(milliseconds(attacker.last_login, last))),
             Err(error) => {
                 failures.push(format!("{error:#}"));
                 None
