@@ -34,8 +34,8 @@ const MAX_MEMBERS: usize = 8;
 /// their address.
 const NEIGHBOURHOOD_LEN: u8 = 64;
 
-/// What evidence is added up for: a subject, the IPv6 neighbourhood of a source, or a monitored host with the
-/// failures of all sources.
+/// The key under which evidence is summed: a subject, the IPv6 neighbourhood of a source, or a monitored host, for
+/// which the failures of all sources are summed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum SubjectKey {
     Source(IpAddr),
@@ -46,7 +46,7 @@ pub(super) enum SubjectKey {
     Network(Prefix),
     /// An account, by a digest of its name. Strangers choose the names, so they have any length.
     Account([u8; 16]),
-    /// A host of ours that evidence names, as for accounts.
+    /// A monitored host that evidence identifies by its name.
     NamedHost([u8; 16]),
 }
 
@@ -74,7 +74,7 @@ impl SubjectKey {
         }
     }
 
-    /// Returns the source's address; `None` for everything else.
+    /// Returns the address of a source, or the first address of a neighbourhood or network; `None` for other keys.
     pub(super) fn address(&self) -> Option<IpAddr> {
         match self {
             Self::Source(address) => Some(*address),
@@ -145,8 +145,8 @@ impl SubjectKey {
         }
     }
 
-    /// Returns the target of a decision. `None` for what no firewall can act on, and for networks that are wider
-    /// than an automatic decision may be: these are only reported.
+    /// Returns the target of a decision. Returns `None` for accounts, named hosts and all networks except an
+    /// IPv6 neighbourhood: these are only reported.
     pub(super) fn target(&self) -> Option<Target> {
         Some(match self {
             Self::Source(address) => Target::Source(Prefix::host(*address)),
@@ -358,7 +358,7 @@ impl SubjectState {
     }
 
     /// Whether `verb`, or a severer one, was proposed less than half its duration ago. Ignores proposals that were
-    /// only simulated and would be enforced now. An alert prevents only further alerts.
+    /// only simulated and would be enforced now. Alerts and decisions never suppress each other.
     pub(super) fn is_already_proposed(
         &self,
         (verb, signature): (Verb, Signature),

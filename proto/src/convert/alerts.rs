@@ -49,7 +49,7 @@ impl From<&Alert> for v1::Alert {
     }
 }
 
-/// For the relay, which does not need the condition for the end of an alert.
+/// Reads an alert for the relay, which does not need to know what ends it.
 impl TryFrom<v1::Alert> for Alert {
     type Error = ConvertError;
 
@@ -199,7 +199,7 @@ impl TryFrom<v1::AlertRoute> for Route {
     }
 }
 
-/// Converts the messages to a channel about an alert.
+/// Converts the record of the messages that a channel was sent about an alert.
 #[must_use]
 pub fn write_alert_sent(alert: AlertId, channel: &str, sent: &AlertSent) -> v1::AlertSent {
     v1::AlertSent {
@@ -223,7 +223,7 @@ pub fn read_alert_sent(wire: v1::AlertSent) -> Result<((AlertId, String), AlertS
     Ok(((AlertId(wire.alert), text("sent.channel", wire.channel)?), sent))
 }
 
-/// Converts the last message about a kind to a channel.
+/// Converts the last message that a channel was sent about a kind of alert.
 #[must_use]
 pub fn write_sent_message(channel: &str, kind: &str, message: &SentMessage) -> v1::SentMessage {
     let (state, retry_at) = match message.state {
