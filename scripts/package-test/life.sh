@@ -70,6 +70,9 @@ rm /shared/port
 
 say "purge leaves nothing"
 dpkg -P netguard
+# The admin has created this directory, and its files are the admin's data.
+compgen -G '/srv/netguard/events/*/*.parquet' >/dev/null || fail "the purge has removed the Parquet files"
+rm -r /srv/netguard
 left=$(
     find / -xdev \( -path /proc -o -path /sys -o -path /checkout -o -path /var/log/journal \) -prune -o \
         -iname '*netguard*' -print
