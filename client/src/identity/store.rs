@@ -131,6 +131,7 @@ impl IdentityDir {
 
     /// Waits until no other program reads or replaces the identity, and keeps them out until the result is dropped.
     /// Returns `None` if the directory is missing, its file system has no locks, or [`LOCK_PATIENCE`] has passed.
+    #[expect(clippy::disallowed_methods, reason = "flock(2) has no time limit")]
     fn lock(&self) -> Option<File> {
         let (directory, began) = (File::open(&self.directory).ok()?, Instant::now());
         loop {
