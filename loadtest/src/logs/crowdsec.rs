@@ -141,7 +141,8 @@ impl<'a> CrowdSec<'a> {
     }
 
     async fn read(&self, log: &Path, kind: &str, options: &[&str]) -> anyhow::Result<Usage> {
-        let log = format!("file://{}", path_to_string(log)?);
+        // CrowdSec starts in another directory.
+        let log = format!("file://{}", path_to_string(&std::path::absolute(log)?)?);
         let arguments = [&["-type", kind, "-dsn", &log, "-no-capi"], options].concat();
         let command = self.command("crowdsec", &arguments)?;
         let mut process = Process::start(self.namespace, &self.directory, "crowdsec", "env", &command)?;
