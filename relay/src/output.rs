@@ -30,6 +30,7 @@ use crate::{
     event::RelayEvent,
     format::{Encode, Unsendable},
 };
+use bytes::Bytes;
 use std::{fmt::Write as _, sync::Arc, time::Duration};
 use tokio::time::Instant;
 
@@ -153,7 +154,7 @@ impl Default for BatchLimits {
 pub struct Batch {
     events: Vec<Arc<RelayEvent>>,
     /// The encoded events one after the other, and where each ends.
-    text: Vec<u8>,
+    text: Bytes,
     ends: Vec<usize>,
 }
 
@@ -163,27 +164,24 @@ impl Batch {
     #[must_use]
     pub fn encode(events: &[Arc<RelayEvent>], format: &dyn Encode) -> (Self, Vec<Option<Unsendable>>) {
         let size: usize = events.iter().map(|event| event.json().len() + 64).sum();
-        let mut batch = Self {
-            events: Vec::with_capacity(events.len()),
-            text: Vec::with_capacity(size),
-            ends: Vec::with_capacity(events.len()),
-        };
+        let (mut text, mut ends) = (Vec::with_capacity(size), Vec::with_capacity(events.len()));
+        let mut encoded = Vec::with_capacity(events.len());
         let problems = events.iter().map(|event| {
-            let begin = batch.text.len();
-            match format.encode(event, &mut batch.text) {
+            let begin = text.len();
+            match format.encode(event, &mut text) {
                 Ok(()) => {
-                    batch.ends.push(batch.text.len());
-                    batch.events.push(event.clone());
+                    ends.push(text.len());
+                    encoded.push(event.clone());
                     None
                 }
                 Err(unsendable) => {
-                    batch.text.truncate(begin);
+                    text.truncate(begin);
                     Some(unsendable)
                 }
             }
         });
         let problems = problems.collect();
-        (batch, problems)
+        (Self { events: encoded, text: text.into(), ends }, problems)
     }
 
     #[must_use]
@@ -206,6 +204,12 @@ impl Batch {
     #[must_use]
     pub fn text(&self) -> &[u8] {
         &self.text
+    }
+
+    /// Returns the same as [`text`](Self::text) for the body of a request, without a copy.
+    #[must_use]
+    pub fn body(&self) -> Bytes {
+        self.text.clone()
     }
 
     /// Iterates over the events with their encoded form.

@@ -7,6 +7,7 @@ use super::Unsendable;
 use crate::event::RelayEvent;
 use netguard_core::{
     escape,
+    event::EventRecord,
     net::Prefix,
     time::{Timestamp, parse_eve_time},
 };
@@ -228,8 +229,17 @@ impl<'a> EventFields<'a> {
                 Cow::Borrowed(_) => text,
                 Cow::Owned(escaped) => escaped,
             }),
-            None => Ok(event.record()?.describe()),
+            None => self.describe_other(event),
         }
+    }
+
+    /// Describes an event from its known fields. [`RelayEvent::record`] would also search for unknown ones, which takes
+    /// several times as long, and would keep the result in memory.
+    fn describe_other(&self, event: &RelayEvent) -> Result<String, Unsendable> {
+        let body = serde_json::from_str(event.json())
+            .map_err(|_| Unsendable("the event cannot be read".to_owned()))?;
+        let context = self.top.netguard.and_then(|inner| serde_json::from_str(inner.get()).ok());
+        Ok(EventRecord::new(self.at()?, context.unwrap_or_default(), body).describe())
     }
 
     fn describe_decision(&self) -> Option<String> {

@@ -20,9 +20,9 @@ const TEMPLATE_PATH: &str = "_index_template/netguard";
 /// The parts of an answer that are read. Without the others it is a tenth as long.
 const ANSWER_FILTER: &str =
     "items.*.status,items.*.error.type,items.*.error.reason,items.*.error.caused_by.reason";
-/// Documents are about three times as large as the events, and 5 MiB are enough for one request.
+/// Documents are about three times as large as the events, and 3 MiB are enough for one request.
 const LIMITS: BatchLimits =
-    BatchLimits { events: 3_000, bytes: 3 << 19, wait: Duration::from_millis(20), in_flight: 4 };
+    BatchLimits { events: 2_000, bytes: 1 << 20, wait: Duration::from_millis(20), in_flight: 4 };
 
 /// The settings of Elasticsearch and OpenSearch.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -183,7 +183,7 @@ impl Sink for Elasticsearch {
         }
         let url = self.endpoint.url("_bulk", &[("filter_path", ANSWER_FILTER)]);
         let request = self.endpoint.http.post(url).header(CONTENT_TYPE, "application/x-ndjson");
-        let request = request.body(batch.text().to_vec());
+        let request = request.body(batch.body());
         match self.endpoint.send(request).await {
             Ok(answer) => outcomes(&answer, batch),
             Err(outcome) => batch.answer_all(&outcome),
@@ -241,13 +241,15 @@ fn outcomes(answer: &Answer, batch: &Batch) -> Vec<Outcome> {
 
 /// Returns the outcome for one document.
 fn outcome(Created { status, error }: Created) -> Outcome {
+    if (200..=299).contains(&status) {
+        return Outcome::Delivered;
+    }
     let ItemError { r#type: kind, reason, caused_by } = error.unwrap_or_default();
     let kind = kind.unwrap_or_default();
     let cause =
         caused_by.and_then(|cause| cause.reason).map(|cause| format!(" ({cause})")).unwrap_or_default();
     let why = format!("{kind}: {}{cause}", reason.unwrap_or_default());
     match status {
-        200..=299 => Outcome::Delivered,
         // An earlier request has created the document.
         409 if kind == "version_conflict_engine_exception" => Outcome::Delivered,
         400 => Outcome::Refused(why),

@@ -104,7 +104,7 @@ impl Sink for Influxdb {
     async fn send(&mut self, batch: &Batch) -> Vec<Outcome> {
         let request =
             self.endpoint.http.post(self.write.clone()).header(CONTENT_TYPE, "text/plain; charset=utf-8");
-        let outcome = match self.endpoint.send(request.body(batch.text().to_vec())).await {
+        let outcome = match self.endpoint.send(request.body(batch.body())).await {
             // After `partial write`, the server has stored the valid lines, but its number of dropped lines is not
             // reliable. Smaller requests find the invalid lines; valid ones only replace themselves.
             Ok(answer) => answer.failure().unwrap_or(Outcome::Delivered),

@@ -171,14 +171,11 @@ impl Splunk {
 #[tonic::async_trait]
 impl Sink for Splunk {
     async fn send(&mut self, batch: &Batch) -> Vec<Outcome> {
-        let answer = match self
-            .endpoint
-            .send(self.request("services/collector/event").body(batch.text().to_vec()))
-            .await
-        {
-            Ok(answer) => answer,
-            Err(outcome) => return batch.answer_all(&outcome),
-        };
+        let answer =
+            match self.endpoint.send(self.request("services/collector/event").body(batch.body())).await {
+                Ok(answer) => answer,
+                Err(outcome) => return batch.answer_all(&outcome),
+            };
         let reply: Reply = serde_json::from_slice(&answer.body).unwrap_or_default();
         let outcomes = outcomes(&answer, &reply, batch.len());
         if !outcomes.contains(&Outcome::Delivered) {
