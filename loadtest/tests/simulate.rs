@@ -26,3 +26,10 @@ fn a_seed_always_gives_the_same_run() {
     assert_ne!(first["digest"], Value::Null);
     assert_eq!(first, second);
 }
+
+#[test]
+fn a_leader_that_learns_of_a_newer_vote_just_before_it_sends_a_snapshot_keeps_running() {
+    let run = lab::run(&["simulate", "--seeds", "1", "--seed", "557", "--without-planted-faults"]);
+    assert!(run.status.success(), "{}", run.figures);
+    assert_eq!((&run.figures["seeds"], &run.figures["violations"]), (&Value::from(1), &Value::from(0)));
+}

@@ -117,13 +117,28 @@ fn failure_of_status<E: std::error::Error>(status: &Status) -> RpcFailure<E> {
     }
 }
 
+/// Returns whether a message is a heartbeat to a member that lacks committed entries, and may get a snapshot next.
+///
+/// A newer vote in the answer to such a heartbeat is not passed on. It would end openraft's task for this member, and
+/// openraft 0.9 stops the whole node if it hands a snapshot to an ended task before it has read that task's report. The
+/// leader learns of the vote from the answer to the entries or the snapshot, during which it hands over nothing else.
+fn may_precede_snapshot(message: &AppendEntriesRequest<TypeConfig>) -> bool {
+    message.entries.is_empty() && message.prev_log_id < message.leader_commit
+}
+
 impl RaftNetwork<TypeConfig> for PeerConnection {
     async fn append_entries(
         &mut self,
         message: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, RpcFailure<openraft::error::Infallible>> {
-        self.call(&message, &option, async |client, request| client.append_entries(request).await).await
+        let answer = self
+            .call(&message, &option, async |client, request| client.append_entries(request).await)
+            .await?;
+        if matches!(answer, AppendEntriesResponse::HigherVote(_)) && may_precede_snapshot(&message) {
+            return Err(failure_of_status(&Status::cancelled("the member has a newer vote")));
+        }
+        Ok(answer)
     }
 
     async fn install_snapshot(
