@@ -2,6 +2,7 @@
 //!
 //! * [`Collector`] turns events into changes of alerts, and [`Alerts`] applies them
 //! * [`compare`] finds problems that began or ended without an event
+//! * [`Problem`] says what an alert that is not about an attack means, and what to do
 //! * [`Silences`] select the alerts of which people are not notified
 //! * [`due`] computes the messages for each channel; [`SentMessages`] records those that were sent
 //!
@@ -15,6 +16,7 @@ mod collect;
 mod compare;
 mod concern;
 mod due;
+mod problem;
 mod route;
 mod sent;
 mod silence;
@@ -27,6 +29,7 @@ pub use collect::Collector;
 pub use compare::{ABSENCE, AgentState, compare, expiring, lifted};
 pub use concern::Concern;
 pub use due::{DueMessage, Schedule, due};
+pub use problem::{Problem, is_known_kind};
 pub use route::Route;
 pub use sent::{
     AlertSent, Delivery, GROUP_INTERVAL, MAX_CHANNELS, MAX_MESSAGE_ALERTS, MessageAlert, MessageResult,

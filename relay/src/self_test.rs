@@ -42,6 +42,9 @@ pub async fn targets(outputs: &[OutputConfig], channels: &[ChannelConfig], findi
     }
     for (index, channel) in channels.iter().cloned().enumerate() {
         let (index, part) = (outputs.len() + index, format!("channel {}", channel.name()));
+        for kind in channel.unknown_kinds() {
+            findings.warn(&part, &format!("there are no alerts of the kind `{kind}`: correct `kinds`"));
+        }
         checks.spawn(async move { (index, part, in_time(alert::reach(&channel)).await) });
     }
     let mut checked = checks.join_all().await;
@@ -82,7 +85,7 @@ mod tests {
             { "to": "email", "server": format!("smtp://{}", mail.address), "starttls": false, "from": "a@example.org",
               "recipients": ["b@example.org"] },
             { "to": "alertmanager", "url": format!("http://{}", mail.address) },
-            { "to": "webhook", "url": hook.url("/") },
+            { "to": "webhook", "url": hook.url("/"), "kinds": ["port_scan", "agent_gone", "portscan"] },
         ]));
         let (outputs, channels): (Vec<OutputConfig>, Vec<ChannelConfig>) =
             (outputs.unwrap(), channels.unwrap());
@@ -90,15 +93,19 @@ mod tests {
         targets(&outputs, &channels, &mut report).await;
         let text = report.text();
         let lines: Vec<_> = text.lines().collect();
-        assert_eq!(lines.len(), 5, "{text}");
+        assert_eq!(lines.len(), 6, "{text}");
         assert!(
             lines[0].starts_with("warn   output webhook: there are no events of the type `dezision`"),
             "{text}"
         );
-        assert_eq!(lines[1], "ok     output webhook: the target answers");
-        assert_eq!(lines[2], "ok     channel email: the target answers");
-        assert!(lines[3].starts_with("warn   channel alertmanager: the connection failed"), "{text}");
-        assert_eq!(lines[4], "ok     channel webhook: the target answers");
+        assert_eq!(
+            lines[1],
+            "warn   channel webhook: there are no alerts of the kind `portscan`: correct `kinds`"
+        );
+        assert_eq!(lines[2], "ok     output webhook: the target answers");
+        assert_eq!(lines[3], "ok     channel email: the target answers");
+        assert!(lines[4].starts_with("warn   channel alertmanager: the connection failed"), "{text}");
+        assert_eq!(lines[5], "ok     channel webhook: the target answers");
         assert!(mail.mails().is_empty());
         assert!(hook.received().iter().all(|request| request.line.starts_with("HEAD ")));
     }

@@ -9,6 +9,7 @@ use crate::{
     output::{Output, View, pairs, table},
 };
 use clap::ValueEnum as _;
+use netguard_core::alert::Problem;
 use netguard_proto::{
     json::{Alert, AlertDetails, Alerts, ChannelNotice, Silences, WriteResult},
     v1::{
@@ -74,7 +75,8 @@ impl View for AlertDetails {
             until => format!("for another {}", time_left(until, now)),
         };
         let verdict = format!("as {}", alert.verdict.as_deref().unwrap_or_default());
-        let details = pairs(&[
+        let remedy = Problem::of_kind(&alert.kind).map(|problem| ("what to do", problem.remedy.to_owned()));
+        let details = [
             ("id", alert.id.to_string()),
             ("state", state(alert)),
             ("severity", alert.severity.clone()),
@@ -87,7 +89,8 @@ impl View for AlertDetails {
             ("ended", format_utc(alert.ended_at_us).unwrap_or_default()),
             ("acknowledged", by(alert.acknowledged_by.as_deref(), acknowledged)),
             ("resolved", by(alert.resolved_by.as_deref(), verdict)),
-        ]);
+        ];
+        let details = pairs(&details.into_iter().chain(remedy).collect::<Vec<_>>());
         let message = |notice: &ChannelNotice| match (notice.end_delivered, notice.delivered) {
             (true, _) => "knows that it is over",
             (false, true) => "notified",
@@ -218,13 +221,16 @@ mod tests {
         let acknowledged = v1::Acknowledgement { by: "alice".into(), ..Default::default() };
         let sent = v1::AlertSent { channel: "pager".into(), first_at: AT, ..v1::AlertSent::default() };
         let alert = v1::Alert {
+            kind: "version.old".into(),
             state: "acknowledged".into(),
             acknowledged: Some(acknowledged),
             sent: vec![sent],
             ..alert
         };
         let text = AlertDetails::from(v1::ListAlertsResponse { alerts: vec![alert], count: 1 }).text(AT);
-        for part in ["100000: 192.0.2.7 192.0.2.8 …", "alice, until it is over", "not reached yet"] {
+        for part in
+            ["100000: 192.0.2.7 192.0.2.8 …", "alice, until it is over", "not reached yet", "upgrade it"]
+        {
             assert!(text.contains(part), "{text}");
         }
     }

@@ -8,6 +8,7 @@ use crate::{
 };
 use axum::extract::Query;
 use maud::{Markup, html};
+use netguard_core::alert;
 use netguard_proto::{
     json::{Alert, AlertDetails, Silence},
     v1::ListAlertsRequest,
@@ -132,6 +133,15 @@ async fn details(visitor: &Visitor, id: u64) -> Result<Markup, Problem> {
                 dt { "State" } dd { (state(&alert, now)) }
                 dt { "Where" } dd { (place(&alert)) }
                 dt { "Kind" } dd { (text(&alert.kind)) }
+                @if let Some(known) = alert::Problem::of_kind(&alert.kind) {
+                    dt { "What to do" }
+                    dd {
+                        // Commands and settings are between backticks.
+                        @for (index, part) in known.remedy.split('`').enumerate() {
+                            @if index.is_multiple_of(2) { (part) } @else { code { (part) } }
+                        }
+                    }
+                }
                 dt { "First" } dd { (now.clock(alert.first_at_us)) }
                 dt { "Last" } dd { (now.clock(alert.last_at_us)) ", " (now.since(alert.last_at_us)) }
                 @if alert.sources > 0 {

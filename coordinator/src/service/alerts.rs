@@ -9,7 +9,7 @@ use super::{
 };
 use crate::wall_clock;
 use netguard_core::{
-    alert::{Alert, AlertId, AlertSent, Silence, SilenceId, SilenceMatch, Verdict},
+    alert::{Alert, AlertId, AlertSent, Concern, Silence, SilenceId, SilenceMatch, Verdict, is_known_kind},
     ledger::{AlertCommand, Command, Ledger, Outcome, RelayAction},
     time::Timestamp,
 };
@@ -94,13 +94,13 @@ impl Service {
         reason: String,
     ) -> Result<Written, ServiceError> {
         let reason = convert::text("reason", reason)?;
-        let selected = matches.to_string();
+        let (selected, warnings) = (matches.to_string(), unknown_names(&self.ledger(), &matches));
         let command = Command::Alert(AlertCommand::Silence { matches, for_seconds, reason });
         let until = wall_clock::now().saturating_add(Duration::from_secs(for_seconds));
         let describe = |outcome: &Outcome| match outcome {
             Outcome::Created(id) => {
                 format!(
-                    "silence {id} ({selected}) until {}: alerts are recorded, not sent",
+                    "silence {id} ({selected}) until {}: alerts are recorded, not sent{warnings}",
                     format_time(until)
                 )
             }
@@ -136,6 +136,25 @@ impl Service {
     ) -> Result<Written, ServiceError> {
         self.request_of_relay(by, name, RelayAction::TestChannel).await
     }
+}
+
+/// Returns a warning for each name in a silence that is probably misspelt. They are no errors, since a host may be
+/// silenced before it is enrolled, and newer agents may report other kinds.
+fn unknown_names(ledger: &Ledger, matches: &SilenceMatch) -> String {
+    let has_kind = |kind: &str| is_known_kind(kind) || ledger.alerts().iter().any(|alert| alert.kind == kind);
+    let has_host = |name: &str| {
+        name == "coordinator"
+            || name.starts_with("coordinator-")
+            || ledger.agents().any(|agent| Concern::Host(agent.id.clone()).is_within(name))
+    };
+    let mut warnings = String::new();
+    if matches.kind.as_deref().is_some_and(|kind| !has_kind(kind)) {
+        warnings.push_str("; warning: no alert has this kind, check its spelling");
+    }
+    if matches.host.as_deref().is_some_and(|name| !has_host(name)) {
+        warnings.push_str("; warning: no enrolled host or group has this name");
+    }
+    warnings
 }
 
 /// Returns the most severe alerts, and of the same severity the newest.
@@ -202,6 +221,21 @@ mod tests {
         let mut ledger = Ledger::default();
         assert_eq!(ledger.apply(1, &request).0.outcome, Ok(Outcome::Done));
         ledger
+    }
+
+    #[test]
+    fn a_silence_warns_of_names_that_nothing_has() {
+        let ledger = ledger_with(&[("of.newer_version", Severity::Warning, None)]);
+        let warnings = |kind: &str, host: &str| {
+            let matches = SilenceMatch { kind: Some(kind.into()), source: None, host: Some(host.into()) };
+            unknown_names(&ledger, &matches)
+        };
+        assert_eq!(warnings("port_scan", "coordinator-2"), "");
+        assert_eq!(warnings("of.newer_version", "coordinator"), "");
+        assert_eq!(
+            warnings("portscan", "wbe-1"),
+            "; warning: no alert has this kind, check its spelling; warning: no enrolled host or group has this name"
+        );
     }
 
     #[test]

@@ -1,7 +1,11 @@
 //! Converts events to changes of alerts.
 
 use super::{
-    AlertChange, AlertNews, Basis, Concern, MAX_NAMED_SOURCES, Sighting, Silences, change::later_end,
+    AlertChange, AlertNews, Basis, Concern, MAX_NAMED_SOURCES, Problem, Sighting, Silences,
+    change::later_end,
+    problem::{
+        BREAKER, CONTENT_WITHDRAWN, ENROLMENT_REFUSED, FIREWALL_CHANGED, NOT_EFFECTIVE, ROLLOUT_REVERTED,
+    },
 };
 use crate::{
     decision::Origin,
@@ -27,14 +31,6 @@ const MAX_CHANGES: usize = 60;
 /// Longest summary and kind, in bytes.
 const MAX_SUMMARY: usize = 300;
 const MAX_KIND: usize = 64;
-
-/// The kinds of alerts that are not detections.
-pub(super) const NOT_EFFECTIVE: &str = "not_effective";
-const FIREWALL_CHANGED: &str = "firewall_changed";
-const ROLLOUT_REVERTED: &str = "rollout_reverted";
-const CONTENT_WITHDRAWN: &str = "content_withdrawn";
-const BREAKER: &str = "breaker";
-const ENROLMENT_REFUSED: &str = "enrolment_refused";
 
 /// The changes that result from some events.
 #[derive(Debug, Default)]
@@ -148,7 +144,7 @@ impl Gathered {
         let named = sources.iter().take(MAX_NAMED_SOURCES).map(ToString::to_string);
         let sighting = Sighting {
             severity: record.severity().max(least_severity),
-            summary: beginning(&record.describe(), MAX_SUMMARY).to_owned(),
+            summary: beginning(&summary(record), MAX_SUMMARY).to_owned(),
             sources: 0,
             new_sources: 0,
             named_sources: named.collect(),
@@ -180,6 +176,14 @@ impl Gathered {
         let count = |sources: BTreeSet<Prefix>| sources.len() as u64;
         Sighting { sources: count(self.sources), new_sources: count(self.new_sources), ..self.sighting }
     }
+}
+
+/// Describes the problem in an event. The event of a condition has only its name, which says little to a person on call.
+fn summary(record: &EventRecord) -> String {
+    let Event::Condition(event) = &record.event else { return record.describe() };
+    let Some(Problem { meaning, .. }) = Problem::of_kind(&event.condition) else { return record.describe() };
+    let networks: Vec<_> = event.networks.iter().flatten().map(ToString::to_string).collect();
+    if networks.is_empty() { (*meaning).to_owned() } else { format!("{meaning}: {}", networks.join(", ")) }
 }
 
 /// Returns the information of an event about a problem. There is one row for each event type that can cause an

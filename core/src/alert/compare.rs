@@ -3,7 +3,8 @@
 use super::{
     Alert, AlertChange, AlertNews, Alerts, Basis, Concern, Sighting,
     alerts::is_known_since,
-    collect::{NOT_EFFECTIVE, strongest_kind},
+    collect::strongest_kind,
+    problem::{AGENT_GONE, EVENTS_EXPIRING, NOT_EFFECTIVE},
 };
 use crate::{decision::Decision, event::Severity, time::Timestamp};
 use std::{
@@ -15,11 +16,7 @@ use std::{
 pub const ABSENCE: Duration = Duration::from_secs(5 * 60);
 /// Time for which a problem that an event has just reported is not compared.
 const SETTLING_TIME: Duration = Duration::from_secs(10);
-/// The kind of alerts about absent agents.
-const AGENT_GONE: &str = "agent_gone";
-/// The kind of an alert about events that are deleted soon although an output has not sent them.
-const EVENTS_EXPIRING: &str = "events_expiring";
-/// Most outputs that such an alert names.
+/// Most outputs that an alert about expiring events names.
 const MAX_NAMED_OUTPUTS: usize = 3;
 
 /// The state of an agent, or of another coordinator.

@@ -470,3 +470,14 @@ fn the_number_after_the_highest_one_is_zero() {
     assert!(sent.finish(channel, u64::MAX, MessageResult::Delivered, std::iter::empty(), at(2)));
     assert!(sent.begin(channel, (0, Severity::Warning), &[], at(3)));
 }
+
+#[test]
+fn an_alert_about_a_condition_says_what_it_means() {
+    let summary = |name: &str| {
+        let mut world = World::new(Vec::new());
+        world.see([condition(START, "web-1", name, ConditionAction::Begins)]);
+        world.alerts.iter().next().unwrap().summary.clone()
+    };
+    assert_eq!(summary("clock.off"), "the clock of the host is wrong");
+    assert_eq!(summary("of.newer_version"), "web-1: of.newer_version begins");
+}

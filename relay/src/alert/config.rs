@@ -2,11 +2,15 @@
 
 use super::{
     AlertmanagerConfig, EmailConfig, PagerDutyConfig, SlackConfig, TeamsConfig, channel::Channel,
-    template::Template,
+    template::Template, unreachable,
 };
 use crate::{address::Address, output::WebhookConfig, secret::unreadable_secret};
 use anyhow::Context as _;
-use netguard_core::{alert::Route, event::Severity, identity::is_name};
+use netguard_core::{
+    alert::{Route, is_known_kind},
+    event::Severity,
+    identity::is_name,
+};
 use netguard_daemon::config::HumanDuration;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -98,6 +102,14 @@ impl ChannelConfig {
     #[must_use]
     pub fn name(&self) -> &str {
         self.name.as_deref().unwrap_or(self.target.kind())
+    }
+
+    /// Returns the selected kinds that are unknown to this version: those of newer coordinators, or mistakes.
+    pub fn unknown_kinds(&self) -> impl Iterator<Item = &str> {
+        self.kinds
+            .iter()
+            .map(String::as_str)
+            .filter(|kind| !is_known_kind(kind) && *kind != unreachable::KIND)
     }
 
     /// Returns the selection of alerts for the channel.

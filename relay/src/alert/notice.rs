@@ -2,7 +2,7 @@
 
 use super::text::{self, plain};
 use netguard_core::{
-    alert::{Alert, Concern},
+    alert::{Alert, Concern, Problem},
     event::Severity,
     time::Timestamp,
 };
@@ -24,6 +24,8 @@ pub(super) struct Notice {
     pub(super) severity: Severity,
     pub(super) title: String,
     pub(super) text: String,
+    /// What to do about alerts of this kind. Empty for attacks.
+    pub(super) remedy: &'static str,
     /// Number of open alerts of this kind that the channel has received, including those in this message.
     pub(super) open: usize,
     /// The alerts that are new or have changed, the most severe first.
@@ -99,6 +101,7 @@ impl Notice {
             severity,
             title: String::new(),
             text: String::new(),
+            remedy: Problem::of_kind(kind).map_or("", |problem| problem.remedy),
             open,
             alerts,
             unlisted,
@@ -120,6 +123,7 @@ impl Notice {
             severity: Severity::Notice,
             title: "NetGuard: test message".to_owned(),
             text: format!("This message tests the channel {channel}. There is no alert."),
+            remedy: "",
             open: 1,
             alerts: Vec::new(),
             unlisted: 0,

@@ -82,6 +82,7 @@ fn values(notice: &Notice) -> Value {
         kind => notice.kind.clone(),
         severity => notice.severity.name(),
         title => notice.title.clone(),
+        remedy => notice.remedy,
         open => notice.open,
         alerts => alerts,
     }

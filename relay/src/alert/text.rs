@@ -39,6 +39,9 @@ pub(super) fn body(notice: &Notice) -> String {
         let _ = writeln!(text, "{more} more: netguard-admin alerts");
     }
     if let Some(open) = notice.alerts.iter().find(|alert| !alert.is_over) {
+        if !notice.remedy.is_empty() {
+            let _ = writeln!(text, "What to do: {}", notice.remedy);
+        }
         let _ = write!(text, "To take care of it: netguard-admin alerts acknowledge {} --for 4h", open.id);
     }
     text

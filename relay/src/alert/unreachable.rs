@@ -20,7 +20,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-const KIND: &str = "cluster_unreachable";
+pub(super) const KIND: &str = "cluster_unreachable";
 /// Pause between two attempts at a channel.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// Time limit for sending the message that the cluster can be reached again.

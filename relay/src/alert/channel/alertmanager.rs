@@ -85,6 +85,7 @@ fn describe(notice: &Notice, alert: &NoticeAlert) -> Value {
         "labels": labels,
         "annotations": {
             "summary": alert.summary,
+            "remedy": notice.remedy,
             "attackers": alert.sources.to_string(),
             "named_attackers": alert.named_sources.join(", "),
             "alert": alert.id.to_string(),
