@@ -118,6 +118,8 @@ async fn answer(route: &'static OlderRoute, console: Console, request: Request) 
         }
         Answer::Own(answer, _) => {
             let fields = Fields::read(&mut parts, body).await?;
+            let request_id = rest::bind_id(&context.request_id, route.path, &fields.all());
+            let context = Context { request_id, ..context };
             let payer = context.clone();
             rest::within_budget(&payer, 1, answer(context, fields)).await
         }

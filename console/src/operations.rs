@@ -18,6 +18,7 @@ mod preview;
 mod table;
 #[cfg(test)]
 mod tests;
+mod unique_fields;
 
 pub(crate) use context::Context;
 pub(crate) use decisions::is_blocked;

@@ -11,7 +11,7 @@ mod tests;
 
 pub use openapi::document;
 pub(crate) use openapi::show as show_document;
-pub(crate) use request::{context, path_fields, query_fields};
+pub(crate) use request::{bind_id, context, path_fields, query_fields};
 pub(crate) use stream::follow;
 
 use crate::{
@@ -104,7 +104,7 @@ pub(crate) async fn carry_out(
     mut context: Context,
     input: Input,
 ) -> Result<Vec<u8>, Failure> {
-    context.request_id = request::bind_id(&context.request_id, operation, &input);
+    context.request_id = bind_id(&context.request_id, operation.row.name, &input);
     let payer = context.clone();
     within_budget(&payer, operation.row.cost, operation.run(context, input)).await
 }

@@ -1,12 +1,12 @@
 //! Translates the fields of older systems into those of our operations.
 
 use crate::{
-    operations::{self, Failure, read_object},
+    operations::{self, Failure, Input, read_object},
     rest::{path_fields, query_fields},
 };
 use axum::body::{Body, to_bytes};
 use http::request::Parts;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 /// Most entries of a list of ours. Older systems allowed more.
 const MAX_ENTRIES: u32 = 200;
@@ -48,6 +48,12 @@ impl Fields {
     pub(super) fn get(&self, name: &str) -> Option<&str> {
         let found = self.texts.iter().find(|(known, _)| known == name);
         found.map(|(_, value)| value.as_str()).filter(|value| !value.is_empty())
+    }
+
+    /// Returns everything that distinguishes this request from others to the same route.
+    pub(super) fn all(&self) -> Input {
+        let body = ("body".to_owned(), Value::Object(self.body.clone()));
+        Input::Json(Map::from_iter([body, ("texts".to_owned(), json!(self.texts))]))
     }
 
     /// Returns the fields of an operation.

@@ -1,6 +1,6 @@
 //! Reads the fields of a request, from wherever they came, and cuts lists into pages.
 
-use super::Failure;
+use super::{Failure, unique_fields::UniqueFields};
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{
@@ -64,7 +64,7 @@ pub(crate) fn texts(fields: &Map<String, Value>) -> Vec<(String, String)> {
 
 /// Reads the object in a body. An empty body is an empty object.
 ///
-/// Errors: the body is something else. The failure names the line and column.
+/// Errors: the body is something else, or has a field twice. The failure names the line and column.
 pub(crate) fn read_object(json: &[u8]) -> Result<Map<String, Value>, Failure> {
     // PowerShell writes a byte order mark at the start of a file.
     let json = json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json);
@@ -72,7 +72,7 @@ pub(crate) fn read_object(json: &[u8]) -> Result<Map<String, Value>, Failure> {
     if json.trim_ascii().is_empty() {
         return Ok(Map::new());
     }
-    match serde_json::from_slice(json) {
+    match serde_json::from_slice(json).and_then(|UniqueFields| serde_json::from_slice(json)) {
         Ok(Value::Object(fields)) => Ok(fields),
         Ok(_) => Err(Failure::at("body", "it has to be a JSON object")),
         Err(error) => Err(Failure::at(position(error.line(), error.column()), error.to_string())),

@@ -45,7 +45,7 @@ fn key_digest(headers: &HeaderMap) -> Result<Vec<u8>, Failure> {
 
 /// Binds the id of a request to its operation and fields. Otherwise the cluster would take another change with the same key for a
 /// repetition, and report success without making it.
-pub(super) fn bind_id(key_digest: &[u8], operation: &Operation, input: &Input) -> Vec<u8> {
+pub(crate) fn bind_id(key_digest: &[u8], operation: &str, input: &Input) -> Vec<u8> {
     if key_digest.is_empty() {
         return Vec::new();
     }
@@ -55,7 +55,7 @@ pub(super) fn bind_id(key_digest: &[u8], operation: &Operation, input: &Input) -
             fields.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect()
         }
     };
-    to_id(json!([key_digest, operation.row.name, fields]).to_string().as_bytes())
+    to_id(json!([key_digest, operation, fields]).to_string().as_bytes())
 }
 
 fn to_id(bytes: &[u8]) -> Vec<u8> {
