@@ -46,11 +46,16 @@ impl FromStr for Syslog {
     type Err = InvalidSyslog;
 
     fn from_str(text: &str) -> Result<Self, InvalidSyslog> {
-        let bad = || InvalidSyslog(text.to_owned());
+        // An error must not repeat a password.
+        let shown = text.rsplit_once('@').map_or_else(|| text.to_owned(), |(_, host)| format!("…@{host}"));
+        let bad = || InvalidSyslog(shown.clone());
         let (scheme, address) = text.split_once("://").ok_or_else(bad)?;
         let has_port = address.rsplit_once(':').is_some_and(|(host, port)| {
             let bare_v6 = host.contains(':') && !host.starts_with('[');
-            !host.is_empty() && !bare_v6 && port.parse::<u16>().is_ok_and(|port| port != 0)
+            !host.is_empty()
+                && !host.contains('@')
+                && !bare_v6
+                && port.parse::<u16>().is_ok_and(|port| port != 0)
         });
         match scheme {
             "unix" if address.starts_with('/') => Ok(Self::Unix(address.into())),
@@ -83,3 +88,20 @@ impl fmt::Display for Syslog {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("events.syslog: `{0}` is not a receiver: use unix:///dev/log, udp://HOST:514 or tcp://HOST:514")]
 pub struct InvalidSyslog(String);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_with_a_password_is_refused_without_repeating_it() {
+        for address in [
+            "tcp://me:pa55word@log.example:514",
+            "tls://me:pa55word@log.example",
+            "udp://pa55word@log.example:514",
+        ] {
+            let error = address.parse::<Syslog>().unwrap_err().to_string();
+            assert!(error.contains("@log.example") && !error.contains("pa55word"), "{error}");
+        }
+    }
+}
