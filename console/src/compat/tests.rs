@@ -119,3 +119,16 @@ async fn health_needs_no_token_and_reports_a_missing_leader() {
     assert_eq!(health.status, 503, "{}", health.body);
     assert!(health.body.contains("no leader"), "{}", health.body);
 }
+
+#[tokio::test]
+async fn another_policy_with_the_same_idempotency_key_is_no_repetition() {
+    let (fake, mut program) = start().await;
+    program.set("idempotency-key", "order-66");
+    let mut ids = Vec::new();
+    for mode in ["simulate", "simulate", "enforce"] {
+        let answer = program.request("POST", "/api/v1/config", json!({ "mode": mode }).to_string()).await;
+        assert_eq!(answer.status, 200, "{}", answer.body);
+        ids.push(fake.metadata("ApplyPolicy", "netguard-request-id-bin"));
+    }
+    assert!(ids[0] == ids[1] && ids[1] != ids[2], "{ids:?}");
+}

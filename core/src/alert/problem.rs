@@ -31,7 +31,7 @@ impl Problem {
         Self {
             kind: BREAKER,
             meaning: "automatic decisions would block known peers of hosts",
-            remedy: "check `netguard-admin decisions`; if the breaker is open, run `netguard-admin breaker reset`",
+            remedy: "check `netguard-admin list`; if the breaker is open, run `netguard-admin breaker reset`",
         },
         Self {
             kind: "capture.blind",
@@ -46,7 +46,7 @@ impl Problem {
         Self {
             kind: CONTENT_WITHDRAWN,
             meaning: "a new rule pack, indicator set or model was taken back from the sensors",
-            remedy: "`netguard-admin content` gives the reason; correct the file, and add it again",
+            remedy: "`netguard-admin content show NAME` gives the reason; correct the file, and add it again",
         },
         Self {
             kind: ENROLMENT_REFUSED,

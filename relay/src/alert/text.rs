@@ -85,7 +85,19 @@ pub(super) fn parts(text: &str, length: usize, count: usize) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{super::tests::problem, *};
+
+    #[test]
+    fn a_message_about_an_open_problem_says_what_to_do() {
+        let has_remedy = |kind: &str, is_over: bool| {
+            let alert = problem(7, kind, "x");
+            let alerts = vec![NoticeAlert::new(&alert, is_over)];
+            let notice = Notice::new(("prod", kind, "1"), alert.severity, alerts, 1, alert.last_at);
+            notice.text.contains("What to do: ")
+        };
+        assert!(has_remedy("clock.off", false));
+        assert!(!has_remedy("clock.off", true) && !has_remedy("port_scan", false));
+    }
 
     #[test]
     fn text_from_elsewhere_is_no_link_and_has_no_controls() {
