@@ -31,7 +31,7 @@ impl Problem {
         Self {
             kind: BREAKER,
             meaning: "automatic decisions would block known peers of hosts",
-            remedy: "check `netguard-admin list`; if the breaker is open, run `netguard-admin breaker reset`",
+            remedy: "check `netguard-admin blocklist`; if the breaker is open, run `netguard-admin breaker reset`",
         },
         Self {
             kind: "capture.blind",
