@@ -126,7 +126,7 @@ async fn another_policy_with_the_same_idempotency_key_is_no_repetition() {
     program.set("idempotency-key", "order-66");
     let mut ids = Vec::new();
     for mode in ["simulate", "simulate", "enforce"] {
-        let answer = program.request("POST", "/api/v1/config", json!({ "mode": mode }).to_string()).await;
+        let answer = program.send("POST", "/api/v1/config", json!({ "mode": mode }).to_string()).await;
         assert_eq!(answer.status, 200, "{}", answer.body);
         ids.push(fake.metadata("ApplyPolicy", "netguard-request-id-bin"));
     }
