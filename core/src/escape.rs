@@ -13,9 +13,16 @@ const fn is_dangerous(character: char) -> bool {
         | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
 }
 
+/// Returns whether all bytes are printable ASCII, as those of nearly every text are.
+#[must_use]
+pub fn is_plain(bytes: &[u8]) -> bool {
+    // A loop without an early exit checks many bytes at once.
+    bytes.iter().fold(true, |is_plain, byte| is_plain & matches!(byte, b' '..=b'~'))
+}
+
 /// Escapes `text` for one line: dangerous characters, line ends and tabs are written out, such as `\u{1b}`.
 pub fn one_line(text: &str) -> Cow<'_, str> {
-    if !text.contains(is_dangerous) {
+    if is_plain(text.as_bytes()) || !text.contains(is_dangerous) {
         return Cow::Borrowed(text);
     }
     let mut shown = String::with_capacity(text.len() + 8);
@@ -46,7 +53,7 @@ pub fn lines(text: &str) -> String {
 /// safely. serde_json escapes only what JSON requires.
 pub fn json(text: &str) -> Cow<'_, str> {
     let needs_escape = |character: char| is_dangerous(character) && character != '\n';
-    if !text.contains(needs_escape) {
+    if is_plain(text.as_bytes()) || !text.contains(needs_escape) {
         return Cow::Borrowed(text);
     }
     let mut shown = String::with_capacity(text.len() + 8);
@@ -81,6 +88,13 @@ mod tests {
         assert_eq!(one_line("evil\u{202e}txt.exe\u{200b}"), "evil\\u{202e}txt.exe\\u{200b}");
         assert_eq!(one_line("größe ✓ 東京"), "größe ✓ 東京");
         assert_eq!(lines("a\n\tb\u{1b}c\n"), "a\n\tb\\u{1b}c\n");
+    }
+
+    #[test]
+    fn no_dangerous_character_is_plain() {
+        let is_plain = |character: char| is_plain(format!("a{character}b").as_bytes());
+        assert_eq!(('\0'..='\u{2ff}').filter(|character| is_plain(*character)).count(), 95);
+        assert!(!('\0'..='\u{ffff}').any(|character| is_dangerous(character) && is_plain(character)));
     }
 
     #[test]

@@ -75,16 +75,25 @@ impl RelayEvent {
     /// types. A gap in the stream concerns every output.
     #[must_use]
     pub fn is_selected(&self, types: &[String]) -> bool {
+        types.is_empty()
+            || self.event_type().is_some_and(|event_type| {
+                event_type == "lost" || types.iter().any(|selected| *selected == event_type)
+            })
+    }
+
+    /// Returns the type. In most events it is the first field, and the others need not be read.
+    fn event_type(&self) -> Option<Cow<'_, str>> {
         #[derive(Deserialize)]
         struct OnlyType<'a> {
             #[serde(borrow)]
             event_type: Cow<'a, str>,
         }
 
-        types.is_empty()
-            || serde_json::from_str::<OnlyType<'_>>(self.json()).is_ok_and(|OnlyType { event_type }| {
-                event_type == "lost" || types.iter().any(|selected| *selected == event_type)
-            })
+        let first = self.json().strip_prefix(r#"{"event_type":""#).and_then(|rest| rest.split_once('"'));
+        match first {
+            Some((name, _)) if !name.contains('\\') => Some(name.into()),
+            _ => serde_json::from_str(self.json()).ok().map(|OnlyType { event_type }| event_type),
+        }
     }
 }
 
@@ -123,6 +132,9 @@ mod tests {
         assert!(of("decision").is_selected(&types) && of("decision").is_selected(&[]));
         assert!(of("lost").is_selected(&types));
         assert!(!of("drift").is_selected(&types));
+        assert!(of("d\\u0065cision").is_selected(&types));
+        let later = r#"{"dest_ip":"192.0.2.7","event_type":"decision"}"#;
+        assert!(event(later, v1::Severity::Unspecified).is_selected(&types));
         assert!(!event("{", v1::Severity::Unspecified).is_selected(&types));
     }
 

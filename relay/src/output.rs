@@ -34,6 +34,9 @@ use bytes::Bytes;
 use std::{fmt::Write as _, sync::Arc, time::Duration};
 use tokio::time::Instant;
 
+/// The factor by which a format makes usual events larger, at most.
+const MAX_GROWTH: usize = 4;
+
 /// The settings of an output, from which its format and its connections are made.
 pub trait Output: Send + Sync {
     /// Checks the settings and reads the secrets, without a connection.
@@ -163,13 +166,18 @@ impl Batch {
     /// not in the batch.
     #[must_use]
     pub fn encode(events: &[Arc<RelayEvent>], format: &dyn Encode) -> (Self, Vec<Option<Unsendable>>) {
-        let size: usize = events.iter().map(|event| event.json().len() + 64).sum();
-        let (mut text, mut ends) = (Vec::with_capacity(size), Vec::with_capacity(events.len()));
+        let size: usize = events.iter().map(|event| event.json().len()).sum();
+        let (mut text, mut ends) = (Vec::new(), Vec::with_capacity(events.len()));
         let mut encoded = Vec::with_capacity(events.len());
         let problems = events.iter().map(|event| {
             let begin = text.len();
             match format.encode(event, &mut text) {
                 Ok(()) => {
+                    if ends.is_empty() {
+                        // The others grow about as much as the first, so the text is rarely moved.
+                        let expected = size.saturating_mul(text.len()) / event.json().len().max(1);
+                        text.reserve_exact((expected + expected / 16).min(size.saturating_mul(MAX_GROWTH)));
+                    }
                     ends.push(text.len());
                     encoded.push(event.clone());
                     None

@@ -38,8 +38,7 @@ pub(super) fn write(out: &mut Vec<u8>, value: &impl Serialize) -> Result<(), Uns
     serde_json::to_writer(&mut *out, value)
         .map_err(|error| Unsendable(format!("the event cannot be written as JSON: {error}")))?;
     let written = out.get(begin..).unwrap_or_default();
-    // Nearly all events are plain ASCII. A loop without an early exit checks many bytes at once.
-    if written.iter().fold(true, |is_plain, byte| is_plain & (b' '..=b'~').contains(byte)) {
+    if escape::is_plain(written) {
         return Ok(());
     }
     if written.contains(&b'\n') {
