@@ -27,9 +27,20 @@ fn a_seed_always_gives_the_same_run() {
     assert_eq!(first, second);
 }
 
+/// Runs a seed that once showed a fault.
+fn assert_no_violation(seed: &str) {
+    let run = lab::run(&["simulate", "--seeds", "1", "--seed", seed, "--without-planted-faults"]);
+    assert!(run.status.success(), "seed {seed}: {}", run.figures);
+    assert_eq!((&run.figures["seeds"], &run.figures["violations"]), (&Value::from(1), &Value::from(0)));
+}
+
 #[test]
 fn a_leader_that_learns_of_a_newer_vote_just_before_it_sends_a_snapshot_keeps_running() {
-    let run = lab::run(&["simulate", "--seeds", "1", "--seed", "557", "--without-planted-faults"]);
-    assert!(run.status.success(), "{}", run.figures);
-    assert_eq!((&run.figures["seeds"], &run.figures["violations"]), (&Value::from(1), &Value::from(0)));
+    assert_no_violation("557");
+}
+
+#[test]
+fn a_former_leader_that_starts_alone_with_a_wrong_clock_ends_no_decision() {
+    assert_no_violation("1131");
+    assert_no_violation("1836");
 }

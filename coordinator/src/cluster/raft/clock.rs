@@ -4,7 +4,7 @@
 //! and is slewed to the wall clocks of the majority. If these differ from it by more than [`TOLERANCE`] for
 //! [`SETTLE_TIME`], the leader proposes a command that sets the ledger's clock, which leaves decisions as much time
 //! as they had. Wall clocks are trusted immediately only after a start, when no node knows how much time has
-//! passed.
+//! passed, and never before a majority has answered.
 
 use super::machine_time as clock;
 use crate::simulation::{PlantedFault, is_planted};
@@ -12,7 +12,7 @@ use netguard_core::{ledger::Ledger, shard::NodeId, time::Timestamp};
 use netguard_proto::peer::PingResponse;
 use std::{
     cmp::Ordering,
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicI64, Ordering::Relaxed},
@@ -34,7 +34,8 @@ const SLEW_DIVISOR: Micros = 1_000;
 const SETTLE_TIME: Micros = 10 * SECOND;
 /// Time after which the last known wall clock of a member is dropped.
 const CLOCK_EXPIRY: Micros = 3 * SECOND;
-/// Time for which a new leader waits for a majority that agrees after a start. Then it takes the earliest known clock.
+/// Time for which a new leader waits for a majority that agrees after a start. Then it takes the earliest clock of a
+/// majority.
 const MAJORITY_WAIT: Micros = SECOND;
 
 /// The clocks of one machine. Tests can change the wall clock.
@@ -93,6 +94,8 @@ struct ClockState {
     clock_set_at: u64,
     /// Wall clocks of other members, and when each was received by the steady clock.
     wall_clocks: BTreeMap<NodeId, (Micros, Micros)>,
+    /// Members that answer without their wall clock, as NetGuard 0.1.0 does.
+    without_clock: BTreeSet<NodeId>,
     agreed: Option<Agreement>,
     updated_at: Option<Micros>,
     leads_since: Option<Micros>,
@@ -172,6 +175,9 @@ impl ClusterClock {
         let mut state = self.state();
         if let Some(wall) = answer.wall_clock.and_then(|wall| Micros::try_from(wall).ok()) {
             state.wall_clocks.insert(node, (wall - then, steady));
+            state.without_clock.remove(&node);
+        } else {
+            state.without_clock.insert(node);
         }
         if let Some(time) = answer.cluster_time.and_then(|time| Micros::try_from(time).ok())
             && answer.leader == node
@@ -203,6 +209,8 @@ impl ClusterClock {
             state.time = match state.agreed {
                 Some(agreed) => Some(agreed.ahead.max(committed)),
                 None if steady - since < MAJORITY_WAIT => None,
+                // A former leader leads again at its start, even alone, and perhaps with the only wrong clock.
+                None if !state.has_heard_majority(self.node_id, voters) => None,
                 // A time that is too early prolongs decisions; one that is too late would end them at once.
                 None => {
                     let walls = state.wall_clocks.values().map(|(ahead, _)| *ahead).chain([wall]);
@@ -256,6 +264,14 @@ impl ClockState {
         let reference = self.agreed.map(|agreed| agreed.ahead).or(self.time).unwrap_or(wall);
         clocks.values_mut().for_each(|ahead| *ahead -= reference);
         self.clocks = ClockDifferences { has_majority: self.agreed.is_some(), ahead: clocks };
+    }
+
+    /// Returns whether this node and those that have answered are a majority.
+    fn has_heard_majority(&self, own: NodeId, voters: &[NodeId]) -> bool {
+        let is_heard = |node: &&NodeId| {
+            **node == own || self.wall_clocks.contains_key(node) || self.without_clock.contains(node)
+        };
+        voters.iter().filter(is_heard).count() * 2 > voters.len()
     }
 
     /// Adopts the ledger's clock after a command has set it, and goes back to the old time if such a command was
@@ -326,6 +342,26 @@ mod tests {
         };
         ledger.apply(7, &set);
         assert_eq!((hours(&clock, &ledger), hours(&follower, &ledger)), (5, 5));
+    }
+
+    #[test]
+    fn after_a_start_a_leader_does_not_trust_its_own_clock_alone() {
+        let hour = 3_600 * SECOND;
+        let hours_ahead = |answer: Option<PingResponse>| {
+            let machine = MachineClock::default();
+            machine.advance(8 * hour);
+            let leader = ClusterClock::new(1, machine);
+            leader.state().leads_since = Some(clock::steady() - 2 * MAJORITY_WAIT);
+            if let Some(answer) = answer {
+                leader.observe_ping(2, &answer, Duration::ZERO);
+            }
+            leader.update(&[1, 2, 3], true, &Ledger::new());
+            leader.stamp().map(|time| (micros(time) - clock::wall() + hour / 2) / hour)
+        };
+        assert_eq!(hours_ahead(None), None);
+        let wall_clock = u64::try_from(clock::wall()).ok();
+        assert_eq!(hours_ahead(Some(PingResponse { wall_clock, ..PingResponse::default() })), Some(0));
+        assert_eq!(hours_ahead(Some(PingResponse::default())), Some(8), "0.1.0 sends no clock");
     }
 
     #[test]
