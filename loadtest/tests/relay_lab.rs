@@ -23,7 +23,7 @@ fn debians_systems_get_every_event_once() {
 
 #[test]
 fn people_get_one_message_about_many_attackers() {
-    let Some(figures) = run(&["alerts", "--alerts", "5", "--outage", "0s", "--attackers", "2000"]) else {
+    let Some(figures) = run(&["alerts", "--alerts", "45", "--outage", "0s", "--attackers", "2000"]) else {
         return;
     };
     // A busy machine may miss the goal for the latency, which `make relay-test` checks.

@@ -9,7 +9,7 @@ use crate::{
     world::{World, benchmark_address},
 };
 use anyhow::Context;
-use netguard_client::enrolment::enrol_client;
+use netguard_client::enrolment::{EnrollError, enrol_client};
 use netguard_core::{identity::Role, trace::TraceParent};
 use netguard_daemon::{client, identity::JoinToken};
 use netguard_proto::{
@@ -23,7 +23,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::sync::mpsc;
-use tonic::{Code, Status, Streaming, transport::Channel};
+use tonic::{Streaming, transport::Channel};
 
 /// Attackers in a batch.
 const ATTACKERS: u32 = 50;
@@ -31,7 +31,7 @@ const ATTACKERS: u32 = 50;
 const MAX_UNACKNOWLEDGED: u64 = 128;
 
 /// Time limit until a coordinator accepts another enrolment of this host.
-const ENROLMENT_TIMEOUT: Duration = Duration::from_secs(120);
+const ENROLMENT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An enrolled sensor that has a connection to a coordinator.
 #[derive(Debug)]
@@ -55,8 +55,8 @@ impl EnrolledSensor {
         let identity = loop {
             let token: JoinToken = token.parse()?;
             match enrol_client(&server, token.into(), Role::Sensor, None, &directory).await {
-                // Coordinators accept only some attempts of an address in a minute.
-                Err(error) if is_rate_limited(&error) && Instant::now() < deadline => {
+                // After 40 attempts of an address, a coordinator accepts only two a second.
+                Err(error) if error.is::<EnrollError>() && Instant::now() < deadline => {
                     tokio::time::sleep(Duration::from_secs(1)).await;
                 }
                 result => break result?,
@@ -102,9 +102,4 @@ impl ReportingSensor {
             _ => 0,
         })
     }
-}
-
-fn is_rate_limited(error: &anyhow::Error) -> bool {
-    let is_limit = |status: &Status| status.code() == Code::ResourceExhausted;
-    error.chain().any(|cause| cause.downcast_ref().is_some_and(is_limit))
 }
