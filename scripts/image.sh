@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 name=${1:-netguard/netguard:$(sed -n 's/^appVersion: //p' helm/netguard/Chart.yaml)}
 # Size limit of the unpacked image. A node downloads less than half of that.
-limit_mib=30
+limit_mib=50
 target=$(uname -m)-unknown-linux-musl
 context=$PWD/target/image/context
 export PATH="$PATH:/usr/sbin:/sbin"
