@@ -17,12 +17,14 @@ use std::{future::pending, time::Duration};
 use tokio::{
     sync::watch,
     task::JoinSet,
-    time::{sleep, timeout},
+    time::{Instant, sleep, timeout, timeout_at},
 };
 
 pub(super) const KIND: &str = "cluster_unreachable";
 /// Pause between two attempts at a channel.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
+/// Time for which the answers of channels are awaited after contact has returned.
+const ANSWER_WAIT: Duration = Duration::from_secs(2);
 /// Time limit for sending the message that the cluster can be reached again.
 const END_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
@@ -52,6 +54,11 @@ pub(super) async fn run(
                 },
                 Some(channel) = attempts.join_next() => notified.extend(channel.ok()),
             }
+        }
+        // A channel may have the message although its answer has not arrived yet. It has to get the end, too.
+        let deadline = Instant::now() + ANSWER_WAIT;
+        while let Ok(Some(channel)) = timeout_at(deadline, attempts.join_next()).await {
+            notified.extend(channel.ok());
         }
         attempts.abort_all();
         // Some attempts may have succeeded before they were aborted.
