@@ -72,7 +72,8 @@ def main(written, own):
     # The same files, of which the first one is of an earlier version.
     first = list(copy_files(directory, mixed))[0]
     table = pyarrow.parquet.ParquetFile(first).read()
-    pyarrow.parquet.write_table(table.drop_columns(ADDED_LATER), first)
+    # The default is Snappy, whose library Spark cannot load once `make image` has installed musl.
+    pyarrow.parquet.write_table(table.drop_columns(ADDED_LATER), first, compression="zstd")
     compare(mixed)
     ids = duckdb.sql(f"SELECT id, count(*) FROM read_parquet('{directory}/events/*/*.parquet', union_by_name = true) GROUP BY id").fetchall()
     print(json.dumps(dict(ids)))
