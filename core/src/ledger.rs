@@ -89,7 +89,7 @@ pub use content::{
     MAX_CONTENTS,
 };
 pub use decisions::{
-    EndReason, EndedDecision, MAX_DECISIONS, MAX_DECISIONS_IN_OUTCOME, MAX_ENDED, MAX_UNBLOCK,
+    EndReason, EndedDecision, MAX_DECISIONS, MAX_DECISIONS_IN_OUTCOME, MAX_ENDED, MAX_UNBLOCK, Recency,
 };
 pub use detections::{Detection, MAX_DETECTION_SOURCES, MAX_DETECTIONS};
 pub use digest::SetDigest;

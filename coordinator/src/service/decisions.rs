@@ -7,7 +7,7 @@ pub(crate) use search::Search;
 use super::{Service, error::ServiceError};
 use netguard_core::{
     decision::{Decision, DecisionId, Origin, Verb},
-    ledger::{Claim, Ledger},
+    ledger::{Claim, Ledger, Recency},
     net::Prefix,
     rollout::RolloutId,
     time::Timestamp,
@@ -58,11 +58,8 @@ pub(crate) struct DecisionQuery {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PageEnd {
     Id(DecisionId),
-    Age(Age),
+    Recency(Recency),
 }
-
-/// The order of decisions by their age. The revision and the id order those of the same time.
-type Age = (Timestamp, u64, DecisionId);
 
 /// A decision with what the ledger knows besides.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -90,7 +87,9 @@ impl fmt::Display for PageEnd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Id(id) => id.fmt(f),
-            Self::Age((at, revision, id)) => write!(f, "{}.{revision}.{id}", at.as_micros()),
+            Self::Recency(Recency { created_at, revision, id }) => {
+                write!(f, "{}.{revision}.{id}", created_at.as_micros())
+            }
         }
     }
 }
@@ -105,7 +104,8 @@ impl FromStr for PageEnd {
         let (revision, id) = rest.split_once('.').ok_or(NoPageEnd)?;
         let number = |text: &str| text.parse::<u64>().map_err(|_| NoPageEnd);
         let id = id.parse().map_err(|_| NoPageEnd)?;
-        Ok(Self::Age((Timestamp::from_micros(number(at)?), number(revision)?, id)))
+        let created_at = Timestamp::from_micros(number(at)?);
+        Ok(Self::Recency(Recency { created_at, revision: number(revision)?, id }))
     }
 }
 
@@ -125,8 +125,23 @@ impl DecisionQuery {
             && self.search.matches(ledger, decision, buffer)
     }
 
+    /// Returns whether every decision matches, so that none has to be read to find out.
+    fn matches_all(&self) -> bool {
+        let Self { overlapping, verb, origin, without_simulated, kind, sensor, search, .. } = self;
+        overlapping.is_none()
+            && verb.is_none()
+            && origin.is_none()
+            && !without_simulated
+            && kind.is_none()
+            && sensor.is_none()
+            && search.is_empty()
+    }
+
     /// Returns the number of decisions that match.
     fn count(&self, ledger: &Ledger) -> usize {
+        if self.matches_all() {
+            return ledger.decision_count();
+        }
         let mut buffer = String::new();
         ledger.decisions().filter(|decision| self.matches(ledger, decision, &mut buffer)).count()
     }
@@ -178,7 +193,7 @@ fn page(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
     }
     let limit = page_size(query.limit, DEFAULT_PAGE, MAX_PAGE);
     let after = match query.after {
-        Some(PageEnd::Id(id) | PageEnd::Age((.., id))) => Some(id),
+        Some(PageEnd::Id(id) | PageEnd::Recency(Recency { id, .. })) => Some(id),
         None => None,
     };
     let (mut decisions, mut bytes): (Vec<ListedDecision>, usize) = (Vec::new(), 0);
@@ -202,44 +217,63 @@ fn page(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
 /// Returns the newest decisions that are older than the previous page, newest first.
 fn newest(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
     let limit = page_size(query.limit, DEFAULT_PAGE, MAX_PAGE);
-    // The heap has the oldest kept decision on top, which makes space for a newer one: the ledger may contain
-    // thousands of times as many decisions as the response.
-    let mut kept = BinaryHeap::with_capacity(limit.min(ledger.decision_count()) + 1);
-    let (mut total, mut has_more, mut buffer) = (0, false, String::new());
-    for decision in ledger.decisions() {
-        if !query.matches(ledger, decision, &mut buffer) {
-            continue;
-        }
-        total += 1;
-        let age: Age = (decision.created_at, decision.revision, decision.id);
-        if matches!(query.after, Some(PageEnd::Age(last)) if age >= last) {
-            continue;
-        }
-        kept.push(Reverse(age));
-        if kept.len() > limit {
-            kept.pop();
-            has_more = true;
-        }
-    }
-    let (mut decisions, mut bytes, mut last) = (Vec::new(), 0, None);
-    for Reverse(age) in kept.into_sorted_vec() {
-        let Some(decision) = ledger.decision(age.2) else { continue };
+    let before = match query.after {
+        Some(PageEnd::Recency(last)) => Some(last),
+        Some(PageEnd::Id(_)) | None => None,
+    };
+    // One decision more than the page has shows that there is another page.
+    let (found, total) = if query.matches_all() {
+        (ledger.newest_decisions(before).take(limit + 1).collect(), ledger.decision_count())
+    } else {
+        search_newest(ledger, query, before, limit + 1)
+    };
+    let (mut decisions, mut bytes) = (Vec::new(), 0);
+    for decision in found.iter().take(limit) {
         let listed = ListedDecision::new(ledger, decision);
         bytes += listed.message_bytes();
         if bytes >= MAX_PAGE_BYTES {
-            has_more = true;
             break;
         }
         decisions.push(listed);
-        last = Some(PageEnd::Age(age));
     }
+    let last = decisions.last().map(|last| PageEnd::Recency(Recency::from(&last.decision)));
     DecisionPage {
+        next: last.filter(|_| found.len() > decisions.len()),
         decisions,
         revision: ledger.revision(),
-        next: last.filter(|_| has_more),
         total: query.with_total.then_some(total),
         stopped: Vec::new(),
     }
+}
+
+/// Returns up to `most` decisions that match and are older than `before`, newest first, and the number of all that match.
+/// It reads every decision, which is fastest in the order of their ids.
+fn search_newest<'a>(
+    ledger: &'a Ledger,
+    query: &DecisionQuery,
+    before: Option<Recency>,
+    most: usize,
+) -> (Vec<&'a Decision>, usize) {
+    // The heap has the oldest kept decision on top, which makes space for a newer one: the ledger may contain
+    // thousands of times as many decisions as the response.
+    let mut kept = BinaryHeap::with_capacity(most.min(ledger.decision_count()));
+    let (mut total, mut buffer) = (0, String::new());
+    for decision in ledger.decisions().filter(|decision| query.matches(ledger, decision, &mut buffer)) {
+        total += 1;
+        let recency = Recency::from(decision);
+        if before.is_some_and(|before| recency >= before) {
+            continue;
+        }
+        if kept.len() < most {
+            kept.push(Reverse(recency));
+        } else if let Some(mut oldest) = kept.peek_mut()
+            && oldest.0 < recency
+        {
+            oldest.0 = recency;
+        }
+    }
+    let newest_first = kept.into_sorted_vec().into_iter();
+    (newest_first.filter_map(|Reverse(recency)| ledger.decision(recency.id)).collect(), total)
 }
 
 impl Service {
@@ -325,6 +359,24 @@ pub(super) mod tests {
             after = Some(next);
         }
         assert_eq!(seen, (1..=25).rev().collect::<Vec<u64>>());
+    }
+
+    #[test]
+    fn a_search_that_finds_everything_has_the_same_pages_as_no_search() {
+        let ledger = ledger_with_blocks(25);
+        for limit in [1, 5, 7, 25, 26] {
+            let mut all = DecisionQuery { limit, newest: true, with_total: true, ..DecisionQuery::default() };
+            loop {
+                let searched = DecisionQuery { search: Search::parse("test").unwrap(), ..all.clone() };
+                let shown = page(&ledger, &all);
+                assert!(!shown.decisions.is_empty());
+                assert_eq!(page(&ledger, &searched), shown);
+                all.after = shown.next;
+                if all.after.is_none() {
+                    break;
+                }
+            }
+        }
     }
 
     #[test]

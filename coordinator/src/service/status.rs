@@ -104,7 +104,7 @@ impl Service {
         let ledger = shared.consensus.ledger();
         let view = shared.consensus.cluster().borrow().clone();
         let clocks = shared.consensus.clock_differences();
-        let simulated = ledger.decisions().filter(|decision| decision.is_simulated()).count();
+        let simulated = ledger.simulated_count();
         let responders = fleet.agents.values().filter(|agent| agent.role == Role::Responder.name());
         let connected = responders.filter(|agent| agent.connected);
         let [sensors, responders] = [Role::Sensor, Role::Responder]

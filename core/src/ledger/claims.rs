@@ -221,7 +221,7 @@ impl Ledger {
         if (decision.expires_at, decision.origin) != (live.expires_at, live.origin) {
             return self.reinsert_decision(context, decision);
         }
-        self.decisions.live.insert_mut(decision.id, decision.clone());
+        self.decisions.put(decision.clone());
         decision
     }
 

@@ -10,7 +10,7 @@ use crate::{
     rollout::RolloutId,
     time::Timestamp,
 };
-use rpds::RedBlackTreeMapSync;
+use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, time::Duration};
 
@@ -57,6 +57,20 @@ pub enum EndReason {
     },
 }
 
+/// The place of a decision among all, from the oldest to the newest. The revision and the id order those of the same time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Recency {
+    pub created_at: Timestamp,
+    pub revision: u64,
+    pub id: DecisionId,
+}
+
+impl From<&Decision> for Recency {
+    fn from(decision: &Decision) -> Self {
+        Self { created_at: decision.created_at, revision: decision.revision, id: decision.id }
+    }
+}
+
 /// The live decisions, at most one for each verb and target, and those that ended last.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Decisions {
@@ -71,6 +85,8 @@ pub(crate) struct Decisions {
     /// Prefix lengths of the sources in `by_target`, counted once for each verb.
     #[serde(skip)]
     pub(crate) lengths: PrefixLengths,
+    #[serde(skip)]
+    pub(crate) by_recency: RedBlackTreeSetSync<Recency>,
 }
 
 impl Decisions {
@@ -81,6 +97,7 @@ impl Decisions {
     pub(super) fn index(&mut self) -> Result<(), LedgerError> {
         self.by_target = RedBlackTreeMapSync::new_sync();
         self.lengths = PrefixLengths::default();
+        self.by_recency = self.live.values().map(Recency::from).collect();
         for (id, target, verb) in self.live.values().map(|d| (d.id, d.target, d.verb)).collect::<Vec<_>>() {
             self.add_to_index(target, verb, id);
         }
@@ -89,6 +106,24 @@ impl Decisions {
         } else {
             Err(LedgerError::Damaged("there are two decisions about one target"))
         }
+    }
+
+    /// Stores a live decision. Replaces the one with the same id, which has the same target and verb.
+    pub(super) fn put(&mut self, decision: Decision) {
+        let (before, recency) = (self.live.get(&decision.id).map(Recency::from), Recency::from(&decision));
+        if before != Some(recency) {
+            if let Some(before) = before {
+                self.by_recency.remove_mut(&before);
+            }
+            self.by_recency.insert_mut(recency);
+        }
+        self.live.insert_mut(decision.id, decision);
+    }
+
+    fn remove(&mut self, decision: &Decision) {
+        self.live.remove_mut(&decision.id);
+        self.by_recency.remove_mut(&Recency::from(decision));
+        self.remove_from_index(decision.target, decision.verb);
     }
 
     fn add_to_index(&mut self, target: Target, verb: Verb, id: DecisionId) {
@@ -179,7 +214,7 @@ impl Ledger {
         }
         self.derived.expiries.insert_mut((decision.expires_at, Expiry::Decision(decision.id)));
         self.decisions.add_to_index(decision.target, decision.verb, decision.id);
-        self.decisions.live.insert_mut(decision.id, decision.clone());
+        self.decisions.put(decision.clone());
         decision
     }
 
@@ -196,8 +231,7 @@ impl Ledger {
             let Some(decision) = self.decisions.live.get(id).cloned() else { continue };
             let entry = self.entry(&decision);
             rollouts.extend(entry.rollout);
-            self.decisions.live.remove_mut(id);
-            self.decisions.remove_from_index(decision.target, decision.verb);
+            self.decisions.remove(&decision);
             self.derived.expiries.remove_mut(&(decision.expires_at, Expiry::Decision(*id)));
             self.rollouts.assign(*id, None);
             self.forget_claims(*id);

@@ -222,7 +222,7 @@ impl Ledger {
         }
         if (merged.expires_at, merged.origin) == (live.expires_at, live.origin) && pending.is_none() {
             // The change is only visible to people. It does not affect responders, so there is no new revision.
-            self.decisions.live.insert_mut(merged.id, merged.clone());
+            self.decisions.put(merged.clone());
             return Outcome::Decisions(vec![merged]);
         }
         let merged = self.insert_decision(context, merged);

@@ -2,7 +2,7 @@
 
 use super::{
     Admins, Agent, AllowlistEntry, AuditEntry, AuthorityState, Bouncer, EndedDecision, Entry, NeverBlockList,
-    PolicyVersion, Removal, RequestId, SetDigest, Token, TokenId,
+    PolicyVersion, Recency, Removal, RequestId, SetDigest, Token, TokenId,
     agents::Registry,
     alerts::AlertState,
     audit::Audit,
@@ -186,6 +186,21 @@ impl Ledger {
     #[must_use]
     pub fn decision_count(&self) -> usize {
         self.decisions.live.size()
+    }
+
+    /// Returns the number of live decisions that are only simulated.
+    #[must_use]
+    pub fn simulated_count(&self) -> usize {
+        let enforced = usize::try_from(self.decisions.digest.count).unwrap_or(usize::MAX);
+        self.decision_count().saturating_sub(enforced)
+    }
+
+    /// Iterates over the live decisions, newest first. With `before`, only over older ones, to continue a list that is read in
+    /// parts.
+    pub fn newest_decisions(&self, before: Option<Recency>) -> impl Iterator<Item = &Decision> {
+        let until = before.map_or(Bound::Unbounded, Bound::Excluded);
+        let older = self.decisions.by_recency.range::<Recency, _>((Bound::Unbounded, until));
+        older.rev().filter_map(|recency| self.decision(recency.id))
     }
 
     #[must_use]

@@ -43,6 +43,10 @@ impl Search {
         Ok(Self { words, has_address })
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.words.is_empty()
+    }
+
     /// Returns whether all words occur in a decision. `buffer` is reused, since there can be very many decisions.
     pub(super) fn matches(&self, ledger: &Ledger, decision: &Decision, buffer: &mut String) -> bool {
         buffer.clear();

@@ -250,6 +250,13 @@ proptest! {
                 prop_assert!(entries.iter().all(|entry| entry.rollout != Some(rollout.id)), "{:?}", rollout);
             }
             prop_assert_eq!(entries.len(), follower.0.len());
+            prop_assert_eq!(one.simulated_count(), one.decisions().filter(|decision| decision.is_simulated()).count());
+            let mut newest_first: Vec<_> = one.decisions().collect();
+            newest_first.sort_by_key(|decision| std::cmp::Reverse(Recency::from(*decision)));
+            for replica in [&one, &two] {
+                prop_assert_eq!(&replica.newest_decisions(None).collect::<Vec<_>>(), &newest_first);
+                prop_assert_eq!(replica.decisions.by_recency.size(), newest_first.len());
+            }
             for entry in &entries {
                 prop_assert_eq!(follower.0.get(&(entry.target, entry.verb)), Some(entry));
             }

@@ -56,7 +56,7 @@ stored! {
         digest: SetDigest,
         new_by_second: Vec<(u64, u32)>,
     }
-    derived { by_target, lengths }
+    derived { by_target, lengths, by_recency }
 }
 
 stored! {
