@@ -41,6 +41,15 @@ pub fn one_line(text: &str) -> Cow<'_, str> {
     Cow::Owned(shown)
 }
 
+/// Escapes `text` as [`one_line`] does, and makes no copy of a text that needs no escape.
+#[must_use]
+pub fn into_one_line(text: String) -> String {
+    match one_line(&text) {
+        Cow::Borrowed(_) => text,
+        Cow::Owned(escaped) => escaped,
+    }
+}
+
 /// Escapes a text of several lines, in which line ends and tabs stay.
 pub fn lines(text: &str) -> String {
     text.split('\n')

@@ -45,7 +45,7 @@ pub use syslog::SyslogHeader;
 pub use target::EventTarget;
 
 use crate::{shard::NodeId, time::Timestamp};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 /// Defines the events with their bodies, names and descriptions. The reference page is generated from the
@@ -72,6 +72,15 @@ macro_rules! events {
                 match self {
                     $(Self::$variant(_) => $name,)*
                     Self::Other(other) => &other.event_type,
+                }
+            }
+
+            /// Reads an event whose type is known already from its object `netguard`. This is several times as fast as reading the
+            /// whole event, of which a copy is kept until the type is certain. `None`: this version cannot read it.
+            pub fn from_body<'de>(event_type: &str, body: impl Deserializer<'de>) -> Option<Self> {
+                match event_type {
+                    $($name => Deserialize::deserialize(body).ok().map(Self::$variant),)*
+                    _ => None,
                 }
             }
         }

@@ -100,7 +100,7 @@ impl Engine {
                     return End::Lost(outcome);
                 },
                 received = events.recv(), if has_space => match received {
-                    Some(received) => received.into_iter().for_each(|event| self.on_event(event)),
+                    Some(received) => self.on_events(received),
                     None => break,
                 },
                 () = self.progress.resumed() => {
@@ -114,12 +114,14 @@ impl Engine {
         self.finish().await
     }
 
-    fn on_event(&mut self, event: RelayEvent) {
+    fn on_events(&mut self, events: Vec<RelayEvent>) {
         let now = Instant::now();
-        if event.is_selected(&self.types) {
-            self.queue.push(event, now);
-        } else {
-            self.queue.skip(event.cursor().to_owned(), now);
+        for event in events {
+            if event.is_selected(&self.types) {
+                self.queue.push(event, now);
+            } else {
+                self.queue.skip(event.cursor().to_owned(), now);
+            }
         }
     }
 

@@ -9,6 +9,7 @@ mod ecs;
 pub(crate) mod fields;
 mod influxdb;
 mod json;
+mod json_object;
 mod kafka;
 mod otlp;
 #[cfg(test)]

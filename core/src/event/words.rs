@@ -3,96 +3,107 @@
 use super::{
     AgentConnection, AgentEvent, AllowlistEvent, BouncerAction, BreakerAction, BreakerEvent, ConditionEvent,
     ContentAction, ContentEvent, DecisionEvent, DetectionEvent, DriftEvent, EnforcedEvent, Event,
-    EventDecision, EventRecord, ExpireEvent, IneffectiveDecision, LogSourceEvent, LossEvent, LostEvent,
-    MembershipEvent, OtherEvent, PersonEvent, ProbeEvent, RefusedEvent, RolloutAction, RolloutEvent,
-    TokenEvent,
+    EventContext, EventDecision, EventRecord, ExpireEvent, IneffectiveDecision, LogSourceEvent, LossEvent,
+    LostEvent, MembershipEvent, OtherEvent, PersonEvent, ProbeEvent, RefusedEvent, RolloutAction,
+    RolloutEvent, TokenEvent,
 };
 use crate::{escape, logs::LogState, time::eve_time};
 use serde_json::Value;
-use std::fmt::{self, Display};
+use std::fmt::{self, Display, Write as _};
+
+/// Bytes that most descriptions need at most, without texts of any length in them.
+const USUAL_LENGTH: usize = 96;
 
 impl EventRecord {
     /// Describes what happened, without the time and the type. The text is one line without control
     /// characters, whatever an attacker put into the event.
     #[must_use]
     pub fn describe(&self) -> String {
-        let mut line = self.describe_event();
-        // A decision names its origin.
-        let names_actor = !matches!(self.event, Event::Decision(_));
-        if let Some(actor) = self.context.actor.as_deref().filter(|actor| names_actor && !actor.is_empty()) {
-            line = format!("{line} by {actor}");
-        }
-        escape::one_line(&line).into_owned()
+        self.event.describe(&self.context)
     }
 
     /// Returns the event as one line, as it is shown while it happens: time of day, type and description.
     #[must_use]
     pub fn line(&self) -> String {
         let line = format!("{} {:<13} {}", self.time_of_day(), self.event.event_type(), self.describe());
-        escape::one_line(&line).into_owned()
+        escape::into_one_line(line)
     }
 
     /// Returns the time of day in UTC, with milliseconds.
     fn time_of_day(&self) -> String {
         eve_time(self.at).get(11..23).unwrap_or_default().to_owned()
     }
+}
 
-    fn describe_event(&self) -> String {
-        match &self.event {
-            Event::Decision(event) => describe_decision(event),
-            Event::Warning(event) => {
+impl Event {
+    /// Describes what happened, as [`EventRecord::describe`] does. Of the context, it reads the actor and the revision.
+    #[must_use]
+    pub fn describe(&self, context: &EventContext) -> String {
+        let mut line = self.describe_body(context);
+        // A decision names its origin.
+        let names_actor = !matches!(self, Self::Decision(_));
+        if let Some(actor) = context.actor.as_deref().filter(|actor| names_actor && !actor.is_empty()) {
+            line.extend([" by ", actor]);
+        }
+        escape::into_one_line(line)
+    }
+
+    fn describe_body(&self, context: &EventContext) -> String {
+        match self {
+            Self::Decision(event) => describe_decision(event),
+            Self::Warning(event) => {
                 format!("{} {} of 100 points{}", event.target, event.score, Because(&event.reason))
             }
-            Event::Detection(event) => {
+            Self::Detection(event) => {
                 let DetectionEvent { target, score, reason, seen_from, .. } = event;
                 let from: Vec<_> = seen_from.iter().map(ToString::to_string).collect();
                 let from =
                     if from.is_empty() { String::new() } else { format!(", seen from {}", from.join(" ")) };
                 format!("{target} {score} of 100 points{from}{}", Because(reason))
             }
-            Event::HeldBack(event) => format!("{}{}", event.decision, Because(&event.held_back_by)),
-            Event::Unblock(event) => {
+            Self::HeldBack(event) => format!("{}{}", event.decision, Because(&event.held_back_by)),
+            Self::Unblock(event) => {
                 format!("{}{}", event.decision, Because(event.lifted_because.as_deref().unwrap_or_default()))
             }
-            Event::Expire(event) => describe_expired(event),
-            Event::Refused(event) => describe_refused(event),
-            Event::Import(event) => format!(
+            Self::Expire(event) => describe_expired(event),
+            Self::Refused(event) => describe_refused(event),
+            Self::Import(event) => format!(
                 "{} new, {} prolonged, {} unchanged, {} refused",
                 event.made, event.prolonged, event.unchanged, event.refused
             ),
-            Event::Enforced(event) => describe_enforced(event, self.context.revision.unwrap_or_default()),
-            Event::NotEffective(event) => match &event.decision {
+            Self::Enforced(event) => describe_enforced(event, context.revision.unwrap_or_default()),
+            Self::NotEffective(event) => match &event.decision {
                 Some(IneffectiveDecision { verb, target, .. }) => {
                     format!("{}: {verb} {target}{}", event.responder, Because(&event.why))
                 }
                 None => format!("{}: {}", event.responder, event.why),
             },
-            Event::Probe(event) => describe_probe(event),
-            Event::Drift(event) => describe_drift(event),
-            Event::Rollout(event) => describe_rollout(event),
-            Event::Breaker(event) => describe_breaker(event),
-            Event::Allowlist(event) => describe_allowlist(event),
-            Event::Policy(event) => format!("version {} mode {}", event.version, event.mode),
-            Event::Agent(event) => describe_agent(event),
-            Event::Token(event) => describe_token(event),
-            Event::Bouncer(event) => match event.action {
+            Self::Probe(event) => describe_probe(event),
+            Self::Drift(event) => describe_drift(event),
+            Self::Rollout(event) => describe_rollout(event),
+            Self::Breaker(event) => describe_breaker(event),
+            Self::Allowlist(event) => describe_allowlist(event),
+            Self::Policy(event) => format!("version {} mode {}", event.version, event.mode),
+            Self::Agent(event) => describe_agent(event),
+            Self::Token(event) => describe_token(event),
+            Self::Bouncer(event) => match event.action {
                 BouncerAction::Added => format!("{} added", event.bouncer),
                 BouncerAction::Removed => format!("{} removed", event.bouncer),
             },
-            Event::Person(event) => describe_person(event),
-            Event::AuditHead(event) => {
+            Self::Person(event) => describe_person(event),
+            Self::AuditHead(event) => {
                 format!("the audit trail up to entry {}: {}", event.last_entry, event.head)
             }
-            Event::Membership(event) => describe_membership(event),
-            Event::Content(event) => describe_content(event),
-            Event::Loss(event) => describe_loss(event),
-            Event::Condition(event) => describe_condition(event),
-            Event::LogSource(event) => describe_log_source(event),
-            Event::Lost(LostEvent { what, count: Some(count) }) => {
+            Self::Membership(event) => describe_membership(event),
+            Self::Content(event) => describe_content(event),
+            Self::Loss(event) => describe_loss(event),
+            Self::Condition(event) => describe_condition(event),
+            Self::LogSource(event) => describe_log_source(event),
+            Self::Lost(LostEvent { what, count: Some(count) }) => {
                 format!("{count} events are missing: {what}")
             }
-            Event::Lost(LostEvent { what, count: None }) => format!("events are missing: {what}"),
-            Event::Other(event) => describe_fields(event),
+            Self::Lost(LostEvent { what, count: None }) => format!("events are missing: {what}"),
+            Self::Other(event) => describe_fields(event),
         }
     }
 }
@@ -280,8 +291,15 @@ fn describe_membership(event: &MembershipEvent) -> String {
 }
 
 fn describe_loss(event: &LossEvent) -> String {
-    let losses: Vec<_> = event.losses.iter().map(|(name, count)| format!("{name} {count}")).collect();
-    format!("{}: {}{}", event.sensor, losses.join(", "), Because(&event.detail))
+    let mut line = String::with_capacity(USUAL_LENGTH + event.detail.len());
+    line.extend([&event.sensor, ": "]);
+    // Writing to a string cannot fail.
+    for (place, (name, count)) in event.losses.iter().enumerate() {
+        line.extend([if place == 0 { "" } else { ", " }, name, " "]);
+        let _ = write!(line, "{count}");
+    }
+    let _ = write!(line, "{}", Because(&event.detail));
+    line
 }
 
 fn describe_condition(event: &ConditionEvent) -> String {

@@ -7,7 +7,7 @@ use super::Unsendable;
 use crate::event::RelayEvent;
 use netguard_core::{
     escape,
-    event::EventRecord,
+    event::{Event, EventContext},
     net::Prefix,
     time::{Timestamp, parse_eve_time},
 };
@@ -54,6 +54,8 @@ impl From<String> for Text<'_> {
 pub(crate) struct EventFields<'a> {
     top: TopFields<'a>,
     inner: InnerFields<'a>,
+    /// Whether `inner` could be read. If not, it is empty.
+    has_inner: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -106,6 +108,7 @@ pub(crate) struct InnerFields<'a> {
     pub(crate) coordinator: Option<u64>,
     pub(crate) log_index: Option<u64>,
     pub(crate) after_commit_us: Option<u64>,
+    revision: Option<u64>,
     #[serde(borrow)]
     expires_at: Option<Text<'a>>,
     score: Option<u64>,
@@ -136,8 +139,8 @@ impl<'a> EventFields<'a> {
         }
         // A newer coordinator may use one of these names for another type of value. The object is then sent
         // unchanged, without second names for its fields.
-        let inner = top.netguard.and_then(|inner| serde_json::from_str(inner.get()).ok()).unwrap_or_default();
-        Ok(Self { top, inner })
+        let inner = top.netguard.and_then(|inner| serde_json::from_str(inner.get()).ok());
+        Ok(Self { top, has_inner: inner.is_some(), inner: inner.unwrap_or_default() })
     }
 
     pub(crate) fn event_type(&self) -> &str {
@@ -224,22 +227,19 @@ impl<'a> EventFields<'a> {
             "expire" => self.describe_end(),
             _ => None,
         };
-        match described {
-            Some(text) => Ok(match escape::one_line(&text) {
-                Cow::Borrowed(_) => text,
-                Cow::Owned(escaped) => escaped,
-            }),
-            None => self.describe_other(event),
+        match described.map(escape::into_one_line).or_else(|| self.describe_other()) {
+            Some(text) => Ok(text),
+            None => Ok(event.record()?.describe()),
         }
     }
 
-    /// Describes an event from its known fields. [`RelayEvent::record`] would also search for unknown ones, which takes
-    /// several times as long, and would keep the result in memory.
-    fn describe_other(&self, event: &RelayEvent) -> Result<String, Unsendable> {
-        let body = serde_json::from_str(event.json())
-            .map_err(|_| Unsendable("the event cannot be read".to_owned()))?;
-        let context = self.top.netguard.and_then(|inner| serde_json::from_str(inner.get()).ok());
-        Ok(EventRecord::new(self.at()?, context.unwrap_or_default(), body).describe())
+    /// Describes an event that this version can read. [`RelayEvent::record`] would also search for unknown fields, which takes
+    /// many times as long, and would keep the result in memory.
+    fn describe_other(&self) -> Option<String> {
+        let body = self.top.netguard.filter(|_| self.has_inner)?;
+        let (actor, revision) = (self.inner.actor.as_deref().map(str::to_owned), self.inner.revision);
+        let context = EventContext { actor, revision, ..EventContext::default() };
+        Some(Event::from_body(self.event_type(), body)?.describe(&context))
     }
 
     fn describe_decision(&self) -> Option<String> {
