@@ -222,6 +222,9 @@ async fn start_console(
     drain: &Drain,
 ) -> anyhow::Result<Option<String>> {
     raise_version(coordinator).await?;
+    if cfg!(feature = "without-console") {
+        return Ok(None);
+    }
     let identity = coordinator.local_identity(Role::Console, AGENT_ID).await?;
     identity.store(&config.data_dir.join("identity"))?;
     // Whatever was started before an error stops with it.

@@ -14,6 +14,7 @@ const SEEN_P99: f64 = 1_000.0;
 const PAGES_PER_CORE: f64 = 500.0;
 const LISTS_PER_CORE: f64 = 1_500.0;
 const RESIDENT_MIB: f64 = 20.0;
+const IMAGE_GROWTH_MIB: f64 = 4.0;
 
 /// Number of requests that the console answers for each second of its processor time.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -43,6 +44,7 @@ pub(super) struct ConsoleFigures {
     /// Number of tools that answered an MCP client.
     pub(super) tools_answered: usize,
     pub(super) resident_mib: f64,
+    pub(super) image_growth_mib: Option<f64>,
     /// Checks that did not run because their third-party program is missing.
     pub(super) not_run: Vec<&'static str>,
 }
@@ -95,6 +97,9 @@ impl ConsoleFigures {
             rows.push(none("answers whose markup was rendered", held.unsafe_answers));
         }
         rows.push(at_most("memory of the console at rest", self.resident_mib, RESIDENT_MIB, "MiB"));
+        if let Some(growth) = self.image_growth_mib {
+            rows.push(at_most("growth of the image", growth, IMAGE_GROWTH_MIB, "MiB"));
+        }
         rows
     }
 
