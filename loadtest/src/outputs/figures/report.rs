@@ -22,6 +22,8 @@ pub(super) struct OutputFigures {
     events: u64,
     events_per_cpu_second: f64,
     rsyslog_events_per_cpu_second: f64,
+    /// The same if rsyslog also writes documents in ECS. The goal is about the former.
+    rsyslog_ecs_events_per_cpu_second: f64,
     /// While `events` waited for an unreachable target: the peak memory, and the time until the target had all
     /// events.
     waiting_mib: f64,
@@ -44,7 +46,7 @@ impl OutputFigures {
     pub(super) fn of(
         args: &OutputsArgs,
         relay: Trial,
-        rsyslog: Trial,
+        (rsyslog, rsyslog_ecs_events_per_cpu_second): (Trial, f64),
         most: Trial,
         dead: Influence,
         enforcement: Enforcement,
@@ -54,6 +56,7 @@ impl OutputFigures {
             events: args.events,
             events_per_cpu_second: relay.events_per_cpu_second,
             rsyslog_events_per_cpu_second: rsyslog.events_per_cpu_second,
+            rsyslog_ecs_events_per_cpu_second,
             waiting_mib: relay.waiting_mib,
             rsyslog_waiting_mib: rsyslog.waiting_mib,
             waiting_seconds: relay.waiting_seconds,
@@ -140,6 +143,12 @@ impl OutputFigures {
             // Writing to a string cannot fail.
             let _ = writeln!(table, "| {what} | {result} | {goal} |");
         }
+        let peer = self.rsyslog_ecs_events_per_cpu_second;
+        let ratio = self.events_per_cpu_second / peer;
+        let _ = writeln!(
+            table,
+            "| the first row, if rsyslog writes the same documents in ECS | {ratio:.1} × rsyslog ({peer:.0}) | – |"
+        );
         table
     }
 }
@@ -155,6 +164,7 @@ mod tests {
             events: 200_000,
             events_per_cpu_second: 200.0,
             rsyslog_events_per_cpu_second: 100.0,
+            rsyslog_ecs_events_per_cpu_second: 50.0,
             waiting_mib: 20.0,
             rsyslog_waiting_mib: 100.0,
             waiting_seconds: 3.0,
@@ -168,6 +178,7 @@ mod tests {
             enforced_while_most_wait_ms: 105.0,
         };
         assert!(figures.goals().iter().all(|(_, _, _, is_met)| *is_met), "{}", figures.table());
+        assert!(figures.table().contains("| 4.0 × rsyslog (50) | – |"), "{}", figures.table());
         let worse = OutputFigures { most_waiting_mib: 40.0, waiting_seconds: 9.0, ..figures };
         let missed: Vec<_> = worse.goals().iter().map(|(_, _, _, is_met)| *is_met).collect();
         assert_eq!(missed, [true, true, false, false, true, true, true]);

@@ -18,43 +18,70 @@ const CHUNK: u64 = 1_000;
 /// Time limit for rsyslog to read the received events into memory.
 const SETTLING_TIME: Duration = Duration::from_secs(3);
 
-pub(super) async fn measure(world: &World, args: &OutputsArgs) -> anyhow::Result<Trial> {
+/// What rsyslog does with an event.
+#[derive(Debug, Clone, Copy)]
+enum Job {
+    /// It passes the line on without reading it, which is the least that it can do.
+    PassOn,
+    /// It reads the JSON, and writes the same document in ECS as a relay, with the id of the event.
+    WriteEcs,
+}
+
+/// Measures rsyslog while it passes lines on. Also returns its events for each second of processor time if it writes ECS.
+pub(super) async fn measure(world: &World, args: &OutputsArgs) -> anyhow::Result<(Trial, f64)> {
     let mut target = BulkTarget::start().await?;
     let place = Place::create(world, &args.tools, "rsyslog")?;
-    let mut process = start(&place, target.port(), args.events).await?;
-    let used = processor_time(process.pid())?;
-    send(args.events).await?;
-    wait_until_arrived(&target, args.events).await?;
-    let used = processor_time(process.pid())?.saturating_sub(used);
-    process.stop();
+    let events_per_cpu_second = measure_speed(&place, &target, args.events, Job::PassOn).await?;
+    let documents_per_cpu_second = measure_speed(&place, &target, args.events, Job::WriteEcs).await?;
 
+    let before = target.events();
     target.stop();
-    let mut process = start(&place, target.port(), args.events).await?;
+    let mut process = start(&place, target.port(), args.events, Job::PassOn).await?;
     send(args.events).await?;
     tokio::time::sleep(SETTLING_TIME).await;
     target.listen().await?;
-    let took = wait_until_arrived(&target, 2 * args.events).await?;
+    let took = wait_until_arrived(&target, before + args.events).await?;
     process.check()?;
     let trial = Trial {
-        events_per_cpu_second: args.events as f64 / used.as_secs_f64().max(f64::MIN_POSITIVE),
+        events_per_cpu_second,
         waiting_seconds: took.as_secs_f64(),
         waiting_mib: peak_mib(process.pid())?,
     };
     println!("{} events waited: {:.1} s, {:.1} MiB", args.events, trial.waiting_seconds, trial.waiting_mib);
-    Ok(trial)
+    Ok((trial, documents_per_cpu_second))
+}
+
+/// Returns the number of events for each second of processor time.
+async fn measure_speed(place: &Place, target: &BulkTarget, events: u64, job: Job) -> anyhow::Result<f64> {
+    let mut process = start(place, target.port(), events, job).await?;
+    let (before, used) = (target.events(), processor_time(process.pid())?);
+    send(events).await?;
+    wait_until_arrived(target, before + events).await?;
+    let used = processor_time(process.pid())?.saturating_sub(used);
+    process.stop();
+    Ok(events as f64 / used.as_secs_f64().max(f64::MIN_POSITIVE))
 }
 
 /// Starts rsyslog with the largest batches that its documentation recommends, and without limits for senders.
-async fn start(place: &Place, target: u16, events: u64) -> anyhow::Result<Process> {
+async fn start(place: &Place, target: u16, events: u64, job: Job) -> anyhow::Result<Process> {
+    let (templates, parser, document) = match job {
+        Job::PassOn => (r#"template(name="raw" type="string" string="%rawmsg%")"#, "", r#"template="raw""#),
+        Job::WriteEcs => (
+            include_str!("rsyslog_ecs.conf"),
+            r#"action(type="mmjsonparse" cookie="" useRawMsg="on")"#,
+            r#"template="ecs" writeoperation="create" dynBulkId="on" bulkId="id""#,
+        ),
+    };
     let settings = format!(
         r#"global(workDirectory="{own}" maxMessageSize="64k")
 module(load="imptcp")
 module(load="omelasticsearch")
-template(name="raw" type="string" string="%rawmsg%")
+{templates}
 input(type="imptcp" address="127.0.0.1" port="{PORT}" ruleset="send")
 ruleset(name="send" queue.type="LinkedList" queue.filename="waiting" queue.size="{size}" queue.lightDelayMark="0"
   queue.fullDelayMark="0" queue.dequeueBatchSize="3000" queue.maxDiskSpace="4g") {{
-  action(type="omelasticsearch" server="127.0.0.1" serverport="{target}" template="raw" searchIndex="netguard" searchType=""
+  {parser}
+  action(type="omelasticsearch" server="127.0.0.1" serverport="{target}" {document} searchIndex="netguard" searchType=""
     bulkmode="on" maxbytes="5m" action.resumeRetryCount="-1")
 }}
 "#,
