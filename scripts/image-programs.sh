@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the program of the container image with and without the web console, in target/image-programs.
-# `netguard-lab console --image-programs target/image-programs` compares their sizes. Needs what `make image` installs.
+# `netguard-lab console --image-programs target/image-programs` compares their sizes.
+# Run `make image` once first: it installs musl-tools and the Rust target.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 target=$(uname -m)-unknown-linux-musl

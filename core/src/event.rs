@@ -75,8 +75,8 @@ macro_rules! events {
                 }
             }
 
-            /// Reads an event whose type is known already from its object `netguard`. This is several times as fast as reading the
-            /// whole event, of which a copy is kept until the type is certain. `None`: this version cannot read it.
+            /// Reads an event of the type `event_type` from its object `netguard`. Returns `None` if this version does not know the type
+            /// or cannot read the object. This is faster than deserialising an `Event`, for which serde buffers the whole event.
             pub fn from_body<'de>(event_type: &str, body: impl Deserializer<'de>) -> Option<Self> {
                 match event_type {
                     $($name => Deserialize::deserialize(body).ok().map(Self::$variant),)*

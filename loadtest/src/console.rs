@@ -62,7 +62,7 @@ pub struct ConsoleArgs {
     /// Name of that model
     #[arg(long, env = "NETGUARD_ASSISTANT_MODEL", default_value = "default")]
     pub assistant_model: String,
-    /// Compare the sizes of the programs that scripts/image-programs.sh has built in this directory
+    /// Directory with the two programs from scripts/image-programs.sh, to measure what the console adds to the image
     #[arg(long, value_name = "DIRECTORY")]
     pub image_programs: Option<PathBuf>,
     /// Directory of the third-party programs that the scripts in scripts/peers unpack

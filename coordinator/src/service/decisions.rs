@@ -125,9 +125,21 @@ impl DecisionQuery {
             && self.search.matches(ledger, decision, buffer)
     }
 
-    /// Returns whether every decision matches, so that none has to be read to find out.
-    fn matches_all(&self) -> bool {
-        let Self { overlapping, verb, origin, without_simulated, kind, sensor, search, .. } = self;
+    /// Returns whether the query has no filter.
+    fn is_unfiltered(&self) -> bool {
+        let Self {
+            overlapping,
+            verb,
+            origin,
+            without_simulated,
+            kind,
+            sensor,
+            search,
+            limit: _,
+            after: _,
+            newest: _,
+            with_total: _,
+        } = self;
         overlapping.is_none()
             && verb.is_none()
             && origin.is_none()
@@ -139,7 +151,7 @@ impl DecisionQuery {
 
     /// Returns the number of decisions that match.
     fn count(&self, ledger: &Ledger) -> usize {
-        if self.matches_all() {
+        if self.is_unfiltered() {
             return ledger.decision_count();
         }
         let mut buffer = String::new();
@@ -221,8 +233,8 @@ fn newest(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
         Some(PageEnd::Recency(last)) => Some(last),
         Some(PageEnd::Id(_)) | None => None,
     };
-    // One decision more than the page has shows that there is another page.
-    let (found, total) = if query.matches_all() {
+    // The extra decision shows whether another page follows.
+    let (found, total) = if query.is_unfiltered() {
         (ledger.newest_decisions(before).take(limit + 1).collect(), ledger.decision_count())
     } else {
         search_newest(ledger, query, before, limit + 1)
@@ -246,17 +258,17 @@ fn newest(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
     }
 }
 
-/// Returns up to `most` decisions that match and are older than `before`, newest first, and the number of all that match.
-/// It reads every decision, which is fastest in the order of their ids.
+/// Returns up to `limit` matching decisions older than `before`, newest first, and the number of all matches. Scans by
+/// id, since the order of recency would cost a lookup for each decision.
 fn search_newest<'a>(
     ledger: &'a Ledger,
     query: &DecisionQuery,
     before: Option<Recency>,
-    most: usize,
+    limit: usize,
 ) -> (Vec<&'a Decision>, usize) {
     // The heap has the oldest kept decision on top, which makes space for a newer one: the ledger may contain
     // thousands of times as many decisions as the response.
-    let mut kept = BinaryHeap::with_capacity(most.min(ledger.decision_count()));
+    let mut kept = BinaryHeap::with_capacity(limit.min(ledger.decision_count()));
     let (mut total, mut buffer) = (0, String::new());
     for decision in ledger.decisions().filter(|decision| query.matches(ledger, decision, &mut buffer)) {
         total += 1;
@@ -264,7 +276,7 @@ fn search_newest<'a>(
         if before.is_some_and(|before| recency >= before) {
             continue;
         }
-        if kept.len() < most {
+        if kept.len() < limit {
             kept.push(Reverse(recency));
         } else if let Some(mut oldest) = kept.peek_mut()
             && oldest.0 < recency

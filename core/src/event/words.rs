@@ -11,8 +11,8 @@ use crate::{escape, logs::LogState, time::eve_time};
 use serde_json::Value;
 use std::fmt::{self, Display, Write as _};
 
-/// Bytes that most descriptions need at most, without texts of any length in them.
-const USUAL_LENGTH: usize = 96;
+/// Capacity in bytes for the description of a loss, without its detail.
+const LOSS_CAPACITY: usize = 96;
 
 impl EventRecord {
     /// Describes what happened, without the time and the type. The text is one line without control
@@ -36,7 +36,7 @@ impl EventRecord {
 }
 
 impl Event {
-    /// Describes what happened, as [`EventRecord::describe`] does. Of the context, it reads the actor and the revision.
+    /// Describes what happened, as [`EventRecord::describe`] does. Uses only the actor and the revision of `context`.
     #[must_use]
     pub fn describe(&self, context: &EventContext) -> String {
         let mut line = self.describe_body(context);
@@ -291,11 +291,11 @@ fn describe_membership(event: &MembershipEvent) -> String {
 }
 
 fn describe_loss(event: &LossEvent) -> String {
-    let mut line = String::with_capacity(USUAL_LENGTH + event.detail.len());
+    let mut line = String::with_capacity(LOSS_CAPACITY + event.detail.len());
     line.extend([&event.sensor, ": "]);
-    // Writing to a string cannot fail.
-    for (place, (name, count)) in event.losses.iter().enumerate() {
-        line.extend([if place == 0 { "" } else { ", " }, name, " "]);
+    for (index, (name, count)) in event.losses.iter().enumerate() {
+        line.extend([if index == 0 { "" } else { ", " }, name, " "]);
+        // Writing to a string cannot fail.
         let _ = write!(line, "{count}");
     }
     let _ = write!(line, "{}", Because(&event.detail));

@@ -57,7 +57,7 @@ pub enum EndReason {
     },
 }
 
-/// The place of a decision among all, from the oldest to the newest. The revision and the id order those of the same time.
+/// A key that sorts decisions from oldest to newest: by time of creation, then revision, then id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Recency {
     pub created_at: Timestamp,
@@ -108,12 +108,13 @@ impl Decisions {
         }
     }
 
-    /// Stores a live decision. Replaces the one with the same id, which has the same target and verb.
+    /// Stores a live decision and updates `by_recency`, but not `by_target`. A decision that it replaces must have the same
+    /// target and verb.
     pub(super) fn put(&mut self, decision: Decision) {
-        let (before, recency) = (self.live.get(&decision.id).map(Recency::from), Recency::from(&decision));
-        if before != Some(recency) {
-            if let Some(before) = before {
-                self.by_recency.remove_mut(&before);
+        let (replaced, recency) = (self.live.get(&decision.id).map(Recency::from), Recency::from(&decision));
+        if replaced != Some(recency) {
+            if let Some(replaced) = replaced {
+                self.by_recency.remove_mut(&replaced);
             }
             self.by_recency.insert_mut(recency);
         }

@@ -191,12 +191,12 @@ impl Ledger {
     /// Returns the number of live decisions that are only simulated.
     #[must_use]
     pub fn simulated_count(&self) -> usize {
+        // The digest counts exactly the enforced decisions.
         let enforced = usize::try_from(self.decisions.digest.count).unwrap_or(usize::MAX);
         self.decision_count().saturating_sub(enforced)
     }
 
-    /// Iterates over the live decisions, newest first. With `before`, only over older ones, to continue a list that is read in
-    /// parts.
+    /// Iterates over the live decisions, newest first. If `before` is given, begins with the next older one.
     pub fn newest_decisions(&self, before: Option<Recency>) -> impl Iterator<Item = &Decision> {
         let until = before.map_or(Bound::Unbounded, Bound::Excluded);
         let older = self.decisions.by_recency.range::<Recency, _>((Bound::Unbounded, until));

@@ -98,7 +98,7 @@ impl ConsoleFigures {
         }
         rows.push(at_most("memory of the console at rest", self.resident_mib, RESIDENT_MIB, "MiB"));
         if let Some(growth) = self.image_growth_mib {
-            rows.push(at_most("growth of the image", growth, IMAGE_GROWTH_MIB, "MiB"));
+            rows.push(at_most("size that the console adds to the image", growth, IMAGE_GROWTH_MIB, "MiB"));
         }
         rows
     }

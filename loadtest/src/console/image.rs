@@ -3,7 +3,7 @@
 use anyhow::{Context as _, ensure};
 use std::{fs, path::Path};
 
-/// Returns the difference between the programs `with-console` and `without-console` in a directory.
+/// Returns by how many MiB the program `with-console` in `directory` is larger than `without-console`.
 pub(super) fn growth_mib(directory: &Path) -> anyhow::Result<f64> {
     let size = |name: &str| {
         let path = directory.join(name);
@@ -11,7 +11,11 @@ pub(super) fn growth_mib(directory: &Path) -> anyhow::Result<f64> {
         fs::metadata(&path).map(|file| file.len()).with_context(advice)
     };
     let (with, without) = (size("with-console")?, size("without-console")?);
-    ensure!(with > without, "the program with the console is not larger than the one without it");
+    ensure!(
+        with > without,
+        "`with-console` in {} is not larger than `without-console`: run scripts/image-programs.sh again",
+        directory.display()
+    );
     Ok(f64::from(u32::try_from(with - without)?) / f64::from(1 << 20))
 }
 

@@ -14,7 +14,7 @@ use std::ops::Deref;
 const ECS_VERSION: &str = "8.17.0";
 /// The name of the product in documents. The names of its data streams begin with it.
 const PRODUCT: &str = "netguard";
-/// Most characters of an event type in the name of a data stream.
+/// Maximum number of characters of an event type in the name of a data stream.
 const MAX_TYPE_LENGTH: usize = 64;
 /// Events that change a setting or a list. All others are about traffic, or about the protection against it.
 const CHANGES: [&str; 8] =
@@ -56,10 +56,10 @@ impl Encode for BulkDocument {
                 stream.text("dataset", &dataset);
                 stream.text("namespace", &self.namespace);
             });
-            document.object("event", |object| classify(object, event, &fields, &dataset));
+            document.object("event", |object| add_event_fields(object, event, &fields, &dataset));
             document.object("log", |log| log.constant("level", event.severity().name()));
-            add_parties(document, &fields);
-            add_threat(document, &fields);
+            add_observer_and_endpoints(document, &fields);
+            add_rule_and_threat(document, &fields);
             if let Some(id) = fields.inner().trace_id.as_deref().filter(|id| !id.is_empty()) {
                 document.object("trace", |trace| trace.text("id", id));
             }
@@ -84,7 +84,12 @@ fn dataset(event_type: &str) -> String {
 }
 
 /// Adds the fields of the object `event`.
-fn classify(object: &mut JsonObject<'_>, event: &RelayEvent, fields: &EventFields<'_>, dataset: &str) {
+fn add_event_fields(
+    object: &mut JsonObject<'_>,
+    event: &RelayEvent,
+    fields: &EventFields<'_>,
+    dataset: &str,
+) {
     let (event_type, inner) = (fields.event_type(), fields.inner());
     let is_decision = event_type == "decision";
     let is_detected = matches!(event_type, "detection" | "warning")
@@ -108,8 +113,8 @@ fn classify(object: &mut JsonObject<'_>, event: &RelayEvent, fields: &EventField
     object.optional_text("reason", fields.reason());
 }
 
-/// Adds who saw the event, and the hosts and addresses that it is about.
-fn add_parties(document: &mut JsonObject<'_>, fields: &EventFields<'_>) {
+/// Adds the sensors that saw the event, and the host, addresses and protocol that it is about.
+fn add_observer_and_endpoints(document: &mut JsonObject<'_>, fields: &EventFields<'_>) {
     let (inner, service) = (fields.inner(), fields.service());
     document.object("observer", |observer| {
         observer.constant("vendor", "NetGuard");
@@ -147,7 +152,7 @@ fn add_parties(document: &mut JsonObject<'_>, fields: &EventFields<'_>) {
 }
 
 /// Adds the kinds of the evidence, and their techniques in MITRE ATT&CK.
-fn add_threat(document: &mut JsonObject<'_>, fields: &EventFields<'_>) {
+fn add_rule_and_threat(document: &mut JsonObject<'_>, fields: &EventFields<'_>) {
     let inner = fields.inner();
     if inner.kinds.is_empty() {
         return;

@@ -7,7 +7,7 @@ use super::Unsendable;
 use crate::event::RelayEvent;
 use netguard_core::{
     escape,
-    event::{Event, EventContext},
+    event::{Event, EventContext, EventRecord},
     net::Prefix,
     time::{Timestamp, parse_eve_time},
 };
@@ -55,7 +55,7 @@ pub(crate) struct EventFields<'a> {
     top: TopFields<'a>,
     inner: InnerFields<'a>,
     /// Whether `inner` could be read. If not, it is empty.
-    has_inner: bool,
+    is_inner_readable: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -108,7 +108,9 @@ pub(crate) struct InnerFields<'a> {
     pub(crate) coordinator: Option<u64>,
     pub(crate) log_index: Option<u64>,
     pub(crate) after_commit_us: Option<u64>,
-    revision: Option<u64>,
+    /// Read only for a description, so that another type of value does not hide the other fields.
+    #[serde(borrow)]
+    revision: Option<&'a RawValue>,
     #[serde(borrow)]
     expires_at: Option<Text<'a>>,
     score: Option<u64>,
@@ -140,7 +142,7 @@ impl<'a> EventFields<'a> {
         // A newer coordinator may use one of these names for another type of value. The object is then sent
         // unchanged, without second names for its fields.
         let inner = top.netguard.and_then(|inner| serde_json::from_str(inner.get()).ok());
-        Ok(Self { top, has_inner: inner.is_some(), inner: inner.unwrap_or_default() })
+        Ok(Self { top, is_inner_readable: inner.is_some(), inner: inner.unwrap_or_default() })
     }
 
     pub(crate) fn event_type(&self) -> &str {
@@ -227,17 +229,18 @@ impl<'a> EventFields<'a> {
             "expire" => self.describe_end(),
             _ => None,
         };
-        match described.map(escape::into_one_line).or_else(|| self.describe_other()) {
-            Some(text) => Ok(text),
-            None => Ok(event.record()?.describe()),
-        }
+        // `RelayEvent::record` would keep the result in memory for as long as the event waits.
+        let from_record = || EventRecord::from_json(event.json()).ok().map(|record| record.describe());
+        let described = described.map(escape::into_one_line).or_else(|| self.describe_from_body());
+        described.or_else(from_record).ok_or_else(|| Unsendable("the event cannot be read".to_owned()))
     }
 
-    /// Describes an event that this version can read. [`RelayEvent::record`] would also search for unknown fields, which takes
-    /// many times as long, and would keep the result in memory.
-    fn describe_other(&self) -> Option<String> {
-        let body = self.top.netguard.filter(|_| self.has_inner)?;
-        let (actor, revision) = (self.inner.actor.as_deref().map(str::to_owned), self.inner.revision);
+    /// Describes an event without the search for unknown fields, which takes many times as long. Returns `None` if the type is
+    /// unknown or the object `netguard` cannot be read.
+    fn describe_from_body(&self) -> Option<String> {
+        let body = self.top.netguard.filter(|_| self.is_inner_readable)?;
+        let actor = self.inner.actor.as_deref().map(str::to_owned);
+        let revision = self.inner.revision.map(u64::deserialize).transpose().ok()?;
         let context = EventContext { actor, revision, ..EventContext::default() };
         Some(Event::from_body(self.event_type(), body)?.describe(&context))
     }
@@ -288,6 +291,20 @@ mod tests {
         let fields = EventFields::of(&event).unwrap();
         assert_eq!(fields.inner().target, None);
         assert_eq!(fields.netguard().unwrap().get(), r#"{"kinds":7,"target":"192.0.2.7"}"#);
+    }
+
+    #[test]
+    fn events_of_a_newer_coordinator_are_described_as_their_records_are() {
+        for (event_type, netguard) in [
+            ("quota", serde_json::json!({ "sensor": "web-1", "used": 7, "actor": "alice" })),
+            ("loss", serde_json::json!({ "sensor": "web-1", "losses": "many" })),
+            ("probe", serde_json::json!({ "responder": "web-1", "met": true, "why": "", "revision": "7" })),
+        ] {
+            let event = samples::event(event_type, &netguard);
+            let fields = EventFields::of(&event).unwrap();
+            assert_eq!(fields.describe(&event).unwrap(), event.record().unwrap().describe());
+            assert_eq!(fields.host(), Some("web-1"), "{event_type}");
+        }
     }
 
     #[test]

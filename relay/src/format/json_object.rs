@@ -7,7 +7,8 @@ use super::{Unsendable, json};
 use netguard_core::escape;
 use serde_json::{Value, value::RawValue};
 
-/// An object that is being written. Names and constants are printable ASCII without `"` and `\`, and are copied as they are.
+/// An object that is being written. Names and constants are copied without escaping, so they must be printable ASCII
+/// without `"` and `\`.
 #[derive(Debug)]
 pub(super) struct JsonObject<'a> {
     out: &'a mut Vec<u8>,
@@ -16,7 +17,7 @@ pub(super) struct JsonObject<'a> {
 
 #[allow(
     clippy::inline_always,
-    reason = "a name is copied in a few instructions only where its length is known"
+    reason = "it makes the length of each name a constant, so that a few instructions copy it"
 )]
 impl JsonObject<'_> {
     /// Appends an object, on one line, with the fields that `write_fields` adds.
@@ -30,17 +31,18 @@ impl JsonObject<'_> {
 
     #[inline(always)]
     pub(super) fn object(&mut self, name: &'static str, write_fields: impl FnOnce(&mut JsonObject<'_>)) {
-        self.begin(name);
+        self.begin_field(name);
         JsonObject::write(self.out, write_fields);
     }
 
+    /// Adds a text that needs no escaping.
     #[inline(always)]
     pub(super) fn constant(&mut self, name: &'static str, text: &'static str) {
-        self.begin(name);
+        self.begin_field(name);
         push_constant(self.out, text);
     }
 
-    /// Adds any text.
+    /// Adds a text, escaped where necessary.
     #[inline(always)]
     pub(super) fn text(&mut self, name: &'static str, text: &str) {
         self.joined(name, &[text]);
@@ -54,11 +56,11 @@ impl JsonObject<'_> {
         }
     }
 
-    /// Adds one text that consists of several parts.
+    /// Adds the concatenation of several texts.
     #[inline(always)]
-    pub(super) fn joined(&mut self, name: &'static str, parts: &[&str]) {
-        self.begin(name);
-        push_text(self.out, parts);
+    pub(super) fn joined(&mut self, name: &'static str, pieces: &[&str]) {
+        self.begin_field(name);
+        push_text(self.out, pieces);
     }
 
     /// Adds a list of texts, unless it is empty.
@@ -66,7 +68,7 @@ impl JsonObject<'_> {
     pub(super) fn texts<'t>(&mut self, name: &'static str, texts: impl IntoIterator<Item = &'t str>) {
         let mut texts = texts.into_iter();
         let Some(first) = texts.next() else { return };
-        self.begin(name);
+        self.begin_field(name);
         self.out.push(b'[');
         push_text(self.out, &[first]);
         for text in texts {
@@ -80,7 +82,7 @@ impl JsonObject<'_> {
     #[inline(always)]
     pub(super) fn number(&mut self, name: &'static str, number: Option<u64>) {
         if let Some(number) = number {
-            self.begin(name);
+            self.begin_field(name);
             // Writing a number to memory cannot fail.
             let _ = serde_json::to_writer(&mut *self.out, &number);
         }
@@ -90,12 +92,12 @@ impl JsonObject<'_> {
     ///
     /// Errors: it is not on one line.
     pub(super) fn json(&mut self, name: &'static str, value: &RawValue) -> Result<(), Unsendable> {
-        self.begin(name);
+        self.begin_field(name);
         json::write(self.out, &value)
     }
 
     #[inline(always)]
-    fn begin(&mut self, name: &'static str) {
+    fn begin_field(&mut self, name: &'static str) {
         if self.has_fields {
             self.out.push(b',');
         }
@@ -115,15 +117,15 @@ fn push_constant(out: &mut Vec<u8>, text: &'static str) {
 }
 
 /// Appends a text in quotes. Control characters and invisible ones are escaped, as by [`json::write`].
-fn push_text(out: &mut Vec<u8>, parts: &[&str]) {
-    if parts.iter().all(|part| needs_no_escape(part)) {
+fn push_text(out: &mut Vec<u8>, pieces: &[&str]) {
+    if pieces.iter().all(|piece| needs_no_escape(piece)) {
         out.push(b'"');
-        for part in parts {
-            out.extend_from_slice(part.as_bytes());
+        for piece in pieces {
+            out.extend_from_slice(piece.as_bytes());
         }
         out.push(b'"');
     } else {
-        let quoted = Value::String(parts.concat()).to_string();
+        let quoted = Value::String(pieces.concat()).to_string();
         out.extend_from_slice(escape::json(&quoted).as_bytes());
     }
 }

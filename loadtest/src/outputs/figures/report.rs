@@ -22,7 +22,7 @@ pub(super) struct OutputFigures {
     events: u64,
     events_per_cpu_second: f64,
     rsyslog_events_per_cpu_second: f64,
-    /// The same if rsyslog also writes documents in ECS. The goal is about the former.
+    /// The rate of rsyslog when it converts events to ECS. The goal compares with its rate when it forwards them unparsed.
     rsyslog_ecs_events_per_cpu_second: f64,
     /// While `events` waited for an unreachable target: the peak memory, and the time until the target had all
     /// events.
@@ -147,7 +147,7 @@ impl OutputFigures {
         let ratio = self.events_per_cpu_second / peer;
         let _ = writeln!(
             table,
-            "| the first row, if rsyslog writes the same documents in ECS | {ratio:.1} × rsyslog ({peer:.0}) | – |"
+            "| events for each second of processor time, when rsyslog also converts them to ECS | {ratio:.1} × rsyslog ({peer:.0}) | – |"
         );
         table
     }

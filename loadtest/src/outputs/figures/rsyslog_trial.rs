@@ -9,6 +9,8 @@ use crate::{
     },
     world::{World, process::Process},
 };
+use anyhow::{Context as _, ensure};
+use serde_json::Value;
 use std::{fmt::Write as _, time::Duration};
 use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 
@@ -21,22 +23,28 @@ const SETTLING_TIME: Duration = Duration::from_secs(3);
 /// What rsyslog does with an event.
 #[derive(Debug, Clone, Copy)]
 enum Job {
-    /// It passes the line on without reading it, which is the least that it can do.
-    PassOn,
-    /// It reads the JSON, and writes the same document in ECS as a relay, with the id of the event.
+    /// Forwards the line without parsing it.
+    Forward,
+    /// Parses the JSON and writes the ECS document that a relay writes, with the event's id as `_id`.
     WriteEcs,
 }
 
-/// Measures rsyslog while it passes lines on. Also returns its events for each second of processor time if it writes ECS.
+/// Returns the trial of rsyslog forwarding lines, and its events for each second of processor time when it writes ECS.
 pub(super) async fn measure(world: &World, args: &OutputsArgs) -> anyhow::Result<(Trial, f64)> {
     let mut target = BulkTarget::start().await?;
     let place = Place::create(world, &args.tools, "rsyslog")?;
-    let events_per_cpu_second = measure_speed(&place, &target, args.events, Job::PassOn).await?;
-    let documents_per_cpu_second = measure_speed(&place, &target, args.events, Job::WriteEcs).await?;
+    let events_per_cpu_second = measure_speed(&place, &target, args.events, Job::Forward).await?;
+    let ecs_events_per_cpu_second = measure_speed(&place, &target, args.events, Job::WriteEcs).await?;
+    let document: Value = serde_json::from_slice(&target.last_document()).context("rsyslog wrote no JSON")?;
+    let host = document.pointer("/host/name").and_then(Value::as_str);
+    ensure!(
+        host.is_some_and(|name| name.starts_with("web-")),
+        "rsyslog has not parsed the event: {document}"
+    );
 
     let before = target.events();
     target.stop();
-    let mut process = start(&place, target.port(), args.events, Job::PassOn).await?;
+    let mut process = start(&place, target.port(), args.events, Job::Forward).await?;
     send(args.events).await?;
     tokio::time::sleep(SETTLING_TIME).await;
     target.listen().await?;
@@ -48,7 +56,7 @@ pub(super) async fn measure(world: &World, args: &OutputsArgs) -> anyhow::Result
         waiting_mib: peak_mib(process.pid())?,
     };
     println!("{} events waited: {:.1} s, {:.1} MiB", args.events, trial.waiting_seconds, trial.waiting_mib);
-    Ok((trial, documents_per_cpu_second))
+    Ok((trial, ecs_events_per_cpu_second))
 }
 
 /// Returns the number of events for each second of processor time.
@@ -65,7 +73,7 @@ async fn measure_speed(place: &Place, target: &BulkTarget, events: u64, job: Job
 /// Starts rsyslog with the largest batches that its documentation recommends, and without limits for senders.
 async fn start(place: &Place, target: u16, events: u64, job: Job) -> anyhow::Result<Process> {
     let (templates, parser, document) = match job {
-        Job::PassOn => (r#"template(name="raw" type="string" string="%rawmsg%")"#, "", r#"template="raw""#),
+        Job::Forward => (r#"template(name="raw" type="string" string="%rawmsg%")"#, "", r#"template="raw""#),
         Job::WriteEcs => (
             include_str!("rsyslog_ecs.conf"),
             r#"action(type="mmjsonparse" cookie="" useRawMsg="on")"#,
