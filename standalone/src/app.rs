@@ -2,7 +2,7 @@
 
 use crate::{config::ConsoleOptions, event_lines, mode, owner};
 use anyhow::Context as _;
-use netguard_console::{app as console, config::ConsoleConfig};
+use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::{
     app as coordinator,
     cluster::{
@@ -213,8 +213,20 @@ async fn start_relay(
     Ok(())
 }
 
+/// Takes the place of the function below. A branch within that one would not remove the code that it awaits.
+#[cfg(feature = "without-console")]
+async fn start_console(
+    coordinator: &coordinator::Running,
+    _: ConsoleConfig,
+    _: bool,
+    _: &Drain,
+) -> anyhow::Result<Option<String>> {
+    raise_version(coordinator).await.map(|()| None)
+}
+
 /// Starts the web console, and returns its address. If another program has its port, this host is protected all the same: that is
 /// only an error if the operator chose the port.
+#[cfg(not(feature = "without-console"))]
 async fn start_console(
     coordinator: &coordinator::Running,
     config: ConsoleConfig,
@@ -222,14 +234,11 @@ async fn start_console(
     drain: &Drain,
 ) -> anyhow::Result<Option<String>> {
     raise_version(coordinator).await?;
-    if cfg!(feature = "without-console") {
-        return Ok(None);
-    }
     let identity = coordinator.local_identity(Role::Console, AGENT_ID).await?;
     identity.store(&config.data_dir.join("identity"))?;
     // Whatever was started before an error stops with it.
     let drain = drain.child();
-    match console::run(config, None, drain.clone()).await {
+    match netguard_console::app::run(config, None, drain.clone()).await {
         Ok(running) => Ok(Some(running.url)),
         Err(error) if !is_required && is_in_use(&error) => {
             drain.start();
@@ -244,6 +253,7 @@ async fn start_console(
 }
 
 /// Returns whether another program has the port.
+#[cfg(not(feature = "without-console"))]
 fn is_in_use(error: &anyhow::Error) -> bool {
     let mut causes = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
     causes.any(|error| error.kind() == io::ErrorKind::AddrInUse)
