@@ -93,7 +93,8 @@ pub fn main() -> ExitCode {
     if let Command::Run(run) = &mut cli.command {
         run.restrict();
     }
-    let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
+    // A request passes through several tasks, and a second thread would be woken for each of these short steps.
+    let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
             remark!("netguard-console: cannot start: {error}");

@@ -31,13 +31,12 @@ pub(super) async fn show(visitor: Visitor) -> Result<Markup, Problem> {
     let newest =
         ListDecisionsRequest { newest: true, limit: MAX_DECISIONS, ..ListDecisionsRequest::default() };
     let open = ListAlertsRequest { limit: MAX_ALERTS, ..ListAlertsRequest::default() };
-    let latest = ListAuditRequest { limit: MAX_AUDIT, before: Some(0), ..ListAuditRequest::default() };
-    let (status, (decisions, _), alerts, agents, audit) = tokio::try_join!(
+    let (status, (decisions, _), alerts, agents, changes) = tokio::try_join!(
         visitor.status(),
         visitor.decisions(newest),
         visitor.alerts(open),
         visitor.agents(),
-        visitor.audit(latest)
+        changes_by_people(&visitor)
     )?;
     let main = html! {
         h1.hidden { "Now" }
@@ -47,7 +46,7 @@ pub(super) async fn show(visitor: Visitor) -> Result<Markup, Problem> {
             (not_seen(&status, &agents, visitor.now))
         }
         (stopped(&status, &decisions, &agents, visitor.now))
-        (last_changes(&audit, visitor.now))
+        (last_changes(&changes, visitor.now))
     };
     Ok(page(&visitor, Place::Now, "Now", "decisions alerts hosts rollouts policy audit", &main))
 }
@@ -123,19 +122,26 @@ fn stopped(status: &Status, decisions: &Blocklist, agents: &[Agent], now: Moment
     }
 }
 
-/// Lists what people changed last, since that often explains what is different.
-fn last_changes(audit: &[AuditEntry], now: Moment) -> Markup {
+/// Returns the latest entries of the audit trail that people caused.
+async fn changes_by_people(visitor: &Visitor) -> Result<Vec<AuditEntry>, Problem> {
     // The other entries are of programs: an identity, or a component such as `judge@1`. A person may have used an API token.
     let is_person = |actor: &str| match actor.parse::<SpiffeId>() {
         Ok(program) => program.role.is_admin(),
         Err(_) => actor.split(" (").next().is_some_and(is_name),
     };
-    let by_people = audit.iter().filter(|entry| is_person(&entry.actor));
+    let latest = ListAuditRequest { limit: MAX_AUDIT, before: Some(0), ..ListAuditRequest::default() };
+    let entries = visitor.cluster().list_audit(latest).await?.into_inner().entries;
+    let by_people = entries.into_iter().filter(|entry| is_person(&entry.actor));
+    Ok(by_people.take(MAX_CHANGES).map(AuditEntry::from).collect())
+}
+
+/// Lists what people changed last, since that often explains what is different.
+fn last_changes(changes: &[AuditEntry], now: Moment) -> Markup {
     html! {
         section #changed data-part {
             h2 { "Last changes" }
             ul.lines {
-                @for entry in by_people.take(MAX_CHANGES) {
+                @for entry in changes {
                     li {
                         (now.clock(entry.at_us)) " " (actor(&entry.actor)) ": " (action(entry)) (text(&entry.subject)) " "
                         span.quiet { (text(&entry.outcome)) }

@@ -4,7 +4,7 @@
 use flate2::{Compress, Compression, Crc, FlushCompress, Status};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// Compressors that are kept for the next texts: one for each thread of the program that answers requests.
+/// Compressors that are kept for the next texts: `netguard run` answers requests in several threads.
 const MAX_IDLE: usize = 2;
 /// A gzip header without a name and a time: deflate, the fastest level, an unknown system.
 const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 4, 255];
