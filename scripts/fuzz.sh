@@ -57,8 +57,8 @@ keep_seeds() {
     run "$target" "$kept" "$corpora/$target" "fuzz/seeds/$target" -- -set_cover_merge=1 -max_len=65536 \
         >"$scratch/merge" 2>&1 || { tail -n 3 "$scratch/merge" >&2; return 0; }
     [ -n "$(ls -A "$kept")" ] || return 0
-    rm -rf "fuzz/seeds/$target"
-    mkdir -p "fuzz/seeds/$target"
+    # libFuzzer names inputs by their hash. Those with other names stay: it would not find their structure by itself.
+    find "fuzz/seeds/$target" -type f -regextype posix-extended -regex '.*/[0-9a-f]{40}' -delete
     while read -r bytes file; do
         size=$((size + bytes))
         # At least one input is kept, even a large one.
