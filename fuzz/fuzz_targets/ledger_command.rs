@@ -2,7 +2,10 @@
 //! restored from its serialised form is equal.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::ledger::{Ledger, Request};
+use netguard_core::{
+    ledger::{Command, Ledger, OLDEST_VERSION, Request},
+    stored::{Stored as _, v3},
+};
 use netguard_fuzz::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
@@ -14,6 +17,11 @@ fuzz_target!(|bytes: &[u8]| {
             break;
         }
         rest = remaining;
+        // The log of the oldest version cannot hold newer commands, except the one that ends that version.
+        let is_newer = ledger.version() == OLDEST_VERSION && v3::Request::store(&request).is_err();
+        if is_newer && !matches!(request.command, Command::RaiseVersion { .. }) {
+            continue;
+        }
         log_index += 1;
         let revision = ledger.revision();
         ledger.apply(log_index, &request);
