@@ -7,6 +7,7 @@ mod alerts;
 mod cluster;
 mod context;
 mod decisions;
+mod decisions_json;
 pub(crate) mod events;
 mod failure;
 mod fields;
@@ -26,11 +27,13 @@ pub(crate) use failure::{Failure, PROBLEM_JSON};
 pub use fields::{Field, Place};
 pub(crate) use input::{Input, read_object, texts};
 
+use decisions::DecisionList;
 use http::Method;
+use input::Page;
 use netguard_core::identity::Role;
 use netguard_proto::{
-    json::{ChangedPerson, NewApiToken, WriteResult},
-    v1::preview_request::Change,
+    json::{Blocklist, ChangedPerson, NewApiToken, WriteResult},
+    v1::{ListDecisionsResponse, preview_request::Change},
 };
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Serialize, de::DeserializeOwned};
@@ -139,11 +142,37 @@ where
     Answer: Serialize + JsonSchema + 'static,
     Answering: Future<Output = Result<Answer, Failure>> + Send + 'static,
 {
+    read_with(row, handler, SchemaGenerator::subschema_for::<Answer>, |answer| serde_json::to_vec(&answer))
+}
+
+/// Makes the operation that lists decisions, which has a faster writer.
+fn read_decisions<Answering>(
+    row: Row,
+    handler: impl Fn(Context, DecisionList) -> Answering + Send + Sync + 'static,
+) -> Operation
+where
+    Answering: Future<Output = Result<ListDecisionsResponse, Failure>> + Send + 'static,
+{
+    read_with(row, handler, SchemaGenerator::subschema_for::<Page<Blocklist>>, decisions_json::write_page)
+}
+
+/// Makes an operation that changes nothing. `write` turns its answer into JSON with this schema.
+fn read_with<Request, Answer, Answering>(
+    row: Row,
+    handler: impl Fn(Context, Request) -> Answering + Send + Sync + 'static,
+    schema: SchemaOf,
+    write: fn(Answer) -> serde_json::Result<Vec<u8>>,
+) -> Operation
+where
+    Request: DeserializeOwned + JsonSchema + 'static,
+    Answer: 'static,
+    Answering: Future<Output = Result<Answer, Failure>> + Send + 'static,
+{
     let run = move |context: Context, input: Input| -> Reply {
         match input.parse::<Request>() {
             Ok(request) => {
                 let answer = handler(context, request);
-                Box::pin(async move { to_json(&answer.await?) })
+                Box::pin(async move { write(answer.await?).map_err(no_json) })
             }
             Err(failure) => Box::pin(ready(Err(failure))),
         }
@@ -154,7 +183,7 @@ where
         streams: false,
         is_versioned: false,
         request: SchemaGenerator::subschema_for::<Request>,
-        answer: SchemaGenerator::subschema_for::<Answer>,
+        answer: schema,
         run: Box::new(run),
         change: None,
     }
@@ -201,5 +230,10 @@ where
 }
 
 fn to_json(answer: &impl Serialize) -> Result<Vec<u8>, Failure> {
-    serde_json::to_vec(answer).map_err(|error| Failure::internal(format!("the answer is no JSON: {error}")))
+    serde_json::to_vec(answer).map_err(no_json)
+}
+
+#[allow(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+fn no_json(error: serde_json::Error) -> Failure {
+    Failure::internal(format!("the answer is no JSON: {error}"))
 }

@@ -35,7 +35,9 @@ pub use audit::{Audit, AuditCheck, AuditEntry};
 pub use authorities::{Authorities, AuthorityRotation};
 pub use bouncers::{Bouncer, Bouncers, NewBouncer};
 pub use content::{Content, ContentDetails, ContentList, ContentVersion, SensorContent};
-pub use decisions::{Blocklist, Claim, Decision, ScorePart, WriteResult, format_prefix, format_target};
+pub use decisions::{
+    Blocklist, Claim, Decision, ScorePart, WriteResult, format_prefix, format_target, with_stopped,
+};
 pub use detections::{Detection, Detections};
 pub use events::Event;
 pub use explain::{ExplainedDecision, Explanation, HostEffect};

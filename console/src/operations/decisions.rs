@@ -6,10 +6,11 @@ use super::{
 };
 use http::StatusCode;
 use netguard_proto::{
-    json::{Allowlist, AllowlistCheck, Blocklist, ExplainedDecision, Explanation},
+    json::{Allowlist, AllowlistCheck, ExplainedDecision, Explanation},
     v1::{
         self, AllowlistEntry, BlockRequest, CheckAllowlistRequest, ExplainRequest, ListAllowlistRequest,
-        ListDecisionsRequest, RemoveAllowlistRequest, UnblockRequest, preview_request::Change,
+        ListDecisionsRequest, ListDecisionsResponse, RemoveAllowlistRequest, UnblockRequest,
+        preview_request::Change,
     },
 };
 use schemars::JsonSchema;
@@ -76,7 +77,7 @@ pub(super) struct DecisionList {
     next: String,
 }
 
-pub(super) async fn list(context: Context, query: DecisionList) -> Result<Page<Blocklist>, Failure> {
+pub(super) async fn list(context: Context, query: DecisionList) -> Result<ListDecisionsResponse, Failure> {
     let request = ListDecisionsRequest {
         search: query.search,
         verb: query.verb.map_or(v1::Verb::Unspecified, Into::into).into(),
@@ -90,8 +91,7 @@ pub(super) async fn list(context: Context, query: DecisionList) -> Result<Page<B
         with_total: true,
         ..ListDecisionsRequest::default()
     };
-    let found = context.cluster().list_decisions(request).await?.into_inner();
-    Ok(Page { next: non_empty(found.next_page.clone()), list: found.into() })
+    Ok(context.cluster().list_decisions(request).await?.into_inner())
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -5,7 +5,7 @@
 
 use super::{
     Operation, Row, alerts, change, change_person, cluster, create_token, decisions, events, people, policy,
-    preview, read,
+    preview, read, read_decisions,
 };
 use http::Method;
 use netguard_core::identity::Role;
@@ -38,7 +38,7 @@ operations! {
     read GET "/status" get_status = cluster::status; GetStatus AdminViewer 1 [for_assistant]
         "Returns the state of the cluster, and what needs attention."
 
-    read GET "/decisions" list_decisions = decisions::list; ListDecisions AdminViewer 1 [for_assistant]
+    read_decisions GET "/decisions" list_decisions = decisions::list; ListDecisions AdminViewer 1 [for_assistant]
         "Lists the decisions in force, newest first."
     change POST "/decisions" block = decisions::block; Block AdminOperator 1 []
         "Blocks or throttles an address or prefix."

@@ -171,22 +171,21 @@ impl From<v1::ScorePart> for ScorePart {
 }
 
 /// Returns decisions with what each of them has stopped.
-pub(super) fn with_stopped(decisions: Vec<v1::Decision>, stopped: &[v1::Stopped]) -> Vec<Decision> {
+pub fn with_stopped(decisions: Vec<v1::Decision>, stopped: &[v1::Stopped]) -> impl Iterator<Item = Decision> {
     let stopped: HashMap<&[u8], (u64, u64)> = stopped
         .iter()
         .map(|counted| (counted.decision_id.as_slice(), (counted.packets, counted.bytes)))
         .collect();
-    let decisions = decisions.into_iter().map(|wire| {
+    decisions.into_iter().map(move |wire| {
         let (packets, bytes) = stopped.get(wire.id.as_slice()).copied().unwrap_or_default();
         Decision { packets, bytes, ..wire.into() }
-    });
-    decisions.collect()
+    })
 }
 
 impl From<v1::ListDecisionsResponse> for Blocklist {
     fn from(page: v1::ListDecisionsResponse) -> Self {
         Self {
-            decisions: with_stopped(page.decisions, &page.stopped),
+            decisions: with_stopped(page.decisions, &page.stopped).collect(),
             revision: page.revision,
             more: !page.next_page.is_empty(),
             total: page.total,
@@ -283,7 +282,8 @@ mod tests {
         let id = |last: u8| [&[0x0a, 0xbc][..], &[0; 13], &[last]].concat();
         let decision = |last| v1::Decision { id: id(last), ..v1::Decision::default() };
         let stopped = |last, packets| v1::Stopped { decision_id: id(last), packets, bytes: packets * 60 };
-        let listed = with_stopped([1, 2, 0xff].map(decision).into(), &[stopped(0xff, 7), stopped(1, 5)]);
+        let listed: Vec<_> =
+            with_stopped([1, 2, 0xff].map(decision).into(), &[stopped(0xff, 7), stopped(1, 5)]).collect();
         let listed: Vec<_> =
             listed.iter().map(|decision| (&*decision.id, decision.packets, decision.bytes)).collect();
         let expected = [

@@ -71,7 +71,7 @@ impl From<v1::PreviewResponse> for Preview {
     fn from(preview: v1::PreviewResponse) -> Self {
         let list = |list: Option<v1::PreviewedDecisions>| {
             let v1::PreviewedDecisions { decisions, count } = list.unwrap_or_default();
-            PreviewedDecisions { count, decisions: with_stopped(decisions, &preview.stopped) }
+            PreviewedDecisions { count, decisions: with_stopped(decisions, &preview.stopped).collect() }
         };
         Self {
             refused: Some(preview.refused).filter(|why| !why.is_empty()),
