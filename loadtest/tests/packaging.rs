@@ -27,7 +27,7 @@ const MAX_EXPOSURE: [(&str, u32); 7] = [
     ("netguard-sensor", 16),
     ("netguard-responder", 23),
     ("netguard", 23),
-    ("netguard-sets", 23),
+    ("netguard-sets", 16),
 ];
 
 fn packaging() -> PathBuf {
