@@ -40,11 +40,11 @@ const LINE_LENGTH: usize = 64;
 /// The reason why something cannot be encrypted or decrypted. Messages never contain a key.
 #[derive(Debug, thiserror::Error)]
 pub enum EncryptionError {
-    #[error("the key for encryption cannot be read: {}: {source}", path.display())]
-    Io { path: PathBuf, source: io::Error },
+    #[error("the key for encryption cannot be read: {}: {error}", path.display())]
+    Io { path: PathBuf, error: io::Error },
     #[error(
         "{} contains no key for encryption: it needs a line of at least {MIN_KEY_LENGTH} random characters, such as those of \
-         `openssl rand -hex 32`", .0.display()
+         `openssl rand -hex 32`. Lines that begin with # are comments", .0.display()
     )]
     NoKey(PathBuf),
     #[error(
@@ -88,20 +88,26 @@ impl fmt::Debug for OperatorKeys {
 }
 
 impl OperatorKeys {
-    /// Reads the keys from a file.
+    /// Reads the keys from a file, which may have comments and a byte order mark.
     ///
     /// Errors: it cannot be read, or contains a line that is too short for a key.
     pub fn read(path: &Path) -> Result<Self, EncryptionError> {
-        let failed = |source| EncryptionError::Io { path: path.to_owned(), source };
+        let failed = |error| EncryptionError::Io { path: path.to_owned(), error };
         if fs::metadata(path).map_err(failed)?.len() > MAX_FILE_BYTES {
             return Err(failed(io::Error::other(format!("it has more than {MAX_FILE_BYTES} bytes"))));
         }
         let text = fs::read_to_string(path).map_err(failed)?;
-        let keys: Vec<_> =
-            text.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect();
+        let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
+        let keys = lines.clone().map(|line| line.trim_start_matches('\u{feff}').trim_start());
+        let mut keys: Vec<_> =
+            keys.filter(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned).collect();
         if keys.is_empty() || keys.iter().any(|key| key.len() < MIN_KEY_LENGTH) {
             return Err(EncryptionError::NoKey(path.to_owned()));
         }
+        // Earlier versions encrypted with the first line, even if it was a comment. What they stored must still be decrypted.
+        let literal =
+            lines.filter(|line| line.len() >= MIN_KEY_LENGTH && !keys.iter().any(|key| key == line));
+        keys.extend(literal.map(str::to_owned).collect::<Vec<_>>());
         Ok(Self(keys))
     }
 
@@ -251,6 +257,27 @@ mod tests {
             assert!(keys.decrypt("x", &damaged).is_err(), "byte {position}");
             assert!(keys.decrypt("x", &encrypted[..position]).is_err(), "cut at {position}");
         }
+    }
+
+    #[test]
+    fn a_comment_or_a_byte_order_mark_never_becomes_the_key() {
+        let directory = tempfile::tempdir().unwrap();
+        let read = |text: &str| OperatorKeys::read(&file(&directory, "key", text));
+        let comment = "# The key for backups, created in December";
+        for text in [
+            format!("{comment}\n{FIRST}\n"),
+            format!("#{SECOND}\n#key\n{FIRST}"),
+            format!("\u{feff}{FIRST}\r\n"),
+            format!("\u{feff}{comment}\r\n\r\n{FIRST}"),
+        ] {
+            let keys = read(&text).unwrap();
+            let encrypted = keys.encrypt(b"a secret").unwrap();
+            assert_eq!(read(FIRST).unwrap().decrypt("x", &encrypted).unwrap(), b"a secret", "{text}");
+            let earlier_version = OperatorKeys(text.lines().take(1).map(str::to_owned).collect());
+            let stored = earlier_version.encrypt(b"a secret").unwrap();
+            assert_eq!(keys.decrypt("x", &stored).unwrap(), b"a secret", "{text}");
+        }
+        assert!(matches!(read(comment), Err(EncryptionError::NoKey(_))));
     }
 
     #[test]
