@@ -24,6 +24,7 @@ use netguard_core::{identity::Role, net::Prefix};
 use netguard_daemon::{
     config::read_secret,
     drain::Drain,
+    identity::IdentityDir,
     joining::JoinOptions,
     privileges::{Restrictions, restrict},
     self_test::SelfTestOptions,
@@ -190,6 +191,9 @@ struct IssueAdminArgs {
     /// Directory for the identity: key.pem, cert.pem, ca.pem
     #[arg(long)]
     out: PathBuf,
+    /// Do not encrypt the private key with the key of this host, so that the admin can use it on another one
+    #[arg(long)]
+    unencrypted: bool,
 }
 
 #[derive(Debug, Args)]
@@ -418,7 +422,9 @@ fn override_setting<T>(setting: &mut T, flag: Option<T>) {
 }
 
 fn issue_admin(args: &IssueAdminArgs) -> anyhow::Result<()> {
-    let identity = setup::issue_admin(&args.data_dir, args.role, &args.name, &args.out)?;
+    let out = IdentityDir::at(&args.out);
+    let out = if args.unencrypted { out.unencrypted() } else { out };
+    let identity = setup::issue_admin_into(&args.data_dir, args.role, &args.name, &out)?;
     say!("Saved {} to {}, valid until {}.", identity.spiffe, args.out.display(), format_expiry(&identity));
     Ok(())
 }

@@ -43,6 +43,12 @@ impl IdentityDir {
         Self { key_file: Some(key_file.into()), ..self }
     }
 
+    /// Leaves the private key unencrypted, for programs other than NetGuard's.
+    #[must_use]
+    pub fn unencrypted(self) -> Self {
+        Self { key_file: None, ..self }
+    }
+
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.directory

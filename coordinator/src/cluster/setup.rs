@@ -67,6 +67,16 @@ pub fn init(init: &InitSettings) -> Result<Identity, SetupError> {
 ///
 /// Errors: see [`SetupError`]. The role must be an admin's, and `out` must not contain another identity.
 pub fn issue_admin(data_dir: &Path, role: Role, name: &str, out: &Path) -> Result<Identity, SetupError> {
+    issue_admin_into(data_dir, role, name, &IdentityDir::at(out))
+}
+
+/// Does the same with a directory that says how the private key is encrypted.
+pub(crate) fn issue_admin_into(
+    data_dir: &Path,
+    role: Role,
+    name: &str,
+    out: &IdentityDir,
+) -> Result<Identity, SetupError> {
     if !matches!(role, Role::AdminViewer | Role::AdminOperator | Role::AdminOwner) {
         return Err(SetupError::NotAnAdminRole { role });
     }
@@ -75,29 +85,29 @@ pub fn issue_admin(data_dir: &Path, role: Role, name: &str, out: &Path) -> Resul
 }
 
 /// Issues a certificate for a program that reads decisions like a CrowdSec bouncer. It is only accepted while the
-/// cluster has a bouncer of that name.
+/// cluster has a bouncer of that name. Its key is never encrypted, since no bouncer could read it then.
 ///
 /// Errors: see [`SetupError`]. `out` must not contain another identity.
 pub fn issue_bouncer(data_dir: &Path, name: &str, out: &Path) -> Result<Identity, SetupError> {
     check_name("the bouncer", name)?;
-    issue(data_dir, Role::Bouncer, name, out)
+    issue(data_dir, Role::Bouncer, name, &IdentityDir::at(out).unencrypted())
 }
 
-fn issue(data_dir: &Path, role: Role, name: &str, out: &Path) -> Result<Identity, SetupError> {
+fn issue(data_dir: &Path, role: Role, name: &str, out: &IdentityDir) -> Result<Identity, SetupError> {
     let node = Node::load(data_dir)?;
     let authorities = AuthoritySet::load(data_dir)?;
     let identity =
         trusting_all(client_identity(authorities.signing(), &node.cluster, role, name)?, &authorities);
-    if IdentityDir::at(out).exists() {
-        let same = Identity::load(out).is_ok_and(|known| {
+    if out.exists() {
+        let same = out.load().is_ok_and(|known| {
             known.spiffe == identity.spiffe && shares_certificate(&known.ca_pem, &identity.ca_pem)
         });
         if !same {
-            return Err(SetupError::IdentityExists { dir: out.to_owned() });
+            return Err(SetupError::IdentityExists { dir: out.path().to_owned() });
         }
     }
     issued_admins::leave_note(data_dir, &identity)?;
-    identity.store(out)?;
+    out.store(&identity)?;
     Ok(identity)
 }
 

@@ -65,6 +65,35 @@ fn no_private_key_is_on_a_disk_in_clear_if_the_operator_provides_a_key() {
     assert!(errors(&refused).contains("is encrypted: provide the key"), "{}", errors(&refused));
     let issued = run(&issue, Some(&key_file));
     assert!(issued.status.success(), "{}", errors(&issued));
+    assert!(private_keys(Path::new(&bob)).concat().contains("NETGUARD ENCRYPTED"));
+
+    let carl = path("carl");
+    let issue = [
+        "issue-admin",
+        "--data-dir",
+        &data,
+        "--role",
+        "admin:viewer",
+        "--name",
+        "carl",
+        "--out",
+        &carl,
+        "--unencrypted",
+    ];
+    let issued = run(&issue, Some(&key_file));
+    assert!(issued.status.success(), "{}", errors(&issued));
+    assert!(private_keys(Path::new(&carl)).concat().starts_with("-----BEGIN PRIVATE KEY-----"));
+
+    // A bouncer is no program of NetGuard, and could not decrypt its key. The second command renews its certificate.
+    let bouncer = path("bouncer");
+    for _ in 0..2 {
+        let issued = run(
+            &["issue-bouncer", "--data-dir", &data, "--name", "web-1", "--out", &bouncer],
+            Some(&key_file),
+        );
+        assert!(issued.status.success(), "{}", errors(&issued));
+        assert!(private_keys(Path::new(&bouncer)).concat().starts_with("-----BEGIN PRIVATE KEY-----"));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
