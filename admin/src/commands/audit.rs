@@ -1,17 +1,20 @@
 //! `audit`: shows who changed what, and checks that nobody has changed the record.
 
+mod witnesses;
+
 use crate::{
     Failure,
     cluster::{Cluster, Retry},
     output::{Output, View, table},
 };
 use netguard_client::identity::is_signed_by_ca;
-use netguard_core::audit_chain::{self, AuditChain, AuditLeaf, SignedAuditHead};
+use netguard_core::audit_chain::{self, AuditChain, AuditHead, AuditLeaf};
 use netguard_proto::{
     json::{Audit, AuditCheck, AuditEntry},
     v1::{self, GetAuditChainRequest, ListAuditRequest},
 };
 use std::{fs, path::PathBuf};
+use witnesses::{ClassifiedHeads, WitnessHeads};
 
 /// Entries per request: the most that a coordinator returns.
 const PAGE_SIZE: u32 = 1_000;
@@ -35,56 +38,55 @@ impl View for Audit {
 impl View for AuditCheck {
     fn text(&self, _: u64) -> String {
         let mut lines = vec![match (self.first > self.last, self.faults.as_slice()) {
+            (_, []) if !self.doubts.is_empty() => "THE AUDIT TRAIL MAY HAVE BEEN CHANGED".to_owned(),
             (true, []) => "the audit trail has no entries to check yet".to_owned(),
             (false, []) => format!("entries {} to {} are unchanged", self.first, self.last),
             (_, faults) => format!("THE AUDIT TRAIL WAS CHANGED: {}", faults.join("; ")),
         }];
         lines.push(format!("{} signed heads match", self.matching_heads));
-        if self.old_heads > 0 {
-            lines.push(format!("{} heads are about entries that are not kept any more", self.old_heads));
+        for (count, what) in [
+            (self.old_heads, "are about entries that are not kept any more"),
+            (
+                self.unsigned_heads,
+                "are not signed by this cluster: after `ca rotate`, name the former CA certificate with --ca",
+            ),
+            (self.damaged_heads, "are damaged"),
+            (self.foreign_heads, "seem to belong to other clusters, and were not compared"),
+        ] {
+            if count > 0 {
+                lines.push(format!("{count} heads {what}"));
+            }
         }
-        if self.unsigned_heads > 0 {
-            let advice = "after `ca rotate`, name the former CA certificate with --ca";
-            lines.push(format!("{} heads are not signed by this cluster: {advice}", self.unsigned_heads));
-        }
+        lines.extend(self.doubts.iter().map(|doubt| format!("! {doubt}")));
         lines.join("\n")
     }
 }
 
 /// Compares the trail with its hashes, and these with the heads in files of witnesses.
 pub(super) async fn verify(
-    heads: &[PathBuf],
+    head_files: &[PathBuf],
     authorities: &[PathBuf],
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let read = |path: &PathBuf| {
-        let text = fs::read(path).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-        text.map_err(|error| Failure::usage(format!("{}: {error}", path.display())))
+        fs::read(path).map_err(|error| Failure::usage(format!("{}: {error}", path.display())))
     };
     let mut ca_pem = cluster.ca_pem().to_owned();
     for path in authorities {
         ca_pem.push('\n');
-        ca_pem.push_str(&read(path)?);
+        ca_pem.push_str(&String::from_utf8_lossy(&read(path)?));
     }
-    let mut found = Vec::new();
-    for path in heads {
-        let of_file = SignedAuditHead::find_all(&read(path)?);
-        if of_file.is_empty() {
-            return Err(Failure::usage(format!(
-                "{} contains no signed head of an audit trail",
-                path.display()
-            )));
-        }
-        found.extend(of_file);
+    let mut witnessed = WitnessHeads::default();
+    for path in head_files {
+        witnessed.add(path, read(path)?)?;
     }
 
     let (entries, chain) = fetch(cluster).await?;
-    found.retain(|signed| signed.head.cluster == chain.cluster);
-    let count = found.len();
-    found.retain(|signed| is_signed_by_ca(&signed.head.to_string(), &signed.signature, &ca_pem));
-    let unsigned_heads = count - found.len();
-    if found.is_empty() && !heads.is_empty() {
+    let heads = witnessed.classify(&chain.cluster, |signed| {
+        is_signed_by_ca(&signed.head.to_string(), &signed.signature, &ca_pem)
+    });
+    if heads.own.is_empty() && heads.before_recovery.is_empty() && !head_files.is_empty() {
         return Err(Failure::usage(
             "none of the heads is signed by this cluster: check the files, and after `ca rotate` name the former CA certificate with --ca",
         ));
@@ -94,24 +96,24 @@ pub(super) async fn verify(
             "the coordinator returned no valid hashes of its audit trail: {error}"
         ))
     })?;
-    let heads: Vec<_> = found.into_iter().map(|signed| signed.head).collect();
-    let report = audit_chain::check(&entries, &trees, &heads);
-    let check = AuditCheck {
-        first: report.first,
-        last: report.last,
-        matching_heads: report.matching_heads,
-        old_heads: report.old_heads,
-        unsigned_heads,
-        faults: report.faults.iter().map(ToString::to_string).collect(),
-    };
+    let mut check = AuditCheck { damaged_heads: witnessed.damaged, ..compare(&entries, &trees, &heads) };
+    let damaged_at_end = witnessed.damaged_at_end.iter();
+    check.doubts.extend(
+        damaged_at_end.map(|file| {
+            format!("the last head in {file} is damaged, so the end of the trail may be missing")
+        }),
+    );
     output.show(&check)?;
-    if heads.is_empty() {
+    if head_files.is_empty() {
         output.remark("Only the hashes of the cluster itself were compared: name a file with signed heads with --heads.");
     }
     if !check.faults.is_empty() {
         return Err(Failure::NeedsAttention("somebody has changed the audit trail".to_owned()));
     }
-    if !heads.is_empty() && check.matching_heads == 0 {
+    if !check.doubts.is_empty() {
+        return Err(Failure::NeedsAttention("somebody may have changed the audit trail".to_owned()));
+    }
+    if !head_files.is_empty() && check.matching_heads == 0 {
         // A coordinator that an attacker controls could claim this of all entries.
         return Err(Failure::NeedsAttention(
             "the entries that the heads cover are not kept any more: compare the trail with newer heads"
@@ -119,6 +121,34 @@ pub(super) async fn verify(
         ));
     }
     Ok(())
+}
+
+/// Compares the trail with all heads. A mismatch with the cluster's current heads is a fault; one with other heads is a doubt.
+fn compare(entries: &[AuditLeaf], trees: &AuditChain, heads: &ClassifiedHeads) -> AuditCheck {
+    let check = |heads: &[AuditHead]| audit_chain::check(entries, trees, heads);
+    let (own, before_recovery, unverified) =
+        (check(&heads.own), check(&heads.before_recovery), check(&heads.unverified));
+    let mut doubts = Vec::new();
+    // A fault of the trail itself is in all three results.
+    if own.faults.is_empty() {
+        doubts.extend(before_recovery.faults.first().map(|fault| {
+            format!("according to heads from before a recovery, {fault}. If the recovery explains that, move those heads to another file")
+        }));
+        doubts.extend(unverified.faults.first().map(|fault| {
+            format!("according to heads whose signature cannot be verified, {fault}. Either they are forged or damaged, or the trail was changed")
+        }));
+    }
+    AuditCheck {
+        first: own.first,
+        last: own.last,
+        matching_heads: own.matching_heads + before_recovery.matching_heads,
+        old_heads: own.old_heads + before_recovery.old_heads,
+        unsigned_heads: heads.unverified.len(),
+        damaged_heads: 0,
+        foreign_heads: heads.foreign,
+        faults: own.faults.iter().map(ToString::to_string).collect(),
+        doubts,
+    }
 }
 
 /// Returns all entries, and the trees at the moment of the last ones.
@@ -206,6 +236,38 @@ pub(super) async fn show(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Returns a trail with these subjects, and its head.
+    fn trail(subjects: &[&str]) -> (Vec<AuditLeaf>, AuditChain, Vec<AuditHead>) {
+        let entry = |(number, subject): (u64, &&str)| {
+            AuditLeaf::new(number, number, 7, ["leader@1", "block", subject, "done", ""])
+        };
+        let entries: Vec<_> = (1..).zip(subjects).map(entry).collect();
+        let mut trees = AuditChain::default();
+        for entry in &entries {
+            trees.entries.all.append(entry.hash);
+        }
+        let head = trees.head_at("aa", 7);
+        (entries, trees, vec![head])
+    }
+
+    #[test]
+    fn new_authorities_or_a_recovery_do_not_hide_a_change() {
+        let (.., seen) = trail(&["a", "b"]);
+        for (subjects, doubts) in [(&["a", "b", "c"][..], 0), (&["a", "x", "c"], 1), (&["a"], 1)] {
+            // The coordinator has computed all hashes again, and signed a new head.
+            let (entries, trees, own) = trail(subjects);
+            let rotated =
+                ClassifiedHeads { own: own.clone(), unverified: seen.clone(), ..ClassifiedHeads::default() };
+            let recovered =
+                ClassifiedHeads { own, before_recovery: seen.clone(), ..ClassifiedHeads::default() };
+            for heads in [rotated, recovered] {
+                let check = compare(&entries, &trees, &heads);
+                assert_eq!((check.faults.len(), check.doubts.len()), (0, doubts), "{subjects:?}: {check:?}");
+                assert_eq!(check.text(0).contains("are unchanged"), doubts == 0, "{check:?}");
+            }
+        }
+    }
 
     #[test]
     fn entries_that_leave_the_trail_while_it_is_read_are_no_fault() {

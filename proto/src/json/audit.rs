@@ -38,8 +38,14 @@ pub struct AuditCheck {
     pub old_heads: usize,
     /// The number of heads of this cluster whose signature is not valid.
     pub unsigned_heads: usize,
-    /// What is wrong with the trail. Empty: nobody has changed it.
+    /// The number of heads that cannot be read.
+    pub damaged_heads: usize,
+    /// The number of heads of other clusters.
+    pub foreign_heads: usize,
+    /// The changes of the trail that are certain.
     pub faults: Vec<String>,
+    /// Signs of a change that may have another cause. If both lists are empty, nobody has changed the trail.
+    pub doubts: Vec<String>,
 }
 
 impl From<v1::AuditEntry> for AuditEntry {
