@@ -51,7 +51,7 @@ impl ClientError {
                 tls = true;
                 why = match refusal {
                     rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer) => {
-                        "another CA issued it, so it belongs to another cluster than this identity".to_owned()
+                        "another CA issued it: it belongs to another cluster, or this identity missed a `ca rotate` and has to enrol again".to_owned()
                     }
                     other => crypto::describe_error(other),
                 };

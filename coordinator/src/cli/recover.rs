@@ -23,10 +23,10 @@ pub(super) struct RecoverArgs {
     #[command(flatten)]
     node: NodeArgs,
     /// Address at which agents and admins will reach this coordinator, host:port [default: that of the recovered
-    /// coordinator]
+    /// coordinator; a backup has none]
     #[arg(long, env = "NETGUARD_ADVERTISE_AGENTS")]
     advertise_agents: Option<HostPort>,
-    /// Address at which other coordinators will reach it, host:port [default: that of the recovered coordinator]
+    /// Address at which other coordinators will reach it, host:port [default: that of the recovered coordinator; a backup has none]
     #[arg(long, env = "NETGUARD_ADVERTISE_PEERS")]
     advertise_peers: Option<HostPort>,
     /// Library that will store the log: sled or redb

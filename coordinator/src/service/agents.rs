@@ -54,10 +54,17 @@ impl Service {
         }
         let reason = convert::text("reason", reason)?;
         let agent_name = format!("{role}/{id}");
+        // An admin can be revoked before the cluster has seen it, so a misspelt name is no error.
+        let ledger = self.ledger();
+        let is_listed =
+            ledger.agent(role, &id).is_some() || !ledger.admins().certificates(role, &id).is_empty();
         self.writer("agent.revoke", by)
             .commit_and_describe(Command::AgentRevoke { role, agent: id, reason }, |outcome| match outcome {
                 Outcome::Unchanged => format!("{agent_name} is already revoked"),
-                _ => format!("{agent_name} is revoked; its streams end within 5 s"),
+                _ if is_listed => format!("{agent_name} is revoked; its streams end within 5 s"),
+                _ => format!(
+                    "{agent_name} is revoked, BUT NO SUCH ADMIN WAS KNOWN: check the name and the role with `netguard-admin admins list`"
+                ),
             })
             .await
     }

@@ -93,7 +93,7 @@ impl Service {
         }
         if status.unrenewed > 0 && !force {
             return Err(ServiceError::precondition(format!(
-                "{} agents and admins would lose their access and had to enrol again, such as {}: use --force if that is meant",
+                "{} agents and admins would lose their access and have to enrol again under new names, such as {}: use --force if that is meant",
                 status.unrenewed,
                 status.named.join(", ")
             )));

@@ -75,7 +75,15 @@ async fn a_revoked_admin_loses_calls_and_streams_at_every_coordinator() {
 
     let revoke =
         RevokeAgentRequest { role: "admin:operator".into(), id: "bob".into(), reason: "test".into() };
-    cluster.owner().await.revoke_agent(revoke).await.unwrap();
+    let misspelt = RevokeAgentRequest { id: "bobb".into(), ..revoke.clone() };
+    let outcome = cluster.owner().await.revoke_agent(misspelt).await.unwrap().into_inner().outcome;
+    assert!(outcome.contains("NO SUCH ADMIN"), "{outcome}");
+    eventually("the cluster lists bob", || async {
+        !cluster.running.consensus.ledger().admins().certificates(Role::AdminOperator, "bob").is_empty()
+    })
+    .await;
+    let outcome = cluster.owner().await.revoke_agent(revoke).await.unwrap().into_inner().outcome;
+    assert!(outcome.contains("its streams end"), "{outcome}");
     for (client, stream) in &mut places {
         assert_eq!(end_of_stream(stream).await, Some(Code::Unauthenticated));
         let refused = client.get_status(GetStatusRequest {}).await.unwrap_err();
