@@ -71,15 +71,13 @@ fn a_release_is_signed_with_a_key_that_users_have_and_changes_are_noticed() {
     let unsigned = script("sign.sh", scratch, &["files"], &[]);
     assert!(unsigned.status.success() && !files.join("SHA256SUMS.sig").exists(), "{unsigned:?}");
     assert!(ssh_keygen(&["-q", "-t", "ed25519", "-N", "", "-f", "key"]));
-    let key = scratch.join("key");
-    let key = ("RELEASE_KEY_FILE", key.to_str().unwrap());
+    let key = ("RELEASE_KEY_FILE", "key");
     let unknown = script("sign.sh", scratch, &["files"], &[key]);
     assert!(!unknown.status.success() && !files.join("SHA256SUMS.sig").exists(), "{unknown:?}");
     let advice = String::from_utf8(unknown.stderr).unwrap();
     fs::write(scratch.join("keys"), advice.lines().last().unwrap()).unwrap();
 
-    let known = scratch.join("keys");
-    let signed = script("sign.sh", scratch, &["files"], &[key, ("RELEASE_KEYS", known.to_str().unwrap())]);
+    let signed = script("sign.sh", scratch, &["files"], &[key, ("RELEASE_KEYS", "keys")]);
     assert!(signed.status.success(), "{signed:?}");
     let verify = "-Y verify -f keys -I netguard -n netguard-release -s files/SHA256SUMS.sig";
     let verify: Vec<_> = verify.split(' ').collect();
