@@ -138,7 +138,7 @@ impl Uplink {
     pub(crate) async fn run(mut self, mut updates: mpsc::Receiver<UplinkUpdate>, drain: Drain) {
         let mut backoff = Backoff::new();
         while !drain.is_draining() {
-            let began = tokio::time::Instant::now();
+            let (began, serial) = (tokio::time::Instant::now(), self.identity.borrow().serial.clone());
             tokio::select! {
                 () = drain.started() => break,
                 ended = self.session(&mut updates) => match ended {
@@ -148,7 +148,8 @@ impl Uplink {
             }
             self.metrics.connected.set(0);
             self.connected.send_replace(false);
-            if began.elapsed() > STABLE_AFTER {
+            // A renewal is no failure, however short the lifetime of certificates is.
+            if began.elapsed() > STABLE_AFTER || self.identity.borrow().serial != serial {
                 backoff.reset();
             }
             let pause = tokio::time::sleep(backoff.next_delay());

@@ -70,7 +70,7 @@ impl Subscription {
         let (mut number, mut left) = (0, None);
         while !self.to_enforcer.is_closed() {
             number += 1;
-            let started = Instant::now();
+            let (started, serial) = (Instant::now(), self.identity.borrow().serial.clone());
             let why = match self.subscribe(number, &mut left).await {
                 Ok(why) => why,
                 Err(error) => format!("{error:#}"),
@@ -78,7 +78,8 @@ impl Subscription {
             if self.to_enforcer.send(FromCluster::Lost { why }).await.is_err() {
                 return;
             }
-            if started.elapsed() >= STABLE_AFTER {
+            // A renewal is no failure, however short the lifetime of certificates is.
+            if started.elapsed() >= STABLE_AFTER || self.identity.borrow().serial != serial {
                 backoff.reset();
             }
             backoff.wait().await;
