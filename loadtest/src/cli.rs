@@ -4,6 +4,7 @@
 use crate::simulate::{self, SimulateArgs};
 use crate::{
     alerts::{self, AlertsArgs},
+    authorities::{self, AuthoritiesArgs},
     bench::{self, BenchArgs},
     console::{self, ConsoleArgs},
     demo::{self, DemoArgs},
@@ -47,6 +48,8 @@ pub enum Command {
     Demo(DemoArgs),
     /// Measure how fast and how often people are notified, beside Alertmanager.
     Alerts(AlertsArgs),
+    /// Replace the certificate authorities again and again, and measure how long clients are without an answer.
+    Authorities(AuthoritiesArgs),
     /// Measure one component in isolation.
     Bench(BenchArgs),
     /// Use the web console as people and programs do, and measure how fast it answers.
@@ -102,6 +105,10 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Alerts(args) => {
             become_root()?;
             runtime()?.block_on(alerts::run(&args))
+        }
+        Command::Authorities(args) => {
+            become_root()?;
+            runtime()?.block_on(authorities::run(&args))
         }
         Command::Bench(args) => bench::run(&args),
         Command::Console(args) if args.routes => {

@@ -17,6 +17,7 @@ use coordinators::Coordinators;
 use hosts::Host;
 use netguard_proto::v1;
 use serde::Serialize;
+use serde_json::Value;
 use std::{
     path::{Path, PathBuf},
     time::{Duration, Instant},
@@ -83,7 +84,19 @@ impl Fleet {
         binaries: &Binaries,
         telemetry: &Telemetry,
     ) -> anyhow::Result<Self> {
-        let coordinators = Coordinators::start(world, binaries, telemetry).await?;
+        Self::start_with_coordinator_settings(world, binaries, telemetry, &Value::Null).await
+    }
+
+    /// Starts the fleet, with the fields of `settings` added to the configuration of each coordinator.
+    pub async fn start_with_coordinator_settings(
+        world: &World,
+        binaries: &Binaries,
+        telemetry: &Telemetry,
+        settings: &Value,
+    ) -> anyhow::Result<Self> {
+        let count = world.coordinators.len();
+        let coordinators =
+            Coordinators::start_with_settings(world, binaries, telemetry, count, settings).await?;
         let admin = coordinators.admin.clone();
         let mut hosts = Vec::new();
         for (number, namespace) in (1..).zip(&world.hosts) {

@@ -14,6 +14,7 @@ macro_rules! eprintln {
 }
 
 pub mod alerts;
+pub mod authorities;
 pub mod bench;
 pub mod cli;
 pub mod collector;

@@ -7,6 +7,7 @@ use crate::world::{World, namespace::Namespace, process::Process};
 use anyhow::{Context, bail};
 use netguard_proto::v1;
 use serde::Serialize;
+use serde_json::{Map, Value};
 use std::{
     path::{Path, PathBuf},
     time::{Duration, Instant},
@@ -52,6 +53,8 @@ struct Config {
     listen: Listen,
     advertise: Advertise,
     telemetry: Telemetry,
+    #[serde(flatten)]
+    other_settings: Map<String, Value>,
 }
 
 #[derive(Debug, Serialize)]
@@ -84,6 +87,17 @@ impl Coordinators {
         telemetry: &Telemetry,
         count: usize,
     ) -> anyhow::Result<Self> {
+        Self::start_with_settings(world, binaries, telemetry, count, &Value::Null).await
+    }
+
+    /// Does the same, with the fields of `settings` added to each configuration.
+    pub(super) async fn start_with_settings(
+        world: &World,
+        binaries: &Binaries,
+        telemetry: &Telemetry,
+        count: usize,
+        settings: &Value,
+    ) -> anyhow::Result<Self> {
         let program = binaries.path("netguard-coordinator")?;
         let owner = world.scratch().join("owner");
         let addresses: Vec<_> = world.coordinators.iter().map(agents_address).collect();
@@ -111,6 +125,7 @@ impl Coordinators {
                 },
                 advertise: Advertise { agents, peers },
                 telemetry: telemetry.clone(),
+                other_settings: settings.as_object().cloned().unwrap_or_default(),
             };
             let file = write_config(world.scratch(), &format!("coordinator-{number}"), &config)?;
             let mut node = Node {

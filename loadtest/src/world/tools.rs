@@ -33,6 +33,8 @@ pub const UFW: &[Tool] = &[tool("ufw", "ufw"), tool("iptables", "iptables"), too
 pub const CLOCK: &[Tool] = &[tool("faketime", "faketime")];
 /// Also needed by a website and its visitors.
 pub const WEBSITE: &[Tool] = &[tool("nginx", "nginx-light"), tool("curl", "curl")];
+/// Also needed to read decisions as a bouncer does.
+pub const CURL: &[Tool] = &[tool("curl", "curl")];
 /// Also needed to rotate logs.
 pub const LOGROTATE: &[Tool] = &[tool("logrotate", "logrotate")];
 /// Also needed to compare with CrowdSec's bouncer.
