@@ -1,7 +1,7 @@
 //! Writes a page of decisions as JSON, with the same result as serde_json for a `Page<Blocklist>`.
 //!
-//! Programs poll this list, so it has two shortcuts. The names of fields are more than half of it: they are copied, and not searched for
-//! characters to escape. And decisions are converted one at a time, so that each reuses the memory of the one before.
+//! Programs poll this list, so it has two shortcuts. Field names, which are over half of the bytes, are copied without escaping.
+//! Decisions are converted one at a time, so that each reuses the memory of the previous one.
 
 use super::input::non_empty;
 use netguard_proto::{
@@ -11,15 +11,15 @@ use netguard_proto::{
 use serde::Serialize;
 use serde_json::Result;
 
-/// The size of a usual decision in JSON, rounded up.
+/// The size of a typical decision in JSON, rounded up.
 const DECISION_BYTES: usize = 1_024;
 
 /// Appends a struct as an object. All its fields must be listed, or this does not compile.
 macro_rules! write_object {
     ($out:ident, $value:ident: $type:ident { $first:ident $(, $field:ident)* $(,)? }) => {{
         let $type { $first $(, $field)* } = $value;
-        write_after($out, concat!("{\"", stringify!($first), "\":"), $first)?;
-        $(write_after($out, concat!(",\"", stringify!($field), "\":"), $field)?;)*
+        write_with_prefix($out, concat!("{\"", stringify!($first), "\":"), $first)?;
+        $(write_with_prefix($out, concat!(",\"", stringify!($field), "\":"), $field)?;)*
         $out.push(b'}');
     }};
 }
@@ -34,12 +34,12 @@ pub(super) fn write_page(page: ListDecisionsResponse) -> Result<Vec<u8>> {
         write_decision(&mut out, &decision)?;
     }
     let next = non_empty(page.next_page);
-    write_after(&mut out, "],\"revision\":", &page.revision)?;
-    write_after(&mut out, ",\"more\":", &next.is_some())?;
+    write_with_prefix(&mut out, "],\"revision\":", &page.revision)?;
+    write_with_prefix(&mut out, ",\"more\":", &next.is_some())?;
     if let Some(total) = page.total {
-        write_after(&mut out, ",\"total\":", &total)?;
+        write_with_prefix(&mut out, ",\"total\":", &total)?;
     }
-    write_after(&mut out, ",\"next\":", &next)?;
+    write_with_prefix(&mut out, ",\"next\":", &next)?;
     out.push(b'}');
     Ok(out)
 }
@@ -59,8 +59,8 @@ fn write_decision(out: &mut Vec<u8>, decision: &Decision) -> Result<()> {
     reason = "it makes the length a constant, so that a few instructions copy the text"
 )]
 #[inline(always)]
-fn write_after(out: &mut Vec<u8>, constant: &'static str, value: &impl Serialize) -> Result<()> {
-    out.extend_from_slice(constant.as_bytes());
+fn write_with_prefix(out: &mut Vec<u8>, prefix: &'static str, value: &impl Serialize) -> Result<()> {
+    out.extend_from_slice(prefix.as_bytes());
     serde_json::to_writer(out, value)
 }
 
