@@ -3,8 +3,8 @@
 # scripts/fuzz.sh [SECONDS] [TARGET…]. By default, all targets run for 60 seconds each.
 #
 # Findings are in fuzz/artifacts/TARGET. `cargo run -p netguard-fuzz --features targets --bin TARGET FILE` repeats one
-# without libFuzzer. The corpora grow in FUZZ_CORPUS/TARGET (by default fuzz/corpus) and stay on this machine. The smallest
-# inputs that add to the coverage are also in fuzz/seeds/TARGET, which is part of the repository: `make test` replays them.
+# without libFuzzer. The corpora grow in FUZZ_CORPUS/TARGET (by default fuzz/corpus) and stay on this machine. A few inputs
+# that cover the most features are also in fuzz/seeds/TARGET, which is part of the repository: `make test` replays them.
 # fuzz/dictionaries/TARGET.dict contains words that random changes do not produce.
 #
 # Needs rustup, which installs a nightly toolchain, and a C++ compiler. No sanitizer is used: no target runs unsafe
@@ -49,27 +49,27 @@ run() { cargo +nightly fuzz run --features targets --sanitizer none "$@"; }
 counter() { grep -oE "\b$1: [0-9]+" "$log" | tail -n 1 | grep -oE '[0-9]+$' || echo 0; }
 statistic() { sed -nE "s/^stat::$1: +//p" "$log" | tail -n 1; }
 
-# Keeps up to 1 KiB of a minimal set of inputs with the same coverage as all inputs of a target, the smallest ones first.
+# Replaces the generated seeds of a target with up to 8 inputs that cover the most features, and prints their share of all.
 keep_seeds() {
-    local target=$1 kept=$scratch/kept size=0 file bytes
-    rm -rf "$kept"
-    mkdir -p "$kept"
-    run "$target" "$kept" "$corpora/$target" "fuzz/seeds/$target" -- -set_cover_merge=1 -max_len=65536 \
-        >"$scratch/merge" 2>&1 || { tail -n 3 "$scratch/merge" >&2; return 0; }
-    [ -n "$(ls -A "$kept")" ] || return 0
+    local target=$1 seeds=fuzz/seeds/$1 corpus=$corpora/$1 features=$scratch/features
     # libFuzzer names inputs by their hash. Those with other names stay: it would not find their structure by itself.
-    find "fuzz/seeds/$target" -type f -regextype posix-extended -regex '.*/[0-9a-f]{40}' -delete
-    while read -r bytes file; do
-        size=$((size + bytes))
-        # At least one input is kept, even a large one.
-        if [ "$size" -gt 1024 ] && [ -n "$(ls -A "fuzz/seeds/$target")" ]; then break; fi
-        cp "$file" "fuzz/seeds/$target/"
-    done < <(find "$kept" -type f -size +0 -printf '%s %p\n' | sort -n -k1,1 -k2)
+    local generated=(find "$seeds" -type f -regextype posix-extended -regex '.*/[0-9a-f]{40}')
+    "${generated[@]}" -exec cp -t "$corpus" {} + || return 0
+    rm -rf "$features" "$scratch/merged"
+    mkdir "$scratch/merged"
+    # The merge is only run for its control file, which lists the features of each input.
+    run "$target" "$scratch/merged" "$corpus" -- -set_cover_merge=1 -merge_control_file="$features" -max_len=65536 \
+        >"$scratch/merge" 2>&1 || { tail -n 3 "$scratch/merge" >&2; return 0; }
+    awk -v max_inputs=8 -v max_bytes=1500 -v chosen="$scratch/chosen" -f scripts/fuzz-seeds.awk "$features" || return 0
+    "${generated[@]}" -delete
+    xargs --arg-file="$scratch/chosen" --delimiter='\n' cp -t "$seeds"
 }
 
 found=()
 mkdir -p target
-printf '%-20s %12s %10s %8s %9s %7s\n' target executions 'per second' edges features inputs | tee "$report"
+print_row() { printf '%-20s %12s %10s %8s %9s %7s %13s\n' "$@" | tee -a "$report"; }
+rm -f "$report"
+print_row target executions 'per second' edges features inputs 'seeds cover'
 for target in "${targets[@]}"; do
     corpus="$corpora/$target"
     mkdir -p "$corpus" "fuzz/seeds/$target"
@@ -81,15 +81,14 @@ for target in "${targets[@]}"; do
     fi
     has_finding=
     run "$target" "$corpus" "fuzz/seeds/$target" -- "${options[@]}" >"$log" 2>&1 || has_finding=1
-    printf '%-20s %12s %10s %8s %9s %7s\n' "$target" "$(statistic number_of_executed_units)" \
-        "$(statistic average_exec_per_sec)" "$(counter cov)" "$(counter ft)" "$(find "$corpus" -type f | wc -l)" |
-        tee -a "$report"
+    share=
+    [ -n "$has_finding" ] || share=$(keep_seeds "$target")
+    print_row "$target" "$(statistic number_of_executed_units)" "$(statistic average_exec_per_sec)" "$(counter cov)" \
+        "$(counter ft)" "$(find "$corpus" -type f | wc -l)" "${share:--}"
     if [ -n "$has_finding" ]; then
         found+=("$target")
         # Print the cause of the finding and its file. The end of the log only has a stack trace of libFuzzer.
         grep -A 1 -E 'panicked at|ERROR: libFuzzer|Test unit written|^error' "$log" || tail -n 5 "$log"
-    else
-        keep_seeds "$target"
     fi
 done
 echo "written to $report"
