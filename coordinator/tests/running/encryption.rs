@@ -121,4 +121,12 @@ async fn an_encrypted_backup_restores_a_cluster_only_with_its_key() {
     let recovered = run(&recover, Some(&key_file));
     assert!(recovered.status.success(), "{}", errors(&recovered));
     assert!(restored.join("node.json").exists());
+
+    // An operator who has restored the wrong backup tries again. Each attempt keeps the files of the previous one.
+    for kept in 1..=2 {
+        let again = run(&recover, Some(&key_file));
+        assert!(again.status.success(), "{}", errors(&again));
+        let names = std::fs::read_dir(&restored).unwrap().map(|entry| entry.unwrap().file_name());
+        assert_eq!(names.filter(|name| name.to_string_lossy().starts_with("before-")).count(), kept);
+    }
 }

@@ -44,12 +44,22 @@ impl StagedNode {
 
     /// Moves the node into the data directory.
     pub(super) fn commit(self, node_id: NodeId) -> anyhow::Result<()> {
-        fs::write(self.path.join(OLD_FILES_NAME), format!("before-{node_id}"))?;
+        fs::write(self.path.join(OLD_FILES_NAME), self.unused_name(node_id))?;
         ownership::give_all_to_directory_owner(&self.path)?;
         sync_all(&self.path)?;
         fs::rename(&self.path, self.data_dir.join(RECOVERY_DIR))?;
         make_durable(&self.data_dir)?;
         finish(&self.data_dir)
+    }
+
+    /// Returns a name for the directory of the old files. Two recoveries from backups of the same cluster result in the same id.
+    fn unused_name(&self, node_id: NodeId) -> String {
+        let (mut name, mut number) = (format!("before-{node_id}"), 1_u64);
+        while self.data_dir.join(&name).exists() {
+            number += 1;
+            name = format!("before-{node_id}.{number}");
+        }
+        name
     }
 }
 
