@@ -23,10 +23,10 @@ done
 [ "${#missing[@]}" -eq 0 ] || scripts/install-packages.sh "${missing[@]}"
 
 place=$PWD/target/tools/locust
-if ! cmp -s demo/shop/requirements.txt "$place/requirements.txt"; then
+if ! cmp -s loadtest/demo/shop/requirements.txt "$place/requirements.txt"; then
     echo "installing Locust in target/tools/locust"
     rm -rf "$place"
     /usr/bin/python3 -m venv "$place"
-    "$place/bin/pip" install --quiet --disable-pip-version-check -r demo/shop/requirements.txt
-    cp demo/shop/requirements.txt "$place/requirements.txt"
+    "$place/bin/pip" install --quiet --disable-pip-version-check -r loadtest/demo/shop/requirements.txt
+    cp loadtest/demo/shop/requirements.txt "$place/requirements.txt"
 fi

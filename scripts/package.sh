@@ -8,7 +8,7 @@ profile=${1:-release}
 version=${2:-$(sed -n '/^\[workspace.package\]/,/^\[/s/^version = "\(.*\)"/\1/p' Cargo.toml)}
 binaries=(netguard netguard-admin netguard-console netguard-coordinator netguard-relay netguard-responder netguard-sensor)
 built=target/$profile
-for binary in "${binaries[@]}" netguard-lab; do
+for binary in "${binaries[@]}"; do
     if [ ! -x "$built/$binary" ]; then
         echo "scripts/package.sh: $built/$binary is missing: build it first, or use make package" >&2
         exit 1
@@ -57,7 +57,7 @@ sed -i -e 's#](docs/#](#g' -e 's#](\.\./#](#g' -e 's#](packaging/release-keys)#]
     -e 's#](CHANGELOG\.md)#](changelog.gz)#g' -e 's#](LICENSE)#](copyright)#g' "$doc"/*.md
 install -D -m 644 LICENSE "$doc/copyright"
 gzip -9n <CHANGELOG.md >"$doc/changelog.gz"
-"$built/netguard-lab" pages "$share"
+"$built/netguard" pages "$share"
 find "$share/man" -type f -exec gzip -9n {} +
 
 name=netguard_${version}_$architecture

@@ -18,7 +18,7 @@ if [ -z "${STORED_DATA_INSIDE:-}" ]; then
     exit
 fi
 programs=$1 store=$3
-out=$PWD/coordinator/tests/fixtures/$2/$store
+out=$PWD/lib/cluster/tests/fixtures/$2/$store
 mkdir -p "$out"
 export PATH="$programs:$PATH:/usr/sbin:/sbin"
 for tool in lz4 nmap hping3 jq perl; do command -v "$tool" >/dev/null || { echo "missing: $tool" >&2; exit 1; }; done

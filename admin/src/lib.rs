@@ -88,12 +88,12 @@ pub async fn execute(
 }
 
 /// Runs the program with the arguments of this process and returns its exit code.
-pub fn main() -> ExitCode {
+pub fn main(arguments: Vec<std::ffi::OsString>) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     match runtime {
         Ok(runtime) => {
             let (mut out, mut err) = (stdout(), stderr());
-            ExitCode::from(runtime.block_on(run(std::env::args_os(), &mut out, &mut err)))
+            ExitCode::from(runtime.block_on(run(arguments, &mut out, &mut err)))
         }
         Err(error) => {
             let _ = writeln!(

@@ -14,6 +14,7 @@ use crate::{
 use anyhow::Context as _;
 use netguard_client::{endpoints::Endpoints, enrolment::keep_renewed};
 use netguard_daemon::{
+    BoxFuture,
     drain::Drain,
     identity::Identity,
     metrics::{self, CertificateTimeLeft},
@@ -40,61 +41,64 @@ pub struct Running {
 /// Starts the console. It uses `socket` if another program has opened its port already.
 ///
 /// Errors: what is missing or already in use, with advice for the operator.
-pub async fn run(
+pub fn run(
     config: ConsoleConfig,
     socket: Option<TcpListener>,
     drain: Drain,
-) -> anyhow::Result<Running> {
-    config.check()?;
-    let directory = config.data_dir.join("identity");
-    let endpoints = Endpoints::new(config.coordinators.clone())?.remembering(&directory);
-    let identity = Identity::load(&directory).context(
-        "this host is not enrolled: run `netguard-console enroll --server HOST:7443 --token TOKEN`",
-    )?;
-    let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
+) -> BoxFuture<'static, anyhow::Result<Running>> {
+    Box::pin(async move {
+        config.check()?;
+        let directory = config.data_dir.join("identity");
+        let endpoints = Endpoints::new(config.coordinators.clone())?.remembering(&directory);
+        let identity = Identity::load(&directory).context(
+            "this host is not enrolled: run `netguard-console enroll --server HOST:7443 --token TOKEN`",
+        )?;
+        let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
 
-    let mut shown = metrics::Metrics::new("netguard-console", env!("CARGO_PKG_VERSION"));
-    let console_metrics = ConsoleMetrics::default();
-    console_metrics.register(&mut shown.registry);
-    shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
-    let dropped = shown.dropped();
+        let mut shown = metrics::Metrics::new("netguard-console", env!("CARGO_PKG_VERSION"));
+        let console_metrics = ConsoleMetrics::default();
+        console_metrics.register(&mut shown.registry);
+        shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
+        let dropped = shown.dropped();
 
-    let listen = socket.as_ref().map_or(Ok(config.listen), TcpListener::local_addr)?;
-    let tls = tls::listener_config(&config, listen, &drain)?;
-    let scheme = if tls.is_some() { "https" } else { "http" };
-    let listener = match socket {
-        Some(socket) => http::serve_socket(socket, tls, STAGE, dropped.clone())?,
-        None => http::bind(listen, tls, STAGE, dropped.clone()).await?,
-    };
-    let address = listener.local_addr()?;
-    let url = match &config.public_url {
-        Some(url) => url.trim_end_matches('/').to_owned(),
-        None if address.ip().is_unspecified() => String::new(),
-        None => format!("{scheme}://{address}"),
-    };
+        let listen = socket.as_ref().map_or(Ok(config.listen), TcpListener::local_addr)?;
+        let tls = tls::listener_config(&config, listen, &drain)?;
+        let scheme = if tls.is_some() { "https" } else { "http" };
+        let listener = match socket {
+            Some(socket) => http::serve_socket(socket, tls, STAGE, dropped.clone())?,
+            None => http::bind(listen, tls, STAGE, dropped.clone()).await?,
+        };
+        let address = listener.local_addr()?;
+        let url = match &config.public_url {
+            Some(url) => url.trim_end_matches('/').to_owned(),
+            None if address.ip().is_unspecified() => String::new(),
+            None => format!("{scheme}://{address}"),
+        };
 
-    let assistant = config.assistant.as_ref().map(Assistant::new).transpose()?;
-    let (ready, metrics_address) = (Readiness::new(), config.metrics);
-    let console = Console {
-        cluster: Cluster::new(endpoints, identity),
-        config: Arc::new(config),
-        public_url: url.as_str().into(),
-        assistant,
-        changes: Changes::new(console_metrics.live_pages.clone()),
-        metrics: console_metrics,
-        budgets: Budgets::default(),
-        stop: drain.token(),
-    };
-    let following = console.changes.clone().follow(
-        console.cluster.clone(),
-        console.public_url.clone(),
-        ready.block("coordinator"),
-    );
-    drain.spawn_until_drain(following);
-    drain.spawn(server::serve(listener, console, dropped, drain.clone()));
-    let metrics = metrics::serve_until(metrics_address, shown.into_shared(), ready.clone(), drain.signal())
-        .await
-        .with_context(|| format!("metrics on {metrics_address}"))?;
-    tracing::info!(%address, %metrics, "the console is running");
-    Ok(Running { address, url, metrics, ready })
+        let assistant = config.assistant.as_ref().map(Assistant::new).transpose()?;
+        let (ready, metrics_address) = (Readiness::new(), config.metrics);
+        let console = Console {
+            cluster: Cluster::new(endpoints, identity),
+            config: Arc::new(config),
+            public_url: url.as_str().into(),
+            assistant,
+            changes: Changes::new(console_metrics.live_pages.clone()),
+            metrics: console_metrics,
+            budgets: Budgets::default(),
+            stop: drain.token(),
+        };
+        let following = console.changes.clone().follow(
+            console.cluster.clone(),
+            console.public_url.clone(),
+            ready.block("coordinator"),
+        );
+        drain.spawn_until_drain(following);
+        drain.spawn(server::serve(listener, console, dropped, drain.clone()));
+        let metrics =
+            metrics::serve_until(metrics_address, shown.into_shared(), ready.clone(), drain.signal())
+                .await
+                .with_context(|| format!("metrics on {metrics_address}"))?;
+        tracing::info!(%address, %metrics, "the console is running");
+        Ok(Running { address, url, metrics, ready })
+    })
 }

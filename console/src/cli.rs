@@ -11,16 +11,18 @@ use netguard_daemon::{
     drain::Drain,
     joining::{JoinOptions, PodOptions},
     privileges::{Needs, Restrictions, restrict},
-    remark,
+    program, remark,
     self_test::SelfTestOptions,
     service_manager, telemetry,
 };
+use std::ffi::OsString;
 use std::{
     net::{SocketAddr, TcpListener},
     path::{Path, PathBuf},
     process::ExitCode,
     time::Duration,
 };
+use tokio::runtime::Builder;
 
 /// The configuration file if none is given.
 const CONFIG: &str = "/etc/netguard/console.yaml";
@@ -85,29 +87,16 @@ struct Run {
 }
 
 /// Runs the program and returns its exit code.
-pub fn main() -> ExitCode {
+pub fn main(arguments: Vec<OsString>) -> ExitCode {
     netguard_daemon::crypto::install();
-    let mut cli = Cli::parse();
+    let mut cli = Cli::parse_from(arguments);
     // Reading the variable removes it, so this comes before there are threads.
     let socket = ListenFd::from_env().take_tcp_listener(0).unwrap_or_default();
     if let Command::Run(run) = &mut cli.command {
         run.restrict();
     }
     // A request passes through several tasks, and a second thread would be woken for each of these short steps.
-    let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            remark!("netguard-console: cannot start: {error}");
-            return ExitCode::FAILURE;
-        }
-    };
-    match runtime.block_on(cli.run(socket)) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            remark!("netguard-console: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+    program::run("netguard-console", Builder::new_multi_thread().worker_threads(1), cli.run(socket))
 }
 
 impl Cli {

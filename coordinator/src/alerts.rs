@@ -7,18 +7,18 @@ mod comparison;
 mod current;
 
 use crate::{
-    cluster::raft::Consensus,
     enforcement::agents::Agents,
-    events::{Cursor, EventHub, EventStream, HISTORY_SINCE},
-    wall_clock,
+    events::{EventHub, EventStream, HISTORY_SINCE},
+    history::Cursor,
 };
 use comparison::Comparison;
 use current::CurrentState;
+use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::{
     alert::{AlertChange, Collector},
-    ledger::{Actor, AlertCommand, Command, Outcome, RequestId},
     trace::TraceParent,
 };
+use netguard_ledger::{Actor, AlertCommand, Command, Outcome, RequestId};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_stream::StreamExt as _;

@@ -2,15 +2,15 @@
 //!
 //! * [`admin`] serves admins; [`session`] serves consoles, which sign people in; [`bouncers`] serves CrowdSec bouncers;
 //!   [`relay`] and [`alerts`] serve relays
-//! * [`authority`] has the two certificate authorities; [`enroll`] issues certificates to agents
+//! * [`cluster_service`] serves the other coordinators; [`enroll`] issues certificates to agents
 //! * [`authorise`] checks every call against the role of its caller
 //! * [`refusal`] maps errors to gRPC codes
 
 pub mod admin;
 pub mod alerts;
 pub mod authorise;
-pub mod authority;
 pub mod bouncers;
+pub mod cluster_service;
 pub mod enroll;
 pub mod refusal;
 pub mod relay;

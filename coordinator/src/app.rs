@@ -10,26 +10,21 @@ mod listeners;
 mod tasks;
 
 use crate::{
-    api::authorise::Sessions,
-    cluster::{
-        identities::{self, OwnIdentities},
-        key_ring::KeyRing,
-        node::Node,
-        raft::{Consensus, MachineClock, RaftSettings, Timing},
-        store::{StoreError, StoreKind},
-    },
-    config::Config,
-    coordinator_metrics::ClusterCollector,
-    events::relay,
-    evidence::evidence_pipeline::EvidencePipeline,
-    history::History,
-    local_agents,
+    caller::Sessions, config::Config, coordinator_metrics::ClusterCollector, events::relay,
+    evidence::evidence_pipeline::EvidencePipeline, history::History, local_agents,
 };
 use access::AccessControl;
 use anyhow::Context;
+use netguard_cluster::{
+    identities::{self, OwnIdentities},
+    key_ring::KeyRing,
+    node::Node,
+    raft::{Consensus, MachineClock, RaftSettings, Timing},
+    store::{StoreError, StoreKind},
+};
 use netguard_core::identity::Role;
 use netguard_daemon::{
-    clock,
+    BoxFuture, clock,
     drain::Drain,
     identity::Identity,
     metrics::{self, CertificateTimeLeft, DataDirectory, Metrics},
@@ -82,84 +77,91 @@ struct Components<'a> {
 /// Starts a coordinator from its data directory. It runs until `drain` starts or its store fails.
 ///
 /// Errors: what to check, in words.
-pub async fn run(config: Config, drain: Drain) -> anyhow::Result<Running> {
-    let timing = config.raft.timing()?;
-    let mut node = Node::load(&config.data_dir)?;
-    let ring = Arc::new(KeyRing::open(&config.data_dir, config.longest_certificate.0)?);
-    let own = identities::start(&config.data_dir, &node, &ring, drain.token()).await?;
+pub fn run(config: Config, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
+    Box::pin(async move {
+        let timing = config.raft.timing()?;
+        let mut node = Node::load(&config.data_dir)?;
+        let ring = Arc::new(KeyRing::open(&config.data_dir, config.longest_certificate.0)?);
+        let own = identities::start(&config.data_dir, &node, &ring, drain.token()).await?;
 
-    let mut metrics = Metrics::new("coordinator", env!("CARGO_PKG_VERSION"));
-    let readiness = Readiness::new();
-    let without_leader = readiness.block("leader");
-    let agents =
-        server::bind(config.listen.agents).await?.with_drop_counters(AGENTS_STAGE, metrics.dropped());
-    let peers = server::bind(config.listen.peers).await?.with_drop_counters(PEERS_STAGE, metrics.dropped());
-    let (agents_address, peers_address) = (agents.local_addr()?, peers.local_addr()?);
-    let advertise = config.advertise.clone();
-    node.advertise_agents =
-        advertise.agents.unwrap_or(node.advertise_agents).with_bound_port(agents_address.port());
-    node.advertise_peers =
-        advertise.peers.unwrap_or(node.advertise_peers).with_bound_port(peers_address.port());
+        let mut metrics = Metrics::new("coordinator", env!("CARGO_PKG_VERSION"));
+        let readiness = Readiness::new();
+        let without_leader = readiness.block("leader");
+        let agents =
+            server::bind(config.listen.agents).await?.with_drop_counters(AGENTS_STAGE, metrics.dropped());
+        let peers =
+            server::bind(config.listen.peers).await?.with_drop_counters(PEERS_STAGE, metrics.dropped());
+        let (agents_address, peers_address) = (agents.local_addr()?, peers.local_addr()?);
+        let advertise = config.advertise.clone();
+        node.advertise_agents =
+            advertise.agents.unwrap_or(node.advertise_agents).with_bound_port(agents_address.port());
+        node.advertise_peers =
+            advertise.peers.unwrap_or(node.advertise_peers).with_bound_port(peers_address.port());
 
-    let consensus = start_consensus(&config, &node, &own, timing, &drain).await?;
-    let pipeline = start_pipeline(&config, &consensus, &mut metrics, &drain).await?;
-    let access = AccessControl::start(&consensus, &node, &ring, &mut metrics, &drain);
-    let components = Components {
-        config: &config,
-        node: &node,
-        ring: &ring,
-        own: &own,
-        consensus: &consensus,
-        pipeline: &pipeline,
-        access: &access,
-        drain: &drain,
-    };
-    let bouncers = components.serve_bouncers(&mut metrics).await?;
-    components.serve_peers(peers);
-    if node.first {
-        initialise_cluster(&consensus, &node).await?;
-    }
-    components.serve_agents(agents, &metrics).await?;
-    components.start_tasks();
-    components.start_kubernetes_tasks();
-    let sessions = access.sessions.clone();
-    drain.spawn_until_drain(tasks::track_cluster_contact(
-        consensus.clone(),
-        node.clone(),
-        sessions.clone(),
-        readiness.clone(),
-        without_leader,
-    ));
-    drain.spawn(tasks::end_streams_on_stop(sessions.clone(), readiness.clone(), drain.clone()));
+        let consensus = start_consensus(&config, &node, &own, timing, &drain).await?;
+        let pipeline = start_pipeline(&config, &consensus, &mut metrics, &drain).await?;
+        let access = AccessControl::start(&consensus, &node, &ring, &mut metrics, &drain);
+        let components = Components {
+            config: &config,
+            node: &node,
+            ring: &ring,
+            own: &own,
+            consensus: &consensus,
+            pipeline: &pipeline,
+            access: &access,
+            drain: &drain,
+        };
+        let bouncers = components.serve_bouncers(&mut metrics).await?;
+        components.serve_peers(peers);
+        if node.first {
+            initialise_cluster(&consensus, &node).await?;
+        }
+        components.serve_agents(agents, &metrics).await?;
+        components.start_tasks();
+        components.start_kubernetes_tasks();
+        let sessions = access.sessions.clone();
+        drain.spawn_until_drain(tasks::track_cluster_contact(
+            consensus.clone(),
+            node.clone(),
+            sessions.clone(),
+            readiness.clone(),
+            without_leader,
+        ));
+        drain.spawn(tasks::end_streams_on_stop(sessions.clone(), readiness.clone(), drain.clone()));
 
-    let agents = pipeline.agents().clone();
-    let cluster = ClusterCollector { consensus: consensus.clone(), sessions: sessions.clone(), agents };
-    metrics.registry.register_collector(Box::new(cluster));
-    metrics.registry.register_collector(CertificateTimeLeft::of(own.current));
-    metrics.registry.register_collector(DataDirectory::at(&config.data_dir));
-    let health =
-        metrics::serve_until(config.listen.health, metrics.into_shared(), readiness.clone(), drain.signal())
-            .await?;
-    tracing::info!(
-        cluster = %node.cluster,
-        node = node.node_id,
-        agents = %agents_address,
-        peers = %peers_address,
-        %health,
-        "the coordinator is running"
-    );
-    Ok(Running {
-        agents: agents_address,
-        peers: peers_address,
-        health,
-        bouncers,
-        node,
-        consensus,
-        pipeline,
-        readiness,
-        sessions,
-        ring,
-        drain,
+        let agents = pipeline.agents().clone();
+        let cluster = ClusterCollector { consensus: consensus.clone(), sessions: sessions.clone(), agents };
+        metrics.registry.register_collector(Box::new(cluster));
+        metrics.registry.register_collector(CertificateTimeLeft::of(own.current));
+        metrics.registry.register_collector(DataDirectory::at(&config.data_dir));
+        let health = metrics::serve_until(
+            config.listen.health,
+            metrics.into_shared(),
+            readiness.clone(),
+            drain.signal(),
+        )
+        .await?;
+        tracing::info!(
+            cluster = %node.cluster,
+            node = node.node_id,
+            agents = %agents_address,
+            peers = %peers_address,
+            %health,
+            "the coordinator is running"
+        );
+        Ok(Running {
+            agents: agents_address,
+            peers: peers_address,
+            health,
+            bouncers,
+            node,
+            consensus,
+            pipeline,
+            readiness,
+            sessions,
+            ring,
+            drain,
+        })
     })
 }
 
@@ -242,8 +244,10 @@ impl Running {
     /// without a token that is sent over the network.
     ///
     /// Errors: there is no leader, or the registry refuses the agent.
-    pub async fn local_identity(&self, role: Role, id: &str) -> anyhow::Result<Identity> {
-        local_agents::issue_identity(&self.consensus, &self.ring, &self.node, role, id).await
+    pub fn local_identity<'a>(&'a self, role: Role, id: &'a str) -> BoxFuture<'a, anyhow::Result<Identity>> {
+        Box::pin(async move {
+            local_agents::issue_identity(&self.consensus, &self.ring, &self.node, role, id).await
+        })
     }
 }
 

@@ -3,17 +3,10 @@
 //! The leader signs a head when there are new entries, and proposes it to the ledger. From there it gets into the event stream, and so to
 //! every output, and into the file of each coordinator that has one.
 
-use crate::{
-    api::authority::Authorities,
-    cluster::{key_ring::KeyRing, raft::Consensus},
-    wall_clock,
-};
-use netguard_core::{
-    audit_chain::SignedAuditHead,
-    ledger::{Actor, Command, Ledger, RequestId},
-    trace::TraceParent,
-};
+use netguard_cluster::{authority::Authorities, key_ring::KeyRing, raft::Consensus, wall_clock};
+use netguard_core::{audit_chain::SignedAuditHead, trace::TraceParent};
 use netguard_daemon::config::HumanDuration;
+use netguard_ledger::{Actor, Command, Ledger, RequestId};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::{

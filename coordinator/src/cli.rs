@@ -6,13 +6,6 @@ mod store;
 
 use crate::{
     app,
-    cluster::{
-        kubernetes,
-        node::HostPort,
-        recover::{Recovery, recover_at_start},
-        setup::{self, InitSettings, JoinSettings},
-        store::StoreKind,
-    },
     config::{Config, DEFAULT_DATA_DIR},
     events::relay::Syslog,
     self_test,
@@ -20,6 +13,13 @@ use crate::{
 use anyhow::Context;
 use clap::{Args, Parser, Subcommand};
 use netguard_client::enrolment::enrol_client;
+use netguard_cluster::{
+    kubernetes,
+    node::HostPort,
+    recover::{Recovery, recover_at_start},
+    setup::{self, InitSettings, JoinSettings},
+    store::StoreKind,
+};
 use netguard_core::{identity::Role, net::Prefix};
 use netguard_daemon::{
     config::read_secret,
@@ -27,12 +27,14 @@ use netguard_daemon::{
     identity::IdentityDir,
     joining::JoinOptions,
     privileges::{Restrictions, restrict},
+    program, say,
     self_test::SelfTestOptions,
     service_manager, telemetry,
 };
-use netguard_daemon::{remark, say};
+use std::ffi::OsString;
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode};
 use time::OffsetDateTime;
+use tokio::runtime::Builder;
 
 /// One coordinator of a NetGuard cluster.
 #[derive(Debug, Parser)]
@@ -234,29 +236,23 @@ const MAX_WORKER_THREADS: usize = 4;
 const MAX_BLOCKING_THREADS: usize = 8;
 
 /// Runs the program: parses the arguments and returns the exit code.
-pub fn main() -> ExitCode {
+pub fn main(arguments: Vec<OsString>) -> ExitCode {
     netguard_daemon::crypto::install();
-    let mut cli = Cli::parse();
+    let mut cli = Cli::parse_from(arguments);
     // Other threads would keep their rights, so this comes before there are any.
     if let Command::Run(run) = &mut cli.command {
         run.restrict();
     }
     let workers =
         std::thread::available_parallelism().map_or(2, |cores| cores.get().clamp(2, MAX_WORKER_THREADS));
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(workers)
-        .max_blocking_threads(MAX_BLOCKING_THREADS)
-        .thread_name("netguard-coordinator")
-        .enable_all()
-        .build();
-    let result = runtime.map_err(anyhow::Error::from).and_then(|runtime| runtime.block_on(cli.execute()));
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            remark!("netguard-coordinator: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+    program::run(
+        "netguard-coordinator",
+        Builder::new_multi_thread()
+            .worker_threads(workers)
+            .max_blocking_threads(MAX_BLOCKING_THREADS)
+            .thread_name("netguard-coordinator"),
+        cli.execute(),
+    )
 }
 
 impl Cli {
@@ -351,11 +347,11 @@ async fn run(args: RunArgs) -> anyhow::Result<()> {
     restrictions.log();
     let drain = Drain::new();
     drain.on_signals().context("cannot receive signals")?;
-    crate::cluster::recover::finish(&config.data_dir)?;
-    recover_at_start(Recovery::from_own_data(&config)).await;
+    netguard_cluster::recover::finish(&config.data_dir)?;
+    recover_at_start(Recovery::from_own_data(&config.data_dir, &config.advertise, config.store)).await;
     if let Some(kubernetes) = &config.kubernetes {
         tokio::select! {
-            prepared = kubernetes::prepare(&config, kubernetes) => prepared?,
+            prepared = kubernetes::prepare(&config.data_dir, &config.advertise, config.listen.peers, kubernetes) => prepared?,
             () = drain.started() => return Ok(()),
         }
     }
@@ -367,7 +363,7 @@ async fn run(args: RunArgs) -> anyhow::Result<()> {
 async fn leave(args: RunArgs) -> anyhow::Result<()> {
     let config = args.into_config()?;
     let kubernetes = config.kubernetes.as_ref().context("the configuration has no `kubernetes` section")?;
-    say!("{}", kubernetes::leave(&config, kubernetes).await?);
+    say!("{}", kubernetes::leave(&config.data_dir, &config.advertise, kubernetes).await?);
     Ok(())
 }
 

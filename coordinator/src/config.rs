@@ -1,13 +1,11 @@
 //! `/etc/netguard/coordinator.yaml`: the settings of this node. What applies to the whole cluster is in the policy.
 
 use crate::{
-    api::{authority::AGENT_LIFETIME, bouncers},
-    audit_heads::AuditConfig,
-    cluster::{kubernetes::KubernetesConfig, node::HostPort, raft::Timing, store::StoreKind},
-    events::relay::EventsConfig,
-    evidence::archive::ArchiveConfig,
-    history::HistoryConfig,
-    sign_in::oidc::SignInConfig,
+    api::bouncers, audit_heads::AuditConfig, events::relay::EventsConfig, evidence::archive::ArchiveConfig,
+    history::HistoryConfig, sign_in::oidc::SignInConfig,
+};
+use netguard_cluster::{
+    authority::AGENT_LIFETIME, kubernetes::KubernetesConfig, node::Advertise, raft::Timing, store::StoreKind,
 };
 use netguard_core::net::{Prefix, PrefixError};
 use netguard_daemon::{
@@ -187,16 +185,6 @@ impl Default for Listen {
         let any = |port| SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), port);
         Self { agents: any(7443), peers: any(7444), health: any(9443) }
     }
-}
-
-/// Addresses at which others reach the coordinator.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default)]
-pub struct Advertise {
-    /// For agents and admins.
-    pub agents: Option<HostPort>,
-    /// For other coordinators.
-    pub peers: Option<HostPort>,
 }
 
 /// An entry of `never_block`. A prefix of length 0 is not accepted.

@@ -10,12 +10,11 @@ mod transfer;
 mod trials;
 mod unused;
 
-use crate::{cluster::raft::Consensus, enforcement::agents::Agents};
-use netguard_core::{
-    content::{ContentDigest, MAX_CONTENT_BYTES},
-    ledger::MAX_CONTENT_TOTAL,
-};
+use crate::enforcement::agents::Agents;
+use netguard_cluster::raft::Consensus;
+use netguard_core::content::{ContentDigest, MAX_CONTENT_BYTES};
 use netguard_daemon::blobs::{BlobId, BlobStore};
+use netguard_ledger::MAX_CONTENT_TOTAL;
 use netguard_proto::v1;
 pub(crate) use packs::{CheckedPack, KnownProblems, PackType, UnusablePack, check_pack, read_rules};
 use std::{path::Path, sync::Arc};

@@ -1,11 +1,11 @@
 //! Prometheus metrics of consensus, ledger and access. Those of the evidence are in
-//! [`crate::evidence::pipeline_metrics`].
+//! [`crate::pipeline_metrics`].
 
-use crate::{api::authorise::Sessions, cluster::raft::Consensus, enforcement::agents::Agents, wall_clock};
+use crate::{caller::Sessions, enforcement::agents::Agents};
+use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::{
     decision::{Decision, Origin, Verb},
     identity::Role,
-    ledger::Ledger,
 };
 use netguard_daemon::metrics::{
     Metrics,
@@ -16,6 +16,7 @@ use netguard_daemon::metrics::{
         registry::Unit,
     },
 };
+use netguard_ledger::Ledger;
 use std::{collections::BTreeMap, fmt::Error, time::Duration};
 
 /// Counters of access to this coordinator. Clones share the same counters.

@@ -5,5 +5,6 @@
 //! * [`agents`] knows which agents are connected, and their state
 
 pub mod agents;
+pub mod last_requests;
 pub mod push;
 pub(crate) mod rollouts;

@@ -14,8 +14,6 @@
 
 mod backlog;
 mod copy;
-mod cursor;
-mod emitted;
 mod hub;
 mod ledger_events;
 mod local_events;
@@ -29,16 +27,14 @@ mod tests;
 mod unread;
 
 pub(crate) use backlog::Backlog;
-pub(crate) use cursor::LogPosition;
-pub use cursor::{Cursor, InvalidCursor};
-pub use emitted::EmittedEvent;
 pub use hub::EventHub;
 pub use local_events::EnforcedRevisions;
 pub(crate) use past::{EventFilter, FoundEvents};
 pub(crate) use stream::StreamStart;
 pub use stream::{EventStream, WatchedEvent};
 
-use crate::{cluster::raft::Consensus, evidence::pipeline_metrics::PipelineMetrics, history::History};
+use crate::{history::History, pipeline_metrics::PipelineMetrics};
+use netguard_cluster::raft::Consensus;
 use tokio_util::sync::CancellationToken;
 
 /// The cluster's version from which on all coordinators have a history, and can read cursors with the positions of

@@ -7,14 +7,11 @@
 //! * [`archive`] keeps evidence on disk, to test policies on it
 
 pub mod archive;
-pub(crate) mod coalesce;
 mod decision_lookup;
 pub mod evidence_pipeline;
 pub mod flow_summaries;
 pub mod ingest;
 pub mod judge_worker;
-pub(crate) mod kind_counters;
-pub mod pipeline_metrics;
 pub(crate) mod policy_preview;
 pub mod routing;
 mod rule_packs;

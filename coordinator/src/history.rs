@@ -11,6 +11,8 @@
 
 mod block;
 mod config;
+pub(crate) mod cursor;
+mod emitted;
 mod journal;
 mod metrics;
 mod reader;
@@ -26,6 +28,9 @@ mod volume;
 mod writer;
 
 pub use config::HistoryConfig;
+pub use cursor::{Cursor, InvalidCursor};
+pub(crate) use cursor::{LogPosition, WHOLE_ENTRY};
+pub use emitted::EmittedEvent;
 pub(crate) use reader::{HistoryReader, ReadRecords};
 pub(crate) use record::{MAX_RECORD_BYTES, Record};
 pub use segment::events_of_segment;
@@ -33,10 +38,10 @@ pub(crate) use segments::Place;
 #[cfg(feature = "simulation")]
 pub(crate) use simulated::StoredRecords;
 
-use crate::{cluster::store::run_blocking, events::Cursor, wall_clock::now};
 use anyhow::Context as _;
 use journal::{Journal, Limits, Opened};
 use metrics::HistoryMetrics;
+use netguard_cluster::{store::run_blocking, wall_clock::now};
 use netguard_core::{shard::NodeId, time::Timestamp};
 use netguard_daemon::metrics::Metrics;
 use netguard_proto::convert::Condition;

@@ -2,7 +2,7 @@
 //! them to responders.
 //!
 //! * [`app`] starts and connects everything; [`config`] and [`cli`] read the settings and the command line
-//! * [`cluster`] replicates what the coordinators agreed on; [`evidence`] leads from evidence to decisions
+//! * [`netguard_cluster`] replicates what the coordinators agreed on; [`evidence`] leads from evidence to decisions
 //! * [`enforcement`] sends decisions to responders; [`events`] has the event stream, and [`history`] stores it
 //! * `alerts` turns events into alerts, which the relay sends to people
 //! * [`content`] gives sensors their rule packs, indicator sets and models
@@ -10,14 +10,15 @@
 //! * [`sign_in`] checks passwords, links and OpenID Connect sign-ins of people
 //! * [`never_block`] protects the addresses that this coordinator's host needs
 //! * [`self_test`] checks whether a coordinator could run here
-//! * [`simulation`] runs whole clusters on simulated machines, for the lab
+//! * `simulation` runs whole clusters on simulated machines, for the lab
 
 mod alerts;
 pub mod api;
 pub mod app;
 pub mod audit_heads;
+pub mod caller;
 pub mod cli;
-pub mod cluster;
+mod coalesce;
 pub mod config;
 pub mod content;
 mod coordinator_metrics;
@@ -25,15 +26,15 @@ pub mod enforcement;
 pub mod events;
 pub mod evidence;
 pub mod history;
-pub mod issued_admins;
 mod local_agents;
 mod log_budget;
 pub mod never_block;
+pub mod pipeline_metrics;
 pub mod self_test;
 mod service;
 pub mod sign_in;
+#[cfg(feature = "simulation")]
 pub mod simulation;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod token_bucket;
-mod wall_clock;

@@ -1,16 +1,14 @@
 //! Enrols agents that run in the coordinator's own process, by commands to the ledger instead of calls.
 
-use crate::{
-    api::enroll::timestamp,
-    cluster::{key_ring::KeyRing, node::Node, raft::Consensus, setup},
-};
+use crate::api::enroll::timestamp;
 use anyhow::Context;
+use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, setup};
 use netguard_core::{
     identity::{Role, SpiffeId},
-    ledger::{Actor, Applied, Command, Outcome, RequestId, TokenId},
     trace::TraceParent,
 };
 use netguard_daemon::identity::{Identity, JoinToken};
+use netguard_ledger::{Actor, Applied, Command, Outcome, RequestId, TokenId};
 use time::OffsetDateTime;
 
 /// Lifetime of the token, which is used immediately after it was created.

@@ -1,5 +1,5 @@
 //! `netguard-coordinator`: see `cli.rs`.
 
 fn main() -> std::process::ExitCode {
-    netguard_coordinator::cli::main()
+    netguard_coordinator::cli::main(std::env::args_os().collect())
 }

@@ -12,10 +12,10 @@ pub(crate) use publisher::NeverBlockPublisher;
 pub use recent_callers::{ADMIN_REASON, CONSOLE_REASON, COORDINATOR_REASON, RecentCallers};
 
 use netguard_core::{
-    ledger::MAX_NEVER_BLOCK_PER_OWNER,
     net::{NeverBlock, NeverBlockEntry, Prefix},
     shard::NodeId,
 };
+use netguard_ledger::MAX_NEVER_BLOCK_PER_OWNER;
 use std::net::IpAddr;
 
 /// Returns the ledger's name for the list that a coordinator computed.

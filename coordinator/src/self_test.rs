@@ -1,9 +1,9 @@
 //! Checks whether the coordinator would run, for `netguard-coordinator run --test`. Changes nothing.
 
-use crate::{
-    api::authority::Authorities,
-    cluster::node::{DataDir, Node},
-    config::Config,
+use crate::config::Config;
+use netguard_cluster::{
+    authority::Authorities,
+    node::{DataDir, Node},
 };
 use netguard_daemon::{identity::Identity, ownership, self_test::SelfTestReport};
 use std::{fs::File, time::SystemTime};
@@ -45,7 +45,7 @@ pub fn run(config: &Config) -> SelfTestReport {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::setup::{InitSettings, init};
+    use netguard_cluster::setup::{InitSettings, init};
 
     #[test]
     fn a_new_node_passes_and_an_empty_directory_does_not() {

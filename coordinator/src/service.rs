@@ -22,6 +22,7 @@ pub(crate) mod agents;
 pub(crate) mod alerts;
 pub(crate) mod allowlist;
 pub(crate) mod allowlist_import;
+pub(crate) mod api_key;
 pub(crate) mod api_tokens;
 pub(crate) mod audit;
 pub(crate) mod authorities;
@@ -34,6 +35,7 @@ pub(crate) mod decisions;
 pub(crate) mod detections;
 pub(crate) mod error;
 pub(crate) mod explain;
+mod flow_request;
 pub(crate) mod flows;
 pub(crate) mod freshness;
 pub(crate) mod host_logs;
@@ -59,14 +61,12 @@ pub(crate) mod tokens;
 pub(crate) mod watch;
 pub(crate) mod writer;
 
-use crate::{
-    cluster::{key_ring::KeyRing, node::Node, raft::Consensus},
-    evidence::evidence_pipeline::EvidencePipeline,
-};
+use crate::evidence::evidence_pipeline::EvidencePipeline;
 use account_changes::AccountChanges;
 use error::ServiceError;
 use ledger_copy::LedgerCopy;
-use netguard_core::ledger::Ledger;
+use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus};
+use netguard_ledger::Ledger;
 use std::{sync::Arc, thread::available_parallelism};
 use tokio::{sync::Semaphore, task::spawn_blocking};
 

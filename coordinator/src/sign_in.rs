@@ -20,16 +20,13 @@ pub(crate) use error::SignInError;
 pub(crate) use passwords::{MAX_PASSWORD_BYTES, MIN_PASSWORD_CHARS};
 pub(crate) use secret::{Secret, SecretKind};
 
-use crate::{
-    api::authorise::Caller, cluster::raft::Consensus, coordinator_metrics::AccessMetrics,
-    log_budget::LogBudget, wall_clock,
-};
+use crate::{caller::Caller, coordinator_metrics::AccessMetrics, log_budget::LogBudget};
 use guessing::Guessing;
-use netguard_core::{
-    identity::is_name,
-    ledger::{Command, Ledger, NewSession, PeopleCommand, RequestId, SignInProof},
+use netguard_cluster::{raft::Consensus, wall_clock};
+use netguard_core::{identity::is_name, trace::TraceParent};
+use netguard_ledger::{
+    Command, Ledger, NewSession, PeopleCommand, RequestId, SignInProof,
     people::{Account, Person, SecretHash, SignedIn},
-    trace::TraceParent,
 };
 use netguard_proto::error::ErrorKind;
 use oidc::{BegunSignIn, OidcProvider, ProvenPerson, SignInConfig};

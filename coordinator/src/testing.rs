@@ -3,13 +3,14 @@
 
 use crate::{
     app::{self, Running},
-    cluster::{
-        node::{HostPort, Node},
-        setup::{self, InitSettings, JoinSettings},
-    },
     config::{Config, Listen},
 };
+use netguard_cluster::{
+    node::{HostPort, Node},
+    setup::{self, InitSettings, JoinSettings},
+};
 use netguard_daemon::{
+    BoxFuture,
     drain::Drain,
     identity::{Identity, JoinToken},
 };
@@ -70,12 +71,14 @@ pub fn local_config(data_dir: &Path) -> Config {
 /// Starts a coordinator, also one that was stopped in this process just before.
 ///
 /// Errors: that of [`app::run`], if it still fails after three minutes.
-pub async fn start(config: &Config, drain: &Drain) -> anyhow::Result<Running> {
-    let deadline = Instant::now() + RELEASE_TIMEOUT;
-    loop {
-        match app::run(config.clone(), drain.clone()).await {
-            Err(_) if Instant::now() < deadline => tokio::time::sleep(RETRY_INTERVAL).await,
-            result => return result,
+pub fn start<'a>(config: &'a Config, drain: &'a Drain) -> BoxFuture<'a, anyhow::Result<Running>> {
+    Box::pin(async move {
+        let deadline = Instant::now() + RELEASE_TIMEOUT;
+        loop {
+            match app::run(config.clone(), drain.clone()).await {
+                Err(_) if Instant::now() < deadline => tokio::time::sleep(RETRY_INTERVAL).await,
+                result => return result,
+            }
         }
-    }
+    })
 }

@@ -1,7 +1,8 @@
 //! Reads access logs in any format. A text that a client wrote, escaped as web servers do it, never becomes the source.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::logs::{AccessFormat, KnownLine, LogReader, Program};
+use netguard_core::logs::{KnownLine, Program};
+use netguard_detect::logs::{AccessFormat, LogReader};
 use netguard_fuzz::fuzz_target;
 use std::fmt::Write as _;
 

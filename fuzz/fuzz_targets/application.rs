@@ -2,12 +2,11 @@
 //! hold.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::{
+use netguard_core::{net::Protocol, time::Timestamp};
+use netguard_detect::{
     application::{ApplicationLimits, ApplicationTracker, FlowPacket},
     flow::FlowId,
-    net::Protocol,
     packet::{Header, Tcp, TcpFlags, Transport, Udp},
-    time::Timestamp,
 };
 use netguard_fuzz::fuzz_target;
 use std::net::{IpAddr, Ipv4Addr};

@@ -1,7 +1,8 @@
 //! Parses `capture.filter`: any text is rejected or gives a program that terminates for every frame.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::{packet::LinkType, time::Timestamp};
+use netguard_core::time::Timestamp;
+use netguard_detect::packet::LinkType;
 use netguard_fuzz::fuzz_target;
 use netguard_sensor::capture::{Filter, Frame, Matcher};
 

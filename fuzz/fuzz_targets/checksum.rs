@@ -2,7 +2,7 @@
 //! bit has been flipped.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::packet::{ChecksumStatus, Decoded, LinkType, decode, verify_checksums};
+use netguard_detect::packet::{ChecksumStatus, Decoded, LinkType, decode, verify_checksums};
 use netguard_fuzz::fuzz_target;
 
 fuzz_target!(|input: (u8, u16, u8, &[u8])| {

@@ -5,10 +5,8 @@
 mod conversation;
 
 use conversation::converse;
-use netguard_core::{
-    application::{Dns, Fields},
-    net::Protocol,
-};
+use netguard_core::net::Protocol;
+use netguard_detect::application::{Dns, Fields};
 use netguard_fuzz::fuzz_target;
 
 fn check(dns: &Dns) {

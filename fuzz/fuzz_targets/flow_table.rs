@@ -2,7 +2,8 @@
 //! and records are unchanged after a conversion to the wire format and back.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::{evidence::EvidenceRecord, packet::LinkType, time::Timestamp};
+use netguard_core::{evidence::EvidenceRecord, time::Timestamp};
+use netguard_detect::packet::LinkType;
 use netguard_fuzz::fuzz_target;
 use netguard_proto::v1;
 use netguard_sensor::{

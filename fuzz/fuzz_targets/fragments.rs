@@ -2,10 +2,10 @@
 //! exceeds the maximum packet length, and nothing remains after the timeouts.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::{
+use netguard_core::time::Timestamp;
+use netguard_detect::{
     fragments::{FragmentLimits, Reassembler},
     packet::{Decoded, LinkType, Transport, decode, decode_reassembled, verify_checksums},
-    time::Timestamp,
 };
 use netguard_fuzz::fuzz_target;
 use std::time::Duration;

@@ -2,7 +2,8 @@
 //! never taken from that text.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::logs::{AccessFormat, KnownLine, LogReader, Program};
+use netguard_core::logs::{KnownLine, Program};
+use netguard_detect::logs::{AccessFormat, LogReader};
 use netguard_fuzz::fuzz_target;
 
 const SOURCE: &str = "203.0.113.9";

@@ -2,11 +2,11 @@
 //! restored from its serialised form is equal.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::{
-    ledger::{Command, Ledger, OLDEST_VERSION, Request},
+use netguard_fuzz::fuzz_target;
+use netguard_ledger::{
+    Command, Ledger, OLDEST_VERSION, Request,
     stored::{Stored as _, v3},
 };
-use netguard_fuzz::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
     let mut ledger = Ledger::new();

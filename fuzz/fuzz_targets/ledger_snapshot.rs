@@ -1,8 +1,8 @@
 //! Loads ledger snapshots from a peer or a file.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::ledger::Ledger;
 use netguard_fuzz::fuzz_target;
+use netguard_ledger::Ledger;
 
 fuzz_target!(|bytes: &[u8]| {
     if let Ok(ledger) = Ledger::from_bytes(bytes) {

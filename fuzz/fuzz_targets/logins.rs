@@ -5,7 +5,8 @@
 mod conversation;
 
 use conversation::converse;
-use netguard_core::{application::Fields, net::Protocol};
+use netguard_core::net::Protocol;
+use netguard_detect::application::Fields;
 use netguard_fuzz::fuzz_target;
 
 const GREETINGS: [&[u8]; 6] = [

@@ -2,10 +2,8 @@
 //! there.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::{
-    net::canonical,
-    packet::{Decoded, LinkType, decode, martian_reason},
-};
+use netguard_core::net::canonical;
+use netguard_detect::packet::{Decoded, LinkType, decode, martian_reason};
 use netguard_fuzz::fuzz_target;
 
 fuzz_target!(|input: (u16, &[u8])| {

@@ -5,10 +5,8 @@
 mod conversation;
 
 use conversation::converse;
-use netguard_core::{
-    application::{Fields, Ssh},
-    net::Protocol,
-};
+use netguard_core::net::Protocol;
+use netguard_detect::application::{Fields, Ssh};
 use netguard_fuzz::fuzz_target;
 
 fuzz_target!(|input: (u8, &[u8], &[u8])| {

@@ -1,7 +1,7 @@
 //! Inspects HTTP requests with any bytes in any field: earlier requests do not influence the result.
 #![cfg_attr(fuzzing, no_main)]
 
-use netguard_core::web::{AttackDetector, HttpRequest};
+use netguard_detect::web::{AttackDetector, HttpRequest};
 use netguard_fuzz::fuzz_target;
 use std::cell::RefCell;
 

@@ -1,7 +1,5 @@
 //! The command line of `netguard-lab`.
 
-#[cfg(feature = "simulate")]
-use crate::simulate::{self, SimulateArgs};
 use crate::{
     alerts::{self, AlertsArgs},
     authorities::{self, AuthoritiesArgs},
@@ -17,13 +15,13 @@ use crate::{
         self, OutputsArgs,
         emitter::{self, EmitterArgs},
     },
-    pages::{self, PagesArgs},
     responders::{
         self, RespondersArgs,
         measurement_process::{self, MeasurementArgs},
     },
     schedules::{self, SchedulesArgs},
     shop::{self, ShopArgs},
+    simulate::{self, SimulateArgs},
     upgrade::{self, UpgradeArgs},
     web::{
         client::{self, ClientArgs},
@@ -32,6 +30,8 @@ use crate::{
     world::become_root,
 };
 use clap::{Parser, Subcommand};
+#[cfg(feature = "simulate")]
+use netguard::pages::{self, PagesArgs};
 use std::process::ExitCode;
 
 /// Hosts in network namespaces, attacked by real tools.

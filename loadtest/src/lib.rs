@@ -29,7 +29,6 @@ pub mod latency;
 pub mod logs;
 pub mod memory;
 pub mod outputs;
-pub mod pages;
 pub mod receivers;
 pub mod responders;
 pub mod schedules;

@@ -68,7 +68,7 @@ impl World {
     /// Errors: this needs root and `ip`. Everything that was created before a failure is removed again.
     pub fn create(hosts: u8) -> anyhow::Result<Self> {
         remove_leftovers()?;
-        let pid = std::process::id();
+        let pid = lab_id();
         let prefix = format!("ng{pid}-");
         let scratch = scratch_directory(pid);
         // Files that a failed lab with the same process id left behind.
@@ -242,6 +242,13 @@ fn remove_leftovers() -> anyhow::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Returns the id of this thread, which names its lab, so that the tests of one process can each have their own. For the
+/// main thread, it is the process id.
+#[must_use]
+pub fn lab_id() -> u32 {
+    rustix::thread::gettid().as_raw_nonzero().get().unsigned_abs()
 }
 
 fn scratch_directory(pid: u32) -> PathBuf {

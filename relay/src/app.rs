@@ -6,6 +6,7 @@ use crate::{
 use anyhow::Context as _;
 use netguard_client::{endpoints::Endpoints, enrolment::keep_renewed};
 use netguard_daemon::{
+    BoxFuture,
     drain::Drain,
     identity::Identity,
     metrics::{self, CertificateTimeLeft},
@@ -24,50 +25,54 @@ pub struct Running {
 /// Starts the relay. Without outputs it does nothing.
 ///
 /// Errors: what is missing or already in use, with advice for the operator.
-pub async fn run(config: RelayConfig, drain: Drain) -> anyhow::Result<Running> {
-    for error in config.check_settings()? {
-        tracing::warn!(
-            why = format!("{error:#}"),
-            "a secret cannot be read: its output or channel waits until it can"
-        );
-    }
-    let directory = config.data_dir.join("identity");
-    let endpoints = Endpoints::new(config.coordinators.clone())?.remembering(&directory);
-    let identity = Identity::load(&directory)
-        .context("this host is not enrolled: run `netguard-relay enroll --server HOST:7443 --token TOKEN`")?;
-    let (cluster, name) = (identity.spiffe.cluster.clone(), identity.spiffe.id.clone());
-    let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
+pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
+    Box::pin(async move {
+        for error in config.check_settings()? {
+            tracing::warn!(
+                why = format!("{error:#}"),
+                "a secret cannot be read: its output or channel waits until it can"
+            );
+        }
+        let directory = config.data_dir.join("identity");
+        let endpoints = Endpoints::new(config.coordinators.clone())?.remembering(&directory);
+        let identity = Identity::load(&directory).context(
+            "this host is not enrolled: run `netguard-relay enroll --server HOST:7443 --token TOKEN`",
+        )?;
+        let (cluster, name) = (identity.spiffe.cluster.clone(), identity.spiffe.id.clone());
+        let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
 
-    let mut shown = metrics::Metrics::new("netguard-relay", env!("CARGO_PKG_VERSION"));
-    let relay_metrics = RelayMetrics::default();
-    relay_metrics.register(&mut shown.registry);
-    shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
+        let mut shown = metrics::Metrics::new("netguard-relay", env!("CARGO_PKG_VERSION"));
+        let relay_metrics = RelayMetrics::default();
+        relay_metrics.register(&mut shown.registry);
+        shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
 
-    let (ready, coordinators) = (Readiness::new(), Coordinators::new(endpoints, identity));
-    if config.outputs.is_empty() && config.alerts.is_empty() && config.heartbeat.is_none() {
-        tracing::warn!("there are no `outputs` and no `alerts` in the configuration, so nothing is sent");
-    } else {
-        let starting = ready.block("coordinator");
-        let configured = (config.outputs, config.alerts.clone());
-        let metrics = relay_metrics.clone();
-        let keeper = LeaseKeeper::new(coordinators.clone(), configured, relay_metrics, starting);
-        let relay = alert::Relay { cluster, name, may_send: keeper.sends(), metrics };
-        // Alerts stop first, while the relay still has the lease to record what it sent.
-        let first = drain.child();
-        let alerts = alert::run(config.alerts, config.heartbeat, coordinators, relay, first.clone());
-        let alerts = drain.spawn(alerts);
-        drain.run_before_drain(async move {
-            first.start();
-            // This task has a time limit of its own.
-            let _ = alerts.await;
-        });
-        drain.spawn(keeper.run(drain.clone()));
-    }
-    let metrics = metrics::serve_until(config.metrics, shown.into_shared(), ready.clone(), drain.signal())
-        .await
-        .with_context(|| format!("metrics on {}", config.metrics))?;
-    tracing::info!(%metrics, "the relay is running");
-    Ok(Running { metrics, ready })
+        let (ready, coordinators) = (Readiness::new(), Coordinators::new(endpoints, identity));
+        if config.outputs.is_empty() && config.alerts.is_empty() && config.heartbeat.is_none() {
+            tracing::warn!("there are no `outputs` and no `alerts` in the configuration, so nothing is sent");
+        } else {
+            let starting = ready.block("coordinator");
+            let configured = (config.outputs, config.alerts.clone());
+            let metrics = relay_metrics.clone();
+            let keeper = LeaseKeeper::new(coordinators.clone(), configured, relay_metrics, starting);
+            let relay = alert::Relay { cluster, name, may_send: keeper.sends(), metrics };
+            // Alerts stop first, while the relay still has the lease to record what it sent.
+            let first = drain.child();
+            let alerts = alert::run(config.alerts, config.heartbeat, coordinators, relay, first.clone());
+            let alerts = drain.spawn(alerts);
+            drain.run_before_drain(async move {
+                first.start();
+                // This task has a time limit of its own.
+                let _ = alerts.await;
+            });
+            drain.spawn(keeper.run(drain.clone()));
+        }
+        let metrics =
+            metrics::serve_until(config.metrics, shown.into_shared(), ready.clone(), drain.signal())
+                .await
+                .with_context(|| format!("metrics on {}", config.metrics))?;
+        tracing::info!(%metrics, "the relay is running");
+        Ok(Running { metrics, ready })
+    })
 }
 
 #[cfg(test)]

@@ -11,16 +11,18 @@ use netguard_daemon::{
     joining::{JoinOptions, PodOptions, Waiting},
     metrics::Metrics,
     privileges::{Needs, Restrictions, restrict},
-    remark,
+    program, remark,
     self_test::SelfTestOptions,
     service_manager, telemetry,
 };
+use std::ffi::OsString;
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
     process::ExitCode,
     time::Duration,
 };
+use tokio::runtime::Builder;
 use tokio::sync::watch;
 
 /// The configuration file if none is given.
@@ -80,27 +82,14 @@ struct Run {
 }
 
 /// Runs the program and returns its exit code.
-pub fn main() -> ExitCode {
+pub fn main(arguments: Vec<OsString>) -> ExitCode {
     netguard_daemon::crypto::install();
-    let mut cli = Cli::parse();
+    let mut cli = Cli::parse_from(arguments);
     // Other threads would keep their rights, so this comes before there are any.
     if let Command::Run(run) = &mut cli.command {
         run.restrict();
     }
-    let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            remark!("netguard-relay: cannot start: {error}");
-            return ExitCode::FAILURE;
-        }
-    };
-    match runtime.block_on(cli.run()) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            remark!("netguard-relay: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+    program::run("netguard-relay", Builder::new_multi_thread().worker_threads(2), cli.run())
 }
 
 impl Cli {

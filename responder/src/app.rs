@@ -18,6 +18,7 @@ use anyhow::Context as _;
 use netguard_client::{endpoints::Endpoints, enrolment::keep_renewed, known_coordinators::KnownCoordinators};
 use netguard_core::known_peers::KnownPeers;
 use netguard_daemon::{
+    BoxFuture,
     drain::Drain,
     identity::Identity,
     metrics::{self, CertificateTimeLeft, DataDirectory},
@@ -41,12 +42,14 @@ pub struct Running {
 ///
 /// Errors: what is missing (identity, privilege, `nft`) or already in use (an address), with advice for the
 /// operator.
-pub async fn run(mut config: ResponderConfig, drain: Drain) -> anyhow::Result<Running> {
-    // Values of the configuration become part of rules, so they are checked first.
-    config.check()?;
-    config.backend = select_backend(config.backend).await;
-    let firewall = create_backend(&config);
-    run_with(firewall, config, drain).await
+pub fn run(mut config: ResponderConfig, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
+    Box::pin(async move {
+        // Values of the configuration become part of rules, so they are checked first.
+        config.check()?;
+        config.backend = select_backend(config.backend).await;
+        let firewall = create_backend(&config);
+        run_with(firewall, config, drain).await
+    })
 }
 
 /// Creates the configured backend.

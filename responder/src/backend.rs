@@ -12,7 +12,6 @@ mod nfnetlink;
 pub mod nftables;
 mod persistent;
 mod process;
-mod replace;
 pub(crate) mod schedule;
 mod shielded;
 mod treatment;

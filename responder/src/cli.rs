@@ -18,17 +18,18 @@ use emergency_stop::{Directories, Uninstall};
 use netguard_client::enrolment::enrol_client;
 use netguard_core::{identity::Role, net::Prefix};
 use netguard_daemon::{
-    config, drain::Drain, joining::JoinOptions, privileges::Restrictions, self_test::SelfTestOptions,
-    service_manager, telemetry,
+    config, drain::Drain, joining::JoinOptions, privileges::Restrictions, program, remark, say,
+    self_test::SelfTestOptions, service_manager, telemetry,
 };
-use netguard_daemon::{remark, say};
 use preflight::PreflightArgs;
+use std::ffi::OsString;
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
     process::ExitCode,
     time::Duration,
 };
+use tokio::runtime::Builder;
 
 /// The configuration file if none is given.
 const CONFIG: &str = "/etc/netguard/responder.yaml";
@@ -129,28 +130,15 @@ struct Run {
 }
 
 /// Runs the program and returns its exit code.
-pub fn main() -> ExitCode {
+pub fn main(arguments: Vec<OsString>) -> ExitCode {
     netguard_daemon::crypto::install();
-    let mut cli = Cli::parse();
+    let mut cli = Cli::parse_from(arguments);
     // Other threads would keep their rights, so this comes before there are any.
     if let Command::Run(run) = &mut cli.command {
         run.restrict();
     }
     // One thread is enough and saves memory.
-    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            remark!("netguard-responder: cannot start: {error}");
-            return ExitCode::FAILURE;
-        }
-    };
-    match runtime.block_on(cli.run()) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            remark!("netguard-responder: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+    program::run("netguard-responder", &mut Builder::new_current_thread(), cli.run())
 }
 
 impl Cli {

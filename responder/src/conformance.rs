@@ -10,8 +10,8 @@ mod packets;
 
 use crate::backend::Backend;
 use netguard_core::{
+    change::Entry,
     decision::{DecisionId, Target, Verb},
-    ledger::Entry,
     net::{Prefix, Protocol},
     plan::{Action, Actual, Desired, Element, Layout, Scope},
     subject::Service,
@@ -116,7 +116,7 @@ async fn holds_all_kinds_of_elements(backend: &mut impl Backend) {
     assert_eq!(held.elements.len(), everything.len() - 2);
     assert!(!backend.changed_by_others().await);
 
-    wanted.apply(netguard_core::ledger::Change::ThrottlePerMinute(7));
+    wanted.apply(netguard_core::change::Change::ThrottlePerMinute(7));
     assert_eq!(apply_desired(backend, &wanted).await.throttle_per_minute, Some(7));
     // The last addresses of each IP version.
     let edges = [

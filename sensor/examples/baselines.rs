@@ -2,13 +2,12 @@
 //!
 //! `cargo run --release -p netguard-sensor --example baselines`
 
-use netguard_core::{
+use netguard_core::{conversations::ConnState, net::Protocol, time::Timestamp};
+use netguard_detect::{
     baseline::{AddressLocation, BaselineLimits, Baselines},
-    flow::{ConnState, FlowEndReason, FlowId, FlowState, FlowSummary, History, IcmpErrors, Traffic},
+    flow::{FlowEndReason, FlowId, FlowState, FlowSummary, History, IcmpErrors, Traffic},
     memory::MemoryLimit,
-    net::Protocol,
     packet::FiveTuple,
-    time::Timestamp,
 };
 use std::{
     io::{self, Write as _},

@@ -12,16 +12,15 @@ use crate::{
 };
 use anyhow::Context as _;
 use netguard_client::endpoints::Endpoints;
-use netguard_core::{
-    evidence::{MonitoredAddresses, MonitoredNetworks},
-    fragments::MalformedFragment,
-};
+use netguard_core::evidence::MonitoredAddresses;
 use netguard_daemon::{
+    BoxFuture,
     drain::Drain,
     identity::Identity,
     metrics::{self, CertificateTimeLeft, DataDirectory},
     readiness::Readiness,
 };
+use netguard_detect::{evidence::MonitoredNetworks, fragments::MalformedFragment};
 use netguard_evidence::{EvidenceQueue, Producer, UplinkMetrics, UplinkSettings, UplinkUpdate};
 use std::{
     collections::BTreeSet,
@@ -105,83 +104,86 @@ impl Running {
 /// Starts the sensor: capture threads, uplink, renewal, metrics.
 ///
 /// Errors: what is missing (identity, interface, privilege, a free address), with what the operator can do about it.
-pub async fn run(config: SensorConfig, drain: Drain) -> anyhow::Result<Running> {
-    config.check()?;
-    let directory = config.data_dir.join("identity");
-    let identity = Identity::load(&directory).context(
-        "this host is not enrolled: run `netguard-sensor enroll --server HOST:7443 --token TOKEN`",
-    )?;
-    let host = identity.spiffe.id.clone();
-    let producer = Producer::new(identity, &directory, config.coordinators.clone())?;
-    let endpoints = producer.endpoints().clone();
-    let (content, content_link) = SensorContent::open(&config.data_dir).await;
+pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
+    Box::pin(async move {
+        config.check()?;
+        let directory = config.data_dir.join("identity");
+        let identity = Identity::load(&directory).context(
+            "this host is not enrolled: run `netguard-sensor enroll --server HOST:7443 --token TOKEN`",
+        )?;
+        let host = identity.spiffe.id.clone();
+        let producer = Producer::new(identity, &directory, config.coordinators.clone())?;
+        let endpoints = producer.endpoints().clone();
+        let (content, content_link) = SensorContent::open(&config.data_dir).await;
 
-    let mut all_metrics = metrics::Metrics::new("netguard-sensor", env!("CARGO_PKG_VERSION"));
-    let dropped = all_metrics.dropped();
-    let (capture_metrics, uplink_metrics) = (CaptureMetrics::new(dropped.clone()), UplinkMetrics::default());
-    let records_metrics = RecordsMetrics::new(dropped.clone());
-    let log_metrics = LogMetrics::new(dropped.clone());
-    capture_metrics.register(&mut all_metrics.registry);
-    records_metrics.register(&mut all_metrics.registry);
-    log_metrics.register(&mut all_metrics.registry);
-    uplink_metrics.register("sensor", &mut all_metrics.registry);
+        let mut all_metrics = metrics::Metrics::new("netguard-sensor", env!("CARGO_PKG_VERSION"));
+        let dropped = all_metrics.dropped();
+        let (capture_metrics, uplink_metrics) =
+            (CaptureMetrics::new(dropped.clone()), UplinkMetrics::default());
+        let records_metrics = RecordsMetrics::new(dropped.clone());
+        let log_metrics = LogMetrics::new(dropped.clone());
+        capture_metrics.register(&mut all_metrics.registry);
+        records_metrics.register(&mut all_metrics.registry);
+        log_metrics.register(&mut all_metrics.registry);
+        uplink_metrics.register("sensor", &mut all_metrics.registry);
 
-    let (updates, received_updates) = mpsc::channel::<UplinkUpdate>(MAX_WAITING_UPDATES);
-    let writer = start_records(&config, &updates, &records_metrics, &drain)?;
-    let (resolved, coordinators) = watch::channel(resolve(&endpoints).await);
-    let content_for_capture = content.for_capture();
-    let witness = (config.logs != LogsConfig::off()).then(|| Arc::new(Witness::new()));
-    let capture = start_capture(
-        &config,
-        coordinators,
-        content_for_capture,
-        writer.as_ref(),
-        &updates,
-        &capture_metrics,
-        witness.clone(),
-    )
-    .await?;
-    let surroundings = witness.map(|witness| Surroundings {
-        queue: EvidenceQueue::beside(updates, dropped.clone()),
-        witness,
-        watched: capture.watched(),
-        content: content.for_capture(),
-        host,
-    });
-    let start_logs =
-        |surroundings| LogReading::start(&config.logs, &config.data_dir, surroundings, &log_metrics);
-    let logs = surroundings.map(start_logs).transpose().context("cannot start to read logs")?;
-    if let Some(logs) = &logs {
-        logs.listen(&config.logs, &drain);
-    }
-    drain.spawn_until_drain(follow_coordinators(endpoints.clone(), resolved));
-
-    let settings = UplinkSettings {
-        retained_bytes: config.memory().retained(),
-        metrics: uplink_metrics,
-        dropped,
-        content: Some(content_link),
-        logs: logs.as_ref().map(LogReading::statuses),
-    };
-    let uplink = producer.start(received_updates, capture.watched(), settings, &drain);
-    drain.spawn_until_drain(content.follow(endpoints, uplink.identity.clone()));
-    all_metrics.registry.register_collector(CertificateTimeLeft::of([uplink.identity]));
-    let ready = Readiness::new();
-    let mut connected = uplink.connected;
-    let blocker = ready.block("coordinator");
-    drain.spawn_until_drain(async move {
-        if connected.wait_for(|connected| *connected).await.is_ok() {
-            drop(blocker);
+        let (updates, received_updates) = mpsc::channel::<UplinkUpdate>(MAX_WAITING_UPDATES);
+        let writer = start_records(&config, &updates, &records_metrics, &drain)?;
+        let (resolved, coordinators) = watch::channel(resolve(&endpoints).await);
+        let content_for_capture = content.for_capture();
+        let witness = (config.logs != LogsConfig::off()).then(|| Arc::new(Witness::new()));
+        let capture = start_capture(
+            &config,
+            coordinators,
+            content_for_capture,
+            writer.as_ref(),
+            &updates,
+            &capture_metrics,
+            witness.clone(),
+        )
+        .await?;
+        let surroundings = witness.map(|witness| Surroundings {
+            queue: EvidenceQueue::beside(updates, dropped.clone()),
+            witness,
+            watched: capture.watched(),
+            content: content.for_capture(),
+            host,
+        });
+        let start_logs =
+            |surroundings| LogReading::start(&config.logs, &config.data_dir, surroundings, &log_metrics);
+        let logs = surroundings.map(start_logs).transpose().context("cannot start to read logs")?;
+        if let Some(logs) = &logs {
+            logs.listen(&config.logs, &drain);
         }
-    });
-    all_metrics.registry.register_collector(DataDirectory::at(&config.data_dir));
-    let metrics =
-        metrics::serve_until(config.metrics, all_metrics.into_shared(), ready.clone(), drain.signal())
-            .await
-            .with_context(|| format!("cannot serve metrics on {}", config.metrics))?;
-    tracing::info!(interfaces = %config.interfaces.join(","), %metrics, "the sensor runs");
-    let sockets = config.prepared.sockets;
-    Ok(Running { metrics, ready, capture, sockets, logs, writer, drain })
+        drain.spawn_until_drain(follow_coordinators(endpoints.clone(), resolved));
+
+        let settings = UplinkSettings {
+            retained_bytes: config.memory().retained(),
+            metrics: uplink_metrics,
+            dropped,
+            content: Some(content_link),
+            logs: logs.as_ref().map(LogReading::statuses),
+        };
+        let uplink = producer.start(received_updates, capture.watched(), settings, &drain);
+        drain.spawn_until_drain(content.follow(endpoints, uplink.identity.clone()));
+        all_metrics.registry.register_collector(CertificateTimeLeft::of([uplink.identity]));
+        let ready = Readiness::new();
+        let mut connected = uplink.connected;
+        let blocker = ready.block("coordinator");
+        drain.spawn_until_drain(async move {
+            if connected.wait_for(|connected| *connected).await.is_ok() {
+                drop(blocker);
+            }
+        });
+        all_metrics.registry.register_collector(DataDirectory::at(&config.data_dir));
+        let metrics =
+            metrics::serve_until(config.metrics, all_metrics.into_shared(), ready.clone(), drain.signal())
+                .await
+                .with_context(|| format!("cannot serve metrics on {}", config.metrics))?;
+        tracing::info!(interfaces = %config.interfaces.join(","), %metrics, "the sensor runs");
+        let sockets = config.prepared.sockets;
+        Ok(Running { metrics, ready, capture, sockets, logs, writer, drain })
+    })
 }
 
 /// Starts the capture threads. They send their results to `updates`, and records to `writer` if there is one, and

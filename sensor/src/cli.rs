@@ -16,11 +16,12 @@ use clap::{Args, Parser, Subcommand};
 use netguard_client::enrolment::enrol_client;
 use netguard_core::identity::Role;
 use netguard_daemon::{
-    drain::Drain, joining::JoinOptions, privileges::Restrictions, self_test::SelfTestOptions,
-    service_manager, telemetry,
+    drain::Drain, joining::JoinOptions, privileges::Restrictions, program, remark,
+    self_test::SelfTestOptions, service_manager, telemetry, terminal::ignore_closed_pipe,
 };
-use netguard_daemon::{remark, terminal::ignore_closed_pipe};
+use std::ffi::OsString;
 use std::{io, net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
+use tokio::runtime::Builder;
 
 /// How long tasks may take to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -106,28 +107,15 @@ struct Run {
 }
 
 /// Parses the arguments, runs the command and returns the exit code.
-pub fn main() -> ExitCode {
+pub fn main(arguments: Vec<OsString>) -> ExitCode {
     netguard_daemon::crypto::install();
-    let mut cli = Cli::parse();
+    let mut cli = Cli::parse_from(arguments);
     // Other threads would keep their rights, so this comes before there are any.
     if let Some(Command::Run(run)) = &mut cli.command {
         run.prepare();
     }
     // The capture threads do most of the work: one thread besides them is enough, and keeps the sensor small.
-    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            remark!("netguard-sensor: cannot start: {error}");
-            return ExitCode::FAILURE;
-        }
-    };
-    match runtime.block_on(cli.run()) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            remark!("netguard-sensor: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+    program::run("netguard-sensor", &mut Builder::new_current_thread(), cli.run())
 }
 
 impl Cli {

@@ -9,12 +9,13 @@ use crate::{
     records::{self, RecordsConfig},
 };
 use anyhow::Context as _;
-use netguard_core::{evidence::MonitoredNetworks, flow::FlowLimits, memory::MemoryLimit, net::Prefix};
+use netguard_core::net::Prefix;
 use netguard_daemon::{
     config::{self, HumanDuration, HumanSize},
     privileges::Sandbox,
     telemetry::TelemetryConfig,
 };
+use netguard_detect::{evidence::MonitoredNetworks, flow::FlowLimits, memory::MemoryLimit};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::{

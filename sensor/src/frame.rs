@@ -1,6 +1,7 @@
 //! Captured frames, and what returns them. The capture produces them, and the pipeline processes them.
 
-use netguard_core::{packet::LinkType, time::Timestamp};
+use netguard_core::time::Timestamp;
+use netguard_detect::packet::LinkType;
 
 /// One captured frame.
 #[derive(Debug, Clone, Copy)]

@@ -1,6 +1,6 @@
 //! Tests what this host's kernel does where versions of Linux differ.
 
-use netguard_core::fragments::MalformedFragment;
+use netguard_detect::fragments::MalformedFragment;
 use socket2::{Domain, Protocol, Socket, Type};
 use std::{
     io,

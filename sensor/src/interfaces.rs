@@ -1,12 +1,14 @@
 //! `netguard-sensor interfaces`: lists the interfaces of this host, how each can be captured, and why one cannot.
 
+mod default_selection;
 mod offloads;
 
+pub use default_selection::default_selection;
 pub use offloads::Offload;
 
 use crate::capture::{Interface, LiveError, LiveOptions, LiveSource, bridge_or_bond};
 use clap::ValueEnum;
-use netguard_core::packet::LinkType;
+use netguard_detect::packet::LinkType;
 use offloads::Ethtool;
 use serde::Serialize;
 use std::io;

@@ -1,5 +1,5 @@
 //! The network sensor: captures packets, tracks flows, derives evidence about subjects and streams it to the
-//! coordinators: capture → [`netguard_core::packet`] → [`netguard_core::flow`] → [`netguard_core::evidence`] →
+//! coordinators: capture → [`netguard_detect::packet`] → [`netguard_detect::flow`] → [`netguard_detect::evidence`] →
 //! [`netguard_evidence`].
 //!
 //! Invariants: the sensor makes no decisions; capture has OS threads of its own, which never wait for the network;

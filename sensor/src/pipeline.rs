@@ -21,18 +21,17 @@ use attack_detectors::{AttackDetectors, SenderProof};
 use checksums::ChecksumVerifier;
 use collector::{Collector, TransactionBuffer};
 use loopback::LoopbackParser;
-use netguard_core::{
+use netguard_core::{evidence::EvidenceRecord, time::Timestamp, web::RequestPatterns};
+use netguard_detect::{
     application::{ApplicationTracker, FlowPacket, Transaction},
     baseline::{BaselineError, Baselines},
-    evidence::{Accumulator, EvidenceRecord, MonitoredNetworks},
+    evidence::{Accumulator, MonitoredNetworks},
     flow::{FlowLookup, FlowMatch, FlowSummary, FlowTable},
     fragments::Reassembler,
     packet::{
         self, DecodeError, Decoded, DhcpClient, Header, MAX_LAYERS, Packet, PlainPacket, Transport,
         martian_reason,
     },
-    time::Timestamp,
-    web::RequestPatterns,
 };
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 

@@ -7,10 +7,10 @@ use crate::{
     logs::LogsConfig,
     switch::Switch,
 };
-use netguard_core::fragments::MalformedFragment;
 use netguard_daemon::privileges::{
     CapabilitySet, Needs, Programs, Restrictions, Sandbox, capabilities, restrict,
 };
+use netguard_detect::fragments::MalformedFragment;
 use std::{env, io, path::PathBuf};
 
 /// Sockets for interfaces that appear later, besides two for each that exists: one for its ring, and one for a larger ring

@@ -9,7 +9,8 @@ use crate::{
     },
 };
 use anyhow::Context as _;
-use netguard_core::{application::ApplicationLimits, time::Timestamp};
+use netguard_core::time::Timestamp;
+use netguard_detect::application::ApplicationLimits;
 use netguard_proto::v1::EvidenceBatch;
 use prost::Message as _;
 use serde_json::json;

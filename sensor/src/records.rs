@@ -30,11 +30,10 @@ pub use time::eve_time;
 pub use writer::{ReadNetworks, RecordWriter, RecordsMetrics};
 pub use zeek::{ConnLog, ConnRow};
 
-use netguard_core::{
+use netguard_core::{evidence::EvidenceRecord, time::Timestamp};
+use netguard_detect::{
     application::{ApplicationProtocol, Fields, Transaction},
-    evidence::EvidenceRecord,
     flow::FlowSummary,
-    time::Timestamp,
 };
 use std::net::IpAddr;
 

@@ -4,7 +4,8 @@
 //! `NETGUARD_FLOOD=10000000` sends ten million packets; `netguard-lab bench flood` measures more.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test: a panic is its report")]
 
-use netguard_core::{evidence::Fact, packet::LinkType, subject::Subject, time::Timestamp};
+use netguard_core::{evidence::Fact, subject::Subject, time::Timestamp};
+use netguard_detect::packet::LinkType;
 use netguard_sensor::{
     capture::Frame,
     pipeline::{FLUSH_INTERVAL, Pipeline, PipelineSettings},

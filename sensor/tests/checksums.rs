@@ -3,7 +3,8 @@
 #![allow(clippy::unwrap_used, reason = "a test: a panic is its report")]
 
 use etherparse::PacketBuilder;
-use netguard_core::{evidence::EvidenceLimits, flow::FlowLimits, packet::LinkType, time::Timestamp};
+use netguard_core::time::Timestamp;
+use netguard_detect::{evidence::EvidenceLimits, flow::FlowLimits, packet::LinkType};
 use netguard_sensor::{
     capture::Frame,
     pipeline::{Pipeline, PipelineSettings},

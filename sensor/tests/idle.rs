@@ -2,10 +2,12 @@
 //! counted.
 #![allow(clippy::unwrap_used, reason = "a test: a panic is its report")]
 
+#[path = "sensor/world.rs"]
 mod world;
 
-use netguard_core::evidence::{Fact, MonitoredAddresses, MonitoredNetworks};
+use netguard_core::evidence::{Fact, MonitoredAddresses};
 use netguard_daemon::metrics::DropCounters;
+use netguard_detect::evidence::MonitoredNetworks;
 use netguard_evidence::UplinkUpdate;
 use netguard_sensor::{
     capture::{Capture, CaptureMetrics, CaptureOptions},

@@ -2,24 +2,20 @@
 
 use crate::{config::ConsoleOptions, event_lines, mode, owner};
 use anyhow::Context as _;
+use netguard_cluster::{
+    node::{Advertise, DataDir, HostPort},
+    setup::{self, InitSettings},
+};
 use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::{
     app as coordinator,
-    cluster::{
-        node::{DataDir, HostPort},
-        setup::{self, InitSettings},
-    },
-    config::{Advertise, Config, Listen},
+    config::{Config, Listen},
     events::relay::EventsConfig,
     history::HistoryConfig,
 };
-use netguard_core::{
-    identity::Role,
-    ledger::{Actor, Command, NEWEST_VERSION, RequestId},
-    policy::Mode,
-    trace::TraceParent,
-};
-use netguard_daemon::{drain::Drain, telemetry::TelemetryConfig};
+use netguard_core::{identity::Role, policy::Mode, trace::TraceParent};
+use netguard_daemon::{BoxFuture, drain::Drain, say, telemetry::TelemetryConfig};
+use netguard_ledger::{Actor, Command, NEWEST_VERSION, RequestId};
 use netguard_relay::{
     alert::{ChannelConfig, HeartbeatConfig},
     app as relay,
@@ -82,84 +78,89 @@ pub struct Running {
 /// order, so that each finds the roles that it needs.
 ///
 /// Errors: a description of what the operator has to check. Roles that were already started stop with `drain`.
-pub async fn run(options: Options, drain: Drain) -> anyhow::Result<Running> {
-    let admin_dir = options.data_dir.join("admin");
-    let coordinator_dir = options.data_dir.join("coordinator");
-    prepare_cluster(&options, &coordinator_dir, &admin_dir)?;
-    drain.spawn_until_drain(owner::keep_renewed(coordinator_dir.clone(), admin_dir.clone()));
-    let config = Config {
-        data_dir: coordinator_dir,
-        listen: Listen {
-            agents: options.listen_agents,
-            peers: options.listen_peers,
-            health: options.listen_health,
-        },
-        advertise: Advertise::default(),
-        events: options.events,
-        history: options.history,
-        telemetry: TelemetryConfig::default(),
-        ..Config::default()
-    };
-    let coordinator = coordinator::run(config, drain.clone()).await?;
-    tokio::select! {
-        () = coordinator.readiness.ready() => {}
-        reason = coordinator.consensus.wait_for_failure() => return Err(store_failed(&reason)),
-    }
-    let mode = mode::set(&coordinator, options.enforce).await?;
-    let address = coordinator.agents.to_string();
-
-    let responder_dir = options.data_dir.join("responder");
-    coordinator.local_identity(Role::Responder, AGENT_ID).await?.store(&responder_dir.join("identity"))?;
-    responder::run(
-        ResponderConfig {
-            coordinators: vec![address.clone()],
-            backend: options.backend,
-            data_dir: responder_dir,
-            metrics: options.responder_metrics,
-            beside_coordinator: true,
-            ..ResponderConfig::default()
-        },
-        drain.clone(),
-    )
-    .await?;
-
-    if !options.outputs.is_empty() || !options.alerts.is_empty() || options.heartbeat.is_some() {
-        let relay = RelayConfig {
-            coordinators: vec![address.clone()],
-            data_dir: options.data_dir.join("relay"),
-            metrics: options.relay_metrics,
-            outputs: options.outputs,
-            alerts: options.alerts,
-            heartbeat: options.heartbeat,
-            ..RelayConfig::default()
+pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
+    Box::pin(async move {
+        let admin_dir = options.data_dir.join("admin");
+        let coordinator_dir = options.data_dir.join("coordinator");
+        prepare_cluster(&options, &coordinator_dir, &admin_dir)?;
+        drain.spawn_until_drain(owner::keep_renewed(coordinator_dir.clone(), admin_dir.clone()));
+        let config = Config {
+            data_dir: coordinator_dir,
+            listen: Listen {
+                agents: options.listen_agents,
+                peers: options.listen_peers,
+                health: options.listen_health,
+            },
+            advertise: Advertise::default(),
+            events: options.events,
+            history: options.history,
+            telemetry: TelemetryConfig::default(),
+            ..Config::default()
         };
-        // The task before a drain belongs to the coordinator.
-        start_relay(&coordinator, relay, drain.child()).await?;
-    }
+        let coordinator = coordinator::run(config, drain.clone()).await?;
+        tokio::select! {
+            () = coordinator.readiness.ready() => {}
+            reason = coordinator.consensus.wait_for_failure() => return Err(store_failed(&reason)),
+        }
+        let mode = mode::set(&coordinator, options.enforce).await?;
+        let address = coordinator.agents.to_string();
 
-    let console = ConsoleConfig {
-        coordinators: vec![address.clone()],
-        data_dir: options.data_dir.join("console"),
-        metrics: options.console_metrics,
-        ..options.console.settings()
-    };
-    let console_url = start_console(&coordinator, console, options.console.is_required(), &drain).await?;
+        let responder_dir = options.data_dir.join("responder");
+        coordinator
+            .local_identity(Role::Responder, AGENT_ID)
+            .await?
+            .store(&responder_dir.join("identity"))?;
+        responder::run(
+            ResponderConfig {
+                coordinators: vec![address.clone()],
+                backend: options.backend,
+                data_dir: responder_dir,
+                metrics: options.responder_metrics,
+                beside_coordinator: true,
+                ..ResponderConfig::default()
+            },
+            drain.clone(),
+        )
+        .await?;
 
-    let sensor_dir = options.data_dir.join("sensor");
-    coordinator.local_identity(Role::Sensor, AGENT_ID).await?.store(&sensor_dir.join("identity"))?;
-    let sensor = sensor::run(
-        SensorConfig {
-            coordinators: vec![address],
-            interfaces: options.interfaces,
-            data_dir: sensor_dir,
-            metrics: options.sensor_metrics,
-            logs: options.logs,
-            ..SensorConfig::default()
-        },
-        drain.clone(),
-    )
-    .await?;
-    Ok(Running { coordinator, sensor, admin_dir, console_url, enforces: mode == Mode::Enforce, drain })
+        if !options.outputs.is_empty() || !options.alerts.is_empty() || options.heartbeat.is_some() {
+            let relay = RelayConfig {
+                coordinators: vec![address.clone()],
+                data_dir: options.data_dir.join("relay"),
+                metrics: options.relay_metrics,
+                outputs: options.outputs,
+                alerts: options.alerts,
+                heartbeat: options.heartbeat,
+                ..RelayConfig::default()
+            };
+            // The task before a drain belongs to the coordinator.
+            start_relay(&coordinator, relay, drain.child()).await?;
+        }
+
+        let console = ConsoleConfig {
+            coordinators: vec![address.clone()],
+            data_dir: options.data_dir.join("console"),
+            metrics: options.console_metrics,
+            ..options.console.settings()
+        };
+        let console_url = start_console(&coordinator, console, options.console.is_required(), &drain).await?;
+
+        let sensor_dir = options.data_dir.join("sensor");
+        coordinator.local_identity(Role::Sensor, AGENT_ID).await?.store(&sensor_dir.join("identity"))?;
+        let sensor = sensor::run(
+            SensorConfig {
+                coordinators: vec![address],
+                interfaces: options.interfaces,
+                data_dir: sensor_dir,
+                metrics: options.sensor_metrics,
+                logs: options.logs,
+                ..SensorConfig::default()
+            },
+            drain.clone(),
+        )
+        .await?;
+        Ok(Running { coordinator, sensor, admin_dir, console_url, enforces: mode == Mode::Enforce, drain })
+    })
 }
 
 /// Creates the cluster of this host at the first start. Every start issues a new certificate to its owner.
@@ -260,29 +261,35 @@ fn is_in_use(error: &anyhow::Error) -> bool {
 }
 
 impl Running {
-    /// Calls `say` with a line for each event that matters to people, until the process has to stop.
+    /// Prints how to use NetGuard, and then a line for each event that matters to people, until the process has to stop.
     ///
     /// Errors: the coordinator's store failed, for example because the disk is full. The process has to exit then,
     /// since nothing can be decided any more. The service manager starts it again.
-    pub async fn print_events(self, say: &mut impl FnMut(&str)) -> anyhow::Result<()> {
-        say(&format!(
-            "NetGuard watches this host and {}. Query it with: netguard-admin --server {} --identity {} status",
-            if self.enforces {
-                "enforces its decisions"
-            } else {
-                "only shows its decisions (add --enforce to enforce them)"
-            },
+    pub(crate) async fn print_events(self, interfaces: &str, link: Option<String>) -> anyhow::Result<()> {
+        let program = std::env::current_exe().unwrap_or_else(|_| "netguard".into());
+        let admin = format!(
+            "{} admin --server {} --identity {}",
+            program.display(),
             self.coordinator.agents,
             self.admin_dir.display()
-        ));
-        if let Some(url) = &self.console_url {
-            say(&format!(
-                "The web console is at {url}. This prints a link to sign in: netguard-admin --server {} --identity {} people add NAME --role owner",
-                self.coordinator.agents,
-                self.admin_dir.display()
-            ));
-        }
+        );
+        let mode = if self.enforces {
+            "enforces its decisions"
+        } else {
+            "only shows its decisions (add --enforce to enforce them)"
+        };
+        // A reader of the lines below may attack at once.
         let mut events = self.coordinator.pipeline.events().subscribe(None);
+        say!("NetGuard watches this host ({interfaces}) and {mode}. Query it as root with: {admin} status");
+        match (&self.console_url, link) {
+            (Some(url), Some(link)) => {
+                say!("The web console is at {url}. This link signs you in once: {link}")
+            }
+            (Some(url), None) => say!(
+                "The web console is at {url}. This prints a link to sign in: {admin} people add NAME --role owner"
+            ),
+            (None, _) => {}
+        }
         let stop = self.drain.token();
         let failure = loop {
             tokio::select! {
@@ -290,7 +297,7 @@ impl Running {
                 reason = self.coordinator.consensus.wait_for_failure() => break Some(reason),
                 event = events.next() => match event {
                     Some(watched) => if let Some(line) = event_lines::line(&watched.event) {
-                        say(&line);
+                        say!("{line}");
                     },
                     None => break None,
                 },

@@ -3,7 +3,8 @@
 use crate::{
     app::{self, Options},
     config::{ConsoleOptions, DEFAULT_FILE, StandaloneConfig},
-    privileges,
+    pages::{self, PagesArgs},
+    privileges, sign_in,
 };
 use anyhow::Context as _;
 use clap::{Args, Parser, Subcommand};
@@ -12,6 +13,7 @@ use netguard_daemon::{
     drain::Drain,
     ownership,
     privileges::{Restrictions, Sandbox},
+    program, remark,
     self_test::{SelfTestOptions, SelfTestReport},
     service_manager,
     telemetry::{self, TelemetryConfig},
@@ -19,15 +21,18 @@ use netguard_daemon::{
 use netguard_relay::config::check_targets;
 use netguard_responder::config::BackendKind;
 use netguard_sensor::{capture::InterfaceSelection, config::SensorConfig};
-use std::{net::SocketAddr, path::PathBuf};
+use std::{ffi::OsString, net::SocketAddr, path::PathBuf, process::ExitCode};
+use tokio::runtime::Builder;
 
 const DATA_DIR: &str = "/var/lib/netguard/standalone";
 /// The default log filter. Decisions are printed anyway, so the log contains only problems.
 const DEFAULT_LOG: &str = "warn,openraft=error";
+const OTHER_PROGRAMS: &str = "The commands of the other programs work too: `netguard admin status` is `netguard-admin status`, \
+    and likewise with console, coordinator, relay, responder and sensor.";
 
 /// Protects this host: sensor, coordinator and responder in one process.
 #[derive(Debug, Parser)]
-#[command(name = "netguard", version)]
+#[command(name = "netguard", version, after_help = OTHER_PROGRAMS)]
 pub struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -36,7 +41,10 @@ pub struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Watch the interfaces and print decisions as they happen; enforce them with --enforce
-    Run(Run),
+    Run(Box<Run>),
+    /// Write the manual pages and shell completions of every program, for a package
+    #[command(hide = true)]
+    Pages(PagesArgs),
 }
 
 #[derive(Debug, Clone, Args)]
@@ -46,12 +54,15 @@ struct Run {
     /// Configuration file [default: /etc/netguard/standalone.yaml, if it exists]
     #[arg(long, env = "NETGUARD_CONFIG")]
     config: Option<PathBuf>,
-    /// Interface to watch; can be given several times
+    /// Interface to watch; can be given several times [default: those with an address, except loopback and containers]
     #[arg(long = "interface", value_name = "NAME")]
     interfaces: Vec<String>,
     /// Enforce automatic decisions. Without this option, or `enforce: true` in the configuration file, they are only shown
     #[arg(long)]
     enforce: bool,
+    /// Print a link with which this person signs in to the web console once; a new person becomes an owner
+    #[arg(long, value_name = "NAME")]
+    sign_in: Option<String>,
     /// Firewall that enforces decisions; `memory` does not touch any firewall, to try NetGuard out [default: nftables]
     #[arg(long, value_enum)]
     backend: Option<BackendKind>,
@@ -93,24 +104,36 @@ struct Run {
     restrictions: Restrictions,
 }
 
-impl Cli {
+/// Runs a command of `netguard` itself, and returns its exit code.
+pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
+    netguard_daemon::crypto::install();
+    match Cli::parse_from(arguments).command {
+        Command::Run(mut run) => {
+            run.restrict();
+            program::run("netguard", Builder::new_multi_thread().worker_threads(2), run.run())
+        }
+        Command::Pages(args) => {
+            program::run("netguard", &mut Builder::new_current_thread(), async { pages::run(&args) })
+        }
+    }
+}
+
+impl Run {
     /// Gives up the rights that this process does not need. Other threads would keep theirs, so this comes before there
     /// are any.
-    pub fn restrict(&mut self) {
-        let Command::Run(run) = &mut self.command;
+    fn restrict(&mut self) {
         // `run` reports what is wrong in the configuration.
-        if let Ok((options, _, sandbox)) = run.clone().merge_with_file()
-            && !run.self_test.is_requested()
+        if let Ok((options, _, sandbox)) = self.clone().merge_with_file()
+            && !self.self_test.is_requested()
         {
-            run.restrictions = privileges::restrict(sandbox, &options);
+            self.restrictions = privileges::restrict(sandbox, &options);
         }
     }
 
-    /// Runs the command. Calls `say` with every line for the operator.
-    pub async fn run(self, say: &mut impl FnMut(&str)) -> anyhow::Result<()> {
-        let Command::Run(args) = self.command;
-        let (test, restrictions) = (args.self_test, args.restrictions.clone());
-        let prepared = args.merge_with_file().and_then(|(options, config, _)| {
+    async fn run(self) -> anyhow::Result<()> {
+        let (test, restrictions) = (self.self_test, self.restrictions.clone());
+        let person = self.sign_in.clone();
+        let prepared = self.merge_with_file().and_then(|(options, config, _)| {
             let telemetry = telemetry::init("netguard", &config)?;
             Ok((options, telemetry))
         });
@@ -125,14 +148,21 @@ impl Cli {
         restrictions.log();
         let drain = Drain::new();
         drain.on_signals().context("cannot listen for signals")?;
+        let interfaces = options.interfaces.join(", ");
         let running = app::run(options, drain.clone()).await?;
         // Now all roles run, and the coordinator has a leader.
         service_manager::report_state(&running.coordinator.readiness, &drain);
-        running.print_events(say).await
+        let link = match person {
+            // The host stays protected without a link.
+            Some(name) => sign_in::link(&running, &name)
+                .await
+                .inspect_err(|error| remark!("netguard: there is no link to sign in: {error:#}"))
+                .ok(),
+            None => None,
+        };
+        running.print_events(&interfaces, link).await
     }
-}
 
-impl Run {
     /// Merges the configuration file with the options of the command line, which take precedence.
     fn merge_with_file(self) -> anyhow::Result<(Options, TelemetryConfig, Sandbox)> {
         let default = PathBuf::from(DEFAULT_FILE);
@@ -141,10 +171,11 @@ impl Run {
             None if default.exists() => config::load(&default)?,
             None => StandaloneConfig::default(),
         };
-        let interfaces = if self.interfaces.is_empty() { file.interfaces } else { self.interfaces };
+        let named = [self.interfaces, file.interfaces].into_iter().find(|names| !names.is_empty());
+        let interfaces = named.unwrap_or_else(netguard_sensor::interfaces::default_selection);
         anyhow::ensure!(
             !interfaces.is_empty(),
-            "no interface to watch: use --interface NAME, or set `interfaces:` in the configuration file"
+            "no interface to watch, since none has an address: use --interface NAME, or set `interfaces:` in the configuration file"
         );
         file.logs.check()?;
         // This host is protected also if a secret cannot be read. The relay says so in the log.

@@ -10,4 +10,7 @@ pub mod config;
 mod event_lines;
 mod mode;
 mod owner;
+pub mod pages;
 mod privileges;
+pub mod programs;
+mod sign_in;

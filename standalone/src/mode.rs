@@ -4,10 +4,10 @@ use anyhow::Context as _;
 use netguard_coordinator::app as coordinator;
 use netguard_core::{
     identity::{Role, SpiffeId},
-    ledger::{Actor, Command, PolicyVersion, RequestId},
     policy::{Mode, Policy},
     trace::TraceParent,
 };
+use netguard_ledger::{Actor, Command, PolicyVersion, RequestId};
 
 /// Sets the mode of the policy, and returns it. Without `enforce` it is `simulate`, unless an admin has chosen
 /// another one. All other settings of the policy stay.

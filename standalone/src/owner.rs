@@ -1,6 +1,6 @@
 //! The identity with which `netguard-admin` calls the coordinator on this host.
 
-use netguard_coordinator::cluster::setup::{self, SetupError};
+use netguard_cluster::setup::{self, SetupError};
 use netguard_core::identity::Role;
 use netguard_daemon::{identity::Identity, renewal};
 use std::{
@@ -49,7 +49,7 @@ fn renew_if_due(coordinator_dir: &Path, admin_dir: &Path, now: SystemTime) -> Re
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_coordinator::cluster::setup::InitSettings;
+    use netguard_cluster::setup::InitSettings;
 
     #[test]
     fn the_certificate_for_commands_is_renewed_after_half_of_its_lifetime() {

@@ -2,7 +2,7 @@
 //! dead answers late.
 
 use super::current::CurrentState;
-use crate::{cluster::raft::Consensus, wall_clock};
+use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::alert::{AlertChange, lifted};
 use std::{
     future::pending,

@@ -1,13 +1,14 @@
 //! The current state of agents and coordinators: whether they are connected, and which problems they report.
 
-use crate::{cluster::raft::Consensus, enforcement::agents::Agents, events::EventHub, wall_clock};
+use crate::{enforcement::agents::Agents, events::EventHub};
+use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::{
     alert::{AgentState, AlertChange, compare, expiring},
     identity::Role,
-    ledger::{Agent, OutputActivity, OutputState},
     shard::NodeId,
     time::Timestamp,
 };
+use netguard_ledger::{Agent, OutputActivity, OutputState};
 use netguard_proto::convert::AgentStatus;
 use std::{collections::BTreeMap, time::Duration};
 
@@ -131,10 +132,8 @@ fn known(at: Timestamp) -> Option<Timestamp> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{
-        ledger::{Actor, Command, Ledger, Request, RequestId, TokenId},
-        trace::TraceParent,
-    };
+    use netguard_core::trace::TraceParent;
+    use netguard_ledger::{Actor, Command, Ledger, Request, RequestId, TokenId};
 
     fn ledger_with_responder() -> Ledger {
         let mut ledger = Ledger::new();

@@ -12,11 +12,10 @@ mod responses;
 
 use crate::{
     api::{
-        authorise::Caller,
         relay::{RelayApi, write_refused},
         session::SessionApi,
     },
-    cluster::{key_ring::KeyRing, node::Node, raft::Consensus},
+    caller::Caller,
     evidence::{evidence_pipeline::EvidencePipeline, flow_summaries::FlowQuery},
     service::{
         Service, alerts::parse_verdict, allowlist::AllowlistStart, blocking::Block, decisions::DecisionQuery,
@@ -24,13 +23,13 @@ use crate::{
         members::NewMember, people::PersonChange, text, tokens::parse_token_id,
     },
     sign_in::SignIn,
-    wall_clock::now,
 };
+use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock::now};
 use netguard_core::{
     alert::{AlertId, SilenceId},
-    ledger::RelayAction,
     rollout::RolloutId,
 };
+use netguard_ledger::RelayAction;
 use netguard_proto::{LOCAL_READ_METADATA, STALE_METADATA, v1::*};
 use requests::{split, split_upload};
 use std::{pin::Pin, sync::Arc, time::Duration};

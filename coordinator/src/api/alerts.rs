@@ -4,20 +4,17 @@
 //! a new alert as soon as this coordinator has applied it.
 
 use crate::{
-    api::{
-        authorise::Caller,
-        refusal::{propose_status, status_of},
-    },
-    cluster::raft::Consensus,
-    wall_clock::now,
+    api::refusal::{propose_status, status_of},
+    caller::Caller,
 };
+use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
     alert::{AlertId, Alerts, MessageAlert, MessageResult, Route, SentMessages, Silence, Silences},
     identity::SpiffeId,
-    ledger::{Actor, AlertCommand, BegunMessage, Command, Ledger, Outcome, RequestId},
     time::Timestamp,
     trace::TraceParent,
 };
+use netguard_ledger::{Actor, AlertCommand, BegunMessage, Command, Ledger, Outcome, RequestId};
 use netguard_proto::{
     convert::{message_severity, write_alert_sent, write_sent_message},
     v1::{self, alert_service_server::AlertService},

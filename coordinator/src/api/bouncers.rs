@@ -14,22 +14,16 @@
 mod decision;
 mod decision_stream;
 mod earlier_expiries;
-mod key;
-pub(crate) mod last_requests;
 mod positions;
 mod query;
 mod routes;
 
-pub(crate) use key::ApiKey;
-pub use last_requests::{LastRequest, LastRequests};
-
-use crate::{
-    api::authorise::Registry,
-    cluster::{key_ring::KeyRing, raft::Consensus},
-};
+use crate::caller::Registry;
+use crate::{enforcement::last_requests::LastRequests, service::api_key::ApiKey};
 use anyhow::Context as _;
 use arc_swap::ArcSwap;
 use earlier_expiries::EarlierExpiries;
+use netguard_cluster::{key_ring::KeyRing, raft::Consensus};
 use netguard_daemon::{
     drain::Drain,
     metrics::{

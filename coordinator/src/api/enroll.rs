@@ -13,25 +13,19 @@ mod refusal_log;
 mod service_accounts;
 
 use crate::{
-    api::{
-        authorise::Caller,
-        authority::{Authorities, AuthorityError, AuthoritySet, Issued, public_key_of},
-        refusal::{propose_status, status_of},
-    },
-    cluster::{
-        key_ring::KeyRing,
-        kubernetes::Reviewer,
-        node::Node,
-        raft::{Consensus, ProposeError},
-    },
+    api::refusal::{propose_status, status_of},
+    caller::Caller,
 };
 use error::EnrolmentError;
+use netguard_cluster::{
+    authority::{Authorities, AuthorityError, AuthoritySet, Issued, public_key_of},
+    key_ring::KeyRing,
+    kubernetes::Reviewer,
+    node::Node,
+    raft::{Consensus, ProposeError},
+};
 use netguard_core::{
     identity::{Role, SpiffeId, is_name},
-    ledger::{
-        Actor, Applied, Command, EnrolmentRefusal, IdentityCommand, Outcome, Refusal, RequestId, Token,
-        TokenId, TokenState,
-    },
     time::Timestamp,
     trace::TraceParent,
 };
@@ -39,6 +33,10 @@ use netguard_daemon::{
     clock,
     identity::{JoinToken, peer_identity_from_pem},
     server::PeerInfo,
+};
+use netguard_ledger::{
+    Actor, Applied, Command, EnrolmentRefusal, IdentityCommand, Outcome, Refusal, RequestId, Token, TokenId,
+    TokenState,
 };
 use netguard_proto::v1::{
     self, CoordinatorBundle, EnrollRequest, EnrollResponse, RenewRequest,
@@ -414,7 +412,7 @@ pub(crate) fn timestamp(at: OffsetDateTime) -> Timestamp {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::authority::NextAuthorities;
+    use netguard_cluster::authority::NextAuthorities;
     use netguard_daemon::identity::new_key;
 
     #[test]

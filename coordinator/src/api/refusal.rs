@@ -1,10 +1,8 @@
 //! Converts errors to gRPC's status. The codes come from one table: [`netguard_proto::error::ErrorKind`].
 
-use crate::{
-    cluster::raft::{MembershipError, ProposeError, ReadError},
-    service::error::ServiceError,
-};
-use netguard_core::ledger::Refusal;
+use crate::service::error::ServiceError;
+use netguard_cluster::raft::{MembershipError, ProposeError, ReadError};
+use netguard_ledger::Refusal;
 use netguard_proto::NEEDS_UPGRADE_METADATA;
 use tonic::{Status, metadata::MetadataValue};
 
@@ -46,7 +44,7 @@ pub fn membership_status(error: &MembershipError) -> Status {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::stored::NeedsUpgrade;
+    use netguard_ledger::stored::NeedsUpgrade;
 
     #[test]
     fn a_program_learns_whether_the_cluster_only_has_to_enable_its_new_features() {

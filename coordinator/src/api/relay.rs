@@ -1,19 +1,17 @@
 //! `RelayService`: the calls of relays. It only converts.
 
 use crate::{
-    api::authorise::Caller,
-    events::{Cursor, EventStream, StreamStart, WatchedEvent},
+    caller::Caller,
+    events::{EventStream, StreamStart, WatchedEvent},
+    history::Cursor,
     service::{
         Service,
         relay::{Instructions, Report},
     },
-    wall_clock::now,
 };
-use netguard_core::{
-    escape::beginning,
-    ledger::{OutputActivity, OutputProgress, OutputState, RefusedEvent, RelayAction, RelayRequest},
-    time::Timestamp,
-};
+use netguard_cluster::wall_clock::now;
+use netguard_core::{escape::beginning, time::Timestamp};
+use netguard_ledger::{OutputActivity, OutputProgress, OutputState, RefusedEvent, RelayAction, RelayRequest};
 use netguard_proto::{
     convert::{ConvertError, request_id},
     v1::{self, output_activity::State, relay_request::Action, relay_service_server},

@@ -1,13 +1,13 @@
 //! `SessionService`: signs people in for consoles. It only converts.
 
 use crate::{
-    api::authorise::Caller,
+    caller::Caller,
     service::{Service, changes::ChangeReport},
     sign_in::{
         BegunSession, MAX_PASSWORD_BYTES, MIN_PASSWORD_CHARS, Secret, SignIn, SignInError, oidc::BegunSignIn,
     },
 };
-use netguard_core::people::{Account, Person};
+use netguard_ledger::people::{Account, Person};
 use netguard_proto::{
     RETRY_AFTER_METADATA,
     convert::wire_time,

@@ -1,16 +1,15 @@
 //! Decides who may call the services of this coordinator, and records who did.
 
 use crate::{
-    api::authorise::{
-        AuthoriseLayer, Caller, CertificateDetails, LedgerRegistry, PresentedCertificate, Registry,
-        RenewedAgents, Sessions, UnknownCertificates,
+    api::authorise::{AuthoriseLayer, PresentedCertificate},
+    caller::{
+        Caller, CertificateDetails, LedgerRegistry, Registry, RenewedAgents, Sessions, UnknownCertificates,
     },
-    cluster::{key_ring::KeyRing, node::Node, raft::Consensus},
     coordinator_metrics::AccessMetrics,
     never_block::RecentCallers,
     sign_in::uses::UseLog,
-    wall_clock,
 };
+use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock};
 use netguard_core::time::Timestamp;
 use netguard_daemon::{
     drain::Drain,

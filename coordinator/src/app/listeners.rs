@@ -8,11 +8,11 @@ use crate::{
         bouncers::{self, BouncerApi},
         enroll::{EnrolmentService, RefusalLog},
     },
-    cluster::{
-        kubernetes::{ApiClient, Reviewer},
-        rotation::KeyReceiver,
-    },
     sign_in::SignIn,
+};
+use netguard_cluster::{
+    kubernetes::{ApiClient, Reviewer},
+    rotation::KeyReceiver,
 };
 use netguard_daemon::{
     drain::Drain,

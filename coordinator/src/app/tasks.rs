@@ -1,13 +1,8 @@
 //! The tasks that a coordinator runs besides its services.
 
 use super::Components;
-use crate::{
-    api::authorise::Sessions,
-    audit_heads,
-    cluster::{kubernetes, node::Node, raft::Consensus, rotation::Rotator},
-    issued_admins,
-    never_block::NeverBlockPublisher,
-};
+use crate::{audit_heads, caller::Sessions, never_block::NeverBlockPublisher};
+use netguard_cluster::{issued_admins, kubernetes, node::Node, raft::Consensus, rotation::Rotator};
 use netguard_daemon::{
     drain::Drain,
     readiness::{Blocker, Readiness},

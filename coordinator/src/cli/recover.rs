@@ -1,12 +1,12 @@
 //! `netguard-coordinator recover`: creates a working cluster from one disk or a backup.
 
 use super::{NodeArgs, require_ports, service::StoppedService};
-use crate::cluster::{
+use clap::Args;
+use netguard_cluster::{
     node::HostPort,
     recover::{Recovery, RecoveryRequest},
     store::StoreKind,
 };
-use clap::Args;
 use netguard_daemon::say;
 use std::path::PathBuf;
 
@@ -49,7 +49,7 @@ pub(super) async fn execute(args: RecoverArgs) -> anyhow::Result<()> {
         );
         return Ok(());
     }
-    let own = Recovery::from_own_data(&config);
+    let own = Recovery::from_own_data(&config.data_dir, &config.advertise, config.store);
     let recover = Recovery {
         from: args.from.unwrap_or_default(),
         store: args.store.unwrap_or(own.store),

@@ -1,11 +1,11 @@
 //! `netguard-coordinator store`: converts the log of a stopped coordinator to another library.
 
 use super::NodeArgs;
-use crate::cluster::{
+use clap::{Args, Subcommand};
+use netguard_cluster::{
     node::Node,
     store::{self, Conversion, StoreKind},
 };
-use clap::{Args, Subcommand};
 use netguard_daemon::say;
 
 #[derive(Debug, Subcommand)]

@@ -1,7 +1,7 @@
 //! Fetches the bytes that the ledger requires, and deletes all others.
 
 use super::{ContentHub, ContentRevision, blob_id, unused::UnusedFiles};
-use crate::cluster::peer_client::peer_client;
+use netguard_cluster::peer_client::peer_client;
 use netguard_core::content::ContentDigest;
 use netguard_daemon::blobs::BlobId;
 use netguard_proto::peer::StoreContentRequest;

@@ -1,9 +1,9 @@
 //! Sends content to sensors and coordinators, and fetches it from other coordinators.
 
 use super::{ContentHub, blob_id};
-use crate::cluster::peer_client::{PeerClient, peer_client};
 use anyhow::Context as _;
 use bytes::Bytes;
+use netguard_cluster::peer_client::{PeerClient, peer_client};
 use netguard_core::{content::ContentDigest, shard::NodeId};
 use netguard_daemon::blobs::BlobError;
 use netguard_proto::{

@@ -3,21 +3,18 @@
 //! Invariant: all decisions about a trial are in the ledger, and sensors report how long they have used a version.
 //! So a new leader can continue the trial.
 
-use crate::{
-    cluster::raft::Consensus,
-    enforcement::{
-        agents::Agents,
-        rollouts::{DISCONNECT_TOLERANCE, propose, truncate_reason},
-    },
-    wall_clock::now,
+use crate::enforcement::{
+    agents::Agents,
+    rollouts::{DISCONNECT_TOLERANCE, propose, truncate_reason},
 };
+use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
     content::{Trial, UsedContent},
     identity::Role,
-    ledger::{Command, ContentCommand, ContentItem, Ledger},
     rollout::{RolloutAction, canary_count, choose_canaries},
     time::Timestamp,
 };
+use netguard_ledger::{Command, ContentCommand, ContentItem, Ledger};
 use netguard_proto::convert::AgentStatus;
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -19,10 +19,8 @@ pub(crate) use report::MAX_NOT_EFFECTIVE;
 pub use report::{Report, ReportChanges};
 pub use reputation::QuarantineChange;
 
-use crate::{
-    api::bouncers::LastRequests, evidence::pipeline_metrics::PipelineMetrics, history::History,
-    wall_clock::now,
-};
+use crate::{enforcement::last_requests::LastRequests, history::History, pipeline_metrics::PipelineMetrics};
+use netguard_cluster::wall_clock::now;
 use netguard_core::{
     decision::{DecisionId, Target, Verb},
     identity::Role,

@@ -10,16 +10,16 @@ mod snapshot_messages;
 mod subscriber;
 
 use crate::{
-    api::authorise::Caller,
-    cluster::raft::Consensus,
+    caller::Caller,
     enforcement::{
         agents::{Agents, ConnectingAgent, MAX_NOT_EFFECTIVE, Report},
         rollouts,
     },
     events::{EnforcedRevisions, EventHub},
-    evidence::pipeline_metrics::PipelineMetrics,
+    pipeline_metrics::PipelineMetrics,
 };
 use feed::Feed;
+use netguard_cluster::raft::Consensus;
 use netguard_core::{
     event::{AgentConnection, AgentEvent},
     identity::Role,

@@ -5,18 +5,15 @@
 //! healthy, so that a new leader continues where the old one stopped; any coordinator that receives a bad report acts
 //! on it, and acting twice has no effect.
 
-use crate::{
-    cluster::raft::Consensus,
-    enforcement::agents::{Agents, ReportChanges},
-    wall_clock::now,
-};
+use crate::enforcement::agents::{Agents, ReportChanges};
+use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
     escape::beginning,
     identity::Role,
-    ledger::{Actor, Command, ContentCommand, Ledger, RequestId},
     rollout::{CanaryReport, Rollout, RolloutAction, RolloutId, canary_count, choose_canaries, next_action},
     trace::TraceParent,
 };
+use netguard_ledger::{Actor, Command, ContentCommand, Ledger, RequestId};
 use netguard_proto::convert::AgentStatus;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -189,9 +186,9 @@ mod tests {
     use netguard_core::{
         decision::{DecisionId, Verb},
         identity::{Role, SpiffeId},
-        ledger::{Request, TokenId},
         time::Timestamp,
     };
+    use netguard_ledger::{Request, TokenId};
 
     /// Returns a ledger with three enrolled responders, and a rollout without canaries.
     fn ledger_with_rollout() -> Ledger {

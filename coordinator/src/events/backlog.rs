@@ -1,8 +1,9 @@
 //! Counts the events that an output has not finished.
 
-use super::{cursor::Cursor, emitted::EmittedEvent, hub::EventHub};
-use crate::history::ReadRecords;
-use netguard_core::{ledger::OutputState, time::Timestamp};
+use super::hub::EventHub;
+use crate::history::{Cursor, EmittedEvent, ReadRecords};
+use netguard_core::time::Timestamp;
+use netguard_ledger::OutputState;
 
 /// Up to this number, events are counted exactly. A higher count includes records without an event.
 const MAX_COUNTED: u64 = 10_000;

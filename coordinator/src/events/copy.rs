@@ -3,16 +3,11 @@
 
 use super::{
     HISTORY_SINCE,
-    cursor::{Cursor, LogPosition},
-    emitted::EmittedEvent,
     hub::EventHub,
     stream::{EventStream, StreamStart, WatchedEvent},
 };
-use crate::{
-    cluster::peer_client::peer_client,
-    history::{MAX_RECORD_BYTES, Record},
-    wall_clock::now,
-};
+use crate::history::{Cursor, EmittedEvent, LogPosition, MAX_RECORD_BYTES, Record};
+use netguard_cluster::{peer_client::peer_client, wall_clock::now};
 use netguard_core::{event::EventId, shard::NodeId};
 use netguard_proto::peer;
 use prost::Message as _;

@@ -1,12 +1,10 @@
 //! Emits events and gives them to readers.
 
-use super::{cursor::Cursor, emitted::EmittedEvent};
 use crate::{
-    cluster::raft::Consensus,
-    evidence::pipeline_metrics::PipelineMetrics,
-    history::{History, Record},
-    wall_clock::now,
+    history::{Cursor, EmittedEvent, History, Record},
+    pipeline_metrics::PipelineMetrics,
 };
+use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
     event::{Event, EventContext, EventId, EventRecord},
     shard::NodeId,

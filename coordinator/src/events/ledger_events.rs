@@ -10,11 +10,9 @@ mod people;
 mod registry;
 mod rollouts;
 
-use crate::cluster::raft::AppliedEvent;
-use netguard_core::{
-    event::{AuditHeadEvent, Event, EventContext, EventRecord, MembershipEvent, PolicyEvent},
-    ledger::{Actor, Change, Command, Outcome},
-};
+use netguard_cluster::raft::AppliedEvent;
+use netguard_core::event::{AuditHeadEvent, Event, EventContext, EventRecord, MembershipEvent, PolicyEvent};
+use netguard_ledger::{Actor, Change, Command, Outcome};
 
 /// Returns the events of one log entry.
 pub(super) fn events_of(entry: &AppliedEvent) -> Vec<EventRecord> {

@@ -1,7 +1,7 @@
 //! Events that are not replicated: what only this coordinator observes.
 
 use super::hub::EventHub;
-use crate::cluster::raft::{ClusterView, RevisionChanges};
+use netguard_cluster::raft::{ClusterView, RevisionChanges};
 use netguard_core::{
     decision::Decision,
     event::{
@@ -10,12 +10,12 @@ use netguard_core::{
         NotEffectiveEvent, ProbeEvent, WarningEvent,
     },
     identity::Role,
-    judge::Warning,
-    ledger::{Change, Entry, Ledger},
     logs::LogStatus,
     time::Timestamp,
     trace::TraceParent,
 };
+use netguard_judge::Warning;
+use netguard_ledger::{Change, Entry, Ledger};
 use netguard_proto::convert::{Drift, NotEffective, Probe};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 

@@ -3,8 +3,8 @@
 //! Invariant: a page ends at a position in all streams, so that any coordinator finds the events before it, although each has
 //! its own order.
 
-use super::{cursor::Cursor, emitted::EmittedEvent, hub::EventHub, stream::WatchedEvent};
-use crate::history::{Place, ReadRecords};
+use super::{hub::EventHub, stream::WatchedEvent};
+use crate::history::{Cursor, EmittedEvent, Place, ReadRecords};
 use netguard_core::time::Timestamp;
 use serde_json::Value;
 use std::collections::VecDeque;

@@ -1,12 +1,8 @@
 //! Copies the local events of the other coordinators to the history of this one, while they happen.
 
-use super::{
-    copy::MAX_LOCAL_EVENT_BYTES,
-    cursor::{Cursor, LogPosition},
-    emitted::EmittedEvent,
-    hub::EventHub,
-};
-use crate::cluster::peer_client::{PeerClient, peer_client};
+use super::{copy::MAX_LOCAL_EVENT_BYTES, hub::EventHub};
+use crate::history::{Cursor, EmittedEvent, LogPosition};
+use netguard_cluster::peer_client::{PeerClient, peer_client};
 use netguard_core::{event::EventId, shard::NodeId};
 use netguard_daemon::backoff::Backoff;
 use netguard_proto::{peer, v1};

@@ -13,8 +13,9 @@ mod tests;
 
 pub use settings::{EmitFrom, EventsConfig, InvalidSyslog, Syslog};
 
-use super::{cursor::Cursor, emitted::EmittedEvent, hub::EventHub, stream::WatchedEvent};
-use crate::cluster::raft::{ClusterView, Consensus};
+use super::{hub::EventHub, stream::WatchedEvent};
+use crate::history::{Cursor, EmittedEvent};
+use netguard_cluster::raft::{ClusterView, Consensus};
 use netguard_core::event::LogRecord;
 use netguard_daemon::{
     backoff::Backoff,

@@ -3,10 +3,9 @@
 //! A coordinator that restarts applies only the log entries after its last snapshot. So a snapshot waits until the
 //! events of its entries are durable.
 
-use super::{
-    copy::copy_missing, cursor::LogPosition, emitted::EmittedEvent, hub::EventHub, ledger_events::events_of,
-};
-use crate::{cluster::raft::AppliedEvent, history::Record, wall_clock::now};
+use super::{copy::copy_missing, hub::EventHub, ledger_events::events_of};
+use crate::history::{EmittedEvent, LogPosition, Record};
+use netguard_cluster::{raft::AppliedEvent, wall_clock::now};
 use netguard_core::event::EventId;
 
 /// Records the events of each log entry that this coordinator applies.

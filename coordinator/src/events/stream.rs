@@ -1,12 +1,7 @@
 //! Sends events to one reader, beginning at its cursor.
 
-use super::{
-    cursor::{Cursor, LogPosition},
-    emitted::EmittedEvent,
-    hub::EventHub,
-    unread::Unread,
-};
-use crate::history::{HistoryReader, Place, ReadRecords};
+use super::{hub::EventHub, unread::Unread};
+use crate::history::{Cursor, EmittedEvent, HistoryReader, LogPosition, Place, ReadRecords};
 use netguard_core::{
     event::EventId,
     shard::NodeId,

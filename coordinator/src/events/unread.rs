@@ -1,14 +1,8 @@
 //! Selects the events that a reader has not read yet.
 
-use super::{
-    cursor::{Cursor, LogPosition, WHOLE_ENTRY},
-    emitted::EmittedEvent,
-    stream::WatchedEvent,
-};
-use crate::{
-    history::Record,
-    simulation::{PlantedFault, is_planted},
-};
+use super::stream::WatchedEvent;
+use crate::history::{Cursor, EmittedEvent, LogPosition, Record, WHOLE_ENTRY};
+use netguard_cluster::simulation::{PlantedFault, is_planted};
 use netguard_core::{event::EventId, shard::NodeId, time::Timestamp};
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -111,7 +105,7 @@ impl Unread {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::events::cursor::LocalPosition;
+    use crate::history::cursor::LocalPosition;
     use netguard_core::event::{Event, EventContext, EventRecord, LostEvent};
 
     /// Returns a record with an event of this id, or one without an id if the text is no id.

@@ -8,11 +8,9 @@ mod writer;
 
 pub(crate) use replay::Replayed;
 
-use crate::{
-    evidence::{pipeline_metrics::PipelineMetrics, routing::SubBatch},
-    wall_clock::now,
-};
+use crate::{evidence::routing::SubBatch, pipeline_metrics::PipelineMetrics};
 use anyhow::Context as _;
+use netguard_cluster::wall_clock::now;
 use netguard_core::time::Timestamp;
 use netguard_daemon::config::{HumanDuration, HumanSize};
 use schemars::JsonSchema;

@@ -1,6 +1,6 @@
 //! Returns the source of a decision to sensors, which have the log lines about it.
 
-use crate::cluster::raft::Consensus;
+use netguard_cluster::raft::Consensus;
 use netguard_core::decision::Target;
 use netguard_proto::{
     convert,

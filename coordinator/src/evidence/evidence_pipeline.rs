@@ -3,7 +3,7 @@
 
 use crate::{
     alerts,
-    cluster::{cluster_service::ClusterServer, peer_client::peer_client, raft::Consensus},
+    api::cluster_service::ClusterServer,
     content::{ContentHub, ContentServer},
     enforcement::{
         agents::{Agents, query_peers, query_peers_within},
@@ -17,14 +17,14 @@ use crate::{
         flow_summaries::{FlowQuery, FlowQueryResult, FlowSummaries},
         ingest::SensorIngest,
         judge_worker::JudgeHandle,
-        pipeline_metrics::PipelineMetrics,
         policy_preview::{self, PolicyPreview, PreviewError, PreviewRequest, Recording},
         routing::{Ownership, PeerLinks, Router, SensorCount},
         rule_packs::follow_packs,
     },
     history::History,
-    wall_clock::now,
+    pipeline_metrics::PipelineMetrics,
 };
+use netguard_cluster::{peer_client::peer_client, raft::Consensus, wall_clock::now};
 use netguard_core::{
     policy::Policy,
     rules::RuleSet,

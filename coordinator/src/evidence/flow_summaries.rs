@@ -5,11 +5,10 @@
 //! separate for each sensor, so that a flow that two sensors saw is not counted twice.
 
 mod query;
-mod request;
 
 pub use query::{FlowQuery, FlowQueryResult};
 
-use crate::evidence::pipeline_metrics::PipelineMetrics;
+use crate::pipeline_metrics::PipelineMetrics;
 use netguard_core::time::Timestamp;
 use netguard_proto::convert::{FlowEntry, FlowWindow};
 use std::{

@@ -17,17 +17,17 @@ mod throttle;
 pub(crate) use clock::ClockOffset;
 
 use crate::{
-    api::authorise::Caller,
-    cluster::raft::Consensus,
+    caller::Caller,
     content::ContentHub,
     enforcement::agents::Agents,
     events::EventHub,
     evidence::{
         flow_summaries::FlowSummaries,
-        pipeline_metrics::PipelineMetrics,
         routing::{Ownership, Router},
     },
+    pipeline_metrics::PipelineMetrics,
 };
+use netguard_cluster::raft::Consensus;
 use netguard_proto::{
     ingest::{SensorMessage, SensorService},
     v1,

@@ -11,25 +11,27 @@ mod single_sensor_limit;
 mod worker;
 
 use crate::{
-    cluster::raft::Consensus,
     events::EventHub,
     evidence::{
         archive::{Archive, Replayed},
-        pipeline_metrics::PipelineMetrics,
         policy_preview::{Deadline, PreviewThreads},
         routing::{SensorCount, SubBatch, TraceFeedback},
     },
+    pipeline_metrics::PipelineMetrics,
 };
 use anyhow::Context as _;
 use evidence_task::EvidenceTask;
+use netguard_cluster::raft::Consensus;
 use netguard_core::{
     decision::{Target, Verb},
-    judge::{self, DecisionChange, Excerpt, Explanation, Judge, PolicyPreview, PreviewedDecision},
     policy::Policy,
     rules::RuleSet,
     shard::NodeId,
     subject::Subject,
     time::Timestamp,
+};
+use netguard_judge::{
+    self as judge, DecisionChange, Excerpt, Explanation, Judge, PolicyPreview, PreviewedDecision,
 };
 use proposals::ProposalQueue;
 use std::{sync::Arc, time::Duration};

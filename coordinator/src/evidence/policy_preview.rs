@@ -4,16 +4,10 @@ mod preview_threads;
 
 pub(crate) use preview_threads::{Deadline, PreviewError, PreviewThreads};
 
-use crate::{
-    evidence::{archive::Replayed, judge_worker::JudgeHandle},
-    wall_clock::now,
-};
-use netguard_core::{
-    judge::{self, DecisionChange, PreviewedDecision},
-    policy::Policy,
-    shard::NodeId,
-    time::Timestamp,
-};
+use crate::evidence::{archive::Replayed, judge_worker::JudgeHandle};
+use netguard_cluster::wall_clock::now;
+use netguard_core::{policy::Policy, shard::NodeId, time::Timestamp};
+use netguard_judge::{self as judge, DecisionChange, PreviewedDecision};
 use netguard_proto::{
     convert::{self, Batch, ConvertError},
     v1,

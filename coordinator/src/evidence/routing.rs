@@ -13,7 +13,7 @@ pub use ownership::Ownership;
 pub use sensor_count::SensorCount;
 pub(crate) use trace_feedback::TraceFeedback;
 
-use crate::evidence::{judge_worker::JudgeHandle, pipeline_metrics::PipelineMetrics};
+use crate::{evidence::judge_worker::JudgeHandle, pipeline_metrics::PipelineMetrics};
 use netguard_core::{evidence::EvidenceRecord, shard, shard::NodeId, time::Timestamp, trace::TraceParent};
 use netguard_proto::{convert::write_batch, peer};
 use std::{collections::BTreeMap, collections::VecDeque, sync::Arc, time::Duration};

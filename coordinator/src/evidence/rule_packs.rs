@@ -1,16 +1,14 @@
 //! Gives the judge the rules of the packs that sensors use.
 
 use super::judge_worker::JudgeHandle;
-use crate::{
-    cluster::raft::Consensus,
-    content::{ContentHub, PackType, UnusablePack, check_pack, read_rules},
-};
+use crate::content::{ContentHub, PackType, UnusablePack, check_pack, read_rules};
+use netguard_cluster::raft::Consensus;
 use netguard_core::{
     content::ContentDigest,
-    ledger::Ledger,
     rules::{RulePack, RuleSet},
 };
 use netguard_daemon::blobs::BlobStore;
+use netguard_ledger::Ledger;
 use std::time::Duration;
 
 /// Interval of searches for packs whose bytes are not here yet.

@@ -7,7 +7,7 @@
 //! ```
 
 use super::record::{MAX_RECORD_BYTES, Record, is_intact};
-use crate::events::Cursor;
+use crate::history::Cursor;
 use crc32c::crc32c;
 use netguard_core::time::Timestamp;
 use serde::{Deserialize, Serialize};

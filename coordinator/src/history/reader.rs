@@ -1,7 +1,7 @@
 //! Reads records in their order: from memory, and older ones from the disk.
 
 use super::{History, record::Record, segments::OpenSegment};
-use crate::cluster::store::run_blocking;
+use netguard_cluster::store::run_blocking;
 
 /// The most records that are read from memory at once.
 const MAX_READ: usize = 256;

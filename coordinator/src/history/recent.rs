@@ -2,7 +2,7 @@
 //! slightly behind.
 
 use super::{record::Record, segments::Place};
-use crate::events::Cursor;
+use crate::history::Cursor;
 use netguard_core::{shard::NodeId, time::Timestamp};
 use std::{
     collections::VecDeque,

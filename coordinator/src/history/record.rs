@@ -1,6 +1,6 @@
 //! One record of the history, and its form on the disk: length, CRC-32C, number and a `HistoryRecord` message.
 
-use crate::events::{Cursor, EmittedEvent, LogPosition};
+use crate::history::{Cursor, EmittedEvent, LogPosition};
 use crc32c::crc32c;
 use netguard_core::time::Timestamp;
 use netguard_proto::peer;

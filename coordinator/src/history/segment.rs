@@ -4,7 +4,7 @@ use super::{
     block::{ALIGNMENT, BlockHeader, MAX_HEADER_BYTES, PREFIX_BYTES},
     record::Record,
 };
-use crate::events::EmittedEvent;
+use crate::history::EmittedEvent;
 use std::{fs::File, io, os::unix::fs::FileExt as _, sync::Arc};
 
 /// Number of bytes that are read for a header. Only headers with very many coordinators are longer.

@@ -4,7 +4,7 @@ use super::{
     record::Record,
     segment::{align, find_block},
 };
-use crate::events::Cursor;
+use crate::history::Cursor;
 use netguard_core::time::Timestamp;
 use netguard_daemon::metrics::DropCounters;
 use std::{

@@ -12,7 +12,7 @@ use super::{
     segments::{Place, Segments},
     volume::Volume,
 };
-use crate::events::EmittedEvent;
+use crate::history::EmittedEvent;
 use netguard_core::{
     event::{Event, EventContext, EventId, EventRecord, LostEvent},
     time::Timestamp,

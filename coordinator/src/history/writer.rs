@@ -3,7 +3,8 @@
 //! Invariant: no other part of the coordinator waits for it, except snapshots of the ledger, for a limited time.
 
 use super::{journal::Journal, metrics::HistoryMetrics, recent::Recent, segments::Segments};
-use crate::{evidence::coalesce::wait_for_more, wall_clock};
+use crate::coalesce::wait_for_more;
+use netguard_cluster::wall_clock;
 use netguard_core::{shard::NodeId, time::Timestamp};
 use std::{
     io,

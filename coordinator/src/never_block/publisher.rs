@@ -1,16 +1,14 @@
 //! Publishes this coordinator's never-block entries to the ledger.
 
 use super::{HostAddresses, RecentCallers, address_entry, admins_owner_name, normalise, owner_name};
-use crate::{
-    api::authorise::Sessions,
-    cluster::{node::Node, raft::Consensus},
-};
+use crate::caller::Sessions;
+use netguard_cluster::{node::Node, raft::Consensus};
 use netguard_core::{
     identity::{Role, SpiffeId},
-    ledger::{Actor, Command, RequestId},
     net::{NeverBlockEntry, Prefix, canonical},
     trace::TraceParent,
 };
+use netguard_ledger::{Actor, Command, RequestId};
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::IpAddr,

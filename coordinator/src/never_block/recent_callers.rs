@@ -1,7 +1,7 @@
 //! Remembers from which addresses admins, consoles and coordinators connect.
 
 use super::address_entry;
-use crate::api::authorise::Caller;
+use crate::caller::Caller;
 use netguard_core::{
     identity::Role,
     net::{NeverBlockEntry, canonical},
@@ -97,10 +97,8 @@ impl RecentCallers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{
-        people::{SecretHash, SignedIn},
-        time::Timestamp,
-    };
+    use netguard_core::time::Timestamp;
+    use netguard_ledger::people::{SecretHash, SignedIn};
 
     #[test]
     fn admins_and_coordinators_are_protected_up_to_a_limit() {

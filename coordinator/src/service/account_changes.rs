@@ -2,13 +2,11 @@
 
 use super::{Service, error::ServiceError};
 use crate::{
-    api::authorise::Caller,
+    caller::Caller,
     token_bucket::{Bucket, Rate},
 };
-use netguard_core::{
-    identity::Role,
-    people::{People, SignedIn},
-};
+use netguard_core::identity::Role;
+use netguard_ledger::people::{People, SignedIn};
 use std::{
     collections::HashMap,
     sync::{Mutex, PoisonError},

@@ -5,10 +5,8 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use netguard_core::{
-    identity::Role,
-    ledger::{AdminCertificate, Agent, Command, IdentityCommand, Outcome},
-};
+use netguard_core::identity::Role;
+use netguard_ledger::{AdminCertificate, Agent, Command, IdentityCommand, Outcome};
 
 /// The admins whom the cluster knows.
 #[derive(Debug, Clone, PartialEq, Eq)]

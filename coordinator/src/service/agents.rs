@@ -5,13 +5,10 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use crate::{enforcement::agents::ClusterAgents, wall_clock};
-use netguard_core::{
-    identity::Role,
-    ledger::{self, Command, Ledger, Outcome, ReportedNetworks},
-    net::Prefix,
-    time::Timestamp,
-};
+use crate::enforcement::agents::ClusterAgents;
+use netguard_cluster::wall_clock;
+use netguard_core::{identity::Role, net::Prefix, time::Timestamp};
+use netguard_ledger::{self as ledger, Command, Ledger, Outcome, ReportedNetworks};
 use netguard_proto::convert::{self, AgentStatus};
 use std::net::IpAddr;
 

@@ -7,12 +7,12 @@ use super::{
     text::{format_duration, format_time},
     writer::{ChangeContext, Written},
 };
-use crate::wall_clock;
+use netguard_cluster::wall_clock;
 use netguard_core::{
     alert::{Alert, AlertId, AlertSent, Concern, Silence, SilenceId, SilenceMatch, Verdict, is_known_kind},
-    ledger::{AlertCommand, Command, Ledger, Outcome, RelayAction},
     time::Timestamp,
 };
+use netguard_ledger::{AlertCommand, Command, Ledger, Outcome, RelayAction};
 use netguard_proto::convert;
 use std::{cmp::Reverse, time::Duration};
 
@@ -188,9 +188,9 @@ mod tests {
     use netguard_core::{
         alert::{AlertChange, AlertNews, Basis, Concern, Sighting},
         event::Severity,
-        ledger::{Actor, Request, RequestId},
         trace::TraceParent,
     };
+    use netguard_ledger::{Actor, Request, RequestId};
 
     fn ledger_with(alerts: &[(&str, Severity, Option<u64>)]) -> Ledger {
         let change = |(kind, severity, ends_at): &(&str, Severity, Option<u64>)| AlertChange {

@@ -10,10 +10,8 @@ use super::{
     not_found, text,
     writer::{ChangeContext, Written},
 };
-use netguard_core::{
-    ledger::{Allow, AllowEntry, Command, Outcome},
-    net::Prefix,
-};
+use netguard_core::net::Prefix;
+use netguard_ledger::{Allow, AllowEntry, Command, Outcome};
 use netguard_proto::convert;
 
 /// An entry as an operator or a saved list gives it.

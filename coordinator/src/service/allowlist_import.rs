@@ -4,7 +4,7 @@ use super::{
     Service, allowlist::AllowRequest, chunks::split_into_chunks, error::ServiceError, import::RefusedEntry,
     writer::ChangeContext,
 };
-use netguard_core::ledger::{Allow, AllowEntry, Allowed, Applied, Command, MAX_ALLOW, Outcome, Refusal};
+use netguard_ledger::{Allow, AllowEntry, Allowed, Applied, Command, MAX_ALLOW, Outcome, Refusal};
 
 /// The most entries in one request; a longer list takes several requests.
 const MAX_ENTRIES: usize = 10_000;

@@ -7,15 +7,14 @@ use super::{
     writer::{ChangeContext, Written},
 };
 use crate::{
-    api::authorise::Caller,
+    caller::Caller,
     sign_in::{Secret, SecretKind},
-    wall_clock,
 };
-use netguard_core::{
-    identity::Role,
-    ledger::{Command, PeopleCommand},
+use netguard_cluster::wall_clock;
+use netguard_core::{identity::Role, time::Timestamp};
+use netguard_ledger::{
+    Command, PeopleCommand,
     people::{ApiToken, People},
-    time::Timestamp,
 };
 
 /// How long a token is valid by default.

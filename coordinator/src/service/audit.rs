@@ -1,10 +1,8 @@
 //! Pages of the audit trail.
 
 use super::{Service, decisions::page_size};
-use netguard_core::{
-    audit_chain::AuditChain,
-    ledger::{AuditEntry, Ledger},
-};
+use netguard_core::audit_chain::AuditChain;
+use netguard_ledger::{AuditEntry, Ledger};
 
 /// Number of entries on a page: by default, and at most.
 const DEFAULT_PAGE: usize = 100;

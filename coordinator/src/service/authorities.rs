@@ -5,11 +5,9 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use crate::{cluster::rotation, wall_clock};
-use netguard_core::{
-    ledger::{AuthorityCommand, Command, Outcome, Rotation, RotationStep},
-    shard::NodeId,
-};
+use netguard_cluster::{rotation, wall_clock};
+use netguard_core::shard::NodeId;
+use netguard_ledger::{AuthorityCommand, Command, Outcome, Rotation, RotationStep};
 use std::collections::BTreeSet;
 
 /// The most agents and admins that are named in one response. The count includes all of them.

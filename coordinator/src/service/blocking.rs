@@ -6,12 +6,12 @@ use super::{
     not_found, text,
     writer::{ChangeContext, Written},
 };
-use crate::api::authorise::Caller;
+use crate::caller::Caller;
 use netguard_core::{
     decision::{Decision, DecisionId, Verb},
-    ledger::{Command, Ledger, Outcome},
     net::Prefix,
 };
+use netguard_ledger::{Command, Ledger, Outcome};
 use netguard_proto::convert;
 use std::time::Duration;
 

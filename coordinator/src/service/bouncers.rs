@@ -6,11 +6,9 @@ use super::{
     text,
     writer::{ChangeContext, Written},
 };
-use crate::api::bouncers::ApiKey;
-use netguard_core::{
-    ledger::{Bouncer, Command, Outcome},
-    time::Timestamp,
-};
+use crate::service::api_key::ApiKey;
+use netguard_core::time::Timestamp;
+use netguard_ledger::{Bouncer, Command, Outcome};
 
 /// A registered bouncer, with its latest request to any coordinator.
 #[derive(Debug, Clone, PartialEq, Eq)]

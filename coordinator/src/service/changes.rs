@@ -1,11 +1,10 @@
 //! Reports what has changed, without its content, so that open pages know when to read again.
 
 use super::{Service, error::ServiceError};
-use crate::{cluster::raft::Consensus, events::EventStream};
-use netguard_core::{
-    event::{Event, EventId},
-    ledger::{Command, Outcome},
-};
+use crate::events::EventStream;
+use netguard_cluster::raft::Consensus;
+use netguard_core::event::{Event, EventId};
+use netguard_ledger::{Command, Outcome};
 use std::{collections::BTreeSet, time::Duration};
 use tokio::{
     sync::{OwnedSemaphorePermit, mpsc},

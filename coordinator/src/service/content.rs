@@ -6,18 +6,15 @@ use super::{
     rollouts::reason_with_author,
     writer::{ChangeContext, Written},
 };
-use crate::{
-    cluster::raft::ProposeError,
-    content::{CheckedPack, PackType, UnusablePack, check_pack},
-};
+use crate::content::{CheckedPack, PackType, UnusablePack, check_pack};
 use bytes::Bytes;
+use netguard_cluster::raft::ProposeError;
 use netguard_core::{
     content::{LOG_RULES, UsedContent, WEB_PATTERNS, WantedContent},
     identity::Role,
-    ledger::{Command, ContentCommand, ContentItem, Outcome, Refusal},
-    stored::NeedsUpgrade,
 };
 use netguard_daemon::blobs::{BlobError, BlobId};
+use netguard_ledger::{Command, ContentCommand, ContentItem, Outcome, Refusal, stored::NeedsUpgrade};
 use netguard_proto::{convert::AgentStatus, error::ErrorKind};
 use netguard_rules::logs::Problem;
 use std::{collections::BTreeMap, sync::Arc};

@@ -7,11 +7,11 @@ pub(crate) use search::Search;
 use super::{Service, error::ServiceError};
 use netguard_core::{
     decision::{Decision, DecisionId, Origin, Verb},
-    ledger::{Claim, Ledger, Recency},
     net::Prefix,
     rollout::RolloutId,
     time::Timestamp,
 };
+use netguard_ledger::{Claim, Ledger, Recency};
 use netguard_proto::convert::Stopped;
 use std::{
     cmp::Reverse,
@@ -308,10 +308,10 @@ pub(super) mod tests {
     use super::*;
     use netguard_core::{
         identity::{Role, SpiffeId},
-        ledger::{Actor, Command, Request, RequestId},
         time::Timestamp,
         trace::TraceParent,
     };
+    use netguard_ledger::{Actor, Command, Request, RequestId};
 
     /// Returns a ledger with this number of decisions, of which every second one throttles.
     pub(in super::super) fn ledger_with_blocks(blocks: u32) -> Ledger {

@@ -1,10 +1,8 @@
 //! Findings about accounts, named hosts and networks, on which no firewall can act.
 
 use super::{Service, decisions::page_size};
-use netguard_core::{
-    ledger::{Detection, Ledger, MAX_DETECTIONS},
-    subject::Subject,
-};
+use netguard_core::subject::Subject;
+use netguard_ledger::{Detection, Ledger, MAX_DETECTIONS};
 
 /// Number of detections that are returned by default.
 const DEFAULT_LIMIT: usize = 100;
@@ -26,12 +24,8 @@ fn newest(ledger: &Ledger, subject: Option<&Subject>, limit: u32) -> Vec<Detecti
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use netguard_core::{
-        decision::Score,
-        ledger::{Actor, Command, Request, RequestId},
-        time::Timestamp,
-        trace::TraceParent,
-    };
+    use netguard_core::{decision::Score, time::Timestamp, trace::TraceParent};
+    use netguard_ledger::{Actor, Command, Request, RequestId};
 
     /// Returns a ledger with a detection about each of these subjects.
     pub(in super::super) fn ledger_with_detections(subjects: &[&str]) -> Ledger {

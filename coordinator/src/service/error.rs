@@ -1,10 +1,8 @@
 //! Why a request was not carried out.
 
-use crate::{
-    cluster::raft::{MembershipError, ProposeError, ReadError},
-    evidence::policy_preview::PreviewError,
-};
-use netguard_core::ledger::Refusal;
+use crate::{evidence::policy_preview::PreviewError, sign_in::SignInError};
+use netguard_cluster::raft::{MembershipError, ProposeError, ReadError};
+use netguard_ledger::Refusal;
 use netguard_proto::{convert::ConvertError, error::ErrorKind};
 
 /// The error of every operation. Its text says what the operator can do; programs decide by its [`Self::kind`].
@@ -132,6 +130,24 @@ const fn kind_of_bad_field(error: &ConvertError) -> ErrorKind {
     match error {
         ConvertError::Malformed => ErrorKind::Internal,
         _ => ErrorKind::Invalid,
+    }
+}
+
+impl SignInError {
+    /// Returns the kind of the error, which has a code in every protocol.
+    pub(crate) fn kind(&self) -> ErrorKind {
+        match self {
+            Self::Wrong | Self::Link | Self::Restart | Self::NotConfirmed(_) => ErrorKind::Unauthenticated,
+            Self::TooMany { .. } => ErrorKind::Exhausted,
+            Self::PasswordLength => ErrorKind::Invalid,
+            Self::NoRole(_) => ErrorKind::Forbidden,
+            // Other coordinators would fail in the same way, so the kind is not `Unavailable`.
+            Self::NoProvider | Self::Provider(_) | Self::NoSession => ErrorKind::Precondition,
+            Self::Refused(refusal) => ServiceError::from(refusal.clone()).kind(),
+            Self::NotCommitted(error) => ServiceError::from(error.clone()).kind(),
+            Self::NotRead(error) => ServiceError::from(error.clone()).kind(),
+            Self::Internal(_) => ErrorKind::Internal,
+        }
     }
 }
 

@@ -8,13 +8,13 @@ use crate::enforcement::agents::DecisionEffect;
 use netguard_core::{
     decision::{Decision, DecisionId, Target},
     kind::Kind,
-    ledger::{Detection, EndReason, EndedDecision, Ledger},
     net::Prefix,
     policy,
     rules::RuleSet,
     subject::{self, Subject},
     time::Timestamp,
 };
+use netguard_ledger::{Detection, EndReason, EndedDecision, Ledger};
 use std::collections::BTreeMap;
 use tokio::task::JoinSet;
 

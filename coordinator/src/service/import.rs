@@ -8,14 +8,14 @@ use super::{
     text,
     writer::ChangeContext,
 };
-use crate::api::authorise::Caller;
+use crate::caller::Caller;
 use netguard_core::{
     decision::{DecisionId, Target, Verb},
     kind::Kind,
-    ledger::{Applied, Command, Import, ImportEntry, Imported, Ledger, MAX_IMPORT, Outcome},
     net::Prefix,
     time::Timestamp,
 };
+use netguard_ledger::{Applied, Command, Import, ImportEntry, Imported, Ledger, MAX_IMPORT, Outcome};
 use netguard_proto::convert;
 use std::collections::BTreeSet;
 

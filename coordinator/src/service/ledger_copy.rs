@@ -4,11 +4,9 @@
 //! the cluster.
 
 use super::error::ServiceError;
-use crate::cluster::raft::Consensus;
-use netguard_core::{
-    decision::DecisionId,
-    ledger::{Applied, Change, Command, Ledger, Request},
-};
+use netguard_cluster::raft::Consensus;
+use netguard_core::decision::DecisionId;
+use netguard_ledger::{Applied, Change, Command, Ledger, Request};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::{sync::Semaphore, task::spawn_blocking};
 

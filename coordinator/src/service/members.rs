@@ -5,18 +5,13 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Writer, Written},
 };
-use crate::{
-    cluster::{
-        node::{HostPort, InvalidHostPort},
-        raft::{Consensus, Replacement},
-    },
-    never_block::{admins_owner_name, owner_name},
+use crate::never_block::{admins_owner_name, owner_name};
+use netguard_cluster::{
+    node::{HostPort, InvalidHostPort},
+    raft::{Consensus, Replacement},
 };
-use netguard_core::{
-    identity::Role,
-    ledger::{Command, Outcome},
-    shard::NodeId,
-};
+use netguard_core::{identity::Role, shard::NodeId};
+use netguard_ledger::{Command, Outcome};
 use std::collections::BTreeSet;
 
 /// An enrolled coordinator that is to become a member.

@@ -3,9 +3,9 @@
 use super::error::ServiceError;
 use netguard_core::{
     decision::{Decision, DecisionId, Verb},
-    ledger::{EndReason, Ledger},
     net::Prefix,
 };
+use netguard_ledger::{EndReason, Ledger};
 use netguard_proto::error::ErrorKind;
 
 /// Explains that no decision is about exactly this source, and names a wider one that blocks it.

@@ -6,13 +6,12 @@ use super::{
     text::{escape_input, format_time},
     writer::{ChangeContext, Written},
 };
-use crate::{events::Backlog, wall_clock::now};
-use netguard_core::{
-    ledger::{
-        COORDINATOR_OUTPUTS, Command, Outcome, OutputActivity, OutputState, RefusedEvent, Relay, RelayAction,
-        RelayAnswer, RelayCommand,
-    },
-    time::Timestamp,
+use crate::events::Backlog;
+use netguard_cluster::wall_clock::now;
+use netguard_core::time::Timestamp;
+use netguard_ledger::{
+    COORDINATOR_OUTPUTS, Command, Outcome, OutputActivity, OutputState, RefusedEvent, Relay, RelayAction,
+    RelayAnswer, RelayCommand,
 };
 use std::time::Duration;
 use tokio::time::timeout;
@@ -175,10 +174,8 @@ fn unknown_output(name: &str) -> ServiceError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{
-        ledger::{Actor, Ledger, OutputProgress, Request, RequestId},
-        trace::TraceParent,
-    };
+    use netguard_core::trace::TraceParent;
+    use netguard_ledger::{Actor, Ledger, OutputProgress, Request, RequestId};
 
     #[test]
     fn an_output_that_the_running_relay_does_not_have_is_listed_with_the_reason_for_some_days() {

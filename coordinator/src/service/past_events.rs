@@ -1,7 +1,10 @@
 //! Lists past events, newest first.
 
 use super::{Service, decisions::page_size, error::ServiceError, watch::check_types};
-use crate::events::{Cursor, EventFilter, FoundEvents};
+use crate::{
+    events::{EventFilter, FoundEvents},
+    history::Cursor,
+};
 use netguard_core::time::Timestamp;
 
 /// Number of events on a page: by default, and at most.

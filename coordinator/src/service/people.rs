@@ -6,16 +6,14 @@ use super::{
     writer::{ChangeContext, Written},
 };
 use crate::{
-    api::authorise::Caller,
+    caller::Caller,
     sign_in::{Secret, SecretKind},
-    wall_clock,
 };
-use netguard_core::{
-    identity::Role,
-    ledger::{Command, NewLink, Outcome, PeopleCommand, RequestId},
+use netguard_cluster::wall_clock;
+use netguard_core::{identity::Role, time::Timestamp, trace::TraceParent};
+use netguard_ledger::{
+    Command, NewLink, Outcome, PeopleCommand, RequestId,
     people::{People, Person, SecretHash, Session},
-    time::Timestamp,
-    trace::TraceParent,
 };
 use netguard_proto::SIGN_IN_LINK_PATH;
 use std::collections::BTreeMap;

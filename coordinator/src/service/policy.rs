@@ -7,11 +7,8 @@ use super::{
     writer::{ChangeContext, Written},
 };
 use crate::evidence::policy_preview::{PolicyPreview, PreviewRequest, Recording};
-use netguard_core::{
-    ledger::{Command, Ledger, Outcome, Refusal},
-    policy::Policy,
-    time::Timestamp,
-};
+use netguard_core::{policy::Policy, time::Timestamp};
+use netguard_ledger::{Command, Ledger, Outcome, Refusal};
 use serde_json::Value;
 use std::collections::BTreeMap;
 

@@ -6,11 +6,9 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use crate::wall_clock;
-use netguard_core::{
-    ledger::{Command, MAX_AGENTS, MAX_PRUNED_AT_ONCE, Outcome},
-    net::Prefix,
-};
+use netguard_cluster::wall_clock;
+use netguard_core::net::Prefix;
+use netguard_ledger::{Command, MAX_AGENTS, MAX_PRUNED_AT_ONCE, Outcome};
 use netguard_proto::convert::AgentStatus;
 use std::collections::BTreeSet;
 

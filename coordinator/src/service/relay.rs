@@ -5,18 +5,15 @@
 
 use super::{Service, error::ServiceError, relay_progress::divide, writer::scoped_to_caller};
 use crate::{
-    api::authorise::Caller,
-    events::{EmittedEvent, EventStream, StreamStart},
-    wall_clock::now,
+    caller::Caller,
+    events::{EventStream, StreamStart},
+    history::EmittedEvent,
 };
-use netguard_core::{
-    event::EventId,
-    ledger::{
-        Actor, COORDINATOR_OUTPUTS, Command, Outcome, OutputProgress, OutputState, RELAY_LEASE, RelayCommand,
-        RelayRequest, RequestId,
-    },
-    time::Timestamp,
-    trace::TraceParent,
+use netguard_cluster::wall_clock::now;
+use netguard_core::{event::EventId, time::Timestamp, trace::TraceParent};
+use netguard_ledger::{
+    Actor, COORDINATOR_OUTPUTS, Command, Outcome, OutputProgress, OutputState, RELAY_LEASE, RelayCommand,
+    RelayRequest, RequestId,
 };
 use std::{sync::Arc, time::Duration};
 use tokio::sync::OwnedSemaphorePermit;

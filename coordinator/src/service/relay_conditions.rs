@@ -3,9 +3,9 @@
 use super::status::HostCondition;
 use netguard_core::{
     alert::{MessageState, SentMessage, SentMessages},
-    ledger::{COORDINATOR_OUTPUTS, Ledger, OutputActivity, OutputState},
     time::Timestamp,
 };
+use netguard_ledger::{COORDINATOR_OUTPUTS, Ledger, OutputActivity, OutputState};
 use netguard_proto::convert::Condition;
 use std::{collections::BTreeSet, time::Duration};
 
@@ -82,13 +82,10 @@ fn failing_channels(sent: &SentMessages, now: Timestamp) -> BTreeSet<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{
-        event::Severity,
-        ledger::{
-            Actor, AlertCommand, BegunMessage, Command, NEWEST_VERSION, OutputProgress, RelayCommand,
-            Request, RequestId,
-        },
-        trace::TraceParent,
+    use netguard_core::{event::Severity, trace::TraceParent};
+    use netguard_ledger::{
+        Actor, AlertCommand, BegunMessage, Command, NEWEST_VERSION, OutputProgress, RelayCommand, Request,
+        RequestId,
     };
 
     /// Returns a ledger after commands, each with its time in seconds.

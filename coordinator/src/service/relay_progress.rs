@@ -4,7 +4,7 @@
 //! position is behind it, even if the relay is killed in between.
 
 use super::chunks::split_into_chunks;
-use netguard_core::ledger::{MAX_OUTPUTS, OutputProgress};
+use netguard_ledger::{MAX_OUTPUTS, OutputProgress};
 use std::mem;
 
 /// Maximum number of refused events, and of accepted ones, in one part of a report. Each part has at most 20 KiB.
@@ -42,10 +42,8 @@ fn length(part: &OutputProgress) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{
-        ledger::{OutputActivity, RefusedEvent, RelayCommand},
-        time::Timestamp,
-    };
+    use netguard_core::time::Timestamp;
+    use netguard_ledger::{OutputActivity, RefusedEvent, RelayCommand};
 
     fn output(number: usize) -> OutputProgress {
         let refused = |event: usize| RefusedEvent {

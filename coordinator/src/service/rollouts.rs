@@ -5,10 +5,8 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Writer, Written},
 };
-use netguard_core::{
-    ledger::{Command, Ledger, Outcome},
-    rollout::{CanaryReport, Rollout, RolloutId},
-};
+use netguard_core::rollout::{CanaryReport, Rollout, RolloutId};
+use netguard_ledger::{Command, Ledger, Outcome};
 use netguard_proto::convert;
 use std::collections::BTreeMap;
 

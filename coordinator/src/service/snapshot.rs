@@ -1,8 +1,8 @@
 //! Backs up the whole cluster.
 
 use super::{Service, error::ServiceError, writer::ChangeContext};
-use crate::cluster::backup;
-use netguard_core::ledger::Command;
+use netguard_cluster::backup;
+use netguard_ledger::Command;
 
 impl Service {
     /// Returns a file with everything that a cluster needs to serve again, including the authorities' private keys.

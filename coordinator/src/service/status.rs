@@ -7,12 +7,13 @@ use super::{
     relay_conditions::relay_conditions,
     rollouts,
 };
-use crate::{
-    cluster::raft::{ClockDifferences, ClusterView},
-    enforcement::agents::ClusterAgents,
+use crate::enforcement::agents::ClusterAgents;
+use netguard_cluster::{
+    raft::{ClockDifferences, ClusterView},
     wall_clock,
 };
-use netguard_core::{identity::Role, ledger::Ledger, shard::NodeId, time::Timestamp};
+use netguard_core::{identity::Role, shard::NodeId, time::Timestamp};
+use netguard_ledger::Ledger;
 use netguard_proto::convert::{AgentStatus, Condition};
 use std::collections::{BTreeMap, HashSet};
 

@@ -2,11 +2,11 @@
 
 use super::error::ServiceError;
 use netguard_core::{
-    ledger::{MAX_DECISIONS_IN_OUTCOME, Outcome},
     net::{Prefix, Protocol, parse_address},
     subject::{Service, Subject},
     time::{self as core_time, Timestamp},
 };
+use netguard_ledger::{MAX_DECISIONS_IN_OUTCOME, Outcome};
 use std::time::Duration;
 use time::OffsetDateTime;
 

@@ -5,12 +5,9 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use netguard_core::{
-    identity::Role,
-    ledger::{Command, Outcome, Token, TokenId, TokenState},
-    time::Timestamp,
-};
+use netguard_core::{identity::Role, time::Timestamp};
 use netguard_daemon::identity::JoinToken;
+use netguard_ledger::{Command, Outcome, Token, TokenId, TokenState};
 
 /// The default lifetime of a token: enough to install a host, and too short to be useful to somebody who finds it in a
 /// shell history.

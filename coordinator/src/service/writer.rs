@@ -4,17 +4,17 @@
 //! traced, and audited under the caller's identity by the command that makes it.
 
 use super::{Service, error::ServiceError, ledger_copy::LedgerCopy};
-use crate::{
-    api::authorise::Caller,
-    cluster::raft::{Consensus, MembershipError},
+use crate::caller::Caller;
+use netguard_cluster::{
+    raft::{Consensus, MembershipError},
     wall_clock,
 };
 use netguard_core::{
     decision::{Decision, DecisionId},
-    ledger::{Actor, Applied, Command, Outcome, Request, RequestId},
     trace::TraceParent,
 };
 use netguard_daemon::telemetry::{set_parent, traceparent_of};
+use netguard_ledger::{Actor, Applied, Command, Outcome, Request, RequestId};
 use sha2::{Digest, Sha256};
 use tracing::Instrument;
 

@@ -1,11 +1,7 @@
 //! The error of a sign-in.
 
-use crate::{
-    cluster::raft::{ProposeError, ReadError},
-    service::error::ServiceError,
-};
-use netguard_core::ledger::Refusal;
-use netguard_proto::error::ErrorKind;
+use netguard_cluster::raft::{ProposeError, ReadError};
+use netguard_ledger::Refusal;
 use std::time::Duration;
 
 /// The error of all methods of signing in. Its text is shown to the person, and must not reveal whether a name exists.
@@ -57,22 +53,6 @@ impl SignInError {
             Self::NoRole(_) => "no_role",
             Self::PasswordLength | Self::NoProvider | Self::NoSession => "invalid",
             Self::Provider(_) | Self::NotCommitted(_) | Self::NotRead(_) | Self::Internal(_) => "unavailable",
-        }
-    }
-
-    /// Returns the kind of the error, which has a code in every protocol.
-    pub(crate) fn kind(&self) -> ErrorKind {
-        match self {
-            Self::Wrong | Self::Link | Self::Restart | Self::NotConfirmed(_) => ErrorKind::Unauthenticated,
-            Self::TooMany { .. } => ErrorKind::Exhausted,
-            Self::PasswordLength => ErrorKind::Invalid,
-            Self::NoRole(_) => ErrorKind::Forbidden,
-            // Other coordinators would fail in the same way, so the kind is not `Unavailable`.
-            Self::NoProvider | Self::Provider(_) | Self::NoSession => ErrorKind::Precondition,
-            Self::Refused(refusal) => ServiceError::from(refusal.clone()).kind(),
-            Self::NotCommitted(error) => ServiceError::from(error.clone()).kind(),
-            Self::NotRead(error) => ServiceError::from(error.clone()).kind(),
-            Self::Internal(_) => ErrorKind::Internal,
         }
     }
 }

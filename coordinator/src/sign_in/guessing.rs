@@ -3,10 +3,8 @@
 //! Invariant: a browser that signed in before has a limit of its own, so that guessing by others never locks a person out.
 
 use crate::token_bucket::{Bucket, Rate};
-use netguard_core::{
-    net::{Prefix, canonical},
-    people::SecretHash,
-};
+use netguard_core::net::{Prefix, canonical};
+use netguard_ledger::people::SecretHash;
 use std::{
     collections::HashMap,
     hash::Hash,

@@ -12,11 +12,12 @@ mod requests;
 pub use config::{OidcConfig, PersonRole, SignInConfig};
 
 use super::error::SignInError;
-use crate::{log_budget::LogBudget, wall_clock};
+use crate::log_budget::LogBudget;
 use anyhow::Context as _;
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use claims::{Claims, name_of, role_of};
 use http::{HeaderValue, header::AUTHORIZATION};
+use netguard_cluster::wall_clock;
 use netguard_core::identity::Role;
 use netguard_daemon::config::read_group_secret;
 use openidconnect::{

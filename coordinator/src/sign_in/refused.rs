@@ -2,11 +2,9 @@
 //!
 //! Invariant: there is at most one entry a minute, regardless of the number of attempts, and it counts all of them.
 
-use crate::cluster::raft::Consensus;
-use netguard_core::{
-    ledger::{Actor, Command, PeopleCommand, RefusedSignIn, RequestId},
-    trace::TraceParent,
-};
+use netguard_cluster::raft::Consensus;
+use netguard_core::trace::TraceParent;
+use netguard_ledger::{Actor, Command, PeopleCommand, RefusedSignIn, RequestId};
 use std::{
     collections::BTreeMap,
     net::IpAddr,

@@ -1,7 +1,7 @@
 //! The secrets of sessions, API tokens, links and browsers.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use netguard_core::people::SecretHash;
+use netguard_ledger::people::SecretHash;
 use ring::rand::{SecureRandom as _, SystemRandom};
 use std::fmt;
 

@@ -3,13 +3,12 @@
 //! Invariant: the last use of a session is recorded at most once in 10 minutes, and precisely enough that the session ends after 30
 //! minutes without use and never earlier.
 
-use crate::{api::authorise::Caller, cluster::raft::Consensus, wall_clock};
-use netguard_core::{
-    identity::Role,
-    ledger::{Actor, Command, MAX_USES, PeopleCommand, RequestId, SecretUse},
+use crate::caller::Caller;
+use netguard_cluster::{raft::Consensus, wall_clock};
+use netguard_core::{identity::Role, time::Timestamp, trace::TraceParent};
+use netguard_ledger::{
+    Actor, Command, MAX_USES, PeopleCommand, RequestId, SecretUse,
     people::{API_TOKEN_USE_INTERVAL, People, SESSION_USE_INTERVAL, SecretHash},
-    time::Timestamp,
-    trace::TraceParent,
 };
 use std::{
     collections::BTreeMap,
@@ -87,10 +86,7 @@ impl UseLog {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{
-        ledger::{Ledger, NewSession, Request, SignInProof},
-        people::SignedIn,
-    };
+    use netguard_ledger::{Ledger, NewSession, Request, SignInProof, people::SignedIn};
 
     const ISSUER: &str = "https://login.example.org";
 

@@ -4,10 +4,8 @@ use crate::{
     cluster::{Cluster, connect, end_of_stream, eventually},
     multiple_coordinators::add_coordinator,
 };
-use netguard_coordinator::{
-    api::{authorise::SWEEP_INTERVAL, authority::Authorities},
-    cluster::setup::client_identity,
-};
+use netguard_cluster::{authority::Authorities, setup::client_identity};
+use netguard_coordinator::caller::SWEEP_INTERVAL;
 use netguard_core::identity::Role;
 use netguard_proto::v1::{
     ChangeAdminsRequest, GetStatusRequest, ListAdminsRequest, ListAdminsResponse, RevokeAgentRequest,

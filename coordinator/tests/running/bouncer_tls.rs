@@ -5,10 +5,8 @@ use crate::{
     bouncers::{add_bouncer, answer_of, block},
     cluster::{BouncerListener, Cluster, TIMEOUT, eventually},
 };
-use netguard_coordinator::{
-    api::bouncers::Tls,
-    cluster::{node::DataDir, setup},
-};
+use netguard_cluster::{node::DataDir, setup};
+use netguard_coordinator::api::bouncers::Tls;
 use netguard_core::identity::Role;
 use netguard_daemon::identity::{Identity, IdentityDir};
 use netguard_proto::{

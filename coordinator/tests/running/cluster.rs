@@ -1,9 +1,9 @@
 //! Starts coordinators on free ports and connects clients to them.
 
+use netguard_cluster::setup;
 use netguard_coordinator::{
     api::bouncers::Tls,
     app::Running,
-    cluster::setup,
     config::Config,
     events::relay::{EventsConfig, Syslog},
     sign_in::oidc::SignInConfig,

@@ -1,7 +1,7 @@
 //! Tests how agents and coordinators enrol with join tokens.
 
 use crate::cluster::{Cluster, connect_pinned, eventually, key_modes};
-use netguard_coordinator::cluster::{
+use netguard_cluster::{
     node::Node,
     setup::{JoinError, JoinSettings, join},
 };

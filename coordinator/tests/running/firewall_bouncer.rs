@@ -6,7 +6,8 @@ use crate::{
     cluster::{BouncerListener, Cluster, TIMEOUT, connect, eventually},
     multiple_coordinators::add_coordinator,
 };
-use netguard_coordinator::{api::bouncers::Tls, cluster::setup};
+use netguard_cluster::setup;
+use netguard_coordinator::api::bouncers::Tls;
 use netguard_daemon::identity::Identity;
 use netguard_proto::{
     COORDINATOR_SERVER_NAME,

@@ -6,13 +6,13 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::{Method, Request, Response, body::Incoming, service::service_fn};
 use hyper_util::rt::TokioIo;
 use netguard_client::enrolment::enrol_client;
+use netguard_cluster::{
+    kubernetes::{self, owner_dir, prepare},
+    node::{Advertise, Node},
+};
 use netguard_coordinator::{
     app::{self, Running},
-    cluster::{
-        kubernetes::{self, owner_dir, prepare},
-        node::Node,
-    },
-    config::{Advertise, Config, Listen},
+    config::{Config, Listen},
 };
 use netguard_core::identity::Role;
 use netguard_daemon::{
@@ -130,10 +130,18 @@ fn pod(root: &Path, api: SocketAddr, ordinal: u64, server: &str) -> Config {
 }
 
 async fn start(config: &Config, drain: &Drain) -> Running {
-    tokio::time::timeout(TIMEOUT, prepare(config, config.kubernetes.as_ref().unwrap()))
-        .await
-        .unwrap()
-        .unwrap();
+    tokio::time::timeout(
+        TIMEOUT,
+        prepare(
+            &config.data_dir,
+            &config.advertise,
+            config.listen.peers,
+            config.kubernetes.as_ref().unwrap(),
+        ),
+    )
+    .await
+    .unwrap()
+    .unwrap();
     let running = app::run(config.clone(), drain.clone()).await.unwrap();
     tokio::time::timeout(TIMEOUT, running.readiness.ready()).await.expect("there is no leader");
     running
@@ -185,7 +193,14 @@ async fn the_first_pod_creates_the_cluster_and_other_pods_join_by_their_service_
     // Another pod joins. After it lost its volume, it joins again with a new node id.
     for expected in [2, 3] {
         let second = pod(root.path(), api, 1, &server);
-        prepare(&second, second.kubernetes.as_ref().unwrap()).await.unwrap();
+        prepare(
+            &second.data_dir,
+            &second.advertise,
+            second.listen.peers,
+            second.kubernetes.as_ref().unwrap(),
+        )
+        .await
+        .unwrap();
         let node = Node::load(&second.data_dir).unwrap();
         assert_eq!((node.node_id, node.first), (expected, false));
         fs::remove_dir_all(&second.data_dir).unwrap();
@@ -206,7 +221,10 @@ async fn the_first_pod_creates_the_cluster_and_other_pods_join_by_their_service_
     objects.lock().unwrap().clear();
     let other = Config { data_dir: root.path().join("other"), ..first.clone() };
     let kubernetes = other.kubernetes.as_ref().unwrap();
-    kubernetes::prepare(&other, kubernetes).await.unwrap();
-    let refused = kubernetes::prepare(&first, kubernetes).await.unwrap_err().to_string();
+    kubernetes::prepare(&other.data_dir, &other.advertise, other.listen.peers, kubernetes).await.unwrap();
+    let refused = kubernetes::prepare(&first.data_dir, &first.advertise, first.listen.peers, kubernetes)
+        .await
+        .unwrap_err()
+        .to_string();
     assert!(refused.contains("another cluster"), "{refused}");
 }

@@ -1,7 +1,7 @@
 //! Tests an allowlist of the maximum length.
 
 use crate::process::Process;
-use netguard_core::ledger::{Change, MAX_ALLOWLIST};
+use netguard_ledger::{Change, MAX_ALLOWLIST};
 use netguard_proto::{
     PUSH_FORMAT,
     convert::Delta,

@@ -4,10 +4,12 @@ use crate::{
     cluster::{Cluster, TIMEOUT, connect},
     multiple_coordinators::{FurtherCoordinator, add, add_coordinator, join_coordinator, owner_at},
 };
+use netguard_cluster::{
+    authority::{Authorities, public_key_of, server_identities},
+    node::{DataDir, Node},
+};
 use netguard_coordinator::{
-    api::authority::{Authorities, public_key_of, server_identities},
     app::Running,
-    cluster::node::{DataDir, Node},
     testing::{self, local_config},
 };
 use netguard_daemon::{

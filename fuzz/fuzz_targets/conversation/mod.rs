@@ -1,12 +1,11 @@
 //! Simulates a flow in which both sides send what the fuzzer chooses, behind a beginning that determines the
 //! protocol.
 
-use netguard_core::{
+use netguard_core::{net::Protocol, time::Timestamp};
+use netguard_detect::{
     application::{ApplicationLimits, ApplicationTracker, FlowPacket, Transaction},
     flow::FlowId,
-    net::Protocol,
     packet::{Header, Tcp, TcpFlags, Transport, Udp},
-    time::Timestamp,
 };
 use std::net::{IpAddr, Ipv4Addr};
 

@@ -2,9 +2,9 @@
 
 use anyhow::Context;
 use clap::Args;
+use netguard_cluster::setup;
 use netguard_coordinator::{
     app,
-    cluster::setup,
     testing::{create_cluster, local_config},
 };
 use netguard_core::identity::Role;

@@ -13,7 +13,7 @@ use anyhow::Context;
 use clap::Args;
 use measure::EngineMeasurement;
 use mix::{Mix, MixKind};
-use netguard_core::evidence::MonitoredNetworks;
+use netguard_detect::evidence::MonitoredNetworks;
 use netguard_sensor::pipeline::PipelineSettings;
 use recording::Recording;
 use serde::Serialize;

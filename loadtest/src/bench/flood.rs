@@ -21,9 +21,8 @@ use crate::{
 use anyhow::Context;
 use attack::Attack;
 use clap::Args;
-use netguard_core::{
-    decision::Proof, evidence::EvidenceRecord, packet::LinkType, subject::Subject, time::Timestamp,
-};
+use netguard_core::{decision::Proof, evidence::EvidenceRecord, subject::Subject, time::Timestamp};
+use netguard_detect::packet::LinkType;
 use netguard_sensor::{capture::Frame, pipeline::PipelineSettings};
 use serde::Serialize;
 use std::{

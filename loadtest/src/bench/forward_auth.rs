@@ -4,13 +4,13 @@ use crate::figures::{Percentiles, round};
 use anyhow::Context as _;
 use netguard_core::{
     decision::DecisionId,
-    ledger::Entry,
     net::Prefix,
     plan::{Desired, Element, Layout, Scope, SnapshotBuilder},
     time::Timestamp,
     trace::TraceParent,
 };
 use netguard_daemon::{drain::Drain, metrics::DropCounters};
+use netguard_ledger::Entry;
 use netguard_proto::envoy::{
     Address, AttributeContext, CheckRequest, SocketAddress, address::Address as Of, attribute_context::Peer,
     authorization_client::AuthorizationClient, check_response::HttpResponse,

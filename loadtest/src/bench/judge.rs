@@ -4,13 +4,13 @@ use super::capture::cpu_time;
 use netguard_core::{
     decision::Proof,
     evidence::{EvidenceRecord, Fact},
-    judge::{Arrival, Fleet, Judge},
     net::Protocol,
     policy::Policy,
     subject::{Service, Subject},
     time::Timestamp,
     trace::TraceParent,
 };
+use netguard_judge::{Arrival, Fleet, Judge};
 use serde::Serialize;
 use std::{
     net::{IpAddr, Ipv4Addr},

@@ -12,9 +12,10 @@ use super::{
     truth::{Truth, TruthLabel},
 };
 use netguard_core::{
-    decision::Target, evidence::EvidenceRecord, judge::Fleet, net::Prefix, policy::Policy, signature::Flood,
+    decision::Target, evidence::EvidenceRecord, net::Prefix, policy::Policy, signature::Flood,
     subject::Subject, time::Timestamp,
 };
+use netguard_judge::Fleet;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 

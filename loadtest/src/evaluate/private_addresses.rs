@@ -2,7 +2,7 @@
 //!
 //! 192.168.1.10 is a different host in each capture. When one judge receives the evidence of all captures,
 //! each private address is replaced by an address that only this capture uses. The replacements are from
-//! ranges that no sensor accepts as a source (see [`netguard_core::packet::martian_reason`]), so that they do
+//! ranges that no sensor accepts as a source (see [`netguard_detect::packet::martian_reason`]), so that they do
 //! not conflict with real hosts. Public addresses are the same host everywhere and remain.
 
 use netguard_core::{net::Prefix, subject::Subject};

@@ -3,13 +3,12 @@
 use super::{comparison::JudgedCapture, timeline::TimedJudge};
 use anyhow::Context;
 use netguard_core::{
-    application::ApplicationLimits,
-    baseline::BaselineLimits,
     evidence::{EvidenceRecord, Fact},
-    judge::Fleet,
     policy::Policy,
     time::Timestamp,
 };
+use netguard_detect::{application::ApplicationLimits, baseline::BaselineLimits};
+use netguard_judge::Fleet;
 use netguard_sensor::{
     capture::{CaptureFile, FrameSource},
     pipeline::{Pipeline, PipelineSettings, ReplayOutput, replay},

@@ -5,15 +5,11 @@ use crate::traffic::{
     SentFrame, Visibility,
     fleet::{Fleet, Host},
 };
-use netguard_core::{
-    application::ApplicationLimits,
-    baseline::BaselineLimits,
-    evidence::{EvidenceLimits, EvidenceRecord},
-    judge,
-    packet::LinkType,
-    policy::Policy,
-    time::Timestamp,
+use netguard_core::{evidence::EvidenceRecord, policy::Policy, time::Timestamp};
+use netguard_detect::{
+    application::ApplicationLimits, baseline::BaselineLimits, evidence::EvidenceLimits, packet::LinkType,
 };
+use netguard_judge as judge;
 use netguard_sensor::{
     capture::{Checksum, Frame},
     pipeline::{FLUSH_INTERVAL, Pipeline, PipelineSettings},

@@ -3,13 +3,13 @@
 use netguard_core::{
     decision::{Target, Verb},
     evidence::EvidenceRecord,
-    judge::{Arrival, Fleet, Judge},
     kind::Kind,
     policy::Policy,
     subject::{Service, Subject},
     time::Timestamp,
     trace::TraceParent,
 };
+use netguard_judge::{Arrival, Fleet, Judge};
 use serde::{Serialize, Serializer};
 use std::{collections::BTreeMap, fmt::Display, time::Duration};
 

@@ -43,7 +43,8 @@ pub(crate) fn write(text: &mut String, numbers: std::ops::Range<u32>, time: &str
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::logs::{AccessFormat, KnownLine, Program, read_line};
+    use netguard_core::logs::{KnownLine, Program};
+    use netguard_detect::logs::{AccessFormat, read_line};
 
     #[test]
     fn each_line_is_an_ordinary_request() {

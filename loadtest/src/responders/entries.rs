@@ -2,11 +2,11 @@
 
 use netguard_core::{
     decision::{DecisionId, Target, Verb},
-    ledger::Entry,
     net::Prefix,
     time::Timestamp,
     trace::TraceParent,
 };
+use netguard_ledger::Entry;
 use netguard_proto::convert::{Delta, SnapshotPart};
 use netguard_responder::conformance::seconds_from_now;
 use std::net::{IpAddr, Ipv4Addr};

@@ -9,7 +9,8 @@ use crate::{
 };
 use anyhow::{Context, bail, ensure};
 use clap::{Args, ValueEnum};
-use netguard_core::{ledger::Change, plan::Element};
+use netguard_core::plan::Element;
+use netguard_ledger::Change;
 use netguard_proto::convert::Delta;
 use netguard_responder::{
     backend::{self, Backend as _},

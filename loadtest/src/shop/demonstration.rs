@@ -19,8 +19,8 @@ use std::{
 
 /// The rules that detect a scraper, in the format of CrowdSec's hub.
 const RULES: [(&str, &str); 2] = [
-    ("parsers/s01-parse/pages.yaml", include_str!("../../../demo/shop/rules/parsers/s01-parse/pages.yaml")),
-    ("scenarios/scraper.yaml", include_str!("../../../demo/shop/rules/scenarios/scraper.yaml")),
+    ("parsers/s01-parse/pages.yaml", include_str!("../../demo/shop/rules/parsers/s01-parse/pages.yaml")),
+    ("scenarios/scraper.yaml", include_str!("../../demo/shop/rules/scenarios/scraper.yaml")),
 ];
 
 /// Runs the whole demonstration. Returns the result and the checks that failed.

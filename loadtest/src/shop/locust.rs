@@ -6,7 +6,7 @@ use crate::{
 };
 use std::{fs, net::Ipv4Addr, path::Path};
 
-const VISITORS: &str = include_str!("../../../demo/shop/visitors.py");
+const VISITORS: &str = include_str!("../../demo/shop/visitors.py");
 
 /// A group of visitors.
 #[derive(Debug, Clone, Copy)]

@@ -15,8 +15,8 @@ use std::{
 
 /// The shop's web application, and the program that creates its tables.
 const PROGRAMS: [(&str, &str); 2] = [
-    ("shop.py", include_str!("../../../demo/shop/shop.py")),
-    ("prepare.py", include_str!("../../../demo/shop/prepare.py")),
+    ("shop.py", include_str!("../../demo/shop/shop.py")),
+    ("prepare.py", include_str!("../../demo/shop/prepare.py")),
 ];
 const DATABASE_PORT: u16 = 5432;
 const CACHE_PORT: u16 = 6379;

@@ -1,11 +1,13 @@
 //! The machines of a simulated cluster, and their common time.
 
 use crate::schedules::random::SeededRandom;
-use netguard_coordinator::{
-    cluster::raft::Consensus,
-    simulation::{self, Machine, Network},
+use netguard_cluster::{
+    raft::Consensus,
+    simulation::{self, Network},
 };
-use netguard_core::{ledger::RequestId, shard::NodeId};
+use netguard_coordinator::simulation::Machine;
+use netguard_core::shard::NodeId;
+use netguard_ledger::RequestId;
 use std::{collections::BTreeMap, future::Future, time::Duration};
 use tokio::sync::oneshot;
 

@@ -5,7 +5,7 @@ use super::{
     membership::LostMachine,
     repairs::{Repair, Repairs},
 };
-use netguard_coordinator::simulation::Noise;
+use netguard_cluster::simulation::Noise;
 use netguard_core::shard::NodeId;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, time::Duration};

@@ -1,14 +1,9 @@
 //! Enrols coordinators, and replaces one whose disk is lost.
 
 use super::cluster::{Cluster, agent_address};
-use netguard_coordinator::cluster::raft::{Consensus, Replacement};
-use netguard_core::{
-    identity::Role,
-    ledger::{Actor, Command, Outcome, RequestId, TokenId},
-    shard::NodeId,
-    time::Timestamp,
-    trace::TraceParent,
-};
+use netguard_cluster::raft::{Consensus, Replacement};
+use netguard_core::{identity::Role, shard::NodeId, time::Timestamp, trace::TraceParent};
+use netguard_ledger::{Actor, Command, Outcome, RequestId, TokenId};
 use std::time::Duration;
 use tokio::sync::oneshot::{self, error::TryRecvError};
 

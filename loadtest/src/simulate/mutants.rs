@@ -1,6 +1,6 @@
 //! The faults that are planted in the coordinator to test whether a run finds them.
 
-use netguard_coordinator::simulation::PlantedFault;
+use netguard_cluster::simulation::PlantedFault;
 
 /// Number of seeds within which each planted fault has to be found. The rarest ones need a failure that a run has in
 /// about one case out of four.

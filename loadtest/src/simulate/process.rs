@@ -38,7 +38,7 @@ pub(super) fn simulate(seed: u64, fault: Option<Mutant>) -> anyhow::Result<RunRe
 pub(super) fn simulate_here(seed: u64, fault: Option<Mutant>) -> anyhow::Result<ExitCode> {
     setrlimit(Resource::Cpu, Rlimit { current: Some(MAX_CPU_SECONDS), maximum: Some(MAX_CPU_SECONDS) })?;
     if let Some(mutant) = fault {
-        netguard_coordinator::simulation::plant(mutant.fault);
+        netguard_cluster::simulation::plant(mutant.fault);
     }
     randomness::seed(seed);
     // Only threads that start now have seeded random numbers.

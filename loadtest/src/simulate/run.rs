@@ -19,10 +19,8 @@ use super::{
     workload::Workload,
 };
 use netguard_coordinator::simulation::{Machine, back_up};
-use netguard_core::{
-    ledger::{Actor, Ledger, TokenId},
-    shard::NodeId,
-};
+use netguard_core::shard::NodeId;
+use netguard_ledger::{Actor, Ledger, TokenId};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::oneshot::{self, error::TryRecvError};
 

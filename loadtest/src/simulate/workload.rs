@@ -5,15 +5,15 @@ use super::{
     membership::SECRET,
     registers::{RegisterOperation, RegisterResult},
 };
-use netguard_coordinator::cluster::raft::Consensus;
+use netguard_cluster::raft::Consensus;
 use netguard_core::{
     decision::{DecisionId, Verb},
     identity::Role,
-    ledger::{Actor, Command, Outcome, RequestId, TokenId},
     net::Prefix,
     time::Timestamp,
     trace::TraceParent,
 };
+use netguard_ledger::{Actor, Command, Outcome, RequestId, TokenId};
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::Ipv4Addr,

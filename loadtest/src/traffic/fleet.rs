@@ -1,10 +1,8 @@
 //! The hosts of the fleet, their roles and their addresses.
 
 use super::frame::MacAddress;
-use netguard_core::{
-    evidence::{MonitoredAddresses, MonitoredNetworks},
-    net::Prefix,
-};
+use netguard_core::{evidence::MonitoredAddresses, net::Prefix};
+use netguard_detect::evidence::MonitoredNetworks;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// A host of the fleet, by its number.

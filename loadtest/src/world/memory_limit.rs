@@ -22,7 +22,7 @@ impl MemoryLimit {
             let _ = std::fs::write(root.join("cgroup.subtree_control"), "+memory");
             (root.to_owned(), "memory.max")
         };
-        let directory = parent.join(format!("ng-lab-{}-{name}", std::process::id()));
+        let directory = parent.join(format!("ng-lab-{}-{name}", super::lab_id()));
         std::fs::create_dir(&directory).with_context(|| format!("cannot create {}", directory.display()))?;
         let limit = Self { directory };
         std::fs::write(limit.directory.join(file), bytes.to_string())

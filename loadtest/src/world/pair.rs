@@ -5,7 +5,7 @@
 //! pair removes both namespaces.
 
 use super::{
-    LOCK,
+    LOCK, lab_id,
     namespace::{INTERFACE, Namespace, ip, ip_batch},
     remove_leftovers, remove_namespaces, scratch_directory,
 };
@@ -36,7 +36,7 @@ impl NamespacePair {
     /// Errors: this needs root and `ip`. Everything that was created before a failure is removed again.
     pub fn create(address: &str) -> anyhow::Result<Self> {
         remove_leftovers()?;
-        let pid = std::process::id();
+        let pid = lab_id();
         let (prefix, scratch) = (format!("ng{pid}-"), scratch_directory(pid));
         std::fs::create_dir_all(&scratch).with_context(|| format!("cannot make {}", scratch.display()))?;
         let lock = File::create(scratch.join(LOCK))?;
@@ -82,7 +82,7 @@ impl NamespacePair {
 impl Drop for NamespacePair {
     fn drop(&mut self) {
         remove_namespaces(&self.prefix);
-        let _ = std::fs::remove_dir_all(scratch_directory(std::process::id()));
+        let _ = std::fs::remove_dir_all(scratch_directory(lab_id()));
     }
 }
 

@@ -2,7 +2,11 @@
 //! which is checked where it is used.
 
 use crate::v1;
-use netguard_core::ledger::{AuditEntry, Detection, Token, TokenState};
+use netguard_core::{
+    audit_chain::AuditEntry,
+    decision::Detection,
+    identity::{Token, TokenState},
+};
 
 impl From<&Token> for v1::Token {
     fn from(token: &Token) -> Self {

@@ -2,9 +2,8 @@
 
 use super::{ConvertError, at_most, name, text};
 use crate::v1;
-use netguard_core::{
-    content::{ContentDigest, MAX_CONTENT_BYTES, UsedContent, WantedContent},
-    ledger::{ContentItem, ContentVersion, MAX_CONTENTS},
+use netguard_core::content::{
+    ContentDigest, ContentItem, ContentVersion, MAX_CONTENT_BYTES, MAX_CONTENTS, UsedContent, WantedContent,
 };
 use std::time::Duration;
 

@@ -7,11 +7,10 @@ use super::{
 use crate::v1;
 use netguard_core::{
     decision::{
-        Decision, MAX_KINDS, MAX_SAMPLE_FLOWS, MAX_SENSORS, Origin, Proof, Score, ScorePart, Target, Verb,
-        split_reason_text,
+        Claim, Decision, MAX_KINDS, MAX_SAMPLE_FLOWS, MAX_SENSORS, Origin, Proof, Score, ScorePart, Target,
+        Verb, split_reason_text,
     },
     kind::{Kind, MAX_RULE_NAME},
-    ledger::Claim,
     signature::Packets,
     trace::TraceParent,
 };

@@ -6,8 +6,8 @@ use super::{
 };
 use crate::v1;
 use netguard_core::{
+    change::{Change, Entry, SetDigest},
     decision::{Target, Verb},
-    ledger::{Change, Entry, SetDigest},
     net::NeverBlockEntry,
     rollout::{Hold, RolloutId},
     time::Timestamp,

@@ -8,8 +8,8 @@
 use super::{ConvertError, MAX_TEXT_BYTES, decision_id, optional_time, verb};
 use crate::v1;
 use netguard_core::{
+    change::{Change, Entry},
     decision::{DecisionId, Target, Verb},
-    ledger::{Change, Entry},
     net::NeverBlockEntry,
     rollout::{Hold, RolloutId},
     time::Timestamp,

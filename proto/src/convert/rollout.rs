@@ -2,10 +2,7 @@
 
 use super::{ConvertError, at_most, name, text, wire_time};
 use crate::v1;
-use netguard_core::{
-    ledger::{MAX_CANARIES, MAX_PENDING_ROLLOUTS},
-    rollout::{CanaryReport, Hold, Rollout, RolloutId},
-};
+use netguard_core::rollout::{CanaryReport, Hold, MAX_CANARIES, MAX_PENDING_ROLLOUTS, Rollout, RolloutId};
 use std::time::Duration;
 
 /// Most rollouts in one report: a host may be a canary of all that are limited to canaries.

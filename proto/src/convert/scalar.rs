@@ -1,7 +1,7 @@
 //! Times, ids and text.
 
 use super::ConvertError;
-use netguard_core::{decision::DecisionId, identity::is_name, ledger::RequestId, time::Timestamp};
+use netguard_core::{decision::DecisionId, identity::is_name, request_id::RequestId, time::Timestamp};
 
 /// Longest free text (reasons, versions …), in bytes: some lines for people, never a payload.
 pub const MAX_TEXT_BYTES: usize = 1024;

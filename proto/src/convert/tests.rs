@@ -6,10 +6,10 @@ mod strategies;
 use super::*;
 use crate::{ingest, v1};
 use netguard_core::{
+    change::SetDigest,
     conversations::ConversationTotals,
     decision::{Decision, DecisionId},
     evidence::{Distinct, EvidenceRecord},
-    ledger::SetDigest,
     net::Protocol,
     rollout::CanaryReport,
     time::Timestamp,

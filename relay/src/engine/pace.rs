@@ -2,7 +2,7 @@
 
 use super::{progress::shortened, queue::Setback};
 use netguard_client::backoff::Backoff;
-use netguard_core::ledger::OutputActivity;
+use netguard_core::output::OutputActivity;
 use std::time::Duration;
 use tokio::time::Instant;
 

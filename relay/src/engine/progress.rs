@@ -7,7 +7,7 @@ use crate::{
     metrics::OutputMetrics,
     output::{Outcome, reason},
 };
-use netguard_core::{escape, ledger::OutputActivity};
+use netguard_core::{escape, output::OutputActivity};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{format::Json, metrics::OutputMetrics, output::BatchLimits};
-use netguard_core::ledger::OutputActivity;
+use netguard_core::output::OutputActivity;
 use netguard_proto::v1;
 use std::sync::{
     Mutex,

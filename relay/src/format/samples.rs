@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 /// Events of all types, which the coordinator's code made.
-const SAMPLES: &str = include_str!("../../../core/src/event/samples.jsonl");
+const SAMPLES: &str = include_str!("../../../lib/core/src/event/samples.jsonl");
 
 /// Texts with a meaning in one of the formats.
 pub(crate) const HOSTILE: [&str; 9] = [

@@ -1,7 +1,7 @@
 //! The changes of the outputs since the cluster stored their last reports.
 
 use crate::{engine::Report, runner::RunningOutput};
-use netguard_core::ledger::OutputActivity;
+use netguard_core::output::OutputActivity;
 use netguard_proto::v1::{self, OutputReport, RefusedEvent, output_activity::State};
 use std::{collections::BTreeMap, time::Duration};
 use tokio::time::Instant;

@@ -17,7 +17,6 @@
 //!   is renamed, and none of it is used.
 //! * If the schedule cannot be written, decisions are still enforced, and the failure is logged.
 
-use super::replace;
 use netguard_core::{
     decision::{Target, Verb},
     net::{Prefix, Protocol, parse_address},
@@ -26,6 +25,7 @@ use netguard_core::{
     subject::Service,
     time::Timestamp,
 };
+use netguard_daemon::replace;
 use std::{
     collections::BTreeMap,
     fmt::Write as _,

@@ -5,6 +5,7 @@
 //! a start. At most [`MAX_KNOWN_PEERS`] peers are read.
 
 use netguard_core::{known_peers::MAX_KNOWN_PEERS, time::Timestamp};
+use netguard_daemon::replace;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
@@ -80,12 +81,7 @@ impl KnownPeersFile {
     fn write(&self, content: &Content) -> io::Result<()> {
         let directory = self.path.parent().unwrap_or(Path::new("."));
         fs::create_dir_all(directory)?;
-        let new = self.path.with_extension("new");
-        let mut file = File::create(&new)?;
-        file.write_all(&serde_json::to_vec(content)?)?;
-        file.sync_all()?;
-        fs::rename(&new, &self.path)?;
-        File::open(directory)?.sync_all()?;
+        replace::file(&self.path, &serde_json::to_vec(content)?, 0o644)?;
         match fs::remove_file(self.former_path()) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),

@@ -1,6 +1,6 @@
 //! Tracks what a newer coordinator sent and this responder does not understand, so that it is not enforced.
 
-use netguard_core::{decision::DecisionId, ledger::SetDigest, plan::Element, time::Timestamp};
+use netguard_core::{change::SetDigest, decision::DecisionId, plan::Element, time::Timestamp};
 use netguard_proto::convert::LeftOut;
 
 /// Maximum number of such items with details. Further ones are only counted.

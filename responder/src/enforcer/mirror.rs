@@ -2,8 +2,8 @@
 
 use super::ignored_items::IgnoredItems;
 use netguard_core::{
+    change::{Change, Entry, SetDigest},
     decision::DecisionId,
-    ledger::{Change, Entry, SetDigest},
     net::NeverBlockEntry,
     plan::{Desired, Element, SnapshotBuilder},
     rollout::Hold,

@@ -1,6 +1,10 @@
 use super::*;
 use crate::{clock::now, emergency_stop::EmergencyStop};
-use netguard_core::{ledger::Entry, plan::Desired, plan::Scope, trace::TraceParent};
+use netguard_core::{
+    change::Entry,
+    plan::{Desired, Scope},
+    trace::TraceParent,
+};
 use netguard_daemon::{drain::Drain, metrics::DropCounters};
 use netguard_proto::envoy::{
     Address, AttributeContext, CheckRequest, CheckResponse, SocketAddress,

@@ -2,7 +2,7 @@
 
 use super::Service;
 use crate::backend::Backend;
-use netguard_core::ledger::Change;
+use netguard_core::change::Change;
 use netguard_daemon::telemetry::set_parent;
 use netguard_proto::convert::Delta;
 use tracing::{Span, field::Empty, info_span};

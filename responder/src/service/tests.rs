@@ -7,8 +7,8 @@ mod log;
 use super::*;
 use crate::backend::{Counters, Memory, Stopped, Survey};
 use netguard_core::{
+    change::{Change, Entry, SetDigest},
     decision::{DecisionId, Target},
-    ledger::{Change, Entry, SetDigest},
     net::NeverBlockEntry,
     plan::{Action, Actual, Element},
     trace::TraceParent,

@@ -15,10 +15,8 @@ pub use clock::FrameClock;
 pub use input::CaptureInput;
 
 use crate::frame::{Frame, FrameSource, NextFrame};
-use netguard_core::{
-    packet::{Decapsulated, LinkType, decapsulate},
-    time::Timestamp,
-};
+use netguard_core::time::Timestamp;
+use netguard_detect::packet::{Decapsulated, LinkType, decapsulate};
 use pcapng::InterfaceDescription;
 use std::{
     io::{self, Cursor, Read},

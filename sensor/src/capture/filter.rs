@@ -21,7 +21,7 @@ pub use expression::SyntaxError;
 pub use filtered::{FilteredError, FilteredSource};
 
 use crate::frame::Frame;
-use netguard_core::packet::LinkType;
+use netguard_detect::packet::LinkType;
 use serde::Deserialize;
 use std::{net::SocketAddr, str::FromStr};
 

@@ -29,9 +29,10 @@ use crate::{
 };
 use duplicates::DuplicateFilter;
 use netguard_core::{
-    evidence::{EvidenceRecord, MonitoredAddresses, MonitoredNetworks},
+    evidence::{EvidenceRecord, MonitoredAddresses},
     time::Timestamp,
 };
+use netguard_detect::evidence::MonitoredNetworks;
 use netguard_evidence::{UplinkUpdate, now};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use std::{

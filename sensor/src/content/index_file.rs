@@ -1,11 +1,11 @@
 //! The list of the content in use. A restarted sensor reads it before it has reached a coordinator.
 
 use netguard_core::content::WantedContent;
+use netguard_daemon::replace;
 use serde::{Deserialize, Serialize};
 use std::{
-    fs::{self, File},
-    io::{self, Write as _},
-    os::unix::fs::OpenOptionsExt as _,
+    fs::File,
+    io,
     path::{Path, PathBuf},
 };
 
@@ -84,11 +84,6 @@ impl IndexFile {
     ///
     /// Errors: those of the file system.
     pub(super) fn store(&self, index: &Index) -> io::Result<()> {
-        let new = self.0.with_extension("json.new");
-        let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-        file.write_all(&serde_json::to_vec_pretty(index)?)?;
-        file.sync_all()?;
-        fs::rename(&new, &self.0)?;
-        self.0.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all())
+        replace::file(&self.0, &serde_json::to_vec_pretty(index)?, 0o600)
     }
 }

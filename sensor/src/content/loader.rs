@@ -7,9 +7,8 @@ use super::{
     recent_file::RecentFile,
 };
 use netguard_core::{
-    content::{MAX_CONTENT_BYTES, UsedContent, WantedContent},
+    content::{MAX_CONTENT_BYTES, MAX_CONTENT_TOTAL, UsedContent, WantedContent},
     escape,
-    ledger::MAX_CONTENT_TOTAL,
 };
 use netguard_daemon::blobs::{BlobId, BlobStore};
 use netguard_evidence::ContentUse;

@@ -3,7 +3,8 @@
 use super::listen::{ForwardListen, SyslogListen, SyslogTransport};
 use crate::switch::Switch;
 use anyhow::Context as _;
-use netguard_core::{logs::AccessFormat, net::Prefix};
+use netguard_core::net::Prefix;
+use netguard_detect::logs::AccessFormat;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::{collections::BTreeSet, path::PathBuf};

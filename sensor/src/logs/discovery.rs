@@ -8,7 +8,7 @@ use super::{
     rotated_name::{is_compressed, is_rotated_path},
 };
 use crate::switch::Switch;
-use netguard_core::logs::AccessFormat;
+use netguard_detect::logs::AccessFormat;
 use pattern::matching_paths;
 use std::{
     collections::{BTreeMap, BTreeSet},

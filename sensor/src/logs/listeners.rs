@@ -12,8 +12,8 @@ use super::{
     },
 };
 use anyhow::Context as _;
-use netguard_core::logs::AccessFormat;
 use netguard_daemon::{drain::Drain, server::CertificateFiles};
+use netguard_detect::logs::AccessFormat;
 use std::{
     fs,
     io::{self, ErrorKind},

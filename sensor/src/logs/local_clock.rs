@@ -5,7 +5,7 @@
     reason = "no safe interface of the C library gives the offset in a program with several threads"
 )]
 
-use netguard_core::logs::LocalClock;
+use netguard_detect::logs::LocalClock;
 use netguard_evidence::now;
 use std::mem::MaybeUninit;
 

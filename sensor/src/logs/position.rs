@@ -6,14 +6,14 @@
 
 mod stored;
 
+use netguard_daemon::replace;
 pub use stored::{FilePosition, InvalidPositions, LogPosition, StoredPositions};
 pub(super) use stored::{advance_file, digest};
 
 use super::line::Symbol;
 use std::{
     fs::{self, File},
-    io::{self, Read as _, Write as _},
-    os::unix::fs::OpenOptionsExt as _,
+    io::{self, Read as _},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant, SystemTime},
@@ -128,7 +128,8 @@ impl Positions {
             }
             (state.positions.encode(), state.synchronised_at.is_none_or(|at| at.elapsed() >= SYNC_EVERY))
         };
-        let stored = write(path, &encoded, synchronise);
+        let write = if synchronise { replace::file } else { replace::file_without_sync };
+        let stored = write(path, &encoded, 0o600);
         let mut state = self.lock();
         if synchronise && stored.is_ok() {
             state.synchronised_at = Some(Instant::now());
@@ -160,17 +161,6 @@ fn read(path: &Path) -> anyhow::Result<StoredPositions> {
     let bytes = file.take(MAX_BYTES + 1).read_to_end(&mut encoded)?;
     anyhow::ensure!(bytes as u64 <= MAX_BYTES, "it is too long");
     Ok(StoredPositions::decode(&encoded)?)
-}
-
-/// Replaces the file as a whole, so that it is complete even if the process is killed meanwhile.
-fn write(path: &Path, encoded: &[u8], synchronise: bool) -> io::Result<()> {
-    let new = path.with_extension("new");
-    let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-    file.write_all(encoded)?;
-    if synchronise {
-        file.sync_data()?;
-    }
-    fs::rename(&new, path)
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! The readers of one log, to which several known programs may write.
 
-use netguard_core::logs::{AccessFormat, LogReader, Program};
+use netguard_core::logs::Program;
+use netguard_detect::logs::{AccessFormat, LogReader};
 
 /// One reader for each program. A reader remembers whether the addresses in its program's lines can be trusted.
 #[derive(Debug, Default)]

@@ -5,7 +5,7 @@ use super::{
     metrics::{LogMetrics, ProgramCounters},
     understanding::{NotUnderstood, Understanding},
 };
-use netguard_core::logs::AccessFormat;
+use netguard_detect::logs::AccessFormat;
 use std::{
     net::IpAddr,
     sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock},

@@ -14,11 +14,10 @@ mod tests;
 
 use foldhash::quality::RandomState;
 use netguard_core::{
-    evidence::LoggedLogins,
     net::{Protocol, canonical},
-    packet::FiveTuple,
     time::Timestamp,
 };
+use netguard_detect::{evidence::LoggedLogins, packet::FiveTuple};
 use std::{hash::BuildHasher as _, net::IpAddr, sync::OnceLock, time::Duration};
 use table::{Place, Table};
 

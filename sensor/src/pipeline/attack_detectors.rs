@@ -3,14 +3,18 @@
 use super::loopback;
 use crate::logs::{Observer, Witness};
 use netguard_core::{
-    application::{ApplicationProtocol, ApplicationSummary, Fields, Http, HttpFlags, Transaction},
-    evidence::{Accumulator, Distinct, Fact, RuleMatch},
-    flow::{FlowEndReason, FlowEvent, FlowId, FlowSummary, Observation},
+    evidence::{Distinct, Fact},
     net::Protocol,
+    time::Timestamp,
+    web::{Attack, RequestPatterns},
+};
+use netguard_detect::{
+    application::{ApplicationProtocol, ApplicationSummary, Fields, Http, HttpFlags, Transaction},
+    evidence::{Accumulator, RuleMatch},
+    flow::{FlowEndReason, FlowEvent, FlowId, FlowSummary, Observation},
     outbound::{Finding, OutboundDetector, OutboundLimits},
     packet::{IcmpMeaning, Packet, Transport},
-    time::Timestamp,
-    web::{Attack, AttackDetector, HttpRequest, LoginTracker, RequestPatterns},
+    web::{AttackDetector, HttpRequest, LoginTracker},
 };
 use std::sync::Arc;
 

@@ -7,7 +7,7 @@
 
 use crate::frame::Checksum;
 use foldhash::quality::FixedState;
-use netguard_core::packet::{ChecksumStatus, Header, Packet, PlainPacket, verify_checksums};
+use netguard_detect::packet::{ChecksumStatus, Header, Packet, PlainPacket, verify_checksums};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::hash::BuildHasher;

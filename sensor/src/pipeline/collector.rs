@@ -2,16 +2,15 @@
 
 use super::attack_detectors::{AttackDetectors, SenderProof};
 use crate::logs::Witness;
-use netguard_core::{
+use netguard_core::{evidence::EvidenceRecord, net::Protocol, time::Timestamp};
+use netguard_detect::{
     application::{ApplicationSummary, ApplicationTracker, Transaction},
     baseline::Baselines,
-    evidence::{Accumulator, EvidenceRecord},
+    evidence::Accumulator,
     flow::{
         ApplicationActivity, FlowEndReason, FlowEvent, FlowStart, FlowSummary, Observation, Session, Sink,
     },
-    net::Protocol,
     outbound::Finding,
-    time::Timestamp,
 };
 use std::sync::Arc;
 

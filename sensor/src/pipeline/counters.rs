@@ -1,7 +1,7 @@
 //! What a pipeline counts: traffic, and everything that it dropped or could not decode.
 
 use super::Pipeline;
-use netguard_core::packet::DecodeError;
+use netguard_detect::packet::DecodeError;
 use std::collections::BTreeMap;
 
 impl Pipeline {

@@ -4,14 +4,11 @@
 //! Invariants: only transactions are reported, so that neither a loopback address nor the host itself ever becomes a
 //! source of evidence; memory is allocated with the first such packet, and bounded by [`limits`].
 
-use netguard_core::{
+use netguard_core::{forward_auth, net::Prefix, time::Timestamp, web::RequestPatterns};
+use netguard_detect::{
     application::{ApplicationLimits, ApplicationTracker, FlowPacket, Http, Transaction},
     flow::{FlowEndReason, FlowLimits, FlowStart, FlowSummary, FlowTable, Observation, Sink},
-    forward_auth,
-    net::Prefix,
     packet::{Header, Transport, martian_reason},
-    time::Timestamp,
-    web::RequestPatterns,
 };
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
@@ -137,10 +134,8 @@ pub(super) fn forwarded_client(http: &Http, server: IpAddr) -> Option<IpAddr> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{
-        net::Protocol,
-        packet::{Tcp, TcpFlags},
-    };
+    use netguard_core::net::Protocol;
+    use netguard_detect::packet::{Tcp, TcpFlags};
 
     #[test]
     fn connections_of_a_host_to_itself_take_bounded_memory() {

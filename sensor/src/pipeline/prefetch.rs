@@ -2,7 +2,7 @@
 
 use super::Pipeline;
 use crate::frame::Frame;
-use netguard_core::{
+use netguard_detect::{
     flow::FlowLookup,
     lanes::Slot,
     packet::{self, PlainPacket},

@@ -2,7 +2,8 @@
 
 use super::{FLUSH_INTERVAL, Pipeline};
 use crate::frame::{FrameSource, NextFrame};
-use netguard_core::{application::Transaction, evidence::EvidenceRecord, flow::FlowSummary, time::Timestamp};
+use netguard_core::{evidence::EvidenceRecord, time::Timestamp};
+use netguard_detect::{application::Transaction, flow::FlowSummary};
 
 /// One result of a replay.
 #[derive(Debug, Clone)]

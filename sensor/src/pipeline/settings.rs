@@ -2,14 +2,14 @@
 
 use super::ChecksumPolicy;
 use crate::logs::Witness;
-use netguard_core::{
+use netguard_core::net::Prefix;
+use netguard_detect::{
     application::ApplicationLimits,
     baseline::BaselineLimits,
     evidence::{EvidenceLimits, MonitoredNetworks},
     flow::FlowLimits,
     fragments::FragmentLimits,
     memory::MemoryLimit,
-    net::Prefix,
     outbound::OutboundLimits,
 };
 use std::sync::Arc;
@@ -34,7 +34,7 @@ pub struct PipelineSettings {
     /// Limits of the baselines of monitored hosts; `None` if none are learned.
     pub baselines: Option<BaselineLimits>,
     /// Endpoints of trusted tunnels: packets in a tunnel are evidence only if both of its ends are among these. See
-    /// [`netguard_core::flow::FlowTable::with_trusted_tunnels`].
+    /// [`netguard_detect::flow::FlowTable::with_trusted_tunnels`].
     pub trusted_tunnels: Vec<Prefix>,
     /// Where connections to this host are noted, if its logs are read.
     pub witness: Option<Arc<Witness>>,

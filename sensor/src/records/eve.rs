@@ -8,13 +8,10 @@ pub use transaction::transaction_event;
 
 use super::{FlowRecord, RecordContext, time::eve_time};
 use names::{app_proto, protocol_name};
-use netguard_core::{
-    evidence::EvidenceRecord,
+use netguard_core::{evidence::EvidenceRecord, net::Protocol, subject::Subject, time::Timestamp};
+use netguard_detect::{
     flow::{FlowSummary, write_community_id},
-    net::Protocol,
     packet::{FiveTuple, TcpFlags},
-    subject::Subject,
-    time::Timestamp,
 };
 use serde::Serialize;
 use serde_json::{Value, json};

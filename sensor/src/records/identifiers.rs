@@ -1,6 +1,6 @@
 //! Identifies flows in records for other tools.
 
-use netguard_core::flow::FlowId;
+use netguard_detect::flow::FlowId;
 
 /// Generates the identifiers of flows in records: EVE's `flow_id` and Zeek's `uid`. A flow has the same identifiers in
 /// all its records. They differ from those of other flows, threads and runs of the sensor.

@@ -5,7 +5,7 @@ use super::{
     eve::{evidence_event, transaction_event},
     zeek::ConnRow,
 };
-use netguard_core::flow::FlowEndReason;
+use netguard_detect::flow::FlowEndReason;
 
 /// Formats records in one format. Its buffers are reused from one record to the next.
 #[derive(Debug)]

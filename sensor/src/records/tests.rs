@@ -2,11 +2,10 @@ use super::{
     ConnLog, FlowIdentifiers, Framing as _, LocalNetworks, NoNetworks, Record, RecordContext, RecordFormat,
     RecordRenderer, escaping::write_line, zeek::escape,
 };
-use netguard_core::{
-    flow::{ConnState, FlowEndReason, FlowId, FlowState, FlowSummary, History, IcmpErrors, Traffic},
-    net::Protocol,
+use netguard_core::{conversations::ConnState, net::Protocol, time::Timestamp};
+use netguard_detect::{
+    flow::{FlowEndReason, FlowId, FlowState, FlowSummary, History, IcmpErrors, Traffic},
     packet::{FiveTuple, TcpFlags},
-    time::Timestamp,
 };
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -67,7 +66,7 @@ fn a_flow_is_formatted_exactly_like_by_suricata() {
             "\n"
         ),
         id = id,
-        community = netguard_core::flow::community_id(&summary().flow).strip_prefix("1:").unwrap(),
+        community = netguard_detect::flow::community_id(&summary().flow).strip_prefix("1:").unwrap(),
     );
     assert_eq!(shown, wanted);
 }
@@ -149,7 +148,7 @@ fn a_flow_is_formatted_exactly_like_in_zeeks_conn_log() {
     );
     let uid = FlowIdentifiers::new(0, 0).uid(FlowId::new(3, 7));
     assert!(uid.len() == 18 && uid.starts_with('C'), "{uid}");
-    let community = netguard_core::flow::community_id(&summary().flow);
+    let community = netguard_detect::flow::community_id(&summary().flow);
     let row = line(RecordFormat::Zeek, summary(), Some("ssh")).unwrap();
     assert_eq!(
         row,
@@ -175,7 +174,7 @@ fn a_flow_is_formatted_exactly_like_in_zeeks_conn_log() {
 fn a_flow_is_formatted_exactly_like_in_zeeks_json() {
     let (uid, community) = (
         FlowIdentifiers::new(0, 0).uid(FlowId::new(3, 7)),
-        netguard_core::flow::community_id(&summary().flow),
+        netguard_detect::flow::community_id(&summary().flow),
     );
     assert_eq!(
         line(RecordFormat::ZeekJson, summary(), Some("ssh")).unwrap(),

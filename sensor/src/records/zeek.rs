@@ -2,11 +2,8 @@
 //! spellings are those of Zeek 6.
 
 use super::{FlowRecord, Framing, RecordContext, escaping::is_deceptive, time};
-use netguard_core::{
-    flow::{ConnState, write_community_id},
-    net::Protocol,
-    time::Timestamp,
-};
+use netguard_core::{conversations::ConnState, net::Protocol, time::Timestamp};
+use netguard_detect::flow::write_community_id;
 use serde::Serialize;
 use std::{fmt::Write as _, net::IpAddr};
 

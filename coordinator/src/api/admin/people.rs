@@ -6,10 +6,8 @@ use crate::service::{
     error::ServiceError,
     people::{ChangedPerson, CreatedLink, ListedPerson, ListedSession, PeopleList, PersonChange},
 };
-use netguard_core::{
-    identity::Role,
-    people::{Account, ApiToken, Person, Session},
-};
+use netguard_core::identity::Role;
+use netguard_ledger::people::{Account, ApiToken, Person, Session};
 use netguard_proto::{
     convert::{self, wire_time},
     v1,

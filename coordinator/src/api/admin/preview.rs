@@ -2,10 +2,11 @@
 
 use super::Admin;
 use crate::{
-    api::authorise::{Caller, check_role},
+    api::authorise::check_role,
+    caller::Caller,
     service::preview::{AffectedPeers, DecisionList, Preview, Undo},
 };
-use netguard_core::ledger::AllowEntry;
+use netguard_ledger::AllowEntry;
 use netguard_proto::{
     convert::wire_time,
     v1::{self, admin_service_server::AdminService as _, preview_request::Change},

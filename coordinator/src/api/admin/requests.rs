@@ -1,8 +1,9 @@
 //! Requests of admins → domain types.
 
 use crate::{
-    api::authorise::Caller,
-    events::{Cursor, StreamStart},
+    caller::Caller,
+    events::StreamStart,
+    history::Cursor,
     service::{
         allowlist::AllowRequest,
         blocking::{Block, UnblockTarget},
@@ -14,19 +15,19 @@ use crate::{
         watch::WatchQuery,
         writer::ChangeContext,
     },
-    wall_clock::now,
 };
 use bytes::Bytes;
+use netguard_cluster::wall_clock::now;
 use netguard_core::{
     alert::SilenceMatch,
     content::WantedContent,
     decision::{DecisionId, Verb},
     identity::{Role, is_name},
     kind::Kind,
-    ledger::MAX_UNBLOCK,
     net::Prefix,
 };
 use netguard_daemon::telemetry::TRACEPARENT;
+use netguard_ledger::MAX_UNBLOCK;
 use netguard_proto::{
     REQUEST_ID_METADATA, convert,
     v1::{self, add_content_request::Of},

@@ -27,10 +27,8 @@ use crate::{
         writer::Written,
     },
 };
-use netguard_core::{
-    ledger::{AdminCertificate, MAX_CONTENT_TOTAL},
-    shard::NodeId,
-};
+use netguard_core::shard::NodeId;
+use netguard_ledger::{AdminCertificate, MAX_CONTENT_TOTAL};
 use netguard_proto::{
     convert::{wire_time, write_alert_sent},
     v1,

@@ -1,14 +1,14 @@
 //! Decides whether a caller may use a method.
 
-use super::{Access, Caller, EnrolmentStatus, Registry, table};
+use super::{Access, table};
+use crate::caller::{Caller, CertificateDetails, EnrolmentStatus, Registry};
 use netguard_core::{
     identity::{IdentityError, Role, SpiffeId},
-    people::{SecretHash, SignedIn},
     time::Timestamp,
 };
 use netguard_daemon::renewal::RENEWAL_GRACE;
+use netguard_ledger::people::{SecretHash, SignedIn};
 use netguard_proto::error::ErrorKind;
-use std::net::IpAddr;
 use tonic::Status;
 
 /// The client certificate of a TLS handshake.
@@ -19,18 +19,6 @@ pub struct PresentedCertificate {
     /// When the certificate becomes valid.
     pub valid_from: Timestamp,
     pub details: CertificateDetails,
-}
-
-/// What distinguishes a certificate from others for the same identity.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct CertificateDetails {
-    /// SHA-256 of the whole certificate.
-    pub sha256: [u8; 32],
-    /// SHA-256 of the name of its CA.
-    pub issuer: [u8; 32],
-    pub expires_at: Timestamp,
-    /// The address from which the caller connected.
-    pub address: Option<IpAddr>,
 }
 
 /// A caller that may use a method.

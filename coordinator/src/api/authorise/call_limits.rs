@@ -3,7 +3,8 @@
 //! Invariants: a call that waits has used no resources, since not even its message was read; a caller has one call at a
 //! time of each expensive method, so that repeating it endlessly takes little from others. Coordinators are not limited.
 
-use super::{Caller, MethodRules};
+use super::MethodRules;
+use crate::caller::Caller;
 use netguard_core::identity::Role;
 use std::{
     collections::HashMap,
@@ -67,10 +68,8 @@ impl CallLimits {
 #[cfg(test)]
 mod tests {
     use super::{super::table::rules_of, *};
-    use netguard_core::{
-        people::{SecretHash, SignedIn},
-        time::Timestamp,
-    };
+    use netguard_core::time::Timestamp;
+    use netguard_ledger::people::{SecretHash, SignedIn};
     use std::time::Duration;
 
     fn identity(text: &str) -> Caller {

@@ -1,7 +1,8 @@
 //! What a console says with a call: whose it is, and where that person is.
 
 use http::{HeaderMap, HeaderName, header::AUTHORIZATION};
-use netguard_core::{net::canonical, people::SecretHash};
+use netguard_core::net::canonical;
+use netguard_ledger::people::SecretHash;
 use netguard_proto::{BACKGROUND_METADATA, CLIENT_ADDRESS_METADATA};
 use std::net::IpAddr;
 

@@ -1,14 +1,17 @@
 //! The tower layer that authorises every call.
 
 use super::{
-    Admitted, Caller, Denied, PresentedCertificate, Registry, Sessions,
+    Admitted, Denied, PresentedCertificate,
     call_limits::CallLimits,
     check_access,
     console_headers::ConsoleHeaders,
     revocable_body::{BodyDirection, RevocableBody},
     table,
 };
-use crate::log_budget::LogBudget;
+use crate::{
+    caller::{Caller, Registry, Sessions},
+    log_budget::LogBudget,
+};
 use http::{Request, Response};
 use netguard_core::{identity::Role, time::Timestamp};
 use std::{

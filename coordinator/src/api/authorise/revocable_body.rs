@@ -1,6 +1,6 @@
 //! The body of a stream that ends when its caller loses access.
 
-use super::sessions::SessionGuard;
+use crate::caller::SessionGuard;
 use http_body::{Body, Frame, SizeHint};
 use std::{
     pin::Pin,

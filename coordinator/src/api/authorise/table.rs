@@ -1,11 +1,9 @@
 //! The table of all RPCs and the roles that may call them.
 
-use netguard_core::{
-    identity::Role::{
-        self, AdminOperator, AdminOwner, AdminViewer, Console, Coordinator, Relay, Responder, Sensor,
-    },
-    people::SignedIn,
+use netguard_core::identity::Role::{
+    self, AdminOperator, AdminOwner, AdminViewer, Console, Coordinator, Relay, Responder, Sensor,
 };
+use netguard_ledger::people::SignedIn;
 
 /// The callers that are allowed to use a method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,10 +2,10 @@
 
 use netguard_core::{
     decision::{Decision, DecisionId, Origin, Target, Verb},
-    ledger::Removal,
     net::Prefix,
     time::Timestamp,
 };
+use netguard_ledger::Removal;
 use serde::Serialize;
 use std::time::Duration;
 

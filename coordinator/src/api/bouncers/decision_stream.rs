@@ -4,15 +4,15 @@ use super::{
     decision::{CrowdsecDecision, origin},
     query::BouncerQuery,
 };
-use crate::cluster::raft::Consensus;
 use bytes::Bytes;
 use http_body::{Body, Frame};
+use netguard_cluster::raft::Consensus;
 use netguard_core::{
     decision::{DecisionId, Target, Verb},
-    ledger::{Change, Ledger, Removal},
     net::Prefix,
     time::Timestamp,
 };
+use netguard_ledger::{Change, Ledger, Removal};
 use std::{
     collections::HashSet,
     convert::Infallible,

@@ -4,12 +4,9 @@
 //! decision is therefore sent again after an earlier expiry time of it has passed.
 
 use super::positions::FULL_LIST_INTERVAL;
-use crate::cluster::raft::Consensus;
-use netguard_core::{
-    decision::DecisionId,
-    ledger::{Change, Ledger},
-    time::Timestamp,
-};
+use netguard_cluster::raft::Consensus;
+use netguard_core::{decision::DecisionId, time::Timestamp};
+use netguard_ledger::{Change, Ledger};
 use std::{
     collections::{BTreeSet, HashMap},
     sync::{Arc, Mutex, PoisonError},

@@ -5,8 +5,8 @@ use super::{
     positions::ServedResponse, query::BouncerQuery,
 };
 use crate::{
-    api::authorise::{CertificateDetails, PresentedCertificate, check_access},
-    wall_clock,
+    api::authorise::{PresentedCertificate, check_access},
+    caller::CertificateDetails,
 };
 use http::{
     HeaderName, HeaderValue, Method, Request, Response, StatusCode,
@@ -14,10 +14,10 @@ use http::{
 };
 use http_body_util::Empty;
 use hyper::body::Incoming;
+use netguard_cluster::wall_clock;
 use netguard_core::{
     decision::Decision,
     identity::{Role, SpiffeId},
-    ledger::Ledger,
     time::Timestamp,
 };
 use netguard_daemon::{
@@ -26,6 +26,7 @@ use netguard_daemon::{
         Body, Peer, read_body, single_header, streamed_body, typed_response, with_connection_close,
     },
 };
+use netguard_ledger::Ledger;
 use std::time::{Duration, SystemTime};
 
 const API_KEY: HeaderName = HeaderName::from_static("x-api-key");

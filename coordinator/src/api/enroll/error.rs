@@ -1,16 +1,13 @@
 //! Why an enrolment was refused, for the log, the audit trail and the caller.
 
-use crate::{
-    api::{
-        authority::{AuthorityError, CsrError},
-        refusal::{propose_status, status_of},
-    },
-    cluster::{kubernetes::ReviewError, raft::ProposeError},
+use crate::api::refusal::{propose_status, status_of};
+use netguard_cluster::{
+    authority::{AuthorityError, CsrError},
+    kubernetes::ReviewError,
+    raft::ProposeError,
 };
-use netguard_core::{
-    identity::Role,
-    ledger::{EnrolmentRefusal, Refusal},
-};
+use netguard_core::identity::Role;
+use netguard_ledger::{EnrolmentRefusal, Refusal};
 use tonic::Status;
 
 /// Why an enrolment was refused. The text is for the log.

@@ -9,14 +9,14 @@
 //! * Attempts beyond that are added up and written later.
 
 use super::rate::source_address;
-use crate::{cluster::raft::Consensus, wall_clock::now};
+use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
-    ledger::{Actor, Command, EnrolmentRefusal, RefusedEnrolments, RequestId, TokenId},
     net::{Prefix, canonical},
     shard::NodeId,
     trace::TraceParent,
 };
 use netguard_daemon::{identity::JoinToken, metrics::DropCounters};
+use netguard_ledger::{Actor, Command, EnrolmentRefusal, RefusedEnrolments, RequestId, TokenId};
 use netguard_proto::v1::EnrollRequest;
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -1,12 +1,10 @@
 //! Enrols pods by the tokens of their Kubernetes service accounts, without a join token.
 
 use super::{AcceptedRequest, EnrolmentError, EnrolmentService, TokenId, peer_key, public_key_of};
-use crate::cluster::kubernetes::Reviewer;
-use netguard_core::{
-    identity::{Role, SpiffeId},
-    ledger::{Actor, Command},
-};
+use netguard_cluster::kubernetes::Reviewer;
+use netguard_core::identity::{Role, SpiffeId};
 use netguard_daemon::identity::JoinToken;
+use netguard_ledger::{Actor, Command};
 use netguard_proto::v1::EnrollRequest;
 
 /// Lifetime of the join token, which is spent right after it was created.

@@ -1,7 +1,7 @@
 //! The stream of a connected agent.
 
 use super::{AgentState, Agents, reputation::QuarantineChange};
-use crate::wall_clock::now;
+use netguard_cluster::wall_clock::now;
 use netguard_core::{content::UsedContent, identity::Role, logs::LogStatus};
 use netguard_proto::convert::Condition;
 use std::collections::{BTreeMap, BTreeSet};

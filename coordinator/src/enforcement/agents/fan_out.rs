@@ -1,12 +1,10 @@
 //! Requests to all live coordinators at the same time, each with a timeout of a second.
 
 use super::{Agents, stopped};
-use crate::{
-    api::bouncers::last_requests,
-    cluster::{
-        peer_client::{PeerClient, peer_client},
-        raft::Consensus,
-    },
+use crate::enforcement::last_requests;
+use netguard_cluster::{
+    peer_client::{PeerClient, peer_client},
+    raft::Consensus,
 };
 use netguard_core::{
     decision::{DecisionId, Target, Verb},

@@ -1,7 +1,7 @@
 //! Reports of responders: what their kernels enforce, and what has changed since the last report.
 
 use super::{Agents, history::EffectiveHistory, stopped::StoppedTotals};
-use crate::wall_clock::now;
+use netguard_cluster::wall_clock::now;
 use netguard_core::{
     decision::DecisionId, event::ConditionAction, identity::Role, rollout::CanaryReport, time::Timestamp,
 };

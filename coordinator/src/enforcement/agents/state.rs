@@ -1,7 +1,7 @@
 //! The last known state of an agent.
 
 use super::{DecisionEffect, history::EffectiveHistory, reputation::Reputation, stopped::StoppedTotals};
-use crate::wall_clock::now;
+use netguard_cluster::wall_clock::now;
 use netguard_core::{
     content::UsedContent,
     decision::{DecisionId, Target, Verb},

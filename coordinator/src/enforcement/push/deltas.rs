@@ -1,10 +1,8 @@
 //! Encodes revisions in messages of limited size, in the format that the responder supports.
 
-use crate::cluster::raft::RevisionChanges;
-use netguard_core::{
-    ledger::{Change, Ledger},
-    trace::TraceParent,
-};
+use netguard_cluster::raft::RevisionChanges;
+use netguard_core::trace::TraceParent;
+use netguard_ledger::{Change, Ledger};
 use netguard_proto::{MAX_MESSAGE_BYTES, v1};
 use prost::Message;
 
@@ -118,10 +116,10 @@ mod tests {
     use super::*;
     use netguard_core::{
         decision::{Target, Verb},
-        ledger::{Actor, Command, Request, RequestId},
         net::{NeverBlockEntry, Prefix},
         time::Timestamp,
     };
+    use netguard_ledger::{Actor, Command, Request, RequestId};
     use std::{
         net::{IpAddr, Ipv4Addr, Ipv6Addr},
         sync::OnceLock,

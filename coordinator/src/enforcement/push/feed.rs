@@ -3,11 +3,11 @@
 //! Invariants, tested with random schedules: a subscriber that applies what it gets in order has exactly the ledger's
 //! decisions at every revision; revisions never decrease; each delta names the revision before it.
 
-use crate::{
-    cluster::raft::{Consensus, RevisionChanges},
+use netguard_cluster::{
+    raft::{Consensus, RevisionChanges},
     simulation::{PlantedFault, is_planted},
 };
-use netguard_core::ledger::Ledger;
+use netguard_ledger::Ledger;
 use netguard_proto::convert::Digest;
 use std::sync::Arc;
 

@@ -1,8 +1,7 @@
 //! Splits a snapshot into messages of limited size.
 
-use netguard_core::ledger::{Entry, Ledger};
-use netguard_core::net::NeverBlockEntry;
-use netguard_core::rollout::Hold;
+use netguard_core::{net::NeverBlockEntry, rollout::Hold};
+use netguard_ledger::{Entry, Ledger};
 use netguard_proto::convert::SnapshotPart;
 
 /// The most entries in one message. With about 150 bytes each they stay well below the limit of 4 MiB.

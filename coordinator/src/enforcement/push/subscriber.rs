@@ -5,13 +5,11 @@ use super::{
     feed::{Feed, NextPush},
     snapshot_messages::snapshot_messages,
 };
-use crate::{
-    cluster::raft::{Consensus, RevisionChanges},
-    enforcement::agents::Connection,
-    evidence::pipeline_metrics::PipelineMetrics,
-};
-use netguard_core::{ledger::Ledger, trace::TraceParent};
+use crate::{enforcement::agents::Connection, pipeline_metrics::PipelineMetrics};
+use netguard_cluster::raft::{Consensus, RevisionChanges};
+use netguard_core::trace::TraceParent;
 use netguard_daemon::telemetry::LateSpan;
+use netguard_ledger::Ledger;
 use netguard_proto::{
     convert::Digest,
     v1::{self, push},

@@ -1,9 +1,7 @@
 //! Events of changes to the content for sensors.
 
-use netguard_core::{
-    event::{ContentAction, ContentEvent, Event},
-    ledger::{ContentCommand, Outcome},
-};
+use netguard_core::event::{ContentAction, ContentEvent, Event};
+use netguard_ledger::{ContentCommand, Outcome};
 
 pub(super) fn changed(command: &ContentCommand, outcome: &Outcome) -> Event {
     let newest = match outcome {

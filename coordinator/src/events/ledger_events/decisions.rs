@@ -6,8 +6,8 @@ use netguard_core::{
         DecisionEvent, Event, EventDecision, ExpireEvent, HeldBackEvent, ImportEvent, RefusedEvent,
         RolloutAction, UnblockEvent,
     },
-    ledger::{Change, Command, Outcome, Refusal},
 };
+use netguard_ledger::{Change, Command, Outcome, Refusal};
 
 /// Returns the decisions that a command made, prolonged or lifted. If there are very many, only the first ones.
 fn decisions_in(outcome: &Outcome) -> &[Decision] {

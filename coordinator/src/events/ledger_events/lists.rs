@@ -3,10 +3,10 @@
 use super::decisions;
 use netguard_core::{
     event::{AllowlistEvent, Event, UnblockEvent},
-    ledger::{Allow, AllowEntry, Change, Outcome},
     net::{NeverBlockEntry, Prefix},
     time::Timestamp,
 };
+use netguard_ledger::{Allow, AllowEntry, Change, Outcome};
 
 /// Returns an event for the entry, and one for each decision that it lifted.
 pub(super) fn added(

@@ -1,9 +1,7 @@
 //! Events of people at the console.
 
-use netguard_core::{
-    event::{Event, PersonAction, PersonEvent},
-    ledger::{PeopleCommand, RefusedSignIn, SignInProof},
-};
+use netguard_core::event::{Event, PersonAction, PersonEvent};
+use netguard_ledger::{PeopleCommand, RefusedSignIn, SignInProof};
 
 /// Returns the events of a command about people that had an effect.
 pub(super) fn changed(command: &PeopleCommand) -> Vec<Event> {

@@ -6,10 +6,10 @@ use netguard_core::{
         TokenEvent,
     },
     identity::Role,
-    ledger::{
-        AuthorityCommand, Command, IdentityCommand, Outcome, RefusedEnrolments, ReportedNetworks,
-        RotationStep, TokenId,
-    },
+};
+use netguard_ledger::{
+    AuthorityCommand, Command, IdentityCommand, Outcome, RefusedEnrolments, ReportedNetworks, RotationStep,
+    TokenId,
 };
 
 pub(super) fn token_created(token: TokenId, role: Role, name: Option<&String>) -> Event {

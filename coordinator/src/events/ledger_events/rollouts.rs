@@ -2,9 +2,9 @@
 
 use netguard_core::{
     event::{BreakerAction, BreakerEvent, Event, RolloutAction, RolloutEvent},
-    ledger::{Command, Outcome},
     rollout::RolloutId,
 };
+use netguard_ledger::{Command, Outcome};
 
 /// Returns a rollout's event with the fields that all steps have.
 pub(super) fn event(action: RolloutAction, rollout: RolloutId) -> RolloutEvent {

@@ -1,12 +1,11 @@
 //! The position at which a receiver continues: after the last event that it received. It is in the ledger, so that
 //! the next leader continues there, and this coordinator after a restart.
 
-use crate::{cluster::raft::Consensus, events::Cursor};
-use netguard_core::{
-    ledger::{Actor, Command, OutputProgress, RelayCommand, RequestId},
-    trace::TraceParent,
-};
+use crate::history::Cursor;
+use netguard_cluster::raft::Consensus;
+use netguard_core::trace::TraceParent;
 use netguard_daemon::backoff::Backoff;
+use netguard_ledger::{Actor, Command, OutputProgress, RelayCommand, RequestId};
 use std::time::Duration;
 
 /// The longest pause between attempts to reach a majority, without which the position is not known.

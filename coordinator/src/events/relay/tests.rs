@@ -4,7 +4,10 @@ use super::{
     ReceiverMetrics, Relay, Syslog, log_record,
     receiver::{Receiver, SendError},
 };
-use crate::events::{Cursor, EmittedEvent, WatchedEvent};
+use crate::{
+    events::WatchedEvent,
+    history::{Cursor, EmittedEvent},
+};
 use netguard_core::{
     decision::{DecisionId, Verb},
     event::{Event, EventContext, EventDecision, EventId, EventRecord, ExpireEvent, LostEvent, UnblockEvent},

@@ -1,7 +1,10 @@
 //! Readers that continue at a coordinator which recorded the events in another order, and what it copies.
 
 use super::samples::hub;
-use crate::events::{EventHub, StreamStart, emitted::EmittedEvent};
+use crate::{
+    events::{EventHub, StreamStart},
+    history::EmittedEvent,
+};
 use netguard_proto::{peer, v1};
 use tokio_stream::StreamExt as _;
 

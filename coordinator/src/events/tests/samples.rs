@@ -1,37 +1,27 @@
 //! Sample events of every type: the replicated ones come from a real ledger, the local ones from a real event hub.
 
 use crate::{
-    api::authority::{Authorities, server_identities},
-    cluster::{
-        raft::{
-            AppliedEvent, ClusterView, Consensus, IdentityDialer, MachineClock, RaftSettings,
-            RevisionChanges, Timing,
-        },
-        store::StoreKind,
-    },
-    events::{
-        self, EnforcedRevisions, EventHub, emitted::EmittedEvent, ledger_events::events_of,
-        local_events::membership,
-    },
-    evidence::pipeline_metrics::PipelineMetrics,
-    history::History,
+    events::{self, EnforcedRevisions, EventHub, ledger_events::events_of, local_events::membership},
+    history::{EmittedEvent, History},
+    pipeline_metrics::PipelineMetrics,
 };
 use arc_swap::ArcSwap;
+use netguard_cluster::{
+    authority::{Authorities, server_identities},
+    raft::{
+        AppliedEvent, ClusterView, Consensus, IdentityDialer, MachineClock, RaftSettings, RevisionChanges,
+        Timing,
+    },
+    store::StoreKind,
+};
 use netguard_core::{
     content::{ContentDigest, WEB_PATTERNS},
     decision::{Decision, DecisionId, Origin, Proof, Score, ScorePart, Target, Verb},
     event::{AgentConnection, AgentEvent, ConditionAction, Event, EventRecord},
     identity::Role,
-    judge::Warning,
     kind::Kind,
-    ledger::{
-        Actor, Allow, AllowEntry, Change, Command, ContentCommand, Detection, EnrolmentRefusal, Import,
-        ImportEntry, Ledger, NEWEST_VERSION, NewLink, NewSession, PeopleCommand, RefusedEnrolments,
-        RefusedSignIn, ReportedNetworks, Request, RequestId, SignInProof, TokenId,
-    },
     logs::{LogState, LogStatus},
     net::{NeverBlockEntry, Protocol},
-    people::SecretHash,
     policy::{Mode, Policy},
     rollout::RolloutId,
     subject::{Service, Subject},
@@ -39,6 +29,12 @@ use netguard_core::{
     trace::TraceParent,
 };
 use netguard_daemon::{crypto, identity::Identity};
+use netguard_judge::Warning;
+use netguard_ledger::{
+    Actor, Allow, AllowEntry, Change, Command, ContentCommand, Detection, EnrolmentRefusal, Import,
+    ImportEntry, Ledger, NEWEST_VERSION, NewLink, NewSession, PeopleCommand, RefusedEnrolments,
+    RefusedSignIn, ReportedNetworks, Request, RequestId, SignInProof, TokenId, people::SecretHash,
+};
 use netguard_proto::convert::{Drift, NotEffective, Probe};
 use std::{
     collections::{BTreeMap, BTreeSet},

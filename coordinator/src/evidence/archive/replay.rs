@@ -3,12 +3,8 @@
 use super::{Archive, WriterCommand, writer};
 use crate::evidence::policy_preview::Deadline;
 use lz4_flex::frame::FrameDecoder;
-use netguard_core::{
-    judge::{self, Arrival, DecisionChange, Fleet, PreviewedDecision, Replay},
-    policy::Policy,
-    rules::RuleSet,
-    time::Timestamp,
-};
+use netguard_core::{policy::Policy, rules::RuleSet, time::Timestamp};
+use netguard_judge::{self as judge, Arrival, DecisionChange, Fleet, PreviewedDecision, Replay};
 use netguard_proto::{convert::Batch, peer};
 use prost::Message as _;
 use std::{

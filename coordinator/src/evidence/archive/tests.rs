@@ -4,13 +4,13 @@ use super::*;
 use crate::evidence::policy_preview::{Deadline, PreviewThreads};
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
-    judge::DecisionChange,
     policy::{Mode, Policy},
     rules::RuleSet,
     subject::Subject,
     trace::TraceParent,
 };
 use netguard_daemon::metrics::Metrics;
+use netguard_judge::DecisionChange;
 use std::{fs, io::Write as _, os::unix::fs::PermissionsExt as _};
 
 fn start(dir: &Path, config: ArchiveConfig) -> Archive {

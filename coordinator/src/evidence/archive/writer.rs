@@ -1,11 +1,9 @@
 //! Writes evidence to files of LZ4 frames, each with a few hundred sub-batches, and deletes the oldest files.
 
 use super::{ArchiveConfig, WriterCommand};
-use crate::{
-    evidence::{coalesce::wait_for_more, pipeline_metrics::PipelineMetrics, routing::SubBatch},
-    wall_clock::now,
-};
+use crate::{coalesce::wait_for_more, evidence::routing::SubBatch, pipeline_metrics::PipelineMetrics};
 use lz4_flex::frame::{FrameEncoder, FrameInfo};
+use netguard_cluster::wall_clock::now;
 use netguard_core::time::Timestamp;
 use netguard_daemon::ownership::create_private_dir;
 use prost::Message as _;

@@ -1,9 +1,8 @@
 //! Filters a sensor's batches: keeps the records about its own networks, and corrects their times.
 
 use super::clock::ClockOffset;
-use netguard_core::{
-    evidence::EvidenceRecord, ledger::SensorLocation, net::Prefix, subject::Subject, time::Timestamp,
-};
+use netguard_core::{evidence::EvidenceRecord, net::Prefix, subject::Subject, time::Timestamp};
+use netguard_ledger::SensorLocation;
 use netguard_proto::convert::{Batch, FlowWindow, Hello};
 use std::net::IpAddr;
 
@@ -162,7 +161,8 @@ impl ErrorBudget {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{ledger::ReportedNetworks, net::Protocol, subject::Service};
+    use netguard_core::{net::Protocol, subject::Service};
+    use netguard_ledger::ReportedNetworks;
     use std::time::Duration;
 
     const NOW: Timestamp = Timestamp::from_secs(1_800_000_000);

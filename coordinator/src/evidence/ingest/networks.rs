@@ -1,11 +1,8 @@
 //! Decides which networks a sensor may report about: those that it names as its own, as far as the ledger accepts them.
 
-use crate::cluster::raft::Consensus;
-use netguard_core::{
-    identity::Role,
-    ledger::{Actor, Command, ReportedNetworks, RequestId, SensorLocation},
-    trace::TraceParent,
-};
+use netguard_cluster::raft::Consensus;
+use netguard_core::{identity::Role, trace::TraceParent};
+use netguard_ledger::{Actor, Command, ReportedNetworks, RequestId, SensorLocation};
 use std::{
     collections::HashMap,
     net::IpAddr,

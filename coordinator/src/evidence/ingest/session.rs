@@ -15,21 +15,20 @@ use super::{
     throttle::ExcessThrottle,
 };
 use crate::{
-    api::authorise::Caller,
-    cluster::raft::ClusterView,
+    caller::Caller,
     content::ContentHub,
     enforcement::agents::{Agents, Connection},
     events::EventHub,
     evidence::{
         flow_summaries::{ByteBudget, FlowSummaries},
-        pipeline_metrics::PipelineMetrics,
         routing::{Ownership, Router},
     },
-    wall_clock::now,
+    pipeline_metrics::PipelineMetrics,
 };
 use hello::open_session;
 use instructions::request_resends;
 use losses::UnreportedLosses;
+use netguard_cluster::{raft::ClusterView, wall_clock::now};
 use netguard_core::{
     event::{AgentConnection, AgentEvent},
     identity::Role,

@@ -2,11 +2,9 @@
 
 use super::worker::{JUDGE_SPAN, JudgeContext, JudgeThread};
 use crate::evidence::routing::SubBatch;
-use netguard_core::{
-    evidence::EvidenceRecord,
-    judge::{Arrival, BatchId, Judge, Proposal},
-};
+use netguard_core::evidence::EvidenceRecord;
 use netguard_daemon::telemetry::{self, LateSpan};
+use netguard_judge::{Arrival, BatchId, Judge, Proposal};
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
     sync::Arc,

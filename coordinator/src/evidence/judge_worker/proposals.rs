@@ -1,20 +1,19 @@
 //! Sends the judge's proposals to the ledger.
 
 use super::JudgeCommand;
-use crate::{
-    cluster::raft::{Consensus, ProposeError},
-    events::EventHub,
-    evidence::pipeline_metrics::PipelineMetrics,
+use crate::{events::EventHub, pipeline_metrics::PipelineMetrics};
+use netguard_cluster::{
+    raft::{Consensus, ProposeError},
     wall_clock::now,
 };
 use netguard_core::{
     decision::{Decision, DecisionId, Target, Verb},
-    judge::Proposal,
-    ledger::{Actor, Command, Detection, Outcome, Refusal, RequestId},
     shard::NodeId,
     trace::TraceParent,
 };
 use netguard_daemon::telemetry::{set_parent, traceparent_of};
+use netguard_judge::Proposal;
+use netguard_ledger::{Actor, Command, Detection, Outcome, Refusal, RequestId};
 use std::{
     collections::VecDeque,
     sync::{Arc, Mutex, PoisonError},

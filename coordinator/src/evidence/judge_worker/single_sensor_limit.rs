@@ -6,10 +6,10 @@
 
 use netguard_core::{
     decision::{SimulationCause, Target},
-    judge::Proposal,
     policy::Policy,
     time::Timestamp,
 };
+use netguard_judge::Proposal;
 use std::collections::HashMap;
 
 const MINUTE_SECONDS: u64 = 60;

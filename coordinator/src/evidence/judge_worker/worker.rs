@@ -5,23 +5,16 @@ use super::{
     single_sensor_limit::SingleSensorLimit,
 };
 use crate::{
-    cluster::raft::Consensus,
+    coalesce::wait_for_more,
     events::EventHub,
-    evidence::{
-        coalesce::wait_for_more,
-        pipeline_metrics::PipelineMetrics,
-        routing::{SensorCount, TraceFeedback},
-    },
-    wall_clock::now,
+    evidence::routing::{SensorCount, TraceFeedback},
+    pipeline_metrics::PipelineMetrics,
 };
-use netguard_core::{
-    judge::{self, Judge, Proposal},
-    ledger::Ledger,
-    rules::RuleSet,
-    time::Timestamp,
-    trace::TraceParent,
-};
+use netguard_cluster::{raft::Consensus, wall_clock::now};
+use netguard_core::{rules::RuleSet, time::Timestamp, trace::TraceParent};
 use netguard_daemon::telemetry::LateSpan;
+use netguard_judge::{self as judge, Judge, Proposal};
+use netguard_ledger::Ledger;
 use std::{
     sync::Arc,
     time::{Duration, Instant, SystemTime},

@@ -5,11 +5,8 @@
 //! is too large for a message is counted and dropped, since it would break the stream with every attempt.
 
 use super::{SensorCount, SubBatch, TraceFeedback};
-use crate::{
-    cluster::{peer_client::peer_client, raft::Consensus},
-    evidence::pipeline_metrics::PipelineMetrics,
-    wall_clock::now,
-};
+use crate::pipeline_metrics::PipelineMetrics;
+use netguard_cluster::{peer_client::peer_client, raft::Consensus, wall_clock::now};
 use netguard_core::shard::NodeId;
 use netguard_daemon::backoff::Backoff;
 use netguard_proto::{MAX_MESSAGE_BYTES, peer};

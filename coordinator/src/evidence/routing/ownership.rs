@@ -1,7 +1,7 @@
 //! The live coordinators, which share the ownership of the subjects, and the times at which sensors have to send
 //! evidence again.
 
-use crate::cluster::raft::Consensus;
+use netguard_cluster::raft::Consensus;
 use netguard_core::shard::NodeId;
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::watch, time::Instant};

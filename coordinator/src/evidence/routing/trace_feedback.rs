@@ -2,7 +2,7 @@
 //!
 //! Invariant: reporting never waits. If a report is lost, only a span is missing.
 
-use netguard_core::judge::BatchId;
+use netguard_judge::BatchId;
 use netguard_proto::{
     peer::{self, ForwardAck},
     v1::{SensorInstruction, sensor_instruction},

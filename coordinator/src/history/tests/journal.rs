@@ -1,14 +1,11 @@
 //! Tests the history on a disk through restarts, crashes, damage and its limits.
 
 use super::{DAY, NOON, Record, all, end, endless_volume, in_segments, limits, open, record, write};
-use crate::{
-    events::Cursor,
-    history::{
-        Place,
-        block::BLOCK_BYTES,
-        journal::{Journal, Limits, Opened},
-        volume::Volume,
-    },
+use crate::history::{
+    Cursor, Place,
+    block::BLOCK_BYTES,
+    journal::{Journal, Limits, Opened},
+    volume::Volume,
 };
 use netguard_daemon::metrics::DropCounters;
 use std::{

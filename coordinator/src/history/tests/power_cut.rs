@@ -1,8 +1,8 @@
-//! Cuts the power at arbitrary moments while events are written, as `cluster::store::tests::power_cut` does for the
+//! Cuts the power at arbitrary moments while events are written, as `netguard-cluster` does for the
 //! log. Every durable event must exist once and in order.
 
 use super::{all, end, limits, open, write};
-use crate::cluster::store::tests::power_cut::{
+use netguard_testkit::power_cut::{
     disk::Disk,
     recording::{Operation, Recorder},
     seeded_random::SeededRandom,

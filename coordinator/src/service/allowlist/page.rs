@@ -5,10 +5,10 @@
 
 use super::super::{Service, decisions::MAX_PAGE_BYTES, error::ServiceError, text};
 use netguard_core::{
-    ledger::{AllowlistEntry, Ledger},
     net::{NeverBlockEntry, Prefix, builtin_never_block},
     time::Timestamp,
 };
+use netguard_ledger::{AllowlistEntry, Ledger};
 use std::{fmt, str::FromStr};
 
 /// The most entries on a page.
@@ -172,10 +172,8 @@ impl Service {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{
-        ledger::{Actor, Command, Request, RequestId},
-        trace::TraceParent,
-    };
+    use netguard_core::trace::TraceParent;
+    use netguard_ledger::{Actor, Command, Request, RequestId};
 
     fn apply(ledger: &mut Ledger, command: Command) {
         let index = ledger.log_index() + 1;

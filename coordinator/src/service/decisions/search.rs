@@ -3,9 +3,9 @@
 use crate::service::error::ServiceError;
 use netguard_core::{
     decision::{Decision, DecisionId, Target},
-    ledger::Ledger,
     net::Prefix,
 };
+use netguard_ledger::Ledger;
 use std::fmt::Write as _;
 
 /// The longest search, in bytes.
@@ -118,10 +118,10 @@ mod tests {
     use netguard_core::{
         decision::Verb,
         identity::{Role, SpiffeId},
-        ledger::{Actor, Command, Import, ImportEntry, NEWEST_VERSION, Request, RequestId},
         time::Timestamp,
         trace::TraceParent,
     };
+    use netguard_ledger::{Actor, Command, Import, ImportEntry, NEWEST_VERSION, Request, RequestId};
 
     /// Returns a ledger with one decision, for which there are two reasons.
     fn ledger() -> Ledger {

@@ -3,9 +3,9 @@
 use netguard_core::{
     decision::{Decision, Origin, Proof, SimulationCause, Target},
     kind::Kind,
-    ledger::Ledger,
     policy::{self, Mode, Policy},
 };
+use netguard_ledger::Ledger;
 
 /// Explains an active decision.
 pub(super) fn enforcement_reason(ledger: &Ledger, decision: &Decision) -> String {
@@ -145,12 +145,12 @@ pub(super) mod tests {
     use super::*;
     use netguard_core::{
         decision::{DecisionId, Score, Verb},
-        ledger::{Actor, Command, Request, RequestId},
         net::Protocol,
         subject::Service,
         time::Timestamp,
         trace::TraceParent,
     };
+    use netguard_ledger::{Actor, Command, Request, RequestId};
 
     /// Returns a ledger to which the commands were applied.
     fn ledger(commands: Vec<Command>) -> Ledger {

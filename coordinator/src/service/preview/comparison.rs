@@ -7,11 +7,11 @@ use crate::service::{
 };
 use netguard_core::{
     decision::{Decision, DecisionId, Target},
-    ledger::{AlertCommand, Command, EndedDecision, Ledger, Outcome, PeopleCommand},
     net::Prefix,
     rollout::Rollout,
     time::Timestamp,
 };
+use netguard_ledger::{AlertCommand, Command, EndedDecision, Ledger, Outcome, PeopleCommand};
 use std::collections::BTreeSet;
 
 /// Maximum number of decisions in each list of a preview. [`DecisionList::count`] includes the others.

@@ -3,9 +3,10 @@
 use crate::{
     evidence::flow_summaries::FlowQuery,
     service::{Service, flows::FlowList},
-    wall_clock::now,
 };
-use netguard_core::{decision::Verb, ledger::Ledger, net::Prefix, shard::NodeId, time::Timestamp};
+use netguard_cluster::wall_clock::now;
+use netguard_core::{decision::Verb, net::Prefix, shard::NodeId, time::Timestamp};
+use netguard_ledger::Ledger;
 use netguard_proto::convert::FlowEntry;
 use std::{
     cmp::Reverse,

@@ -4,9 +4,9 @@ use crate::service::{ledger_copy::TriedCommand, policy::write_policy};
 use netguard_core::{
     decision::{Decision, DecisionId, Target, Verb},
     identity::Role,
-    ledger::{AllowEntry, AllowlistEntry, Command, Ledger, Outcome, PeopleCommand},
     net::Prefix,
 };
+use netguard_ledger::{AllowEntry, AllowlistEntry, Command, Ledger, Outcome, PeopleCommand};
 
 /// A change that undoes another one.
 #[derive(Debug, Clone, PartialEq, Eq)]

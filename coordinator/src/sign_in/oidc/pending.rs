@@ -1,7 +1,8 @@
 //! The state of a sign-in while the person is at the provider. The browser stores it in a cookie, so that any coordinator can finish it.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use netguard_core::{people::SecretHash, time::Timestamp};
+use netguard_core::time::Timestamp;
+use netguard_ledger::people::SecretHash;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

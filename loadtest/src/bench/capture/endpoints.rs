@@ -4,7 +4,7 @@
 use super::cpu_time;
 use crate::bench::engine::{mix::Mix, recording::Recording};
 use anyhow::Context;
-use netguard_core::{evidence::MonitoredNetworks, packet::LinkType};
+use netguard_detect::{evidence::MonitoredNetworks, packet::LinkType};
 use rustix::net::{
     AddressFamily, RecvFlags, SendFlags, SocketAddrV4, SocketType, eth, ipproto, recv, sendto, socket,
     sockopt::{Timeout, set_socket_recv_buffer_size_force, set_socket_timeout},
@@ -135,7 +135,7 @@ pub(super) fn read_frames(stop: &AtomicBool) -> anyhow::Result<(u64, Duration)> 
 mod tests {
     use super::*;
     use crate::bench::engine::mix::MixKind;
-    use netguard_core::packet;
+    use netguard_detect::packet;
     use netguard_sensor::{
         capture::Frame,
         pipeline::{ChecksumPolicy, Pipeline, PipelineSettings},

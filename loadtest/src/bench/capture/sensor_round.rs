@@ -5,8 +5,8 @@ use super::{
 };
 use crate::{bench::engine::recording::Recording, world::pair::NamespacePair};
 use anyhow::Context;
-use netguard_core::evidence::MonitoredNetworks;
 use netguard_daemon::metrics::{DropCounters, prometheus_client};
+use netguard_detect::evidence::MonitoredNetworks;
 use netguard_evidence::UplinkUpdate;
 use netguard_sensor::{
     capture::{Capture, CaptureMetrics, CaptureOptions},

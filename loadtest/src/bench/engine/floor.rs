@@ -5,7 +5,7 @@
 
 use super::recording::DelayedFrames;
 use foldhash::quality::FixedState;
-use netguard_core::packet::LinkType;
+use netguard_detect::packet::LinkType;
 use std::hash::BuildHasher;
 
 /// Hashes every five-tuple with a keyed hash. The result depends on all hashes, so that the compiler cannot

@@ -6,7 +6,8 @@
 
 use super::{floor, hash_map::ConversationCounter, recording::Recording};
 use crate::bench::capture::cpu_time;
-use netguard_core::{application::ApplicationLimits, evidence::EvidenceRecord, time::Timestamp};
+use netguard_core::{evidence::EvidenceRecord, time::Timestamp};
+use netguard_detect::application::ApplicationLimits;
 use netguard_sensor::pipeline::{FLUSH_INTERVAL, Pipeline, PipelineSettings};
 use std::{hint::black_box, time::Duration};
 

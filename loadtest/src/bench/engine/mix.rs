@@ -13,11 +13,8 @@ use crate::traffic::{
     fleet::{Fleet, Host},
     frame::{ETHERNET_HEADER_BYTES, Endpoint, SYN, Segment, fill_checksums},
 };
-use netguard_core::{
-    evidence::{MonitoredAddresses, MonitoredNetworks},
-    net::Prefix,
-    packet::LinkType,
-};
+use netguard_core::{evidence::MonitoredAddresses, net::Prefix};
+use netguard_detect::{evidence::MonitoredNetworks, packet::LinkType};
 use netguard_sensor::capture::Frame;
 use pace::Pace;
 use scan::Scan;

@@ -1,7 +1,8 @@
 //! Frames in memory, one record after the other, in a layout like that of a capture ring or a capture file.
 
 use anyhow::Context;
-use netguard_core::{packet::LinkType, time::Timestamp};
+use netguard_core::time::Timestamp;
+use netguard_detect::packet::LinkType;
 use netguard_sensor::capture::{CaptureFile, Checksum, Frame, FrameSource, NextFrame};
 use std::{
     io::{self, Write},

@@ -115,7 +115,7 @@ fn source_address(number: u32) -> Ipv4Addr {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::packet::{self, LinkType};
+    use netguard_detect::packet::{self, LinkType};
     use std::collections::HashSet;
 
     #[test]

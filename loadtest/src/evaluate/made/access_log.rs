@@ -5,14 +5,12 @@ use crate::{
     logs::attacks::log_time,
     traffic::{SentFrame, Traffic},
 };
-use netguard_core::{
-    evidence::EvidenceRecord,
-    judge::Fleet,
-    logs::{AccessFormat, LineContext, LogFacts, LogReader, Program, Standing},
+use netguard_core::{evidence::EvidenceRecord, logs::Program, policy::Policy, subject::Subject};
+use netguard_detect::{
+    logs::{AccessFormat, LineContext, LogFacts, LogReader, Standing},
     packet::{Decoded, LinkType, Transport, decode},
-    policy::Policy,
-    subject::Subject,
 };
+use netguard_judge::Fleet;
 use std::net::IpAddr;
 
 /// Writes the line that nginx would log for each generated request, and judges what the lines show. The

@@ -12,7 +12,8 @@ use crate::traffic::{
     frame::Endpoint,
     tls,
 };
-use netguard_core::{evidence::Fact, kind::Kind::Beacon, outbound::OutboundDetector, policy::Measure};
+use netguard_core::{evidence::Fact, kind::Kind::Beacon, policy::Measure};
+use netguard_detect::outbound::OutboundDetector;
 use std::{net::IpAddr, time::Duration};
 
 const HOUR: u64 = 3_600;

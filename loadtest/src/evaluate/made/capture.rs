@@ -1,7 +1,7 @@
 //! Provides generated traffic to the sensor in the same way as a capture file.
 
 use crate::traffic::{SentFrame, Traffic, Visibility};
-use netguard_core::packet::LinkType;
+use netguard_detect::packet::LinkType;
 use netguard_sensor::capture::{Checksum, Frame, FrameSource, NextFrame};
 use std::convert::Infallible;
 

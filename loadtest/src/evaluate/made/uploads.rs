@@ -15,11 +15,11 @@ use crate::traffic::{
     tls,
 };
 use netguard_core::{
-    baseline::WINDOW as BASELINE_WINDOW,
     evidence::Fact,
     kind::Kind::{Anomaly, DnsTunnel, Exfiltration},
     policy::Measure,
 };
+use netguard_detect::baseline::WINDOW as BASELINE_WINDOW;
 use std::time::Duration;
 
 const DAY: u64 = 86_400;

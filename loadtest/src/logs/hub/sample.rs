@@ -2,9 +2,10 @@
 
 use anyhow::Context;
 use netguard_core::{
-    logs::{AccessFormat, LocalClock, Program, SyslogMessage, read_line},
+    logs::Program,
     time::{CivilTime, Timestamp},
 };
+use netguard_detect::logs::{AccessFormat, LocalClock, SyslogMessage, read_line};
 use netguard_rules::logs::LineInput;
 use serde::Deserialize;
 use std::{

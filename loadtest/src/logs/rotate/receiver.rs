@@ -3,9 +3,9 @@
 
 use anyhow::Context;
 use arc_swap::ArcSwap;
-use netguard_coordinator::{
-    api::authority::Authorities,
-    cluster::setup::{client_identity, own_identities},
+use netguard_cluster::{
+    authority::Authorities,
+    setup::{client_identity, own_identities},
 };
 use netguard_core::identity::Role;
 use netguard_daemon::server;

@@ -1,7 +1,7 @@
 //! Every block that was acknowledged is in the ledger.
 
 use crate::simulate::workload::History;
-use netguard_core::ledger::Ledger;
+use netguard_ledger::Ledger;
 
 /// Minimum number of acknowledged blocks for a meaningful check.
 const LEAST_BLOCKS: usize = 5;

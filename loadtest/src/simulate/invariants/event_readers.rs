@@ -2,13 +2,16 @@
 //! decision is an event.
 
 use crate::simulate::cluster::Cluster;
-use netguard_coordinator::events::{Cursor, EventStream, WatchedEvent};
+use netguard_coordinator::{
+    events::{EventStream, WatchedEvent},
+    history::Cursor,
+};
 use netguard_core::{
     decision::DecisionId,
     event::{Event, EventId},
-    ledger::Ledger,
     shard::NodeId,
 };
+use netguard_ledger::Ledger;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,

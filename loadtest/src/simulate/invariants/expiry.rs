@@ -2,7 +2,8 @@
 //! found by the check of acknowledged writes.
 
 use crate::simulate::workload::History;
-use netguard_core::{decision::DecisionId, ledger::Ledger};
+use netguard_core::decision::DecisionId;
+use netguard_ledger::Ledger;
 
 /// Returns the decisions whose time is over but which are still in the ledger.
 pub(in crate::simulate) fn overdue(history: &History, ledger: &Ledger) -> Vec<DecisionId> {

@@ -3,11 +3,11 @@
 use crate::simulate::cluster::Cluster;
 use netguard_core::{
     decision::{DecisionId, Verb},
-    ledger::{Actor, Command},
     net::Prefix,
     shard::NodeId,
     trace::TraceParent,
 };
+use netguard_ledger::{Actor, Command};
 use std::net::Ipv4Addr;
 use tokio::sync::oneshot;
 

@@ -1,7 +1,7 @@
 //! A command takes effect once, also if it arrives several times: the audit trail has it once.
 
 use crate::simulate::workload::History;
-use netguard_core::ledger::Ledger;
+use netguard_ledger::Ledger;
 use std::collections::BTreeSet;
 
 pub(in crate::simulate) fn check(history: &History, ledger: &Ledger) -> Result<(), String> {

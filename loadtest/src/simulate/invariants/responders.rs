@@ -4,9 +4,9 @@
 use crate::simulate::cluster::Cluster;
 use netguard_core::{
     decision::{Target, Verb},
-    ledger::{Change, Entry, Ledger, SetDigest},
     rollout::{Hold, RolloutId},
 };
+use netguard_ledger::{Change, Entry, Ledger, SetDigest};
 use netguard_proto::{
     convert::{self, ConvertError},
     v1::{self, push::Of},

@@ -1,13 +1,13 @@
 //! Generates valid values of the types that are sent between programs.
 
 use netguard_core::{
+    change::{Change, Entry},
     decision::{Decision, DecisionId, Origin, Proof, Score, ScorePart, SimulationCause, Target, Verb},
     evidence::{
         Distinct, EvidenceRecord, Fact, FactCounters, LoadShare, LogSummary, LoginShape, MatchCell,
         PacketPattern, RuleMatches,
     },
     kind::Kind,
-    ledger::{Change, Entry},
     net::{NeverBlockEntry, Prefix, Protocol},
     rollout::{CanaryReport, Hold, RolloutId},
     signature::{Flood, LengthRange, Packets, Signature},

@@ -4,10 +4,11 @@ use super::{Cluster, Service, caller};
 use netguard_core::{
     alert::{AlertChange, AlertNews, Basis, Concern, MessageResult, Route, Sighting},
     event::Severity,
-    ledger::{Actor, AlertCommand, BegunMessage, Command, Ledger, Outcome, RelayCommand, Request, RequestId},
+    request_id::RequestId,
     time::Timestamp,
     trace::TraceParent,
 };
+use netguard_ledger::{Actor, AlertCommand, BegunMessage, Command, Ledger, Outcome, RelayCommand, Request};
 use netguard_proto::{
     convert::{message_severity, write_alert_sent, write_sent_message},
     v1::{self, alert_service_server::AlertService},

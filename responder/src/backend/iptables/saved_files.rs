@@ -10,7 +10,7 @@ use super::{
     saved_table::{parse_rule, words},
     sets::PREFIX,
 };
-use crate::backend::replace;
+use netguard_daemon::replace;
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -131,7 +131,7 @@ pub(crate) fn remove_references(path: &Path) -> io::Result<bool> {
     if after == before {
         return Ok(false);
     }
-    replace::file(&path, &after, found.permissions().mode() & 0o7777)?;
+    replace::foreign_file(&path, &after, found.permissions().mode() & 0o7777)?;
     Ok(true)
 }
 

@@ -4,7 +4,8 @@
 //! executable, note its previous mode, and restore that when we remove our lines.
 
 use super::{block, configuration};
-use crate::backend::{BackendError, replace};
+use crate::backend::BackendError;
+use netguard_daemon::replace;
 use std::{
     fs, io,
     os::unix::fs::{MetadataExt as _, PermissionsExt as _},
@@ -70,7 +71,7 @@ impl Hook {
             .map_err(unexpected)?;
         let executable = mode.unwrap_or(0o640) | 0o100;
         let repaired = (text.as_deref() != Some(&after) || mode != Some(executable)).then(|| {
-            replace::file(&path, after.as_bytes(), executable)
+            replace::foreign_file(&path, after.as_bytes(), executable)
                 .map(|()| format!("our lines in {} were missing or altered", path.display()))
                 .map_err(|source| BackendError::File { path: path.clone(), source })
         });
@@ -90,7 +91,7 @@ impl Hook {
             fs::remove_file(&path)
         } else {
             let before = note.strip_prefix("mode ").and_then(|octal| u32::from_str_radix(octal, 8).ok());
-            replace::file(&path, rest.as_bytes(), before.unwrap_or(mode) & 0o777)
+            replace::foreign_file(&path, rest.as_bytes(), before.unwrap_or(mode) & 0o777)
         };
         self.checked = None;
         done.map_err(|source| BackendError::File { path, source })
@@ -130,11 +131,13 @@ impl Hook {
     /// loading its rules.
     fn commands(&self) -> String {
         let responder = self.responder.as_deref().unwrap_or(Path::new("netguard-responder"));
+        // `netguard` contains all programs, and has to be given the name of one.
+        let role = if responder.ends_with("netguard") { " responder" } else { "" };
         let (responder, state_dir) = (shell_quoted(responder), shell_quoted(&self.state_dir));
         format!(
             "# Written by netguard-responder; `netguard-responder flush` removes it.\n\
              if [ \"$1\" = start ] && [ -x {responder} ]; then\n    \
-             timeout {HOOK_SECONDS} {responder} restore --backend ufw --data-dir {state_dir} || true\n\
+             timeout {HOOK_SECONDS} {responder}{role} restore --backend ufw --data-dir {state_dir} || true\n\
              fi\n"
         )
     }
@@ -215,5 +218,11 @@ mod tests {
             hook(root.path()).ufw_is_enabled(),
             Err(BackendError::ProgramMissing { program: "ufw", .. })
         ));
+    }
+
+    #[test]
+    fn the_program_with_all_roles_is_called_as_the_responder() {
+        let commands = Hook::new(Path::new("/data")).with_responder(Path::new("/bin/netguard")).commands();
+        assert!(commands.contains("'/bin/netguard' responder restore --backend ufw"), "{commands}");
     }
 }

@@ -7,7 +7,7 @@ use super::{
     expression::{Condition, Direction, Family, Network, Node, Primitive},
     op, step,
 };
-use netguard_core::packet::LinkType;
+use netguard_detect::packet::LinkType;
 use std::net::IpAddr;
 
 const TCP: u8 = 6;

@@ -3,7 +3,7 @@
 //! frame is accepted, also if the program cannot find its ports (later fragments, VLAN tags within the frame).
 
 use super::{Instruction, branch, length, op, step};
-use netguard_core::packet::LinkType;
+use netguard_detect::packet::LinkType;
 use std::net::{IpAddr, SocketAddr};
 
 /// Maximum number of coordinators to leave out. Classic BPF allows 4,096 instructions, and a coordinator takes up to 26.

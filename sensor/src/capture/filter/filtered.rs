@@ -2,7 +2,8 @@
 
 use super::{Filter, FilterError, Matcher};
 use crate::frame::{Frame, FrameSource, NextFrame};
-use netguard_core::{packet::LinkType, time::Timestamp};
+use netguard_core::time::Timestamp;
+use netguard_detect::packet::LinkType;
 
 /// Link types whose compiled filter is kept. A file may name any number of them.
 const MAX_LINKS: usize = 64;

@@ -1,6 +1,6 @@
 //! Determines the link type of an interface from its hardware type (`ARPHRD_…` in linux/if_arp.h).
 
-use netguard_core::packet::LinkType;
+use netguard_detect::packet::LinkType;
 use std::fs;
 
 /// Hardware types with Ethernet frames: Ethernet itself, and the loopback interface.

@@ -2,7 +2,7 @@
 
 use super::hardware::{hardware_name, link_type_of};
 use crate::capture::{FilterError, SelectionError};
-use netguard_core::packet::LinkType;
+use netguard_detect::packet::LinkType;
 use pnet_datalink::NetworkInterface;
 use std::io::{self, ErrorKind};
 

@@ -17,7 +17,8 @@ use crate::{
     frame::{Checksum, Frame, FrameSource, NextFrame},
 };
 use block::{BrokenBlock, PacketCursor, is_full};
-use netguard_core::{packet::LinkType, time::Timestamp};
+use netguard_core::time::Timestamp;
+use netguard_detect::packet::LinkType;
 use netguard_evidence::{now, wall_micros};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use sockets::Lease;

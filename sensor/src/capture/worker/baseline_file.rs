@@ -3,11 +3,10 @@
 //! Each worker has a file of its own, since it knows its share of the flows only. With another number of workers the
 //! shares differ, and learning starts again.
 
-use netguard_client::ownership::give_to_directory_owner;
+use netguard_daemon::replace;
 use std::{
-    fs::{self, File},
-    io::{self, Read as _, Write as _},
-    os::unix::fs::OpenOptionsExt as _,
+    fs::File,
+    io::{self, Read as _},
     path::{Path, PathBuf},
 };
 
@@ -62,21 +61,16 @@ impl BaselineFile {
     }
 
     fn write(&self, encoded: &[u8]) -> io::Result<()> {
-        let new = self.0.with_extension("new");
         // Only the owner may read the peers of this host.
-        let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-        // Otherwise the service could not read what a sensor has stored that root started by hand.
-        give_to_directory_owner(&file, self.0.parent().unwrap_or(&self.0))?;
-        file.write_all(encoded)?;
-        file.sync_all()?;
-        fs::rename(&new, &self.0)
+        replace::file(&self.0, encoded, 0o600)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::baseline::{BaselineLimits, Baselines};
+    use netguard_detect::baseline::{BaselineLimits, Baselines};
+    use std::fs;
 
     /// tests/fixtures/ has a directory for each format, written by a release that used it (`scripts/stored-data.sh`).
     #[test]

@@ -11,7 +11,8 @@
 
 use crate::frame::Frame;
 use foldhash::quality::FixedState;
-use netguard_core::{packet::LinkType, time::Timestamp};
+use netguard_core::time::Timestamp;
+use netguard_detect::packet::LinkType;
 use std::{
     hash::{BuildHasher as _, Hasher as _},
     time::Duration,

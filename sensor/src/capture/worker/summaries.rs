@@ -1,11 +1,11 @@
 //! Summarises the flows of one capture thread by conversation, for the coordinators.
 
-use netguard_core::{
+use netguard_core::{conversations::ConversationWindow, time::Timestamp};
+use netguard_detect::{
     application::ApplicationProtocol,
-    conversations::{ConversationLimits, ConversationWindow, Conversations},
+    conversations::{ConversationLimits, Conversations},
     evidence::MonitoredNetworks,
     flow::FlowSummary,
-    time::Timestamp,
 };
 use netguard_evidence::{MAX_CONVERSATIONS, SUMMARY_WINDOW};
 

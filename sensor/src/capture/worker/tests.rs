@@ -2,11 +2,12 @@
 
 use super::*;
 use crate::{frame::Frame, pipeline::PipelineSettings};
-use netguard_core::{flow::FlowLimits, packet::LinkType, subject::Subject};
+use netguard_core::subject::Subject;
 use netguard_daemon::metrics::{
     DropCounters,
     prometheus_client::{encoding::text::encode, registry::Registry},
 };
+use netguard_detect::{flow::FlowLimits, packet::LinkType};
 use std::net::{IpAddr, Ipv4Addr};
 
 fn records(subjects: std::ops::Range<u32>) -> Vec<EvidenceRecord> {

@@ -10,8 +10,9 @@ use anyhow::Context as _;
 use flate2::read::MultiGzDecoder;
 use netguard_core::{
     escape::one_line,
-    logs::{AccessFormat, KnownLine, LineContext, LogFact, LogFacts, Program, SyslogMessage},
+    logs::{KnownLine, Program},
 };
+use netguard_detect::logs::{AccessFormat, LineContext, LogFact, LogFacts, SyslogMessage};
 use netguard_rules::logs::{ExplainedLine, LineInput, LogMatch, LogRuleEngine};
 use std::{
     collections::BTreeSet,

@@ -7,7 +7,8 @@
 //! counts only if it fits a recent connection that may be a login without success.
 
 use crate::logs::{Author, Connection, Witness};
-use netguard_core::{logs::Standing, time::Timestamp};
+use netguard_core::time::Timestamp;
+use netguard_detect::logs::Standing;
 use std::{net::IpAddr, time::Duration};
 
 /// Time that a client may take to log in. OpenSSH ends a login after two minutes.
@@ -62,7 +63,8 @@ impl Attribution {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{net::Protocol, packet::FiveTuple};
+    use netguard_core::net::Protocol;
+    use netguard_detect::packet::FiveTuple;
 
     const NOW: Timestamp = Timestamp::from_secs(1_800_000_000);
     const LOGIN_PORT: u16 = 40_000;

@@ -3,12 +3,8 @@
 use super::line_time::LineTime;
 use crate::logs::{Author, Log};
 use bytes::Bytes;
-use netguard_core::{
-    evidence::EvidenceRecord,
-    kind::RuleId,
-    logs::{LogFact, Standing},
-    time::Timestamp,
-};
+use netguard_core::{evidence::EvidenceRecord, kind::RuleId, time::Timestamp};
+use netguard_detect::logs::{LogFact, Standing};
 use std::{
     net::{IpAddr, Ipv4Addr},
     sync::Arc,

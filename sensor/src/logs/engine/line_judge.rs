@@ -24,11 +24,12 @@ use netguard_core::{
     decision::Proof,
     evidence::{EvidenceRecord, LogSummary},
     kind::RuleId,
-    logs::{KnownLine, LineContext, LogFact, LogFacts, LogFinding, Program, Standing},
+    logs::{KnownLine, Program},
     subject::{Subject, SubjectName},
     time::Timestamp,
 };
 use netguard_daemon::metrics::DropCounters;
+use netguard_detect::logs::{LineContext, LogFact, LogFacts, LogFinding, Standing};
 use netguard_evidence::{MAX_LOG_HOSTS, now};
 use netguard_rules::logs::{LineInput, LogMatch, LogRuleEngine};
 use std::{collections::BTreeMap, net::IpAddr, path::PathBuf, sync::Arc, time::Instant};

@@ -7,8 +7,9 @@ mod scene;
 
 use super::LogEngine;
 use crate::logs::{Author, Line, LineBatch, LineSink, LogMetrics, NewLog, PositionMark};
-use netguard_core::{logs::AccessFormat, net::Prefix};
+use netguard_core::net::Prefix;
 use netguard_daemon::metrics::DropCounters;
+use netguard_detect::logs::AccessFormat;
 use netguard_evidence::{MAX_LOG_HOSTS, now};
 use netguard_proto::v1;
 use prost::Message as _;

@@ -4,9 +4,10 @@
 
 use crate::logs::Log;
 use netguard_core::{
-    logs::{KnownLine, LogReader, LoggedRequest, Program},
+    logs::{KnownLine, LoggedRequest, Program},
     time::Timestamp,
 };
+use netguard_detect::logs::LogReader;
 use std::{
     fs::File,
     io::{self, Read as _, Seek as _, SeekFrom},

@@ -26,11 +26,11 @@ use super::{
     network::{Tls, serve},
 };
 use crate::logs::{ForwardListen, NewLog};
-use netguard_core::logs::AccessFormat;
 use netguard_daemon::{
     drain::Drain,
     server::{Connections, Limits},
 };
+use netguard_detect::logs::AccessFormat;
 use server::Server;
 use std::{io, net::SocketAddr, sync::Arc};
 use tokio::net::UdpSocket;

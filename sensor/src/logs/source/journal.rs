@@ -19,8 +19,9 @@ use crate::logs::{
     position::{LogPosition, PositionMark, Positions},
     registry::{Log, NewLog},
 };
-use netguard_core::logs::{AccessFormat, Program};
+use netguard_core::logs::Program;
 use netguard_daemon::backoff::Backoff;
+use netguard_detect::logs::AccessFormat;
 use netguard_evidence::now;
 use reader::{JournalReader, Start};
 use std::{io, process::ExitStatus, sync::Arc, time::Duration};

@@ -11,11 +11,12 @@ use super::{
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use memchr::memchr;
-use netguard_core::{logs::LocalClock, time::Timestamp};
+use netguard_core::time::Timestamp;
 use netguard_daemon::{
     drain::Drain,
     server::{Connection, Connections, HandshakeError},
 };
+use netguard_detect::logs::LocalClock;
 use rustls::ServerConfig;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -200,7 +201,7 @@ pub(super) mod testing {
 mod tests {
     use super::{testing::sink, *};
     use crate::logs::NewLog;
-    use netguard_core::logs::AccessFormat;
+    use netguard_detect::logs::AccessFormat;
 
     #[tokio::test]
     async fn a_message_becomes_one_line_with_a_plausible_time() {

@@ -20,12 +20,12 @@ use super::{
     network::{NetworkLines, Received, Tls, serve},
 };
 use bytes::Bytes;
-use netguard_core::logs::{AccessFormat, LocalClock, SyslogMessage};
 use netguard_daemon::{
     drain::Drain,
     metrics::DropCounters,
     server::{Connection, Connections, Limits},
 };
+use netguard_detect::logs::{AccessFormat, LocalClock, SyslogMessage};
 use socket2::{Domain, Protocol, Socket, Type};
 use std::{
     io::{self, ErrorKind},

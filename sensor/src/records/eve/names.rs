@@ -146,7 +146,7 @@ mod tests {
 
     #[test]
     fn application_protocols_have_the_names_of_suricata() {
-        use netguard_core::application::ApplicationProtocol;
+        use netguard_detect::application::ApplicationProtocol;
         for (service, protocol, name) in [
             (ApplicationProtocol::Postgresql, Protocol::TCP, "pgsql"),
             (ApplicationProtocol::Isakmp, Protocol::UDP, "ike"),

@@ -6,10 +6,8 @@ use super::{
     names::{app_proto, record_type},
 };
 use crate::records::{RecordContext, time::eve_time};
-use netguard_core::{
-    application::{ArpClaim, Dhcp, Dns, Fields, Http, Ssh, Text, Tls, Transaction},
-    net::Protocol,
-};
+use netguard_core::net::Protocol;
+use netguard_detect::application::{ArpClaim, Dhcp, Dns, Fields, Http, Ssh, Text, Tls, Transaction};
 use serde_json::{Map, Value, json};
 
 /// Formats a transaction as an event.

@@ -6,11 +6,13 @@ use super::*;
 use netguard_core::{
     decision::{DecisionId, Target, Verb},
     identity::{Role, SpiffeId},
-    ledger::{Actor, Change, Command, Entry, NeverBlockList, Request, RequestId, SetDigest, TokenId},
     net::{NeverBlockEntry, Prefix},
     rollout::{Hold, RolloutId},
     time::Timestamp,
     trace::TraceParent,
+};
+use netguard_ledger::{
+    Actor, Change, Command, Entry, NeverBlockList, Request, RequestId, SetDigest, TokenId,
 };
 use netguard_proto::{convert, v1};
 use proptest::prelude::*;

@@ -1,16 +1,16 @@
 //! Simulated sensors and responders that use the real protocol.
 
 use super::cluster::{Cluster, IDENTITY, TIMEOUT};
-use crate::wall_clock::now;
+use netguard_cluster::wall_clock::now;
 use netguard_core::{
     decision::{Target, Verb},
     evidence::{EvidenceRecord, Fact},
-    ledger::{Change, Entry, SetDigest},
     rollout::{Hold, RolloutId},
     subject::Subject,
     time::Timestamp,
     trace::TraceParent,
 };
+use netguard_ledger::{Change, Entry, SetDigest};
 use netguard_proto::{
     convert::{self, Batch, Hello},
     v1::{

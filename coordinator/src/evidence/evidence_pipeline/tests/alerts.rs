@@ -5,9 +5,9 @@ use netguard_core::{
     alert::{Alert, SilenceMatch},
     decision::Score,
     event::Severity,
-    ledger::{AlertCommand, Command, Detection},
     time::Timestamp,
 };
+use netguard_ledger::{AlertCommand, Command, Detection};
 
 /// Returns an alert of this kind as a node knows it, once it is as expected.
 async fn alert(cluster: &Cluster, node: u64, kind: &str, is_expected: impl Fn(&Alert) -> bool) -> Alert {

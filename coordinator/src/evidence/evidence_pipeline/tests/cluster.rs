@@ -2,30 +2,28 @@
 //! consensus have a cluster of their own, whose nodes run without pipelines, and end like crashed processes.
 
 use crate::{
-    api::{
-        authorise::Caller,
-        authority::{Authorities, server_identities},
-    },
-    cluster::{
-        raft::{
-            Consensus, IdentityDialer, MachineClock, MembershipError, ProposeError, RaftSettings, Timing,
-            test_network::TestNetwork,
-        },
-        store::StoreKind,
-    },
+    caller::Caller,
     evidence::{archive::ArchiveConfig, evidence_pipeline::EvidencePipeline},
     history::{History, HistoryConfig},
 };
 use arc_swap::ArcSwap;
+use netguard_cluster::{
+    authority::{Authorities, server_identities},
+    raft::{
+        Consensus, IdentityDialer, MachineClock, MembershipError, ProposeError, RaftSettings, Timing,
+        test_network::TestNetwork,
+    },
+    store::StoreKind,
+};
 use netguard_core::{
     decision::Decision,
     identity::{Role, SpiffeId},
-    ledger::{Actor, Applied, Command, Outcome, RequestId, TokenId},
     policy::{Mode, Policy},
     time::Timestamp,
     trace::TraceParent,
 };
 use netguard_daemon::{crypto, identity::Identity, metrics::Metrics, server};
+use netguard_ledger::{Actor, Applied, Command, Outcome, RequestId, TokenId};
 pub(super) use netguard_testkit::waiting::until;
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 use tempfile::TempDir;

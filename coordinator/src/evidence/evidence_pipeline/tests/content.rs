@@ -8,10 +8,10 @@ use netguard_core::{
     content::{Bundle, ContentDigest, WEB_PATTERNS},
     identity::Role,
     kind::Kind,
-    ledger::{Command, ContentCommand, ContentState},
     policy::{CanarySettings, Mode, Policy},
 };
 use netguard_daemon::blobs::BlobId;
+use netguard_ledger::{Command, ContentCommand, ContentState};
 use netguard_proto::{
     convert::Hello,
     v1::{self, content_service_client::ContentServiceClient, sensor_instruction, sensor_message},

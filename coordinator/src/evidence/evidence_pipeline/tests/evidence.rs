@@ -4,24 +4,22 @@ use super::{
     agents::{Responder, Sensor, hello, scan},
     cluster::{Cluster, until},
 };
-use crate::{
-    evidence::{
-        policy_preview::{PolicyPreview, PreviewRequest},
-        routing::SubBatch,
-    },
-    wall_clock::now,
+use crate::evidence::{
+    policy_preview::{PolicyPreview, PreviewRequest},
+    routing::SubBatch,
 };
+use netguard_cluster::wall_clock::now;
 use netguard_core::{
     decision::{Origin, Target, Verb},
     evidence::{EvidenceRecord, Fact},
     kind::Kind,
-    ledger::Command,
     net::{Prefix, Protocol},
     shard,
     subject::{Service, Subject},
     time::Timestamp,
     trace::TraceParent,
 };
+use netguard_ledger::Command;
 use netguard_proto::v1;
 use std::{
     collections::BTreeSet,

@@ -5,16 +5,16 @@ use super::{
     cluster::{Cluster, until},
     evidence::owned_by,
 };
-use crate::wall_clock::now;
+use netguard_cluster::wall_clock::now;
 use netguard_core::{
     decision::{DecisionId, Proof, Target, Verb},
     evidence::{EvidenceRecord, Fact},
     kind::Kind,
-    ledger::Command,
     net::Prefix,
     shard,
     subject::Subject,
 };
+use netguard_ledger::Command;
 use std::net::IpAddr;
 use tokio::task::JoinSet;
 use tonic::Code;

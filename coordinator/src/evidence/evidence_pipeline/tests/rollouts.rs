@@ -7,10 +7,10 @@ use super::{
 use netguard_core::{
     decision::{DecisionId, Verb},
     identity::Role,
-    ledger::{Command, EndReason},
     policy::{CanarySettings, Mode, Policy},
     rollout::{Rollout, RolloutId, RolloutState},
 };
+use netguard_ledger::{Command, EndReason};
 use netguard_proto::v1;
 
 const FIRST: RolloutId = RolloutId(1);

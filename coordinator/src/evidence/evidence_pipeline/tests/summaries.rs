@@ -4,7 +4,8 @@ use super::{
     agents::Sensor,
     cluster::{Cluster, until},
 };
-use crate::{evidence::flow_summaries::FlowQuery, wall_clock::now};
+use crate::evidence::flow_summaries::FlowQuery;
+use netguard_cluster::wall_clock::now;
 use netguard_core::{conversations::ConversationTotals, net::Protocol};
 use netguard_proto::{
     convert::FlowEntry,

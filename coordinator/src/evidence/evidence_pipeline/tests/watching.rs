@@ -5,16 +5,14 @@ use super::{
     cluster::{Cluster, TIMEOUT, until},
     evidence::owned_by,
 };
-use crate::{
-    cluster::raft::Timing,
-    events::{EventStream, WatchedEvent},
-};
+use crate::events::{EventStream, WatchedEvent};
+use netguard_cluster::raft::Timing;
 use netguard_core::{
     decision::{DecisionId, Verb},
     event::Event,
     identity::Role,
-    ledger::Command,
 };
+use netguard_ledger::Command;
 use netguard_proto::{convert, v1};
 use prometheus_client::{encoding::text, registry::Registry};
 use serde_json::Value;
@@ -139,7 +137,7 @@ async fn events_show_a_decision_from_the_scan_to_the_kernel() {
     responder.until_digest().await;
     let report = |revision| v1::EnforcementReport {
         effective_revision: revision,
-        effective_at: crate::wall_clock::now().as_micros(),
+        effective_at: netguard_cluster::wall_clock::now().as_micros(),
         backend: "memory".into(),
         ..v1::EnforcementReport::default()
     };
@@ -253,7 +251,7 @@ async fn conditions_of_a_sensor_are_events_when_they_begin_and_end() {
     };
     let batch = |sequence, conditions: &[&str]| v1::EvidenceBatch {
         sequence,
-        cut_at: crate::wall_clock::now().as_micros(),
+        cut_at: netguard_cluster::wall_clock::now().as_micros(),
         conditions: conditions.iter().map(|name| (*name).to_owned()).collect(),
         ..v1::EvidenceBatch::default()
     };

@@ -7,8 +7,8 @@ use crate::{
         ingest::{clock::ClockOffset, filter::UNREADABLE_BATCH_ERRORS, sequence::SequenceStep},
         routing::SubBatch,
     },
-    wall_clock::now,
 };
+use netguard_cluster::wall_clock::now;
 use netguard_core::{
     event::{AgentConnection, AgentEvent},
     identity::Role,

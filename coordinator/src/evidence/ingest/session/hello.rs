@@ -7,7 +7,7 @@ use super::{
     window::PendingWindow,
 };
 use crate::{
-    api::authorise::Caller,
+    caller::Caller,
     enforcement::agents::ConnectingAgent,
     evidence::{
         flow_summaries::{ByteBudget, FlowSummaries},
@@ -20,7 +20,8 @@ use crate::{
         },
     },
 };
-use netguard_core::{event::AgentEvent, identity::Role, ledger::ReportedNetworks, net::canonical};
+use netguard_core::{event::AgentEvent, identity::Role, net::canonical};
+use netguard_ledger::ReportedNetworks;
 use netguard_proto::{
     convert::Hello,
     ingest::{Of, SensorMessage},

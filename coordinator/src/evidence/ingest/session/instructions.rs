@@ -2,14 +2,12 @@
 
 use super::{Outbound, window::PendingBatch};
 use crate::{
-    cluster::raft::ClusterView,
     content::ContentHub,
     enforcement::agents::Connection,
-    evidence::{
-        pipeline_metrics::PipelineMetrics,
-        routing::{Router, all_accepted},
-    },
+    evidence::routing::{Router, all_accepted},
+    pipeline_metrics::PipelineMetrics,
 };
+use netguard_cluster::raft::ClusterView;
 use netguard_proto::v1::{self, sensor_instruction};
 use std::sync::Arc;
 use tokio::sync::{mpsc, watch};

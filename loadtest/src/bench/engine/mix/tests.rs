@@ -1,5 +1,5 @@
 use super::*;
-use netguard_core::packet::{self, Transport};
+use netguard_detect::packet::{self, Transport};
 use std::{
     collections::{HashMap, HashSet},
     net::IpAddr,
@@ -61,7 +61,7 @@ fn packets_are_distributed_as_documented() {
 
 #[test]
 fn ordinary_traffic_consists_of_complete_conversations() {
-    use netguard_core::flow::{FlowEvent, FlowLimits, FlowSummary, FlowTable, Observation, Sink};
+    use netguard_detect::flow::{FlowEvent, FlowLimits, FlowSummary, FlowTable, Observation, Sink};
     #[derive(Default)]
     struct Seen {
         handshakes: usize,

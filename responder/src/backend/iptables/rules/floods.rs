@@ -12,8 +12,7 @@ use crate::backend::{
     limits::{CONNECTION_BURST, CONNECTIONS_PER_SOURCE, ICMP_BURST, ICMP_PER_HOST, ICMP_PER_SOURCE},
 };
 use netguard_core::{
-    flow::{ANSWERING_PORTS, FIRST_USER_PORT, REFLECTING_PORTS},
-    net::Protocol,
+    net::{ANSWERING_PORTS, FIRST_USER_PORT, Protocol, REFLECTING_PORTS},
     signature::{LengthRange, Packets, Signature},
 };
 

@@ -20,7 +20,7 @@ use crate::backend::{
     nftables::sets::Set,
 };
 use netguard_core::{
-    flow::{ANSWERING_PORTS, FIRST_USER_PORT, REFLECTING_PORTS},
+    net::{ANSWERING_PORTS, FIRST_USER_PORT, REFLECTING_PORTS},
     signature::{LengthRange, Packets, Signature},
 };
 

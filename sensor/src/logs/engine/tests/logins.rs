@@ -2,13 +2,9 @@
 
 use super::scene::{ATTACKER, CUSTOMER, CUSTOMERS_PORT, Scene, blocked, decide, guesses};
 use crate::logs::{Author, Line};
-use netguard_core::{
-    judge::{Arrival, Fleet, Judge},
-    policy::Policy,
-    subject::Subject,
-    trace::TraceParent,
-};
+use netguard_core::{policy::Policy, subject::Subject, trace::TraceParent};
 use netguard_evidence::now;
+use netguard_judge::{Arrival, Fleet, Judge};
 use std::time::Duration;
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::scene::{ATTACKER, CUSTOMER, LISTED_PROXY, Scene, blocked, requests};
 use crate::logs::{Author, Line, NewLog};
-use netguard_core::logs::AccessFormat;
+use netguard_detect::logs::AccessFormat;
 use netguard_evidence::now;
 use std::time::Duration;
 

@@ -10,15 +10,14 @@ use crate::{
 use netguard_core::{
     decision::{Target, Verb},
     evidence::{EvidenceRecord, MonitoredAddresses},
-    judge::{Arrival, Fleet, Judge},
-    logs::AccessFormat,
     net::{Prefix, Protocol},
-    packet::FiveTuple,
     policy::{Mode, Policy},
     trace::TraceParent,
 };
 use netguard_daemon::metrics::DropCounters;
+use netguard_detect::{logs::AccessFormat, packet::FiveTuple};
 use netguard_evidence::{EvidenceQueue, UplinkUpdate, WatchedInterfaces, now};
+use netguard_judge::{Arrival, Fleet, Judge};
 use std::{path::Path, sync::Arc};
 use tokio::sync::{mpsc, watch};
 

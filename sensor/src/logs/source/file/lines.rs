@@ -7,7 +7,8 @@ use crate::logs::{
     registry::Log,
 };
 use bytes::Bytes;
-use netguard_core::logs::{LocalClock, Program, SyslogMessage, error_log_time};
+use netguard_core::logs::Program;
+use netguard_detect::logs::{LocalClock, SyslogMessage, error_log_time};
 use std::{collections::HashMap, sync::Arc};
 
 /// Most names of programs that are stored. A host has fewer, unless a user invents some.
@@ -89,8 +90,8 @@ mod tests {
         metrics::LogMetrics,
         registry::{Logs, NewLog},
     };
-    use netguard_core::logs::AccessFormat;
     use netguard_daemon::metrics::DropCounters;
+    use netguard_detect::logs::AccessFormat;
 
     fn line_of(program: &str, text: &'static str) -> Line {
         let metrics = LogMetrics::new(DropCounters::unregistered());

@@ -11,7 +11,7 @@ use crate::logs::{
     source::network::{NetworkLines, Received},
 };
 use bytes::Bytes;
-use netguard_core::logs::{LocalClock, SyslogMessage};
+use netguard_detect::logs::{LocalClock, SyslogMessage};
 use std::borrow::Cow;
 
 /// Tags for the files of syslog, whose lines have its header.

@@ -136,9 +136,10 @@ mod tests {
         testing::{array, map, text},
     };
     use netguard_core::{
-        logs::{AccessFormat, KnownLine, Program, read_line},
+        logs::{KnownLine, Program},
         time::parse_eve_time,
     };
+    use netguard_detect::logs::{AccessFormat, read_line};
 
     fn read(record: &[(&str, Vec<u8>)], check: impl FnOnce(LoggedRecord<'_>)) {
         let message = array(&[text("tag"), vec![1], map(record)]);

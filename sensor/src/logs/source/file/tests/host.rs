@@ -11,8 +11,9 @@ use crate::logs::{
     registry::{LogReport, Logs, NewLog},
 };
 use flate2::{Compression, write::GzEncoder};
-use netguard_core::{logs::AccessFormat, time::Timestamp};
+use netguard_core::time::Timestamp;
 use netguard_daemon::metrics::DropCounters;
+use netguard_detect::logs::AccessFormat;
 use std::{
     fs::{self, File},
     io::{Read as _, Write as _},

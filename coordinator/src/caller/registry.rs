@@ -1,0 +1,150 @@
+//! What authorisation needs to know of the replicated registry.
+
+use super::{CertificateDetails, RenewedAgents, UnknownCertificates, shared_wait::SharedWait};
+use netguard_cluster::{authority::NextAuthorities, key_ring::KeyRing, raft::Consensus};
+use netguard_core::{
+    identity::{Role, SpiffeId},
+    time::Timestamp,
+};
+use netguard_ledger::people::{SecretHash, SignedIn};
+use std::{future::Future, pin::Pin, sync::Arc, time::Duration};
+use tokio::sync::Semaphore;
+
+/// Whether an identity is enrolled or revoked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EnrolmentStatus {
+    Enrolled,
+    Revoked,
+    Unknown,
+}
+
+impl EnrolmentStatus {
+    /// Whether an identity with this status and `role` may make calls. Sensors, responders, relays, consoles and
+    /// bouncers are registered when they enrol. Admins and coordinators get their certificates from a host that has the CA, and are
+    /// registered only once revoked.
+    #[must_use]
+    pub const fn may_act(self, role: Role) -> bool {
+        match (self, role) {
+            (Self::Enrolled, _) => true,
+            (Self::Revoked, _)
+            | (Self::Unknown, Role::Sensor | Role::Responder | Role::Relay | Role::Bouncer | Role::Console) => {
+                false
+            }
+            (
+                Self::Unknown,
+                Role::Coordinator | Role::AdminViewer | Role::AdminOperator | Role::AdminOwner,
+            ) => true,
+        }
+    }
+}
+
+/// The part of the replicated registry that authorisation needs.
+pub trait Registry: Send + Sync + 'static {
+    fn cluster(&self) -> String;
+
+    fn enrolment_status(&self, role: Role, id: &str) -> EnrolmentStatus;
+
+    /// Returns whether an identity that may act can use this certificate.
+    fn accepts_certificate(&self, _identity: &SpiffeId, _certificate: &CertificateDetails) -> bool {
+        true
+    }
+
+    /// Returns who acts with the secret of a session or API token, if it is valid.
+    fn signed_in(&self, secret: &SecretHash, now: Timestamp) -> Option<SignedIn>;
+
+    /// Waits, for a limited time, until everything acknowledged so far is applied here. An agent may enrol, or a person
+    /// sign in, at one coordinator and then call another one that has not applied this yet.
+    fn catch_up(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
+}
+
+/// How long a caller waits for the registry to catch up, and how many callers may wait at the same time. They share their requests to
+/// the leader, since anybody can open a console with a made-up session.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
+const MAX_CATCHING_UP: usize = 16;
+
+/// The registry in the ledger of this node.
+#[derive(Debug)]
+pub struct LedgerRegistry {
+    consensus: Consensus,
+    cluster: String,
+    catching_up: Semaphore,
+    shared_wait: SharedWait,
+    unknown: UnknownCertificates,
+    renewed: RenewedAgents,
+    ring: Arc<KeyRing>,
+}
+
+impl LedgerRegistry {
+    /// Creates the registry. `cluster` comes from this node's own files, because the ledger is empty until the node has
+    /// joined. Certificates of admins that the ledger does not know are reported to `unknown`, and agents that use one of a new authority
+    /// to `renewed`.
+    #[must_use]
+    pub fn new(
+        consensus: Consensus,
+        cluster: String,
+        unknown: UnknownCertificates,
+        renewed: RenewedAgents,
+        ring: Arc<KeyRing>,
+    ) -> Self {
+        let (catching_up, shared_wait) = (Semaphore::new(MAX_CATCHING_UP), SharedWait::default());
+        Self { ring, consensus, cluster, catching_up, shared_wait, unknown, renewed }
+    }
+}
+
+impl Registry for LedgerRegistry {
+    fn cluster(&self) -> String {
+        self.cluster.clone()
+    }
+
+    fn enrolment_status(&self, role: Role, id: &str) -> EnrolmentStatus {
+        let ledger = self.consensus.ledger();
+        if role == Role::Bouncer {
+            return if ledger.bouncer(id).is_some() {
+                EnrolmentStatus::Enrolled
+            } else {
+                EnrolmentStatus::Unknown
+            };
+        }
+        match ledger.agent(role, id) {
+            None => EnrolmentStatus::Unknown,
+            Some(row) if row.revoked.is_some() => EnrolmentStatus::Revoked,
+            Some(_) => EnrolmentStatus::Enrolled,
+        }
+    }
+
+    fn accepts_certificate(&self, identity: &SpiffeId, certificate: &CertificateDetails) -> bool {
+        // An open connection may have the certificate of an authority that was withdrawn since.
+        let (set, ledger) = (self.ring.set(), self.consensus.ledger());
+        if !set.trusts(&certificate.issuer) {
+            return false;
+        }
+        let is_new = |next: &NextAuthorities| next.authorities.agents.name_sha256() == certificate.issuer;
+        if set.next.as_ref().is_some_and(is_new)
+            && ledger.authorities().awaits_use(identity.role, &identity.id)
+        {
+            self.renewed.note(identity, certificate);
+        }
+        if !identity.role.is_admin()
+            || ledger.version() < 4
+            || ledger.admins().is_known(identity.role, &identity.id, &certificate.sha256)
+        {
+            return true;
+        }
+        self.unknown.note(identity, certificate);
+        !ledger.admins().refuses_unknown()
+    }
+
+    fn signed_in(&self, secret: &SecretHash, now: Timestamp) -> Option<SignedIn> {
+        self.consensus.ledger().people().signed_in(secret, now)
+    }
+
+    fn catch_up(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
+        Box::pin(async {
+            let Ok(_permit) = self.catching_up.try_acquire() else { return };
+            // Without a leader there is no newer state, and the call stays refused.
+            let caught_up =
+                self.shared_wait.run(|| async { self.consensus.ensure_linearizable().await.is_ok() });
+            let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await;
+        })
+    }
+}

@@ -1,0 +1,162 @@
+//! Ownership of files. Daemons run as their own users, but operators enrol hosts as root. What root writes into a
+//! daemon's directory is given to the owner of that directory, since the daemon could not read its own key
+//! otherwise.
+
+use rustix::{
+    fs::{Access, access},
+    process::geteuid,
+};
+use std::{
+    fs::{self, DirBuilder, File},
+    io,
+    os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _, fchown, lchown},
+    path::{Path, PathBuf},
+};
+
+const ROOT: u32 = 0;
+/// Maximum number of entries that are checked. The data directory of a daemon has dozens.
+const MAX_CHECKED: usize = 10_000;
+
+/// Creates an empty file in place of one that was left behind. Never follows a link: the owner of the directory
+/// could have made it, to have root overwrite another file. Others can never read more than `mode` allows.
+///
+/// Errors: those of the file system.
+pub fn create_anew(path: &Path, mode: u32) -> io::Result<File> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        _ => {}
+    }
+    File::options().write(true).create_new(true).mode(mode).open(path)
+}
+
+/// Gives a file that root has just created to the owner of its directory. Files of other users stay unchanged.
+///
+/// Errors: those of the file system.
+pub fn give_to_directory_owner(file: &File, directory: &Path) -> io::Result<()> {
+    let (made, place) = (file.metadata()?, fs::metadata(directory)?);
+    if made.uid() == ROOT && place.uid() != ROOT {
+        fchown(file, Some(place.uid()), Some(place.gid()))?;
+    }
+    Ok(())
+}
+
+/// Returns the directory that contains a path, which may be relative.
+pub(crate) fn directory_of(path: &Path) -> &Path {
+    path.parent().filter(|above| !above.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// Gives `path`, and everything below it that root created, to the owner of the directory that contains `path`.
+///
+/// Errors: those of the file system.
+pub fn give_all_to_directory_owner(path: &Path) -> io::Result<()> {
+    let above = directory_of(path);
+    let place = fs::metadata(above)?;
+    if place.uid() == ROOT {
+        return Ok(());
+    }
+    let mut remaining = vec![path.to_owned()];
+    while let Some(path) = remaining.pop() {
+        let made = fs::symlink_metadata(&path)?;
+        if made.is_dir() {
+            for entry in fs::read_dir(&path)? {
+                remaining.push(entry?.path());
+            }
+        }
+        // A file with several hard links may belong to somebody else who linked it here.
+        if made.uid() == ROOT && (made.is_dir() || made.nlink() == 1) {
+            lchown(&path, Some(place.uid()), Some(place.gid()))?;
+        }
+    }
+    Ok(())
+}
+
+/// Creates a directory that only its owner can enter, with all missing directories above it. Its owner is that of
+/// the nearest directory that existed before.
+///
+/// Errors: those of the file system.
+pub fn create_private_dir(path: &Path) -> io::Result<()> {
+    let above = directory_of(path);
+    match DirBuilder::new().mode(0o700).create(path) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists && path.is_dir() => return Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound && !above.exists() => {
+            create_private_dir(above)?;
+            return create_private_dir(path);
+        }
+        made => made?,
+    }
+    let (made, place) = (fs::symlink_metadata(path)?, fs::metadata(above)?);
+    if made.uid() == ROOT && place.uid() != ROOT {
+        // The owner of the directory above could have replaced it by a link in the meantime, which is not followed.
+        lchown(path, Some(place.uid()), Some(place.gid()))?;
+    }
+    Ok(())
+}
+
+/// Checks that this process can use everything in its data directory. Changes nothing.
+///
+/// Errors: the first entry that the process cannot read and write, with what to do.
+pub fn check_access(data_dir: &Path) -> anyhow::Result<()> {
+    let me = geteuid();
+    let mut remaining: Vec<PathBuf> = vec![data_dir.to_owned()];
+    let mut checked = 0;
+    while let Some(path) = remaining.pop() {
+        let found = fs::metadata(&path)
+            .map_err(|error| anyhow::anyhow!("{} cannot be checked: {error}", path.display()))?;
+        let wanted = if found.is_dir() {
+            Access::READ_OK | Access::WRITE_OK | Access::EXEC_OK
+        } else {
+            Access::READ_OK | Access::WRITE_OK
+        };
+        access(&path, wanted).map_err(|error| {
+            anyhow::anyhow!(
+                "{} belongs to user {} and cannot be used by user {} ({error}): run `chown -R {} {}`",
+                path.display(),
+                found.uid(),
+                me.as_raw(),
+                me.as_raw(),
+                data_dir.display()
+            )
+        })?;
+        checked += 1;
+        if found.is_dir() && checked < MAX_CHECKED {
+            remaining.extend(fs::read_dir(&path)?.filter_map(|entry| Some(entry.ok()?.path())));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::PermissionsExt as _;
+
+    /// Any user except root, whether or not it has a name on this host.
+    const DAEMON: u32 = 54_321;
+
+    #[test]
+    fn files_that_root_creates_belong_to_the_owner_of_the_directory() {
+        let root = tempfile::tempdir().unwrap();
+        let data = root.path().join("data");
+        create_private_dir(&data.join("identity")).unwrap();
+        create_private_dir(&data.join("identity")).unwrap();
+        assert_eq!(fs::metadata(&data).unwrap().permissions().mode() & 0o777, 0o700);
+        let mine = geteuid().as_raw();
+        assert_eq!(fs::metadata(data.join("identity")).unwrap().uid(), mine);
+        check_access(&data).unwrap();
+        if mine != ROOT {
+            return;
+        }
+        lchown(&data, Some(DAEMON), Some(DAEMON)).unwrap();
+        create_private_dir(&data.join("ca/old")).unwrap();
+        let file = File::create(data.join("ca/key.pem")).unwrap();
+        give_to_directory_owner(&file, &data.join("ca")).unwrap();
+        create_private_dir(&data.join("log")).unwrap();
+        fs::create_dir(data.join("log/part")).unwrap();
+        fs::write(data.join("log/part/1"), "").unwrap();
+        give_all_to_directory_owner(&data.join("log")).unwrap();
+        for path in ["ca", "ca/old", "ca/key.pem", "log", "log/part", "log/part/1"] {
+            let found = fs::metadata(data.join(path)).unwrap();
+            assert_eq!((found.uid(), found.gid()), (DAEMON, DAEMON), "{path}");
+        }
+    }
+}

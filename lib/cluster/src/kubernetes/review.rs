@@ -1,0 +1,119 @@
+//! Identifies pods by the tokens of their service accounts, which the API server reviews.
+
+use super::{ApiClient, ApiError, KubernetesConfig};
+use netguard_core::identity::{Role, is_name};
+use netguard_daemon::BoxFuture;
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
+use std::{collections::BTreeMap, sync::Arc};
+
+/// Longest name of an agent, in characters.
+const MAX_NAME_LENGTH: usize = 63;
+/// Longest accepted token, in bytes. Those of Kubernetes have 1 to 2 KiB.
+const MAX_TOKEN_BYTES: usize = 8 << 10;
+
+/// Has the API server review tokens.
+#[derive(Debug, Clone)]
+pub struct Reviewer {
+    api: ApiClient,
+    audience: String,
+    accounts: Arc<BTreeMap<String, Role>>,
+}
+
+/// The role and name of a pod, which Kubernetes has confirmed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PodIdentity {
+    pub role: Role,
+    /// The node's name for sensors and responders, the pod's name for other roles.
+    pub name: String,
+}
+
+/// Why a token was not accepted.
+#[derive(Debug, thiserror::Error)]
+pub enum ReviewError {
+    #[error(transparent)]
+    Api(#[from] ApiError),
+    #[error("the service account's token is not valid here: {0}")]
+    NotAuthenticated(String),
+    #[error(
+        "the service account {0} has no role here: see `kubernetes.accounts` in the coordinators' configuration"
+    )]
+    NoRole(String),
+    #[error(
+        "Kubernetes does not report on which node or in which pod the token is used: this needs Kubernetes 1.30"
+    )]
+    NoLocation,
+}
+
+impl Reviewer {
+    #[must_use]
+    pub fn new(api: ApiClient, config: &KubernetesConfig) -> Self {
+        Self { api, audience: config.audience.clone(), accounts: Arc::new(config.accounts.clone()) }
+    }
+
+    /// Returns whether `text` looks like a service account's token: three parts of base64url, the first an object (RFC
+    /// 7515 section 7.1).
+    #[must_use]
+    pub fn looks_like_token(text: &str) -> bool {
+        let part = |part: &str| {
+            !part.is_empty() && part.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_')
+        };
+        text.len() <= MAX_TOKEN_BYTES
+            && text.starts_with("eyJ")
+            && text.split('.').count() == 3
+            && text.split('.').all(part)
+    }
+
+    /// Returns the role and name of the pod that a token belongs to.
+    ///
+    /// Errors: see [`ReviewError`].
+    pub fn review<'a>(&'a self, token: &'a str) -> BoxFuture<'a, Result<PodIdentity, ReviewError>> {
+        Box::pin(async move {
+            let request = json!({
+                "apiVersion": "authentication.k8s.io/v1",
+                "kind": "TokenReview",
+                "spec": { "token": token, "audiences": [self.audience] },
+            });
+            let answer = self.api.create("/apis/authentication.k8s.io/v1/tokenreviews", &request).await?;
+            self.parse_review(&answer["status"])
+        })
+    }
+
+    pub(super) fn parse_review(&self, status: &Value) -> Result<PodIdentity, ReviewError> {
+        // A server that does not support audiences omits them. Its answer then only says that the token is valid for
+        // the API server itself.
+        let for_us = status["audiences"]
+            .as_array()
+            .is_some_and(|audiences| audiences.iter().any(|audience| *audience == *self.audience));
+        if status["authenticated"] != true || !for_us {
+            let why = status["error"].as_str().unwrap_or("it is for another audience, or has expired");
+            return Err(ReviewError::NotAuthenticated(why.to_owned()));
+        }
+        let user = status["user"]["username"].as_str().unwrap_or_default();
+        let account = user.strip_prefix("system:serviceaccount:").unwrap_or_default().replacen(':', "/", 1);
+        let role = *self.accounts.get(&account).ok_or_else(|| ReviewError::NoRole(user.to_owned()))?;
+        let field = if matches!(role, Role::Sensor | Role::Responder) { "node-name" } else { "pod-name" };
+        let extra = &status["user"]["extra"][format!("authentication.kubernetes.io/{field}")];
+        let name = extra[0].as_str().filter(|name| !name.is_empty()).ok_or(ReviewError::NoLocation)?;
+        Ok(PodIdentity { role, name: agent_name(name) })
+    }
+}
+
+/// Returns the name unchanged if it is a valid name in NetGuard. Otherwise returns its beginning and a digest of all of
+/// it: a node's name may have 253 characters.
+pub(super) fn agent_name(name: &str) -> String {
+    if is_name(name) {
+        return name.to_owned();
+    }
+    let digest = Sha256::digest(name);
+    let digest: String = digest.iter().take(6).map(|byte| format!("{byte:02x}")).collect();
+    let kept: String = name
+        .chars()
+        .filter(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '.' | '-'))
+        .take(MAX_NAME_LENGTH - 1 - digest.len())
+        .collect();
+    match kept.trim_matches(['.', '-']) {
+        "" => digest,
+        kept => format!("{kept}-{digest}"),
+    }
+}

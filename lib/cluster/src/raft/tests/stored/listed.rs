@@ -1,0 +1,216 @@
+//! Lists the stored content of a ledger as `netguard-admin -o json` does.
+
+use netguard_core::{
+    decision::Decision,
+    identity::Role,
+    net::{NeverBlockEntry, builtin_never_block},
+    time::Timestamp,
+};
+use netguard_ledger::{Agent, Ledger};
+use serde_json::{Map, Value, json};
+use time::{OffsetDateTime, macros::format_description};
+
+/// Returns everything that is listed, by the name of its list.
+pub(super) fn all_of(ledger: &Ledger) -> Value {
+    let agents =
+        |role: Role| -> Vec<_> { ledger.agents().filter(|agent| agent.role == role).map(agent).collect() };
+    let revision = ledger.revision();
+    json!({
+        "blocklist": {
+            "decisions": ledger.decisions().map(|one| decision(ledger, one)).collect::<Vec<_>>(),
+            "revision": revision,
+        },
+        "allowlist": { "entries": allowlist(ledger), "revision": revision },
+        "tokens": { "tokens": tokens(ledger) },
+        "sensors": { "sensors": agents(Role::Sensor), "revision": revision },
+        "responders": { "responders": agents(Role::Responder), "revision": revision },
+        "bouncers": { "bouncers": bouncers(ledger) },
+        "rollouts": { "rollouts": rollouts(ledger), "revision": revision },
+        "policies": { "versions": policies(ledger) },
+        "audit": { "entries": audit(ledger) },
+    })
+}
+
+/// Checks that everything that the old program listed is still there and unchanged.
+pub(super) fn compare(archive: &str, expected: &Value, listed: &Value) {
+    for (list, content) in expected.as_object().unwrap() {
+        for (name, rows) in content.as_object().unwrap() {
+            let now = &listed[list][name];
+            match rows.as_array() {
+                Some(rows) => {
+                    let now = now.as_array().unwrap_or_else(|| panic!("{list} {name} is not listed"));
+                    assert_eq!(now.len(), rows.len(), "{archive}: {list}");
+                    for (row, now) in rows.iter().zip(now) {
+                        compare_row(&format!("{archive}: {list}"), row, now);
+                    }
+                }
+                // These fields are for paging and are not content.
+                None if ["more", "next"].contains(&name.as_str()) => {}
+                None => assert_eq!(now, rows, "{archive}: {list} {name}"),
+            }
+        }
+    }
+}
+
+/// Compares one row. `now` contains only its stored fields: the old program also listed what it knew from connected
+/// agents. A policy may have new settings.
+fn compare_row(place: &str, expected: &Value, now: &Value) {
+    for (name, value) in now.as_object().unwrap() {
+        if name == "policy" {
+            for (setting, then) in expected[name].as_object().unwrap() {
+                assert_eq!(&value[setting], then, "{place}: {setting} of policy {}", expected["version"]);
+            }
+        } else {
+            assert_eq!(value, &expected[name], "{place}: {name} of {expected}");
+        }
+    }
+}
+
+/// Adds a time to a row: `name` as text and `name_us` in microseconds. Without a time they are null and 0.
+fn time(row: &mut Value, name: &str, at: Option<Timestamp>) {
+    let micros = at.map_or(0, Timestamp::as_micros);
+    let format = format_description!("[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:6]Z");
+    let text = OffsetDateTime::from_unix_timestamp_nanos(i128::from(micros) * 1_000).unwrap();
+    let text = (micros > 0).then(|| text.format(format).unwrap());
+    let row: &mut Map<_, _> = row.as_object_mut().unwrap();
+    row.insert(name.to_owned(), text.into());
+    row.insert(format!("{name}_us"), micros.into());
+}
+
+fn points(milli: u64) -> Value {
+    let whole = milli / 1_000;
+    // Whole numbers are listed without a fraction.
+    if milli.is_multiple_of(1_000) {
+        whole.into()
+    } else {
+        (f64::from(u32::try_from(milli).unwrap()) / 1_000.0).into()
+    }
+}
+
+fn decision(ledger: &Ledger, decision: &Decision) -> Value {
+    let parts = decision.score.parts.iter().map(|part| {
+        json!({
+            "kind": part.kind.name(), "measured": part.measured, "threshold": part.threshold,
+            "weight": part.weight, "sensors": part.sensors, "points": points(part.points_milli),
+        })
+    });
+    let held =
+        ledger.holds().find(|hold| ledger.rollout_of(decision.id).is_some_and(|of| of.id == hold.rollout));
+    let mut row = json!({
+        "id": decision.id.to_string(),
+        "verb": decision.verb.name(),
+        "target": decision.target.to_string(),
+        "simulated": decision.is_simulated(),
+        "held_by_rollout": held.map_or(0, |hold| hold.rollout.0),
+        "origin": decision.origin.name(),
+        "kinds": decision.kinds.iter().map(|kind| kind.name()).collect::<Vec<_>>(),
+        "reason": decision.reason_text(),
+        "proof": decision.proof.name(),
+        "score": points(decision.score.total_milli),
+        "score_parts": parts.collect::<Vec<_>>(),
+        "sensors": decision.sensors,
+        "sample_flows": decision.sample_flows,
+        "revision": decision.revision,
+        "traceparent": decision.trace.as_str(),
+    });
+    time(&mut row, "created_at", Some(decision.created_at));
+    time(&mut row, "expires_at", Some(decision.expires_at));
+    time(&mut row, "first_packet_at", decision.first_packet_at);
+    time(&mut row, "threshold_at", decision.threshold_at);
+    row
+}
+
+/// Returns the entries of operators, then those that coordinators computed, then the built-in ones.
+fn allowlist(ledger: &Ledger) -> Vec<Value> {
+    let mut rows = Vec::new();
+    for entry in ledger.allowlist() {
+        let mut row = json!({
+            "prefix": entry.prefix.to_string(), "reason": entry.reason, "never_block": false,
+            "added_by": entry.added_by,
+        });
+        time(&mut row, "added_at", Some(entry.added_at));
+        time(&mut row, "expires_at", entry.expires_at);
+        rows.push(row);
+    }
+    let mut never = |entries: &[NeverBlockEntry], by: &str| {
+        rows.extend(entries.iter().map(|entry| {
+            json!({
+                "prefix": entry.prefix.to_string(), "reason": entry.why, "never_block": true, "added_by": by,
+            })
+        }));
+    };
+    for (owner, entries) in ledger.computed_never_block() {
+        never(entries, owner);
+    }
+    never(&builtin_never_block(), "built in");
+    rows
+}
+
+fn tokens(ledger: &Ledger) -> Vec<Value> {
+    let rows = ledger.tokens().map(|token| {
+        let mut row = json!({
+            "id": token.id.to_string(), "role": token.role.name(), "name": token.name.clone().unwrap_or_default(),
+            "state": token.state.name(), "created_by": token.created_by,
+        });
+        time(&mut row, "created_at", Some(token.created_at));
+        time(&mut row, "expires_at", Some(token.expires_at));
+        row
+    });
+    rows.collect()
+}
+
+fn agent(agent: &Agent) -> Value {
+    let mut row = json!({ "id": agent.id, "revoked": agent.revoked.is_some() });
+    time(&mut row, "enrolled_at", Some(agent.enrolled_at));
+    time(&mut row, "certificate_expires_at", Some(agent.certificate_expires_at));
+    row
+}
+
+fn bouncers(ledger: &Ledger) -> Vec<Value> {
+    let rows = ledger.bouncers().map(|bouncer| {
+        let mut row = json!({ "name": bouncer.name, "created_by": bouncer.created_by });
+        time(&mut row, "created_at", Some(bouncer.created_at));
+        row
+    });
+    rows.collect()
+}
+
+fn rollouts(ledger: &Ledger) -> Vec<Value> {
+    let rows = ledger.rollouts().map(|rollout| {
+        let mut row = json!({
+            "id": rollout.id.0, "state": rollout.state.name(), "what": rollout.what, "decisions": rollout.decisions,
+            "opened_by": rollout.opened_by, "canaries": rollout.canaries, "why": rollout.why,
+        });
+        time(&mut row, "opened_at", Some(rollout.opened_at));
+        time(&mut row, "ended_at", rollout.ended_at);
+        row.as_object_mut().unwrap().remove("ended_at_us");
+        row
+    });
+    rows.collect()
+}
+
+/// Returns the versions with the newest first, as `netguard-admin` lists them.
+fn policies(ledger: &Ledger) -> Vec<Value> {
+    let rows = ledger.policy_versions().map(|version| {
+        let mut row = json!({
+            "version": version.version, "applied_by": version.applied_by, "policy": version.policy,
+        });
+        time(&mut row, "applied_at", Some(version.applied_at));
+        row
+    });
+    let mut rows: Vec<_> = rows.collect();
+    rows.reverse();
+    rows
+}
+
+fn audit(ledger: &Ledger) -> Vec<Value> {
+    let rows = ledger.audit(0, usize::MAX).map(|entry| {
+        let mut row = json!({
+            "number": entry.number, "log_index": entry.log_index, "actor": entry.actor, "action": entry.action,
+            "subject": entry.subject, "outcome": entry.outcome, "traceparent": entry.trace.as_str(),
+        });
+        time(&mut row, "at", Some(entry.at));
+        row
+    });
+    rows.collect()
+}

@@ -1,0 +1,142 @@
+//! The kinds of alerts that are not detections: what each means, and what to do about it.
+
+use crate::kind::Kind;
+
+pub(super) const AGENT_GONE: &str = "agent_gone";
+pub(super) const BREAKER: &str = "breaker";
+pub(super) const CONTENT_WITHDRAWN: &str = "content_withdrawn";
+pub(super) const ENROLMENT_REFUSED: &str = "enrolment_refused";
+pub(super) const EVENTS_EXPIRING: &str = "events_expiring";
+pub(super) const FIREWALL_CHANGED: &str = "firewall_changed";
+pub(super) const NOT_EFFECTIVE: &str = "not_effective";
+pub(super) const ROLLOUT_REVERTED: &str = "rollout_reverted";
+
+/// A kind of fault in the protection itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Problem {
+    /// The kind of its alerts. That of a condition is the name of the condition.
+    pub kind: &'static str,
+    pub meaning: &'static str,
+    pub remedy: &'static str,
+}
+
+impl Problem {
+    /// All problems that this version knows, in the order of the manual.
+    pub const ALL: &[Self] = &[
+        Self {
+            kind: AGENT_GONE,
+            meaning: "a sensor, responder or coordinator has not been connected for 5 minutes",
+            remedy: "check its service and its network; `netguard-admin status` names all that are missing",
+        },
+        Self {
+            kind: BREAKER,
+            meaning: "automatic decisions would block known peers of hosts",
+            remedy: "check `netguard-admin blocklist`; if the breaker is open, run `netguard-admin breaker reset`",
+        },
+        Self {
+            kind: "capture.blind",
+            meaning: "packets arrive faster than the sensor reads them, so it can miss attacks",
+            remedy: "in `sensor.yaml`, increase `capture.workers`, or exclude bulk traffic with `capture.filter`",
+        },
+        Self {
+            kind: "clock.off",
+            meaning: "the clock of the host is wrong",
+            remedy: "check its time synchronisation: `timedatectl set-ntp true`",
+        },
+        Self {
+            kind: CONTENT_WITHDRAWN,
+            meaning: "a new rule pack, indicator set or model was taken back from the sensors",
+            remedy: "`netguard-admin content show NAME` gives the reason; correct the file, and add it again",
+        },
+        Self {
+            kind: ENROLMENT_REFUSED,
+            meaning: "a host tried to enrol, and was refused",
+            remedy: "if it is yours, give it a new token from `netguard-admin token create`",
+        },
+        Self {
+            kind: EVENTS_EXPIRING,
+            meaning: "events are deleted soon that an output has not sent",
+            remedy: "`netguard-admin outputs` says why it does not send",
+        },
+        Self {
+            kind: FIREWALL_CHANGED,
+            meaning: "another program changed the firewall, and the responder has not restored it",
+            remedy: "check `netguard-admin responders`, and the log of the responder",
+        },
+        Self {
+            kind: "flow.emergency",
+            meaning: "connections arrive faster than the sensor has memory for",
+            remedy: "if there is no attack, double `memory_limit` in `sensor.yaml`",
+        },
+        Self {
+            kind: "networks.unconfirmed",
+            meaning: "the sensor reports networks that no admin has accepted",
+            remedy: "if they are right, run `netguard-admin agents accept-networks HOST`",
+        },
+        Self {
+            kind: NOT_EFFECTIVE,
+            meaning: "a decision does not hold on a host",
+            remedy: "`netguard-admin responders` gives the reason",
+        },
+        Self {
+            kind: "records.failing",
+            meaning: "the sensor cannot write its records, such as `eve.json`",
+            remedy: "its log names the file or socket; check the free space and the permissions",
+        },
+        Self {
+            kind: ROLLOUT_REVERTED,
+            meaning: "a large change harmed the first hosts, and was taken back",
+            remedy: "`netguard-admin rollouts` gives the reason; correct the change before you repeat it",
+        },
+        Self {
+            kind: "rules.unloadable",
+            meaning: "saved iptables rules would not load at the next boot",
+            remedy: "`netguard-admin status` names the file and what to change",
+        },
+        Self {
+            kind: "ssh.sessions_unseen",
+            meaning: "SSH sessions are not recognised, so the address of a logged-in user can be blocked",
+            remedy: "`netguard-admin status` gives the reason; or exempt such addresses with `netguard-admin allowlist add`",
+        },
+        Self {
+            kind: "version.old",
+            meaning: "the responder does not understand some items from newer coordinators, and does not enforce them",
+            remedy: "upgrade it",
+        },
+    ];
+
+    #[must_use]
+    pub fn of_kind(kind: &str) -> Option<&'static Self> {
+        Self::ALL.iter().find(|problem| problem.kind == kind)
+    }
+}
+
+/// Returns whether alerts of this version can have this kind. Another one is a mistake, or that of a newer version.
+#[must_use]
+pub fn is_known_kind(kind: &str) -> bool {
+    Kind::is_name(kind) || Problem::of_kind(kind).is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_lists_every_problem() {
+        let manual = include_str!("../../../../docs/alerts.md");
+        let row =
+            |Problem { kind, meaning, remedy }: &Problem| format!("| `{kind}` | {meaning} | {remedy} |\n");
+        let rows: String = Problem::ALL.iter().map(row).collect();
+        assert!(manual.contains(&rows), "docs/alerts.md needs these rows:\n{rows}");
+    }
+
+    #[test]
+    fn kinds_of_detections_rules_and_problems_are_known_and_misspelt_ones_are_not() {
+        for kind in ["port_scan", "crowdsecurity/ssh-bf", "agent_gone", "capture.blind"] {
+            assert!(is_known_kind(kind), "{kind}");
+        }
+        for kind in ["portscan", "agent-gone", ""] {
+            assert!(!is_known_kind(kind), "{kind}");
+        }
+    }
+}

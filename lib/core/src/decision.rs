@@ -1,0 +1,227 @@
+//! Decisions: what responders enforce, why, and until when.
+
+mod claim;
+mod detection;
+mod reason_text;
+mod simulation;
+
+pub use claim::{Claim, MAX_CLAIMS, MERGED_CLAIMS};
+pub use detection::{Detection, MAX_DETECTION_SOURCES};
+pub use reason_text::split_reason_text;
+pub use simulation::SimulationCause;
+
+use crate::{
+    kind::Kind,
+    net::{Prefix, Protocol},
+    signature::Flood,
+    subject::Service,
+    time::Timestamp,
+    trace::TraceParent,
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::{fmt, str::FromStr};
+
+/// 128 random bits drawn by the proposer, shown as 32 hex digits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct DecisionId(pub u128);
+
+impl fmt::Display for DecisionId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:032x}", self.0)
+    }
+}
+
+impl FromStr for DecisionId {
+    type Err = BadDecisionId;
+
+    fn from_str(text: &str) -> Result<Self, BadDecisionId> {
+        if text.len() != 32 || text.starts_with('+') {
+            return Err(BadDecisionId);
+        }
+        u128::from_str_radix(text, 16).map(Self).map_err(|_| BadDecisionId)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("a decision id is 32 hex digits, as `netguard-admin blocklist` shows it")]
+pub struct BadDecisionId;
+
+/// What responders do with traffic of the target. Ordered by severity towards a source: a block outweighs a
+/// throttle.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Verb {
+    /// Limit the traffic that reaches a service of ours, whatever its source.
+    Shield,
+    /// Limit *new* connections of a source. Used if its address may be spoofed.
+    Throttle,
+    /// Drop all packets of a source that proved its address by a two-way exchange.
+    Block,
+}
+
+impl Verb {
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Shield => "shield",
+            Self::Throttle => "throttle",
+            Self::Block => "block",
+        }
+    }
+}
+
+impl fmt::Display for Verb {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+/// What a decision applies to: a service or a flood for [`Verb::Shield`], a source for the other verbs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Target {
+    Source(Prefix),
+    Service(Service),
+    /// Only the packets that match the flood's signature. Other traffic of the service passes.
+    Flood(Flood),
+}
+
+impl Target {
+    /// Returns the service that a shield protects.
+    #[must_use]
+    pub const fn service(&self) -> Option<Service> {
+        match self {
+            Self::Source(_) => None,
+            Self::Service(service) => Some(*service),
+            Self::Flood(flood) => Some(flood.service),
+        }
+    }
+
+    /// Returns whether the target is a host as a whole, and not one of its services.
+    #[must_use]
+    pub fn is_whole_host(&self) -> bool {
+        self.service().is_some_and(|service| service.protocol == Protocol::ANY)
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Source(prefix) => prefix.fmt(f),
+            Self::Service(service) => service.fmt(f),
+            Self::Flood(flood) => flood.fmt(f),
+        }
+    }
+}
+
+/// Who or what made a decision.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Origin {
+    Detector,
+    Admin,
+    Feed,
+    Decoy,
+    Import,
+}
+
+impl Origin {
+    pub const ALL: [Self; 5] = [Self::Detector, Self::Admin, Self::Feed, Self::Decoy, Self::Import];
+
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Detector => "detector",
+            Self::Admin => "admin",
+            Self::Feed => "feed",
+            Self::Decoy => "decoy",
+            Self::Import => "import",
+        }
+    }
+}
+
+/// How certain it is that the source address is not spoofed. Ordered: a greater value is stronger proof.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Proof {
+    /// None: anybody could have sent the packets with this source address.
+    #[default]
+    None,
+    /// A completed TCP handshake *in the evidence itself*: the source answered our SYN-ACK.
+    Handshake,
+    /// An authenticated application event (a log line of a service of ours).
+    Application,
+    /// A session with a decoy.
+    Decoy,
+}
+
+impl Proof {
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::None => "none",
+            Self::Handshake => "handshake",
+            Self::Application => "application",
+            Self::Decoy => "decoy",
+        }
+    }
+}
+
+/// A score and its components. Points are stored in thousandths, as integers, so that all replicas compute
+/// the same value and NaN cannot occur.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Score {
+    pub total_milli: u64,
+    pub parts: Vec<ScorePart>,
+}
+
+/// The contribution of one kind of detection to a score.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ScorePart {
+    pub kind: Kind,
+    /// The value measured within the window, in the unit of the kind (ports, hosts, sessions, half-open
+    /// connections …).
+    pub measured: u64,
+    /// The threshold of the kind, in the same unit.
+    pub threshold: u64,
+    /// The kind's weight, 0 to 100.
+    pub weight: u32,
+    /// Number of sensors that reported it.
+    pub sensors: u32,
+    /// Contribution to the total, in thousandths of a point.
+    pub points_milli: u64,
+}
+
+/// A decision of the cluster, as listed by `netguard-admin blocklist`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Decision {
+    pub id: DecisionId,
+    pub verb: Verb,
+    pub target: Target,
+    pub origin: Origin,
+    pub kinds: Vec<Kind>,
+    pub score: Score,
+    pub proof: Proof,
+    /// Ids of the sensors that reported evidence, sorted, at most [`MAX_SENSORS`].
+    pub sensors: Vec<String>,
+    /// Community ids (v1, seed 0) of at most [`MAX_SAMPLE_FLOWS`] flows.
+    pub sample_flows: Vec<String>,
+    /// The reason, in words for operators. [`Self::reason_text`] adds why the decision is only simulated.
+    pub reason: String,
+    pub created_at: Timestamp,
+    pub expires_at: Timestamp,
+    /// The ledger revision of the last change, 0 before the decision is applied.
+    pub revision: u64,
+    pub trace: TraceParent,
+    /// Why the decision is only shown; `None` if it is enforced.
+    pub simulated_because: Option<SimulationCause>,
+    /// When the first packet of the evidence arrived, and when the packet that reached the threshold did, by
+    /// the coordinator's clock.
+    pub first_packet_at: Option<Timestamp>,
+    pub threshold_at: Option<Timestamp>,
+}
+
+/// Most sensors named in a decision. The score has the number of all.
+pub const MAX_SENSORS: usize = 16;
+/// Most kinds in a decision, the built-in ones first. More than there are built-in ones, which are never left out.
+pub const MAX_KINDS: usize = 32;
+/// Most sample flows stored with evidence and decisions: enough to find one in a capture.
+pub const MAX_SAMPLE_FLOWS: usize = 4;

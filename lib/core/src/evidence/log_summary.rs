@@ -1,0 +1,126 @@
+//! Summaries of log lines in evidence records.
+
+use super::EvidenceRecord;
+use crate::time::Timestamp;
+use serde::{Deserialize, Serialize};
+
+/// What the lines of one log say about a subject, to explain a decision to people.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogSummary {
+    /// The log: a path, `journal`, or the address at which its lines were received.
+    pub log: Box<str>,
+    /// What was found in the lines: the name of a fact or of a pack's rule.
+    pub rule: Box<str>,
+    pub lines: u64,
+    /// The time of the last of these lines.
+    pub last: Timestamp,
+    /// Named fields of some lines, such as `path=/login status=401`. They never contain whole lines, credentials or
+    /// queries.
+    pub samples: Vec<Box<str>>,
+}
+
+impl LogSummary {
+    /// Number of samples: enough to recognise an attack.
+    pub const MAX_SAMPLES: usize = 3;
+    /// Largest length of a sample in bytes.
+    pub const MAX_SAMPLE_BYTES: usize = 256;
+    /// Largest length of a log's name in bytes. Paths of logs are far shorter.
+    pub const MAX_LOG_BYTES: usize = 256;
+
+    /// Adds a sample. The first ones in alphabetical order are kept, so that the order of arrival does not matter.
+    pub fn add_sample(&mut self, sample: &str) {
+        let place = self.samples.binary_search_by(|own| (**own).cmp(sample));
+        if let Err(at) = place
+            && at < Self::MAX_SAMPLES
+            && sample.len() <= Self::MAX_SAMPLE_BYTES
+        {
+            self.samples.insert(at, sample.into());
+            self.samples.truncate(Self::MAX_SAMPLES);
+        }
+    }
+
+    /// Adds the lines of `other`, which must be about the same log and rule.
+    pub fn merge(&mut self, other: &Self) {
+        self.lines = self.lines.saturating_add(other.lines);
+        self.last = self.last.max(other.last);
+        other.samples.iter().for_each(|sample| self.add_sample(sample));
+    }
+}
+
+impl EvidenceRecord {
+    /// Number of summaries of logs in a record: an attacker appears in few logs of one host.
+    pub const MAX_LOGS: usize = 8;
+
+    /// Adds lines of a log. Only the summaries whose names come first are kept, so that the order of arrival does
+    /// not matter.
+    pub fn add_log(&mut self, summary: LogSummary) {
+        let place =
+            self.logs.binary_search_by(|own| (&own.log, &own.rule).cmp(&(&summary.log, &summary.rule)));
+        match place {
+            Ok(at) => {
+                if let Some(own) = self.logs.get_mut(at) {
+                    own.merge(&summary);
+                }
+            }
+            Err(at) if at < Self::MAX_LOGS => {
+                self.logs.insert(at, summary);
+                self.logs.truncate(Self::MAX_LOGS);
+            }
+            Err(_) => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::subject::Subject;
+
+    #[test]
+    fn summaries_merge_alike_in_any_order() {
+        let at = Timestamp::from_secs(1_800_000_000);
+        let record = |rules: std::ops::Range<u64>, sample: &str| {
+            let mut record = EvidenceRecord::new(Subject::Source("192.0.2.1".parse().unwrap()), at, at);
+            for rule in rules {
+                let mut summary = LogSummary {
+                    log: "journal".into(),
+                    rule: format!("rule-{rule}").into(),
+                    lines: 1,
+                    last: at,
+                    samples: Vec::new(),
+                };
+                summary.add_sample(sample);
+                record.add_log(summary);
+            }
+            record
+        };
+        let records =
+            [record(0..5, "user=c"), record(3..9, "user=a"), record(1..30, "user=d"), record(0..2, "user=b")];
+        let merged = |order: [usize; 4]| {
+            let mut merged = records[order[0]].clone();
+            order[1..].iter().for_each(|part| merged.merge(&records[*part]));
+            merged.logs
+        };
+        let logs = merged([0, 1, 2, 3]);
+        assert_eq!(logs, merged([3, 2, 1, 0]));
+        assert_eq!(logs.len(), EvidenceRecord::MAX_LOGS);
+        assert_eq!(logs[1].lines, 3);
+        assert_eq!(
+            logs[1].samples.iter().map(|sample| &**sample).collect::<Vec<_>>(),
+            ["user=b", "user=c", "user=d"]
+        );
+    }
+
+    #[test]
+    fn a_sample_that_is_too_long_is_left_out() {
+        let mut summary = LogSummary {
+            log: "journal".into(),
+            rule: "refused_login".into(),
+            lines: 1,
+            last: Timestamp::default(),
+            samples: Vec::new(),
+        };
+        summary.add_sample(&"x".repeat(LogSummary::MAX_SAMPLE_BYTES + 1));
+        assert!(summary.samples.is_empty());
+    }
+}

@@ -1,0 +1,48 @@
+//! The pure core of NetGuard: the types and rules that all programs share.
+//!
+//! It has no IO, no async code, no clock and no randomness. `now` and hash seeds are arguments, so that a
+//! replay of the same packets, evidence or commands gives the same result on every machine. `Cargo.toml` and
+//! `clippy.toml` enforce this.
+//!
+//! * [`evidence`], [`conversations`], [`logs`], [`web`]: what sensors measure
+//! * [`decision`]: what the cluster decided; [`change`]: the form in which responders receive it
+//! * [`policy`]: the table of detection kinds, and the operator's settings
+//! * [`rules`]: packs of further kinds
+//! * [`content`]: rule packs, indicator sets and models for sensors, named by their digests
+//! * [`rollout`]: canary rollouts: the choice of canaries, and when to promote or revert
+//! * [`known_peers`]: peers with which a host has long exchanged data, and the breaker that keeps automatic
+//!   decisions from blocking several of them
+//! * [`event`]: the event stream, its JSON and its words
+//! * [`alert`]: events → alerts, and which messages about them are due
+//! * [`plan`]: desired and actual firewall state → actions
+//! * [`forward_auth`]: whether a client of a reverse proxy is blocked or throttled
+//! * [`signature`]: what the packets of a flood have in common
+//! * [`shard`]: which coordinator owns a subject
+
+pub mod alert;
+pub mod audit_chain;
+pub mod change;
+pub mod content;
+pub mod conversations;
+pub mod decision;
+pub mod escape;
+pub mod event;
+pub mod evidence;
+pub mod forward_auth;
+pub mod identity;
+pub mod kind;
+pub mod known_peers;
+pub mod logs;
+pub mod net;
+pub mod output;
+pub mod plan;
+pub mod policy;
+pub mod request_id;
+pub mod rollout;
+pub mod rules;
+pub mod shard;
+pub mod signature;
+pub mod subject;
+pub mod time;
+pub mod trace;
+pub mod web;

@@ -1,0 +1,364 @@
+//! The policy as operators write it.
+
+use super::{HostGroup, Suppression, Trusted};
+use crate::{decision::Verb, kind::Kind};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeMap, time::Duration};
+
+/// How far automatic decisions go. Decisions of admins are always enforced.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Mode {
+    /// Evidence is not evaluated.
+    Off,
+    /// Evidence is scored, explained and reported as warnings, but leads to no decisions.
+    Observe,
+    /// Decisions are recorded and shown but not enforced, so that a new installation locks nobody out.
+    #[default]
+    Simulate,
+    /// Decisions are enforced.
+    Enforce,
+}
+
+impl Mode {
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Off => "off",
+            Self::Observe => "observe",
+            Self::Simulate => "simulate",
+            Self::Enforce => "enforce",
+        }
+    }
+}
+
+/// Most steps of the ladder of TTLs.
+const MAX_LADDER: usize = 16;
+/// Groups and suppressions are searched for each evidence record, and each takes a few comparisons.
+const MAX_GROUPS: usize = 64;
+const MAX_SUPPRESSIONS: usize = 1_000;
+
+/// The settings of the operator. Kinds that are not named keep the values of the table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Policy {
+    /// How far automatic decisions go.
+    pub mode: Mode,
+    /// The score, 0 to 100, from which a warning about a source is reported.
+    pub warn_score: u32,
+    /// The score, 0 to 100, from which a decision is proposed.
+    pub act_score: u32,
+    /// Half-life of a score, in seconds. Kinds may have their own.
+    pub half_life_seconds: u32,
+    /// TTL of an admin's block if none is given, in seconds. The default is 4 h, as in CrowdSec.
+    pub default_ttl_seconds: u64,
+    /// Longest TTL of any decision, in seconds. A longer one is refused for admins, and reduced to this for
+    /// detectors and imports.
+    pub max_ttl_seconds: u64,
+    /// How long a detector's decision about a source lasts, in seconds: the first time, the second time and
+    /// so on. The last step is used from then on. A source starts at the first step again once it has been
+    /// quiet for as long as the last step. A kind's own `ttl_seconds` takes precedence.
+    pub ttl_ladder_seconds: Vec<u64>,
+    /// Most new automatic blocks and throttles a minute in the whole fleet. Further ones are only simulated.
+    pub max_new_decisions_per_minute: u32,
+    /// Widest IPv4 prefix that an admin may block. Automatic decisions are about a /32, /64 or /128, never a
+    /// wider prefix.
+    pub widest_ipv4_prefix: u8,
+    /// Widest IPv6 prefix that an admin may block.
+    pub widest_ipv6_prefix: u8,
+    /// Number of new connections a minute that a throttled source may still open.
+    pub throttle_per_minute: u32,
+    /// Largest share of all addresses of a family that may be blocked or throttled at the same time, in
+    /// percent.
+    pub max_address_share_percent: u32,
+    /// Which decisions are enforced on canaries first.
+    pub canary: CanarySettings,
+    /// Number of responders that have to refuse decisions for the sake of their known peers before all
+    /// automatic decisions are only simulated, until an operator resets the breaker. In a smaller fleet, all
+    /// responders have to.
+    pub breaker_responders: u32,
+    /// Settings of single kinds, by name. They override the table of kinds.
+    pub kinds: BTreeMap<String, KindSettings>,
+    /// Groups of our own hosts with settings of their own, by name.
+    pub groups: BTreeMap<String, HostGroup>,
+    /// Sources whose ordinary work looks like an attack.
+    pub trusted: Trusted,
+    /// Evidence that the operator wants to be ignored.
+    pub suppressions: Vec<Suppression>,
+}
+
+/// Canary rollouts: large changes are enforced on a few hosts before they are enforced on all.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct CanarySettings {
+    /// Whether large changes are enforced on canaries first.
+    pub enabled: bool,
+    /// Number of new blocks and throttles by admins, imports and feeds within a minute from which on further
+    /// ones are large.
+    pub burst: u32,
+    /// An IPv4 prefix wider than this is large.
+    pub ipv4_prefix: u8,
+    /// An IPv6 prefix wider than this is large.
+    pub ipv6_prefix: u8,
+    /// Share of the live responders that become canaries, in percent. At least one host, at most `max_hosts`.
+    pub percent: u32,
+    /// Most canaries of a rollout.
+    pub max_hosts: u32,
+    /// How long every canary has to be healthy before the change is enforced on all hosts, in seconds.
+    pub hold_seconds: u32,
+    /// How long the canaries may take to be healthy, in seconds. After that the change is reverted.
+    pub deadline_seconds: u32,
+}
+
+impl Default for CanarySettings {
+    fn default() -> Self {
+        Self {
+            enabled: true,
+            burst: 1_000,
+            ipv4_prefix: 20,
+            ipv6_prefix: 40,
+            percent: 5,
+            max_hosts: 10,
+            hold_seconds: 10,
+            deadline_seconds: 120,
+        }
+    }
+}
+
+/// Settings of one kind. Values that are not set are those of the table.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct KindSettings {
+    /// How far decisions of this kind go. Overrides the policy's mode.
+    pub mode: Option<Mode>,
+    /// Threshold, in the unit that the kind counts. The kind's other thresholds change by the same factor.
+    pub threshold: Option<u64>,
+    /// Window of the threshold, in seconds. The kind's other windows, including the slow ones, change by the
+    /// same factor, up to a day.
+    pub window_seconds: Option<u64>,
+    /// Points at the threshold, 0 to 100.
+    pub weight: Option<u32>,
+    /// Half-life of the kind's points after the end of the window, in seconds.
+    pub half_life_seconds: Option<u32>,
+    /// The most severe verb to which the kind may lead. It cannot be more severe than that of the table.
+    pub verb: Option<Verb>,
+    /// How long decisions of this kind last, in seconds. Replaces the ladder.
+    pub ttl_seconds: Option<u64>,
+}
+
+impl Default for Policy {
+    fn default() -> Self {
+        Self {
+            mode: Mode::Simulate,
+            warn_score: 50,
+            act_score: 80,
+            half_life_seconds: 300,
+            default_ttl_seconds: 4 * 3600,
+            max_ttl_seconds: 30 * 24 * 3600,
+            ttl_ladder_seconds: vec![600, 3600, 24 * 3600, 7 * 24 * 3600],
+            max_new_decisions_per_minute: 600,
+            widest_ipv4_prefix: 8,
+            widest_ipv6_prefix: 19,
+            throttle_per_minute: 20,
+            max_address_share_percent: 25,
+            canary: CanarySettings::default(),
+            breaker_responders: 2,
+            kinds: BTreeMap::new(),
+            groups: BTreeMap::new(),
+            trusted: Trusted::default(),
+            suppressions: Vec::new(),
+        }
+    }
+}
+
+impl Policy {
+    /// Checks that every setting has an allowed value. Settings of a pack's rule are allowed whether or not that pack
+    /// exists, so that removing a pack never makes a policy invalid.
+    ///
+    /// Errors: [`PolicyError`] names the setting and its allowed values.
+    pub fn validate(&self) -> Result<(), PolicyError> {
+        self.validate_names(&Kind::is_name)
+    }
+
+    /// As [`Self::validate`], and refuses rules of packs, as NetGuard 0.1.0 does.
+    pub fn validate_built_in(&self) -> Result<(), PolicyError> {
+        self.validate_names(&|name| Kind::built_in(name).is_some())
+    }
+
+    fn validate_names(&self, is_kind: &dyn Fn(&str) -> bool) -> Result<(), PolicyError> {
+        let bad =
+            |setting: &str, takes: &'static str| Err(PolicyError { setting: setting.to_owned(), takes });
+        if !(1..=100).contains(&self.act_score) {
+            return bad("act_score", "1 to 100 points");
+        }
+        if !(1..=100).contains(&self.warn_score) {
+            return bad("warn_score", "1 to 100 points");
+        }
+        if !(1..=86_400).contains(&self.half_life_seconds) {
+            return bad("half_life_seconds", "1 to 86400");
+        }
+        if !(60..=365 * 24 * 3600).contains(&self.max_ttl_seconds) {
+            return bad("max_ttl_seconds", "60 to 31536000 (one year)");
+        }
+        if !(1..=self.max_ttl_seconds).contains(&self.default_ttl_seconds) {
+            return bad("default_ttl_seconds", "1 to max_ttl_seconds");
+        }
+        let ladder = &self.ttl_ladder_seconds;
+        if !(1..=MAX_LADDER).contains(&ladder.len())
+            || !ladder.is_sorted()
+            || ladder.iter().any(|ttl| !(1..=self.max_ttl_seconds).contains(ttl))
+        {
+            return bad(
+                "ttl_ladder_seconds",
+                "1 to 16 steps of 1 to max_ttl_seconds, none shorter than the last",
+            );
+        }
+        if !(1..=60_000).contains(&self.throttle_per_minute) {
+            return bad("throttle_per_minute", "1 to 60000");
+        }
+        if !(1..=32).contains(&self.widest_ipv4_prefix) {
+            return bad("widest_ipv4_prefix", "1 to 32");
+        }
+        if !(1..=128).contains(&self.widest_ipv6_prefix) {
+            return bad("widest_ipv6_prefix", "1 to 128");
+        }
+        if !(1..=100).contains(&self.max_address_share_percent) {
+            return bad("max_address_share_percent", "1 to 100");
+        }
+        if !(1..=64).contains(&self.breaker_responders) {
+            return bad("breaker_responders", "1 to 64");
+        }
+        self.canary.validate()?;
+        validate_kinds("kinds", &self.kinds, self.max_ttl_seconds, is_kind)?;
+        if self.groups.len() > MAX_GROUPS {
+            return bad("groups", "at most 64");
+        }
+        for (name, group) in &self.groups {
+            group.validate(&format!("groups.{name}"), self.max_ttl_seconds, is_kind)?;
+        }
+        self.trusted.validate()?;
+        if self.suppressions.len() > MAX_SUPPRESSIONS {
+            return bad("suppressions", "at most 1000");
+        }
+        for (number, suppression) in self.suppressions.iter().enumerate() {
+            suppression.validate(&format!("suppressions[{number}]"), is_kind)?;
+        }
+        Ok(())
+    }
+
+    #[must_use]
+    pub fn max_ttl(&self) -> Duration {
+        Duration::from_secs(self.max_ttl_seconds)
+    }
+
+    /// Returns the mode of automatic decisions of `kind` that lead to `verb`. Kinds that are only reported by
+    /// default are enforced only if the operator enables them by name.
+    #[must_use]
+    pub fn mode_of(&self, kind: Kind, verb: Verb) -> Mode {
+        self.mode_with(kind, super::is_report_only_by_default(kind, verb))
+    }
+
+    /// Returns the mode of automatic decisions of `kind`, which may be one that is only reported by default.
+    pub(super) fn mode_with(&self, kind: Kind, is_report_only_by_default: bool) -> Mode {
+        let of_kind = self.kinds.get(kind.name()).and_then(|settings| settings.mode);
+        let default = if is_report_only_by_default { self.mode.min(Mode::Simulate) } else { self.mode };
+        of_kind.unwrap_or(default)
+    }
+}
+
+/// Checks the settings of all kinds. `within` is the path of the setting that contains them, `max_ttl` is in
+/// seconds, and `is_kind` says which names are allowed.
+///
+/// Errors: [`PolicyError`] names the setting and its allowed values.
+pub(super) fn validate_kinds(
+    within: &str,
+    kinds: &BTreeMap<String, KindSettings>,
+    max_ttl: u64,
+    is_kind: &dyn Fn(&str) -> bool,
+) -> Result<(), PolicyError> {
+    for (name, settings) in kinds {
+        if !is_kind(name) {
+            return Err(PolicyError::new(
+                format!("{within}.{name}"),
+                "a name from docs/reference/detection.md",
+            ));
+        }
+        let row = Kind::built_in(name).and_then(super::first_row);
+        let severest = row.map_or(Verb::Block, |row| row.verb_proven);
+        let bounds = [
+            (
+                "threshold",
+                settings.threshold.is_none_or(|v| (1..=1_000_000_000).contains(&v)),
+                "1 to 1000000000",
+            ),
+            (
+                "window_seconds",
+                settings.window_seconds.is_none_or(|v| (1..=86_400).contains(&v)),
+                "1 to 86400",
+            ),
+            ("weight", settings.weight.is_none_or(|v| v <= 100), "0 to 100"),
+            (
+                "half_life_seconds",
+                settings.half_life_seconds.is_none_or(|v| (1..=86_400).contains(&v)),
+                "1 to 86400",
+            ),
+            (
+                "verb",
+                settings.verb.is_none_or(|verb| {
+                    verb <= severest && (verb == Verb::Shield) == (severest == Verb::Shield)
+                }),
+                "a milder verb than the kind's own in docs/reference/detection.md",
+            ),
+            (
+                "ttl_seconds",
+                settings.ttl_seconds.is_none_or(|v| (1..=max_ttl).contains(&v)),
+                "1 to max_ttl_seconds",
+            ),
+        ];
+        if let Some((field, _, takes)) = bounds.into_iter().find(|(_, fits, _)| !fits) {
+            return Err(PolicyError::new(format!("{within}.{name}.{field}"), takes));
+        }
+    }
+    Ok(())
+}
+
+impl CanarySettings {
+    fn validate(&self) -> Result<(), PolicyError> {
+        let of = |setting: &str, fits: bool, takes: &'static str| {
+            if fits { Ok(()) } else { Err(PolicyError { setting: format!("canary.{setting}"), takes }) }
+        };
+        of("burst", (1..=1_000_000).contains(&self.burst), "1 to 1000000")?;
+        of("ipv4_prefix", self.ipv4_prefix <= 32, "0 to 32")?;
+        of("ipv6_prefix", self.ipv6_prefix <= 128, "0 to 128")?;
+        of("percent", (1..=100).contains(&self.percent), "1 to 100")?;
+        of("max_hosts", (1..=64).contains(&self.max_hosts), "1 to 64")?;
+        of("hold_seconds", (1..=3_600).contains(&self.hold_seconds), "1 to 3600")?;
+        of(
+            "deadline_seconds",
+            self.deadline_seconds > self.hold_seconds && self.deadline_seconds <= 86_400,
+            "more than canary.hold_seconds, up to 86400",
+        )
+    }
+
+    /// Returns whether a prefix is so wide that a decision about it is large by itself.
+    #[must_use]
+    pub fn is_wide(&self, prefix: &crate::net::Prefix) -> bool {
+        prefix.prefix_len() < if prefix.is_ipv4() { self.ipv4_prefix } else { self.ipv6_prefix }
+    }
+}
+
+/// A policy setting whose value is not allowed. The ledger stores this text, and all replicas must store the
+/// same: do not change it.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("policy: {setting} takes {takes}")]
+pub struct PolicyError {
+    pub setting: String,
+    pub takes: &'static str,
+}
+
+impl PolicyError {
+    pub(super) fn new(setting: String, takes: &'static str) -> Self {
+        Self { setting, takes }
+    }
+}

@@ -1,0 +1,22 @@
+//! Rule packs: detections that operators add while the cluster runs. Like the built-in kinds of [`crate::policy`],
+//! the rules of a pack are judged, configured by the policy and explained.
+//!
+//! The observing program decides whether something matches a rule, and counts the matches in
+//! [`crate::evidence::EvidenceRecord::rules`]. This module defines how many matches are an attack, and what
+//! follows.
+
+mod bucket;
+mod held_matches;
+mod labels;
+mod pack;
+mod pack_rule;
+mod set;
+
+pub use bucket::BucketSettings;
+pub use bucket::describe_leak;
+pub use held_matches::HeldMatches;
+pub use labels::RuleLabels;
+pub use pack::{MAX_RULES, PackError, RulePack};
+pub use pack_rule::{PackRule, RuleSubject};
+pub use set::RuleKey;
+pub use set::RuleSet;

@@ -1,0 +1,170 @@
+//! Counts facts that other modules detect and that are evidence by themselves.
+
+use super::*;
+use crate::{
+    baseline::AddressLocation,
+    outbound::{Finding, FindingKind},
+};
+use netguard_core::kind::RuleId;
+
+/// A match of a pack's rule.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RuleMatch {
+    pub rule: RuleId,
+    /// Whether the traffic that matched belongs to a connection that proves the address of its source.
+    pub is_proven: bool,
+    /// A digest of the value that a rule about distinct values counts. All sensors must compute it alike.
+    pub value: Option<u64>,
+}
+
+impl Accumulator {
+    /// Counts a fact of [`Fact::STANDALONE`] about the source of a flow. The flow must be proven, unless the fact is
+    /// [unproven](Fact::is_unproven).
+    pub fn add_fact(&mut self, flow: &FiveTuple, fact: Fact, at: Timestamp) {
+        self.add_facts(flow, fact, 1, None, at);
+    }
+
+    /// As [`Self::add_fact`], for a fact that counts each distinct object once, see [`Fact::COUNTED_BY_OBJECT`].
+    pub fn add_fact_about(&mut self, flow: &FiveTuple, fact: Fact, object: u64, at: Timestamp) {
+        self.add_facts(flow, fact, 1, Some(object), at);
+    }
+
+    /// Counts a fact about a `client` that a reverse proxy names. `flow` is the proxy's own connection to a service
+    /// of this host. `object` is as for [`Self::add_fact_about`].
+    pub fn add_client_fact(
+        &mut self,
+        client: IpAddr,
+        flow: &FiveTuple,
+        (fact, object): (Fact, Option<u64>),
+        at: Timestamp,
+    ) {
+        self.add_facts(&self.flow_of_client(client, flow), fact, 1, object, at);
+    }
+
+    /// Returns the flow as if a client had connected itself, not a proxy on this host.
+    fn flow_of_client(&self, client: IpAddr, flow: &FiveTuple) -> FiveTuple {
+        // The connection may use the loopback address; evidence names an address by which others know the host.
+        let destination = self.monitored.external_address().unwrap_or(flow.destination);
+        FiveTuple { source: client, destination, ..*flow }
+    }
+
+    /// As [`Self::add_rule_match`], for a client that a proxy on this host names.
+    pub fn add_client_rule_match(
+        &mut self,
+        client: IpAddr,
+        flow: &FiveTuple,
+        found: RuleMatch,
+        at: Timestamp,
+    ) {
+        self.add_rule_match(&self.flow_of_client(client, flow), found, at);
+    }
+
+    /// Counts a match of a pack's rule in the traffic of a flow. Without proof, as where only a proxy names the
+    /// client, the rule can throttle the source at most.
+    pub fn add_rule_match(&mut self, flow: &FiveTuple, found: RuleMatch, at: Timestamp) {
+        let is_added = self.add_to_record(flow, at, |record| {
+            record.add_rule_match(found.rule.name(), found.is_proven, found.value);
+        });
+        if is_added {
+            self.make_hot(flow.source);
+        }
+    }
+
+    pub(super) fn add_facts(
+        &mut self,
+        flow: &FiveTuple,
+        fact: Fact,
+        count: u64,
+        object: Option<u64>,
+        at: Timestamp,
+    ) {
+        let is_added = self.add_to_record(flow, at, |record| {
+            record.counters.add(fact, count);
+            if let Some(object) = object {
+                record.objects_mut(fact).insert(object);
+            }
+            if !fact.is_unproven() {
+                record.proof = record.proof.max(Proof::Handshake);
+            }
+        });
+        // These facts come by the thousand and wait for the next flush.
+        if is_added && !matches!(fact, Fact::ExchangeFlood | Fact::SlowConnection) {
+            self.make_hot(flow.source);
+        }
+    }
+
+    /// Adds evidence to the record of a flow's source, which is worth sending from then on. Returns false if the
+    /// flow can be no evidence.
+    fn add_to_record(
+        &mut self,
+        flow: &FiveTuple,
+        at: Timestamp,
+        add: impl FnOnce(&mut EvidenceRecord),
+    ) -> bool {
+        if !self.is_evidence(flow) {
+            return false;
+        }
+        let (start, retention) = (self.window_start, self.limits.retention);
+        let slot = self.source_slot(flow.source, true, at);
+        let Some(source) = self.sources.get_mut(slot) else { return false };
+        source.forget_if_old(at, retention);
+        let seen =
+            Observation { at, since: at, flow: *flow, event: FlowEvent::Handshake, packets: 1, bytes: 0 };
+        add(source.record(&seen, start, &mut self.pool));
+        source.add_sample(flow);
+        source.is_reportable = true;
+        true
+    }
+
+    /// Whether an address is monitored.
+    #[must_use]
+    pub fn is_monitored(&self, address: IpAddr) -> bool {
+        self.monitored.is_monitored(address)
+    }
+
+    /// Returns whether an address belongs to this host, its networks or the outside.
+    #[must_use]
+    pub fn location_of(&self, address: IpAddr) -> AddressLocation {
+        self.monitored.location_of(address)
+    }
+
+    /// Counts outbound evidence of a monitored host. Returns false, and counts nothing, while other outbound evidence
+    /// of the host waits to be sent, because a record names only one peer.
+    pub fn add_outbound(&mut self, finding: &Finding) -> bool {
+        let fact = match finding.kind {
+            FindingKind::Beacon => Fact::BeaconCall,
+            FindingKind::DnsTunnel => Fact::TunnelName,
+            FindingKind::IcmpTunnel => Fact::TunnelEcho,
+            FindingKind::Upload => Fact::Upload,
+            FindingKind::HiddenUpload => Fact::HiddenUpload,
+            FindingKind::Anomaly => Fact::UnusualWindow,
+        };
+        let start = self.window_start;
+        let slot = self.source_slot(finding.host, true, finding.at);
+        let Some(source) = self.sources.get_mut(slot) else { return true };
+        if source.pending.as_ref().is_some_and(|pending| !pending.record.peer.is_empty()) {
+            return false;
+        }
+        let itself = FiveTuple {
+            source: finding.host,
+            destination: finding.host,
+            protocol: Protocol(0),
+            source_port: 0,
+            destination_port: 0,
+        };
+        let what = FlowEvent::Handshake;
+        let seen = Observation {
+            at: finding.at,
+            since: finding.since,
+            flow: itself,
+            event: what,
+            packets: 1,
+            bytes: 0,
+        };
+        let record = source.record(&seen, start, &mut self.pool);
+        record.counters.add(fact, finding.count);
+        record.peer.clone_from(&finding.peer);
+        source.is_reportable = true;
+        true
+    }
+}

@@ -1,0 +1,25 @@
+//! Turns packets and log lines into evidence. It is pure, as [`netguard_core`] is.
+//!
+//! * [`packet`]: bytes → headers and payload
+//! * [`fragments`]: fragments → whole packets
+//! * [`flow`]: headers → flows with their TCP state
+//! * [`application`]: payload → fields of application protocols
+//! * [`conversations`]: flows → traffic totals for each client and service
+//! * [`web`]: HTTP requests → the attacks they attempt
+//! * [`outbound`]: beacons, tunnels and uploads of our own hosts
+//! * [`baseline`]: the usual traffic of our own hosts, and deviations from it
+//! * [`evidence`]: flows → mergeable evidence for each subject
+//! * [`logs`]: lines of known programs → logins and requests
+
+pub mod application;
+pub mod baseline;
+pub mod conversations;
+pub mod evidence;
+pub mod flow;
+pub mod fragments;
+pub mod lanes;
+pub mod logs;
+pub mod memory;
+pub mod outbound;
+pub mod packet;
+pub mod web;

@@ -1,0 +1,172 @@
+//! The evidence in a line.
+
+use super::{IpAddr, Standing, Timestamp};
+use netguard_core::{
+    decision::Proof,
+    escape,
+    evidence::{EvidenceRecord, Fact, LogSummary, LoginShape},
+    kind::RuleId,
+    web::{Attack, AttackSet},
+};
+
+/// The evidence that a line adds for its source.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogFact {
+    pub source: IpAddr,
+    /// The port of the client, which identifies its connection.
+    pub port: Option<u16>,
+    pub at: Timestamp,
+    pub finding: LogFinding,
+    /// The highest standing that the line can have, no matter which program wrote it.
+    pub most: Standing,
+    /// Named fields that describe the line for people, such as `path=/login status=401`. They contain neither
+    /// queries nor user names that may be passwords.
+    pub sample: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LogFinding {
+    /// A login over SSH was refused.
+    RefusedLogin {
+        /// Number of refused logins on this connection that count so far. Up to three passwords count as one login,
+        /// and each further password as one more. Sessions in packets are counted in the same way.
+        total: u8,
+        /// Number of refused logins that this line adds. It is 0 while a user who mistyped may still log in.
+        new: u8,
+        /// Whether a password was tried, and not only keys.
+        has_password: bool,
+    },
+    /// A login to a website was refused. Logs do not show whether the credentials were different each time. So ten
+    /// refusals count as six logins, and `as_logins` is the number of logins that this refusal completes.
+    RefusedRequest { as_logins: u8 },
+    /// A request with attacks, and digests of its page and of the whole request.
+    Attacks { attacks: AttackSet, page: u64, request: u64 },
+    /// A request that matches a rule of a pack.
+    Rule { rule: RuleId, page: u64 },
+}
+
+impl LogFact {
+    pub(super) const fn new(source: IpAddr, at: Timestamp, finding: LogFinding) -> Self {
+        Self { source, port: None, at, finding, most: Standing::Proven, sample: None }
+    }
+
+    /// Returns the name of the finding.
+    #[must_use]
+    pub fn rule(&self) -> &'static str {
+        match self.finding {
+            LogFinding::RefusedLogin { .. } => Fact::RefusedLogin.name(),
+            LogFinding::RefusedRequest { .. } => Fact::RefusedRequest.name(),
+            LogFinding::Attacks { attacks, .. } => {
+                attacks.iter().next().map_or("", |attack| fact_of(attack).name())
+            }
+            LogFinding::Rule { rule, .. } => rule.name(),
+        }
+    }
+
+    /// Adds the fact to the record about its source. `service` is the address and port of this host. `count` is the
+    /// number of refused logins or requests that packets have not shown. [`Fact::LoggedAttack`] is only counted
+    /// from logs, whatever packets have shown.
+    pub fn add_to(
+        &self,
+        record: &mut EvidenceRecord,
+        service: (IpAddr, u16),
+        count: u64,
+        standing: Standing,
+    ) {
+        if count == 0 && !matches!(self.finding, LogFinding::Attacks { .. }) {
+            return;
+        }
+        let standing = standing.min(self.most);
+        if standing == Standing::Proven {
+            record.proof = record.proof.max(Proof::Handshake);
+        }
+        match self.finding {
+            LogFinding::RefusedLogin { has_password, .. } if standing == Standing::Proven => {
+                add_refused_logins(record, service, count, has_password);
+            }
+            LogFinding::RefusedRequest { .. } if standing == Standing::Proven => {
+                record.counters.add(Fact::RefusedRequest, 1);
+                add_refusing_endpoint(record, service, 1);
+            }
+            LogFinding::Attacks { attacks, page, request } => {
+                let new = if count > 0 { attacks } else { AttackSet::default() };
+                add_attacks(record, new, page, standing == Standing::Proven);
+                // A supposed scan is often just a request for a page that does not exist here.
+                if standing == Standing::Proven && attacks.iter().any(|attack| attack != Attack::Scan) {
+                    record.counters.add(Fact::LoggedAttack, 1);
+                    record.objects_mut(Fact::LoggedAttack).insert(request);
+                }
+            }
+            LogFinding::Rule { rule, page } => {
+                // Even without proof, a rule can lead to a throttle. So a match that may only be shown is not
+                // counted.
+                if standing > Standing::Shown {
+                    record.add_rule_match(rule.name(), standing == Standing::Proven, Some(page));
+                }
+            }
+            LogFinding::RefusedLogin { .. } => add_logins_without_proof(record, count, standing),
+            LogFinding::RefusedRequest { as_logins } => {
+                add_logins_without_proof(record, as_logins.into(), standing);
+            }
+        }
+    }
+}
+
+/// Adds refused logins in the same form as sessions of a login service, so that hosts with and without logs are
+/// counted together.
+fn add_refused_logins(record: &mut EvidenceRecord, service: (IpAddr, u16), count: u64, has_password: bool) {
+    record.counters.add(Fact::PayloadSession, count);
+    record.add_shape(LoginShape {
+        port: service.1,
+        sessions: count,
+        short_sessions: count,
+        long_sessions: 0,
+    });
+    if has_password {
+        add_refusing_endpoint(record, service, count);
+    }
+}
+
+fn add_refusing_endpoint(record: &mut EvidenceRecord, (address, port): (IpAddr, u16), count: u64) {
+    record.counters.add(Fact::RefusedLogin, count);
+    record.objects_mut(Fact::RefusedLogin).insert_endpoint(address, port);
+}
+
+fn add_logins_without_proof(record: &mut EvidenceRecord, count: u64, standing: Standing) {
+    let fact = if standing == Standing::Limited { Fact::LoggedLogin } else { Fact::UnprovenLogin };
+    record.counters.add(fact, count);
+}
+
+fn add_attacks(record: &mut EvidenceRecord, attacks: AttackSet, page: u64, is_proven: bool) {
+    for attack in attacks.iter() {
+        let fact = fact_of(attack);
+        let Some(fact) = (if is_proven { Some(fact) } else { fact.as_unproven() }) else { continue };
+        record.counters.add(fact, 1);
+        if attack == Attack::Scan {
+            record.objects_mut(fact).insert(page);
+        }
+    }
+}
+
+const fn fact_of(attack: Attack) -> Fact {
+    match attack {
+        Attack::Sqli => Fact::WebSqli,
+        Attack::Xss => Fact::WebXss,
+        Attack::PathTraversal => Fact::WebPathTraversal,
+        Attack::Rce => Fact::WebRce,
+        Attack::Scan => Fact::WebScan,
+    }
+}
+
+/// Writes fields as `name=value name=value`. Special characters are escaped for a terminal, and the text is
+/// truncated to the length of a sample.
+pub(super) fn sample(fields: &[(&str, &[u8])]) -> String {
+    let texts = fields.iter().filter(|(_, value)| !value.is_empty()).map(|(name, value)| {
+        let value = value.get(..LogSummary::MAX_SAMPLE_BYTES / 2).unwrap_or(value);
+        format!("{name}={}", escape::one_line(&String::from_utf8_lossy(value)))
+    });
+    let mut text = texts.collect::<Vec<_>>().join(" ");
+    let end = (0..=LogSummary::MAX_SAMPLE_BYTES).rev().find(|end| text.is_char_boundary(*end));
+    text.truncate(end.unwrap_or_default());
+    text
+}

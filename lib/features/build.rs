@@ -1,0 +1,3 @@
+//! Makes Cargo use the build dependencies of this crate.
+
+fn main() {}

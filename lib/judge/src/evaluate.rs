@@ -1,0 +1,255 @@
+//! Evaluates the evidence about one subject, with a proposal, a warning or an explanation as the result.
+
+use super::{
+    Fleet, JudgeOutput, Proposal, RecordContext, Warning,
+    compact_time::CompactTime,
+    floods,
+    measure::{self, Measurement, measure_rule_matches},
+    reason,
+    reporters::ReporterView,
+    rulebook::Rulebook,
+    score,
+    sensors::SensorRegistry,
+    subject::{PastProposal, SubjectKey, SubjectState},
+    window::SubjectWindows,
+};
+use netguard_core::{
+    decision::{Proof, SimulationCause, Target, Verb},
+    kind::{Kind, KindSet},
+    policy::{Mode, Rule, RuleTraits},
+    signature::Signature,
+    subject::Subject,
+    time::Timestamp,
+};
+use std::time::Duration;
+
+/// Interval at which a warning about a source is repeated if it continues.
+const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
+/// A shield stays up with this fraction of the points that it takes to raise it.
+const SHIELD_HYSTERESIS: u64 = 2;
+
+pub(super) fn evaluate(
+    key: &SubjectKey,
+    state: &mut SubjectState,
+    case: &RecordContext<'_>,
+    rulebook: &Rulebook,
+    sensors: &SensorRegistry,
+) -> JudgeOutput {
+    let now = case.arrival.now;
+    let rules = rulebook.rules(case.scope, key);
+    state.add_record(case.record, case.counts, case.at, now, rulebook.retention);
+    if !case.record.rules.is_empty() {
+        state.rare_mut().matches.add(case.record, case.at, now, rulebook.packs());
+    }
+    let severest = key.severest_verb();
+    let is_enforced = |kind: Kind| match kind {
+        Kind::Rule(rule) => rulebook.mode_of_pack_rule(case.scope, key, rule) == Mode::Enforce,
+        kind => rules.iter().any(|rule| rule.row.kind == kind && rule.mode == Mode::Enforce),
+    };
+    let signature = match key {
+        SubjectKey::Service(service) => {
+            floods::signature_to_shield(&floods::signatures(service, case.record), state, is_enforced, now)
+        }
+        _ => Signature::default(),
+    };
+    if state.is_already_proposed((severest, signature), false, is_enforced, now) {
+        return JudgeOutput::default();
+    }
+    let ignored_kinds = rulebook.ignored_kinds(key).union(case.ignored_kinds.clone());
+    let mut measurements = measure_all(key, state, rules, &ignored_kinds, now, case.fleet, false);
+    let oldest_match = case.record.first_match().unwrap_or(now);
+    measurements.extend(measure_rule_matches(
+        key,
+        state,
+        case.scope,
+        rulebook,
+        &ignored_kinds,
+        (oldest_match, now),
+    ));
+    if measurements.is_empty() {
+        return JudgeOutput::default();
+    }
+    let faded = score::decayed_points(&state.carried, now);
+    let of = |wanted: fn(&Rule) -> bool| {
+        measurements.iter().filter(|measurement| wanted(&measurement.rule)).collect::<Vec<_>>()
+    };
+    // Rules that only report are evaluated separately: they neither support a block nor are enforced because of other
+    // evidence.
+    let actions = of(|rule| rule.mode > Mode::Observe && !rule.row.report_only_by_default);
+    let alerts = of(|rule| rule.mode > Mode::Observe && rule.row.report_only_by_default);
+    score::store_points(&mut state.carried, &actions, now);
+    let act_milli = u64::from(case.policy.act_score) * 1000;
+    // An active shield needs fewer points than it takes to raise one, so that it does not come and go while a flood
+    // fluctuates.
+    let is_active = severest == Verb::Shield && state.shield(&signature, now).is_some();
+    let act_milli = if is_active { act_milli / SHIELD_HYSTERESIS } else { act_milli };
+    let groups = [(false, &actions, faded), (true, &alerts, Default::default())];
+    let proposed = groups.iter().find_map(|(alert, measurements, faded)| {
+        let assessment = score::assess(measurements, faded, act_milli)?;
+        (!state.is_already_proposed((assessment.verb, signature), *alert, is_enforced, now))
+            .then_some((*alert, assessment))
+    });
+    let Some((alert, assessment)) = proposed else {
+        let warning = warn(key, state, case, sensors, &measurements, &faded);
+        return JudgeOutput { warning, ..JudgeOutput::default() };
+    };
+    if let (None, Some(leading)) = (key.target(), assessment.measurements.first()) {
+        state.remember_proposal(PastProposal::of_detection(assessment.verb, &leading.rule, now));
+        let since = now.saturating_sub(leading.window);
+        let detection = describe(key, state, case, sensors, &assessment, since);
+        return JudgeOutput { detection: Some(detection), ..JudgeOutput::default() };
+    }
+    let proposal = if has_single_member(key, state, &assessment, now) {
+        None
+    } else {
+        propose(key, state, case, sensors, &assessment, signature)
+    };
+    if let Some(proposal) = &proposal {
+        let mut proposed = PastProposal::of(proposal, signature, alert, now);
+        // Rules that only report are never enforced, whatever the mode.
+        proposed.simulated &=
+            !assessment.measurements.first().is_some_and(|first| first.rule.row.measure.is_report_only());
+        state.remember_proposal(proposed);
+    }
+    JudgeOutput { proposal, ..JudgeOutput::default() }
+}
+
+/// Whether a neighbourhood had only one member in the window. That source is judged by itself.
+fn has_single_member(
+    key: &SubjectKey,
+    state: &SubjectState,
+    assessment: &score::Assessment<'_>,
+    now: Timestamp,
+) -> bool {
+    let window = assessment.measurements.first().map_or(Duration::ZERO, |measurement| measurement.window);
+    matches!(key, SubjectKey::Neighbourhood(_)) && state.members_since(now.saturating_sub(window)).len() < 2
+}
+
+/// Returns a warning if the subject is suspicious though nothing is proposed. Repeats it at long intervals.
+pub(super) fn warn(
+    key: &SubjectKey,
+    state: &mut SubjectState,
+    case: &RecordContext<'_>,
+    sensors: &SensorRegistry,
+    measurements: &[Measurement],
+    faded: &score::FamilyPoints,
+) -> Option<Warning> {
+    let now = case.arrival.now;
+    // This check runs for every record of a source that continues.
+    if now.since(state.rare().last_warning.begin()) < WARNING_INTERVAL || state.is_decided(now) {
+        return None;
+    }
+    let severest = key.severest_verb();
+    let assessment = score::add_up(severest, measurements.iter().collect(), faded);
+    let warn_milli = u64::from(case.policy.warn_score) * 1000;
+    if assessment.score.total_milli < warn_milli || has_single_member(key, state, &assessment, now) {
+        return None;
+    }
+    state.rare_mut().last_warning = CompactTime::of(now);
+    Some(describe(key, state, case, sensors, &assessment, now.saturating_sub(WARNING_INTERVAL)))
+}
+
+/// Describes suspicious behaviour, with the addresses that took part after `since`.
+fn describe(
+    key: &SubjectKey,
+    state: &SubjectState,
+    case: &RecordContext<'_>,
+    sensors: &SensorRegistry,
+    assessment: &score::Assessment<'_>,
+    since: Timestamp,
+) -> Warning {
+    let subject = key.subject(&case.record.subject);
+    let has_sources = matches!(subject, Subject::Account(_) | Subject::Host(_));
+    Warning {
+        subject,
+        kinds: assessment.kinds(),
+        sensors: state.reporters.names(sensors, &assessment.reporters()),
+        sources: if has_sources { state.members_since(since) } else { Vec::new() },
+        reason: reason_of(key, state, assessment),
+        score: assessment.score.clone(),
+        trace: case.arrival.trace.clone(),
+        first_packet_at: assessment.first_packet().unwrap_or(case.at),
+    }
+}
+
+pub(super) fn propose(
+    key: &SubjectKey,
+    state: &SubjectState,
+    case: &RecordContext<'_>,
+    sensors: &SensorRegistry,
+    assessment: &score::Assessment<'_>,
+    signature: Signature,
+) -> Option<Proposal> {
+    let leading = assessment.measurements.first()?;
+    let target = key.target_with(signature)?;
+    let is_enforceable = assessment.is_enforced() && !target.is_whole_host();
+    Some(Proposal {
+        verb: assessment.verb,
+        target,
+        kinds: assessment.kinds(),
+        proof: if assessment.verb == Verb::Block { Proof::Handshake } else { Proof::None },
+        sensors: state.reporters.names(sensors, &assessment.reporters()),
+        sample_flows: state.sample_flows(),
+        reason: reason_of(key, state, assessment),
+        ttl: leading.rule.ttl,
+        simulated_because: (!is_enforceable).then(|| simulation_cause(&leading.rule, &target)),
+        trace: case.arrival.trace.clone(),
+        batches: state.reporters.batches(sensors, case.arrival, leading.window),
+        first_packet_at: assessment.first_packet().unwrap_or(case.at),
+        threshold_at: case.record.last_packet,
+        score: assessment.score.clone(),
+    })
+}
+
+/// Returns why a proposal is not enforced. The ledger does not know the packs, so it has to learn which rules only
+/// report.
+fn simulation_cause(leading: &Rule, target: &Target) -> SimulationCause {
+    match leading.row {
+        RuleTraits { kind: Kind::Rule(_), report_only_by_default: true, .. } => {
+            SimulationCause::ReportOnlyRule
+        }
+        _ => SimulationCause::of_unenforced(target),
+    }
+}
+
+pub(super) fn reason_of(
+    key: &SubjectKey,
+    state: &SubjectState,
+    assessment: &score::Assessment<'_>,
+) -> String {
+    let names = reason::ReasonContext {
+        service: key.service(),
+        login_port: state.rare().login_port,
+        peer: &state.rare().last_peers,
+    };
+    let mut sentence = reason::sentence(&assessment.measurements, names);
+    sentence.push_str(&state.rare().logs.sources());
+    sentence
+}
+
+pub(super) fn measure_all(
+    key: &SubjectKey,
+    state: &SubjectState,
+    rules: &[Rule],
+    ignored_kinds: &KindSet,
+    now: Timestamp,
+    fleet: Fleet,
+    thorough: bool,
+) -> Vec<Measurement> {
+    let view = ReporterView::new(&state.reporters);
+    let mut windows = SubjectWindows::new(&state.rings, !matches!(key, SubjectKey::Service(_)), now);
+    let mut measurements: Vec<Measurement> = Vec::new();
+    for rule in rules {
+        // Most rules have no evidence for most subjects.
+        if !measure::has_evidence(rule.row.measure, &windows.all) || ignored_kinds.contains(rule.row.kind) {
+            continue;
+        }
+        // If the fast rule of a kind has matched, its rule for slow scans is skipped.
+        let is_found =
+            |known: &Measurement| known.rule.row.kind == rule.row.kind && known.value >= known.threshold;
+        if !rule.row.measure.is_long_term() || !measurements.iter().any(is_found) {
+            measurements.extend(measure::measure(rule, &view, &mut windows, fleet, thorough));
+        }
+    }
+    measurements
+}

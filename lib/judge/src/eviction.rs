@@ -1,0 +1,89 @@
+//! Evicts subjects when a limit is reached: the least suspicious first, and among equals those that were silent for
+//! longest.
+//!
+//! Comparing all subjects would take too long in one step. Only a sample is compared, chosen by the secret hash and
+//! different each time, so that in the end all subjects are treated alike.
+
+use super::{Judge, compact_time::CompactTime, subject_entry::SubjectSummary, subject_table::ScopedKey};
+use netguard_core::time::Timestamp;
+use std::collections::BTreeMap;
+
+/// Maximum number of subjects. An idle one takes some hundred bytes, so all take about 100 MiB.
+pub const MAX_SUBJECTS: usize = 200_000;
+/// Maximum memory of all subjects in bytes. A subject under a fast scan takes up to some hundred KiB for five
+/// minutes.
+pub const MAX_BYTES: usize = 256 << 20;
+/// Number of subjects compared in one step, of which an eighth is evicted. The rank up to which subjects are evicted
+/// deviates by about one hundredth of all subjects from the exact one (one standard deviation).
+const SAMPLE_SIZE: usize = 1_024;
+
+/// The limits, which are lower in tests.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct JudgeLimits {
+    pub(super) subjects: usize,
+    pub(super) bytes: usize,
+}
+
+impl Default for JudgeLimits {
+    fn default() -> Self {
+        Self { subjects: MAX_SUBJECTS, bytes: MAX_BYTES }
+    }
+}
+
+/// How much a subject is worth keeping; subjects with the lowest rank are evicted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct EvictionRank {
+    /// Whether a decision was proposed. If that were forgotten, it would be proposed again at every further packet.
+    is_decided: bool,
+    /// False for subjects that only one sensor reported and of which this sensor has more than its share. This way
+    /// one hostile or flooded sensor cannot displace what the others saw.
+    is_within_share: bool,
+    /// Points as a power of two.
+    suspicion: u32,
+    last: CompactTime,
+}
+
+impl Judge {
+    /// Evicts subjects while a limit is exceeded. Several at once, so that the cost is shared by many records.
+    pub(super) fn evict_if_full(&mut self, now: Timestamp) {
+        while self.subjects.len() >= self.limits.subjects.max(1) || self.weight > self.limits.bytes {
+            let evicted = self.eviction_candidates(now);
+            if evicted.is_empty() {
+                return;
+            }
+            for (name, weight) in evicted {
+                self.subjects.remove(&name);
+                self.weight = self.weight.saturating_sub(weight);
+                self.evicted += 1;
+            }
+        }
+    }
+
+    /// Returns an eighth of the compared subjects, with their weights.
+    fn eviction_candidates(&mut self, now: Timestamp) -> Vec<(ScopedKey, usize)> {
+        let (all, sensors, share) = (self.subjects.len(), self.sensors.len(), self.limits.subjects / 2);
+        let sample = self.subjects.sample(SAMPLE_SIZE);
+        // Sensors that are the only ones to know more than their share of the subjects, which is half of all if there
+        // are several sensors.
+        let mut over_share: BTreeMap<usize, usize> = BTreeMap::new();
+        if sensors > 1 {
+            for sensor in sample.iter().filter_map(|(_, summary, _)| summary.sole_sensor) {
+                *over_share.entry(sensor).or_default() += 1;
+            }
+            over_share.retain(|_, count| *count * all > share * sample.len());
+        }
+        let rank = |summary: SubjectSummary| EvictionRank {
+            is_decided: now < summary.decided_until,
+            is_within_share: summary.sole_sensor.is_none_or(|sensor| !over_share.contains_key(&sensor)),
+            suspicion: summary.points_log2,
+            last: summary.last,
+        };
+        let ranked = sample.into_iter().map(|(name, summary, weight)| (rank(summary), name, weight));
+        let mut ranked: Vec<_> = ranked.collect();
+        let count = ranked.len().div_ceil(8);
+        if count < ranked.len() {
+            ranked.select_nth_unstable_by_key(count, |(rank, ..)| *rank);
+        }
+        ranked.into_iter().take(count).map(|(_, name, weight)| (name, weight)).collect()
+    }
+}

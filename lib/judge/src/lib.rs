@@ -1,0 +1,445 @@
+//! Turns evidence into proposed decisions. The same judge serves a fleet, a single host and a capture file.
+//!
+//! Invariants:
+//! * Neither the order nor the repetition of arrival changes the result: a record counts once for each sensor, epoch,
+//!   sequence number and subject, and is added to the sub-window of its own time.
+//! * Evidence without proof never leads to [`Verb::Block`], and a flood whose sources may be forged names none of
+//!   them.
+//! * Memory is bounded by [`MAX_SUBJECTS`] and [`MAX_BYTES`]; the least suspicious subjects are evicted first.
+//! * `now` and the hash seed are arguments, so a replay always leads to the same decisions.
+
+mod bitmap;
+mod bucket_filling;
+mod busy_ports;
+mod compact_time;
+mod counts;
+mod dedup;
+mod distributed_scan;
+mod evaluate;
+mod eviction;
+mod explanation;
+mod floods;
+mod last_peers;
+mod load;
+mod log_notes;
+mod measure;
+mod policy_preview;
+mod prevalence;
+mod proposal;
+mod reason;
+mod reporters;
+mod rings;
+mod rule_counts;
+mod rulebook;
+mod sample_flows;
+mod score;
+mod sensors;
+mod silent_sensors;
+mod sub_window;
+mod subject;
+mod subject_entry;
+mod subject_table;
+mod timed_matches;
+mod values;
+mod warning;
+mod window;
+
+pub use eviction::{MAX_BYTES, MAX_SUBJECTS};
+pub use explanation::{ExplainedBucket, ExplainedEvidence, Explanation, LoggedLines};
+pub use policy_preview::{
+    DecisionChange, Excerpt, PolicyPreview, PreviewedDecision, Replay, compare, replay,
+};
+pub use proposal::{BatchId, MAX_BATCHES, Proposal};
+pub use warning::Warning;
+
+use counts::Counts;
+use evaluate::{evaluate, measure_all, propose, reason_of, warn};
+use explanation::{ExplainedSubject, with_all_kinds};
+use measure::Measurement;
+use netguard_core::{
+    decision::{Target, Verb},
+    evidence::{EvidenceRecord, Fact},
+    kind::{Kind, KindSet},
+    net::Protocol,
+    policy::Policy,
+    rules::RuleSet,
+    subject::{Service, Subject},
+    time::Timestamp,
+    trace::TraceParent,
+};
+use prevalence::{PeerPrevalence, Prevalence};
+use rulebook::{PolicyScope, Rulebook};
+use sensors::{SensorEpoch, SensorRegistry};
+use std::collections::VecDeque;
+use subject::SubjectKey;
+use subject_table::SubjectTable;
+
+/// Maximum number of deferred calls. Excess ones are dropped, because a host that continues to call is checked again
+/// anyway.
+const MAX_DEFERRED_CALLS: usize = 1_024;
+/// Minimum number of subjects to age in each tick: takes a few milliseconds, and covers the largest table within a
+/// minute.
+const AGED_PER_TICK: usize = 4_096;
+static BEACON: KindSet = KindSet::of_built_in(&[Kind::Beacon]);
+static NO_KINDS: KindSet = KindSet::EMPTY;
+/// Maximum number of warnings that wait to be taken. Excess ones are dropped and counted.
+const MAX_WARNINGS: usize = 1_024;
+
+/// The fleet as the coordinator knows it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Fleet {
+    /// Number of sensors connected to the cluster.
+    pub sensors: usize,
+    /// Number of coordinators that judge, each for its share of the sources.
+    pub judges: usize,
+}
+
+impl Fleet {
+    /// Returns a fleet with this number of sensors and one judge.
+    #[must_use]
+    pub const fn with_one_judge(sensors: usize) -> Self {
+        Self { sensors, judges: 1 }
+    }
+}
+
+/// Where a record came from, and when.
+#[derive(Debug, Clone, Copy)]
+pub struct Arrival<'a> {
+    pub sensor: &'a str,
+    pub epoch: u64,
+    pub sequence: u64,
+    pub trace: &'a TraceParent,
+    /// The judge's time, to which the caller has shifted the record's times. In a replay it is the time of the
+    /// recording.
+    pub now: Timestamp,
+}
+
+/// Adds up the evidence of all sensors and proposes decisions.
+#[derive(Debug)]
+pub struct Judge {
+    subjects: SubjectTable,
+    sensors: SensorRegistry,
+    /// Sum of the subjects' weights in bytes.
+    weight: usize,
+    evicted: u64,
+    limits: eviction::JudgeLimits,
+    rulebook: Rulebook,
+    prevalence: PeerPrevalence,
+    /// Sorted by when they are due.
+    deferred_calls: VecDeque<DeferredCall>,
+    warnings: Vec<Warning>,
+    detections: Vec<Warning>,
+    /// Number of warnings and detections dropped because too many waited.
+    dropped_warnings: u64,
+}
+
+/// A host's regular connections to a peer. Whether they are suspicious is decided later, when it is known how many
+/// other hosts of the fleet call the same peer.
+#[derive(Debug)]
+struct DeferredCall {
+    due: Timestamp,
+    trace: TraceParent,
+    /// Has the host and the peer, but no counters: these were added when the original record arrived.
+    record: EvidenceRecord,
+}
+
+/// A record with everything that is needed to judge it.
+#[derive(Clone, Copy)]
+struct RecordContext<'a> {
+    arrival: &'a Arrival<'a>,
+    record: &'a EvidenceRecord,
+    counts: &'a Counts,
+    /// When the evidence was seen, by the judge's time.
+    at: Timestamp,
+    policy: &'a Policy,
+    fleet: Fleet,
+    scope: PolicyScope,
+    /// Detection kinds that must not be judged for this record.
+    ignored_kinds: &'a KindSet,
+}
+
+/// The results of judging a record.
+#[derive(Default)]
+struct JudgeOutput {
+    proposal: Option<Proposal>,
+    warning: Option<Warning>,
+    /// What would be a proposal if a firewall could act on the subject.
+    detection: Option<Warning>,
+}
+
+impl Judge {
+    /// `seed` makes the hash tables unpredictable, because attackers choose the keys.
+    #[must_use]
+    pub fn new(seed: u64) -> Self {
+        Self {
+            subjects: SubjectTable::new(seed),
+            sensors: SensorRegistry::new(seed),
+            weight: 0,
+            evicted: 0,
+            limits: eviction::JudgeLimits::default(),
+            rulebook: Rulebook::default(),
+            prevalence: PeerPrevalence::default(),
+            deferred_calls: VecDeque::new(),
+            warnings: Vec::new(),
+            detections: Vec::new(),
+            dropped_warnings: 0,
+        }
+    }
+
+    /// Processes a record and returns the decisions that it leads to; of several possible ones only the one with the
+    /// severest verb.
+    ///
+    /// Idempotent for each sensor, epoch, sequence number and subject: a batch has at most one record of a subject.
+    pub fn observe(
+        &mut self,
+        arrival: &Arrival<'_>,
+        record: &EvidenceRecord,
+        policy: &Policy,
+        fleet: Fleet,
+    ) -> Vec<Proposal> {
+        self.rulebook.set_policy(policy, arrival.now);
+        // A record from the future means that a clock is ahead.
+        let at = record.end.min(arrival.now);
+        if at < arrival.now.saturating_sub(self.rulebook.retention.everything) {
+            return Vec::new();
+        }
+        let scope = self.rulebook.scope(record);
+        let key = SubjectKey::of(&record.subject);
+        let is_load = matches!(record.subject, Subject::Service(Service { protocol: Protocol::ANY, .. }));
+        if is_load && self.rulebook.rules(scope, &key).is_empty() {
+            // Sensors report every host with much load, but it matters only where a limit is set.
+            return Vec::new();
+        }
+        let prevalence = match record.subject {
+            Subject::Source(host) if record.counters.get(Fact::BeaconCall) > 0 => {
+                self.prevalence.record_call(&record.peer, host, arrival.now, fleet.sensors)
+            }
+            _ => Prevalence::Common,
+        };
+        if let Prevalence::UnknownUntil(due) = prevalence {
+            self.defer_call(due, arrival, record, at);
+        }
+        let ignored_kinds = if prevalence == Prevalence::Rare { &NO_KINDS } else { &BEACON };
+        let counts = &Counts::of(record);
+        let case = RecordContext { arrival, record, counts, at, policy, fleet, scope, ignored_kinds };
+        let reporter = self.sensors.register(arrival.sensor, arrival.epoch, arrival.now);
+        self.evict_if_full(arrival.now);
+        if let Some(previous) =
+            self.rulebook.previous_scope(record, arrival.now).filter(|previous| *previous != scope)
+        {
+            let keys = [Some(key), key.neighbourhood()].into_iter().flatten();
+            keys.for_each(|key| self.subjects.copy_from_scope(previous, (scope, key)));
+        }
+        let state = self.subjects.entry((case.scope, key));
+        if !state.reporters.accept(reporter, arrival.sequence, record, counts, at) {
+            return Vec::new();
+        }
+        if let (SubjectKey::Service(host), true) = (key, is_load) {
+            let output = self.judge_load(host, &case);
+            return self.take_output(output);
+        }
+        if !record.logs.is_empty() {
+            state.rare_mut().logs.add(arrival.sensor, record, arrival.now);
+        }
+        let output = evaluate(&key, state, &case, &self.rulebook, &self.sensors);
+        let is_judged_alone = output.proposal.is_some() || state.is_decided(arrival.now);
+        state.update_weight(&mut self.weight);
+        let mut proposals = self.take_output(output);
+        if let Some(neighbourhood) = key.neighbourhood() {
+            let output = self.observe_neighbourhood(neighbourhood, reporter, is_judged_alone, &case);
+            proposals.extend(self.take_output(output));
+        }
+        if counts.failed > 0 {
+            let output = self.observe_failures_at_host(reporter, &case);
+            proposals.extend(self.take_output(output));
+        }
+        proposals
+    }
+
+    /// Schedules another check for when it is known how many other hosts call the same peer.
+    fn defer_call(&mut self, due: Timestamp, arrival: &Arrival<'_>, record: &EvidenceRecord, at: Timestamp) {
+        let is_known =
+            |call: &DeferredCall| call.record.subject == record.subject && call.record.peer == record.peer;
+        if self.deferred_calls.len() < MAX_DEFERRED_CALLS && !self.deferred_calls.iter().any(is_known) {
+            let mut deferred = EvidenceRecord::new(record.subject.clone(), at, at);
+            deferred.peer.clone_from(&record.peer);
+            deferred.last_packet = record.last_packet;
+            let place = self.deferred_calls.partition_point(|call| call.due <= due);
+            self.deferred_calls
+                .insert(place, DeferredCall { due, trace: arrival.trace.clone(), record: deferred });
+        }
+    }
+
+    /// Judges deferred calls that are due, and returns the resulting proposals. Must be called every few seconds,
+    /// like [`Self::tick`].
+    pub fn take_due(&mut self, now: Timestamp, policy: &Policy, fleet: Fleet) -> Vec<Proposal> {
+        let mut proposals = Vec::new();
+        self.rulebook.set_policy(policy, now);
+        while self.deferred_calls.front().is_some_and(|call| call.due <= now) {
+            let Some(DeferredCall { trace, record, .. }) = self.deferred_calls.pop_front() else { break };
+            let Subject::Source(host) = record.subject else { continue };
+            if self.prevalence.record_call(&record.peer, host, now, fleet.sensors) != Prevalence::Rare {
+                continue;
+            }
+            let key = (self.rulebook.scope(&record), SubjectKey::of(&record.subject));
+            let Some(state) = self.subjects.get_mut(&key) else { continue };
+            let arrival = Arrival { sensor: "", epoch: 0, sequence: 0, trace: &trace, now };
+            let case = RecordContext {
+                arrival: &arrival,
+                at: record.end,
+                record: &record,
+                counts: &Counts::default(),
+                policy,
+                fleet,
+                scope: key.0,
+                ignored_kinds: &NO_KINDS,
+            };
+            let output = evaluate(&key.1, state, &case, &self.rulebook, &self.sensors);
+            state.update_weight(&mut self.weight);
+            proposals.extend(self.take_output(output));
+        }
+        proposals
+    }
+
+    /// Adds an IPv6 source's evidence to its /64, because attackers change their address within it. If the source
+    /// itself is dealt with, `is_judged_alone` is true and its evidence is removed, so that its neighbours are not
+    /// affected.
+    fn observe_neighbourhood(
+        &mut self,
+        neighbourhood: SubjectKey,
+        reporter: SensorEpoch,
+        is_judged_alone: bool,
+        case: &RecordContext<'_>,
+    ) -> JudgeOutput {
+        let key = (case.scope, neighbourhood);
+        if is_judged_alone {
+            if let Some(state) = self.subjects.get_mut(&key)
+                && !state.is_decided(case.arrival.now)
+            {
+                state.clear();
+                state.update_weight(&mut self.weight);
+            }
+            return JudgeOutput::default();
+        }
+        let Subject::Source(address) = case.record.subject else { return JudgeOutput::default() };
+        self.evict_if_full(case.arrival.now);
+        let state = self.subjects.entry(key);
+        state.add_member(address, case.at);
+        // Repeated records were recognised at the source itself. Here it only matters which sensors reported, and
+        // when.
+        state.reporters.record(reporter, case.record, case.counts, case.at);
+        let output = evaluate(&neighbourhood, state, case, &self.rulebook, &self.sensors);
+        state.update_weight(&mut self.weight);
+        output
+    }
+
+    fn take_output(&mut self, output: JudgeOutput) -> Vec<Proposal> {
+        for (new, waiting) in [(output.warning, &mut self.warnings), (output.detection, &mut self.detections)]
+        {
+            let Some(new) = new else { continue };
+            if waiting.len() < MAX_WARNINGS {
+                waiting.push(new);
+            } else {
+                self.dropped_warnings += 1;
+            }
+        }
+        Vec::from_iter(output.proposal)
+    }
+
+    /// Replaces the rules of all packs. Evidence that was counted before is judged by them with the next record.
+    pub fn set_rules(&mut self, rules: RuleSet) {
+        self.rulebook.set_packs(rules);
+    }
+
+    /// Returns the detections since the previous call: what reached the score of a decision, but is about an
+    /// account, a named host or a wide network, on which no firewall can act.
+    pub fn take_detections(&mut self) -> Vec<Warning> {
+        std::mem::take(&mut self.detections)
+    }
+
+    /// Returns the warnings since the previous call.
+    pub fn take_warnings(&mut self) -> Vec<Warning> {
+        std::mem::take(&mut self.warnings)
+    }
+
+    /// Returns the number of warnings dropped since the previous call.
+    pub fn take_dropped_warnings(&mut self) -> u64 {
+        std::mem::take(&mut self.dropped_warnings)
+    }
+
+    /// Removes expired evidence and compresses idle subjects, some of them at each call. Must be called every second.
+    pub fn tick(&mut self, now: Timestamp) {
+        let reach = self.rulebook.retention;
+        let bytes = &mut self.weight;
+        self.subjects.age(AGED_PER_TICK, |entry| entry.age(now, reach, bytes));
+        self.sensors.forget_silent(now, reach.everything);
+        self.evict_if_full(now);
+    }
+
+    /// Allows the judge to propose this verb for this target again at once, because the ledger refused it for a
+    /// temporary reason.
+    pub fn allow_repeated_proposal(&mut self, target: &Target, verb: Verb) {
+        let key = SubjectKey::of_target(target);
+        let network =
+            if let SubjectKey::Neighbourhood(prefix) = key { SubjectKey::Network(prefix) } else { key };
+        let keys = [key, key.host(), network];
+        for (scope, key) in self.rulebook.scopes().flat_map(|scope| keys.map(|key| (scope, key))) {
+            if let Some(state) = self.subjects.get_mut(&(scope, key)) {
+                state.forget_proposals(verb);
+            }
+        }
+    }
+
+    /// Explains what is known about a subject, and why nothing was decided. Empty if there is no evidence.
+    #[must_use]
+    pub fn explain(&self, subject: &Subject, policy: &Policy, now: Timestamp) -> Vec<Explanation> {
+        let key = SubjectKey::of(subject);
+        let (all, in_force) =
+            (self.rulebook.with_policy(&with_all_kinds(policy)), self.rulebook.with_policy(policy));
+        let mut explanations: Vec<Explanation> = self
+            .rulebook
+            .scopes()
+            .flat_map(|scope| {
+                // What has no address has no host either.
+                let host = Some(key.host()).filter(|host| *host != key);
+                let keys = [Some(key), key.neighbourhood(), host];
+                keys.into_iter().flatten().map(move |key| (scope, key))
+            })
+            .filter_map(|(scope, key)| Some((scope, key, self.subjects.get(&(scope, key))?)))
+            .flat_map(|(scope, key, state)| {
+                let about =
+                    ExplainedSubject { key: &key, subject: &key.subject(subject), state: &state, scope };
+                explanation::explain(&about, policy.act_score, &all, &in_force, now)
+            })
+            .collect();
+        let address = key.address().into_iter();
+        explanations.extend(address.flat_map(|address| explanation::explain_ignored_kinds(policy, address)));
+        explanations
+    }
+
+    /// Returns the number of subjects with evidence.
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.subjects.len()
+    }
+
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.subjects.len() == 0
+    }
+
+    /// Returns the approximate memory of all subjects in bytes.
+    #[must_use]
+    pub const fn bytes(&self) -> usize {
+        self.weight
+    }
+
+    /// Returns the number of subjects evicted because a limit was reached. Their evidence is lost.
+    #[must_use]
+    pub const fn evicted(&self) -> u64 {
+        self.evicted
+    }
+}
+
+#[cfg(test)]
+mod tests;

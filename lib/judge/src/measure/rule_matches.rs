@@ -1,0 +1,115 @@
+//! Compares the matches of packs' rules with their thresholds. A subject has matches of a few rules, however many
+//! the packs have, so only these are looked up.
+
+use super::Measurement;
+use crate::{
+    compact_time::CompactTime,
+    reporters::{EvidenceFilter, ReporterView},
+    rulebook::{PolicyScope, Rulebook},
+    subject::{SubjectKey, SubjectState},
+    timed_matches::MatchesOfRule,
+    window::SubjectWindows,
+};
+use netguard_core::{
+    kind::KindSet,
+    logs::LeakyBucket,
+    policy::{Measure, Rule},
+    rules::{RuleKey, RuleSubject},
+    time::Timestamp,
+};
+
+/// Returns a measurement for each rule of a pack that matched and is not ignored. `oldest` is the time of the first
+/// match that is new: what a host reports late is judged by its own time.
+pub(crate) fn measure_rule_matches(
+    key: &SubjectKey,
+    state: &SubjectState,
+    scope: PolicyScope,
+    rulebook: &Rulebook,
+    ignored_kinds: &KindSet,
+    (oldest, now): (Timestamp, Timestamp),
+) -> Vec<Measurement> {
+    let Some(subject) = key.rule_subject().filter(|_| state.rare().has_rule_matches) else {
+        return Vec::new();
+    };
+    let view = ReporterView::new(&state.reporters);
+    let mut windows = SubjectWindows::new(&state.rings, subject != RuleSubject::Service, now);
+    let timed = &state.rare().matches;
+    let mut matched: Vec<RuleKey> = windows.all.matched_rules().chain(timed.rules()).collect();
+    matched.sort_unstable();
+    matched.dedup();
+    let measured = matched.into_iter().filter_map(|rule_key| {
+        let rule = rulebook.pack_rule(scope, subject, rule_key)?;
+        if ignored_kinds.contains(rule.row.kind) {
+            return None;
+        }
+        let measurement = match rule.bucket {
+            Some(bucket) => {
+                let since = CompactTime::of(now.saturating_sub(rule.window).min(oldest));
+                let filling = (bucket, timed.of(rule_key)?, since);
+                measure_bucket(&rule, filling, subject, &view, &mut windows)?
+            }
+            None => measure(&rule, rule_key, subject, &view, &mut windows)?,
+        };
+        Some(Measurement { unit: rulebook.unit_of(rule_key), ..measurement })
+    });
+    measured.collect()
+}
+
+fn measure(
+    rule: &Rule,
+    rule_key: RuleKey,
+    subject: RuleSubject,
+    view: &ReporterView<'_>,
+    windows: &mut SubjectWindows<'_>,
+) -> Option<Measurement> {
+    let found = windows.of(rule.window);
+    let count = |only_proven| match rule.row.measure {
+        Measure::RuleValues(_) => found.rule_values(rule_key, only_proven),
+        _ => found.rule_matches(rule_key, only_proven),
+    };
+    let mut measurement = Measurement::new(rule, rule.threshold, rule.window, found);
+    // Proven matches alone must reach the threshold, so that forged ones cannot have their source blocked. Nobody
+    // forges the address of what has none.
+    let proven = count(true);
+    measurement.is_proven = subject != RuleSubject::Source || proven >= rule.threshold;
+    measurement.value =
+        if measurement.is_proven && subject == RuleSubject::Source { proven } else { count(false) };
+    if measurement.value == 0 {
+        return None;
+    }
+    measurement.matches = measurement.value;
+    measurement.sensors = found.reporters(view, EvidenceFilter::Anything);
+    Some(measurement)
+}
+
+/// Returns how full a rule's bucket was at its fullest since a time.
+fn measure_bucket(
+    rule: &Rule,
+    (bucket, matches, since): (LeakyBucket, &MatchesOfRule, CompactTime),
+    subject: RuleSubject,
+    view: &ReporterView<'_>,
+    windows: &mut SubjectWindows<'_>,
+) -> Option<Measurement> {
+    let is_distinct = matches!(rule.row.measure, Measure::RuleValues(_));
+    let all = matches.fullest(bucket, is_distinct, false, since)?;
+    // As above: proven matches alone must fill it. Mostly all are proven.
+    let proven =
+        if matches.are_proven() { Some(all) } else { matches.fullest(bucket, is_distinct, true, since) };
+    let proven = proven.filter(|proven| subject == RuleSubject::Source && proven.level >= rule.threshold);
+    let filled = proven.unwrap_or(all);
+    let found = windows.of(rule.window);
+    // Matches are stored by second. The packets of the window say more where they are from the same one.
+    let exact = |second: CompactTime, packet: Timestamp| {
+        if CompactTime::of(packet) == second { packet } else { second.begin() }
+    };
+    Some(Measurement {
+        value: filled.level,
+        matches: filled.matches,
+        hosts: matches.hosts_since(filled.first),
+        is_proven: subject != RuleSubject::Source || proven.is_some(),
+        sensors: view.since(EvidenceFilter::Anything, filled.first),
+        first_packet: exact(filled.first, found.first_packet),
+        last_packet: exact(filled.last, found.last_packet),
+        ..Measurement::new(rule, rule.threshold, rule.window, found)
+    })
+}

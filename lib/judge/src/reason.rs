@@ -1,0 +1,282 @@
+//! Explains a decision in words for people.
+
+use super::{last_peers::LastPeers, measure::Measurement, timed_matches::MAX_HOSTS};
+use netguard_core::{
+    evidence::Fact,
+    net::Protocol,
+    policy::{Measure, SubjectType},
+    subject::Service,
+};
+use std::{fmt::Write, time::Duration};
+
+/// Names that appear in a reason besides numbers.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ReasonContext<'a> {
+    pub(super) service: Option<Service>,
+    /// The port of the last login service.
+    pub(super) login_port: u16,
+    /// The last peers of a monitored host.
+    pub(super) peer: &'a LastPeers,
+}
+
+/// Returns the reason of a proposal, from its measurements with the strongest first.
+pub(super) fn sentence(measurements: &[&Measurement], names: ReasonContext<'_>) -> String {
+    let parts: Vec<_> = measurements.iter().map(|measurement| describe(measurement, names)).collect();
+    parts.join("; ")
+}
+
+fn describe(measurement: &Measurement, names: ReasonContext<'_>) -> String {
+    let kind = measurement.rule.row.kind;
+    let mut text = describe_evidence(measurement, names);
+    let _ = write!(text, " within {}", rounded(measurement.last_packet.since(measurement.first_packet)));
+    // A rule names the hosts on which it matched, and each host has its own sensor.
+    let names_hosts = measurement.matches > 0 && measurement.hosts > 0;
+    if measurement.sensors.count > 1 && !names_hosts {
+        let _ = write!(text, ", reported by {} sensors", measurement.sensors.count);
+    }
+    let _ = write!(text, " ({kind}{})", describe_proof(measurement));
+    text
+}
+
+fn describe_evidence(measurement: &Measurement, names: ReasonContext<'_>) -> String {
+    let ReasonContext { service, login_port, peer } = names;
+    match measurement.rule.row.measure {
+        Measure::FailedPorts
+        | Measure::FailedHosts
+        | Measure::DailyFailedPorts
+        | Measure::DailyFailedHosts => {
+            let (ports, hosts) = (count(measurement.ports, "port"), count(measurement.hosts, "host"));
+            format!("failed connections to {ports} on {hosts}")
+        }
+        Measure::DistributedScanPorts => {
+            let host = service.map(|service| format!(" of {}", service.address)).unwrap_or_default();
+            let (sources, ports) = (count(measurement.hosts, "source"), count(measurement.ports, "port"));
+            format!("failed connections from {sources} to {ports}{host}")
+        }
+        Measure::ShortLoginSessions => {
+            format!("{} on port {login_port}", count(measurement.value, "refused login"))
+        }
+        Measure::EmptySessions => {
+            let connections = count(measurement.handshakes, "connection");
+            format!("{connections} to {} without sending data", count(measurement.hosts, "endpoint"))
+        }
+        Measure::UnansweredSyns => {
+            let service = service.map(|service| format!(" to {service}")).unwrap_or_default();
+            let handshakes = count(measurement.counts.handshakes, "handshake");
+            format!(
+                "{} of {}{service} without a handshake, {handshakes} completed",
+                measurement.value,
+                count(measurement.counts.syns, "SYN"),
+            )
+        }
+        Measure::UnansweredUdpFlows
+        | Measure::OngoingUnansweredDatagrams
+        | Measure::UnsolicitedUdpResponses
+        | Measure::UnsolicitedTcpResponses
+        | Measure::StraySegments
+        | Measure::LaterFragments
+        | Measure::IncompleteFragments(_)
+        | Measure::UdpFlowsFromOnePort
+        | Measure::IcmpMessages => {
+            let is_without_ports = service.is_none_or(|service| service.protocol != Protocol::UDP);
+            let unit = match measurement.rule.row.measure {
+                Measure::UnansweredUdpFlows | Measure::OngoingUnansweredDatagrams if is_without_ports => {
+                    "unanswered packets"
+                }
+                measure => unit(measure),
+            };
+            let service = service.map(|service| format!(" to {service}")).unwrap_or_default();
+            format!("{} {unit}{service}", measurement.value)
+        }
+        Measure::DhcpClients => {
+            format!("{} requested an IP address", count(measurement.value, "MAC address"))
+        }
+        Measure::DhcpMessages => {
+            format!("{} from one MAC address", count(measurement.value, "DHCP message"))
+        }
+        Measure::ForeignArpClaims => {
+            let address = service.map(|service| format!(" {}", service.address)).unwrap_or_default();
+            let mac = peer.peer_of(Fact::HostClaim);
+            format!("{mac} claimed{address} {} without a request", count(measurement.value, "time"))
+        }
+        Measure::UnansweredProtocols => {
+            format!("{} without an answer", count(measurement.value, "IP protocol"))
+        }
+        Measure::UnansweredPings => format!("unanswered pings to {}", count(measurement.hosts, "host")),
+        Measure::ArpRequestedHosts => format!("ARP requests for {}", count(measurement.hosts, "address")),
+        Measure::FactCount(fact) if fact.is_outbound() => {
+            let unit = unit(measurement.rule.row.measure);
+            format!("{} {unit}{} {}", measurement.value, before_peer(fact), peer.peer_of(fact))
+        }
+        Measure::FactCount(fact) if fact.is_load() => {
+            let host = service.map(|service| format!(" to {}", service.address)).unwrap_or_default();
+            let limit = measurement.threshold;
+            format!(
+                "{} {}{host}, above its group's limit of {limit},",
+                measurement.value,
+                unit(measurement.rule.row.measure)
+            )
+        }
+        Measure::FactCount(Fact::ServiceExchange | Fact::ServiceSlowConnection) => {
+            let service = service.map(|service| format!(" at {service}")).unwrap_or_default();
+            format!("{} {}{service}", measurement.value, unit(measurement.rule.row.measure))
+        }
+        Measure::FactCount(_) => describe_matches(measurement.value, unit(measurement.rule.row.measure), 0),
+        Measure::RuleMatches(_) | Measure::RuleValues(_) => {
+            let unit = measurement.unit.as_deref().unwrap_or_else(|| unit(measurement.rule.row.measure));
+            describe_matches(measurement.matches, unit, measurement.hosts)
+        }
+    }
+}
+
+/// Describes the matches of a pack's rule, such as `6 refused SSH logins on 3 hosts`. The hosts are left out if
+/// there are none.
+pub(super) fn describe_matches(matches: u64, unit: &str, hosts: u64) -> String {
+    let unit = if matches == 1 { singular(unit) } else { unit.to_owned() };
+    match hosts {
+        0 => format!("{matches} {unit}"),
+        _ if hosts >= MAX_HOSTS as u64 => format!("{matches} {unit} on at least {MAX_HOSTS} hosts"),
+        _ => format!("{matches} {unit} on {}", count(hosts, "host")),
+    }
+}
+
+/// Returns a unit for a single thing: `refused logins in a log` are one `refused login in a log`.
+fn singular(unit: &str) -> String {
+    let after_noun = [" of ", " in ", " with ", " for ", " from ", " to ", " that ", " requested "];
+    let end = after_noun.iter().filter_map(|word| unit.find(word)).min();
+    let (noun, rest) = unit.split_at(end.unwrap_or(unit.len()));
+    let of_long_plural =
+        || noun.strip_suffix("es").filter(|stem| stem.ends_with("ss") || stem.ends_with("ch"));
+    let of_plural = || noun.strip_suffix('s').filter(|stem| !stem.ends_with('s'));
+    format!("{}{rest}", of_long_plural().or_else(of_plural).unwrap_or(noun))
+}
+
+fn describe_proof(measurement: &Measurement) -> String {
+    match measurement.rule.row.measure {
+        measure if measure.subject_type() != SubjectType::Source => String::new(),
+        Measure::FactCount(fact) if fact.is_outbound() => String::new(),
+        Measure::RuleMatches(_) | Measure::RuleValues(_) if measurement.is_proven => String::new(),
+        Measure::FactCount(_) if measurement.is_proven => ", proven by completed handshakes".to_owned(),
+        Measure::ShortLoginSessions if measurement.is_proven => ", proven by completed handshakes".to_owned(),
+        _ if measurement.is_proven => {
+            format!(", proven by {}", count(measurement.handshakes, "completed handshake"))
+        }
+        _ => ", not proven: the address may be forged".to_owned(),
+    }
+}
+
+pub(super) fn unit(measure: Measure) -> &'static str {
+    match measure {
+        Measure::FailedPorts => "ports with failed connections",
+        Measure::FailedHosts => "hosts with failed connections",
+        Measure::DailyFailedPorts => "ports with failed connections, minus successful connections,",
+        Measure::DailyFailedHosts => "hosts with failed connections, minus successful connections,",
+        Measure::DistributedScanPorts => "ports with failed connections, each from another source,",
+        Measure::ShortLoginSessions => "refused logins",
+        Measure::EmptySessions => "connections per endpoint without sending data",
+        Measure::UnansweredSyns => "SYNs without a handshake",
+        Measure::UnansweredUdpFlows => "unanswered UDP flows",
+        Measure::OngoingUnansweredDatagrams => "unanswered datagrams",
+        Measure::UnsolicitedUdpResponses => "UDP responses without a request",
+        Measure::IcmpMessages => "ICMP messages",
+        Measure::UnsolicitedTcpResponses => "TCP responses without a SYN",
+        Measure::StraySegments => "TCP segments outside any connection",
+        Measure::LaterFragments => "fragments of datagrams that were never completed",
+        Measure::IncompleteFragments(_) => "fragments of packets that were never completed",
+        Measure::UdpFlowsFromOnePort => "unanswered UDP flows from the same port of many hosts",
+        Measure::DhcpClients => "MAC addresses that request an IP address",
+        Measure::DhcpMessages => "DHCP messages from one MAC address",
+        Measure::ForeignArpClaims => "unrequested ARP claims by another MAC address",
+        Measure::UnansweredProtocols => "IP protocols without an answer",
+        Measure::UnansweredPings => "hosts that did not answer a ping",
+        Measure::ArpRequestedHosts => "addresses requested by ARP",
+        Measure::FactCount(Fact::LoadPacket) => "packets",
+        Measure::FactCount(Fact::LoadKilobyte) => "kB",
+        Measure::FactCount(Fact::LoadSyn) => "SYNs",
+        Measure::FactCount(Fact::LoadFlow) => "new flows",
+        Measure::FactCount(Fact::BeaconCall) => "regular connections",
+        Measure::FactCount(Fact::TunnelName) => "DNS names or answers that carry data",
+        Measure::FactCount(Fact::TunnelEcho) => "pings that carry data",
+        Measure::FactCount(Fact::Upload) => "MiB sent out",
+        Measure::FactCount(Fact::HiddenUpload) => "KiB sent out covertly",
+        Measure::FactCount(Fact::UnusualWindow) => "windows of 5 min with far more traffic than usual",
+        Measure::FactCount(Fact::WebSqli | Fact::UnprovenSqli) => "requests with SQL in parameters",
+        Measure::FactCount(Fact::WebXss | Fact::UnprovenXss) => "requests with scripts in parameters",
+        Measure::FactCount(Fact::WebPathTraversal | Fact::UnprovenPathTraversal) => {
+            "requests for files outside the site's directory"
+        }
+        Measure::FactCount(Fact::WebRce | Fact::UnprovenRce) => "requests with commands to run",
+        Measure::FactCount(Fact::RefusedLogin) => "endpoints that refused a login",
+        Measure::FactCount(Fact::LoggedLogin | Fact::UnprovenLogin) => "refused logins in a log",
+        Measure::FactCount(Fact::WebLogin) => "refused logins over HTTP, each with other credentials",
+        Measure::FactCount(Fact::RefusedRequest) => "refused logins to websites",
+        Measure::FactCount(Fact::LoggedAttack) => "different requests with an attack",
+        Measure::FactCount(Fact::RefusedUser) => "user names in refused logins",
+        Measure::FactCount(Fact::ExchangeFlood) => "requests above the usual number",
+        Measure::FactCount(Fact::SlowConnection) => "connections that kept web servers busy",
+        Measure::FactCount(Fact::ServiceExchange) => "requests of all clients above the usual number",
+        Measure::FactCount(Fact::ServiceSlowConnection) => "connections kept busy by slow sending or reading",
+        Measure::FactCount(Fact::ServiceProbe) => "payloads that only identify a service",
+        Measure::FactCount(Fact::FtpBounce) => "endpoints to which an FTP server was made to connect",
+        Measure::FactCount(_) => "distinct requests of a scanner",
+        Measure::RuleMatches(_) => "matches",
+        Measure::RuleValues(_) => "distinct values",
+    }
+}
+
+/// Returns the words between what a monitored host did and its peer.
+const fn before_peer(fact: Fact) -> &'static str {
+    match fact {
+        Fact::TunnelName => " under",
+        Fact::TunnelEcho => " with",
+        Fact::Upload => ", most of it to",
+        Fact::HiddenUpload => " through",
+        Fact::UnusualWindow => ", such as",
+        _ => " to",
+    }
+}
+
+fn count(number: u64, unit: &str) -> String {
+    let plural = if unit.ends_with("ss") { "es" } else { "s" };
+    format!("{number} {unit}{}", if number == 1 { "" } else { plural })
+}
+
+/// Rounds up to whole seconds up to two minutes, to whole minutes up to two hours, and to whole hours above. Never
+/// zero.
+pub(super) fn rounded(duration: Duration) -> String {
+    let seconds = duration.as_millis().div_ceil(1000).max(1);
+    match seconds {
+        0..=119 => format!("{seconds} s"),
+        120..=7199 => format!("{} min", seconds.div_ceil(60)),
+        _ => format!("{} h", seconds.div_ceil(3600)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spans_are_short_and_never_zero() {
+        let texts = [0, 900, 1_000, 1_001, 119_000, 120_000, 7_100_000, 7_200_000]
+            .map(|millis| rounded(Duration::from_millis(millis)));
+        assert_eq!(texts, ["1 s", "1 s", "1 s", "2 s", "119 s", "2 min", "119 min", "2 h"]);
+    }
+
+    #[test]
+    fn matches_are_described_with_their_hosts() {
+        for (matches, unit, hosts, expected) in [
+            (6, "refused SSH logins", 3, "6 refused SSH logins on 3 hosts"),
+            (1, "refused SSH logins", 1, "1 refused SSH login on 1 host"),
+            (1, "requests of bots", 0, "1 request of bots"),
+            (1, "matches", 0, "1 match"),
+            (1, "accesses to the shop", 0, "1 access to the shop"),
+            (1, "guess", 0, "1 guess"),
+            (1, "endpoints that refused a login", 0, "1 endpoint that refused a login"),
+            (1, "addresses requested by ARP", 0, "1 address requested by ARP"),
+            (900, "requests", 64, "900 requests on at least 64 hosts"),
+        ] {
+            assert_eq!(describe_matches(matches, unit, hosts), expected);
+        }
+    }
+}

@@ -1,0 +1,482 @@
+//! The state that the judge stores for one subject.
+
+use super::{
+    Proposal,
+    compact_time::CompactTime,
+    counts::Counts,
+    dedup::RETRANSMISSION_TIME,
+    last_peers::LastPeers,
+    log_notes::LogNotes,
+    reporters::Reporters,
+    rings::{Retention, Rings},
+    sample_flows::SampleFlows,
+    subject_entry::{SubjectEntry, SubjectSummary},
+    timed_matches::TimedMatches,
+};
+use netguard_core::{
+    decision::{Target, Verb},
+    evidence::EvidenceRecord,
+    kind::Kind,
+    net::{Prefix, Protocol},
+    policy::Rule,
+    rules::RuleSubject,
+    signature::{Flood, Signature},
+    subject::{Service, Subject, SubjectName},
+    time::Timestamp,
+};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use std::{net::IpAddr, time::Duration};
+
+/// Number of addresses of a neighbourhood that are stored. The judge only needs to know whether there are several.
+const MAX_MEMBERS: usize = 8;
+/// Length of an IPv6 neighbourhood: the smallest prefix that subscribers get (RFC 6177), within which they can change
+/// their address.
+const NEIGHBOURHOOD_LEN: u8 = 64;
+
+/// The key under which evidence is summed: a subject, the IPv6 neighbourhood of a source, or a monitored host, for
+/// which the failures of all sources are summed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum SubjectKey {
+    Source(IpAddr),
+    Neighbourhood(Prefix),
+    Service(Service),
+    Host(IpAddr),
+    /// A network that evidence names itself.
+    Network(Prefix),
+    /// An account, by a digest of its name. Strangers choose the names, so they have any length.
+    Account([u8; 16]),
+    /// A monitored host that evidence identifies by its name.
+    NamedHost([u8; 16]),
+}
+
+fn name_digest(name: &SubjectName) -> [u8; 16] {
+    let digest = Sha256::digest(name.as_str());
+    std::array::from_fn(|at| digest[at])
+}
+
+impl SubjectKey {
+    pub(super) fn of(subject: &Subject) -> Self {
+        match subject {
+            Subject::Source(address) => Self::Source(netguard_core::net::canonical(*address)),
+            Subject::Service(service) => Self::Service(*service),
+            Subject::Network(network) => Self::Network(*network),
+            Subject::Account(name) => Self::Account(name_digest(name)),
+            Subject::Host(name) => Self::NamedHost(name_digest(name)),
+        }
+    }
+
+    pub(super) fn of_target(target: &Target) -> Self {
+        match target {
+            Target::Source(prefix) if prefix.is_host() => Self::Source(prefix.address()),
+            Target::Source(prefix) => Self::Neighbourhood(*prefix),
+            Target::Service(service) | Target::Flood(Flood { service, .. }) => Self::Service(*service),
+        }
+    }
+
+    /// Returns the address of a source, or the first address of a neighbourhood or network; `None` for other keys.
+    pub(super) fn address(&self) -> Option<IpAddr> {
+        match self {
+            Self::Source(address) => Some(*address),
+            Self::Neighbourhood(prefix) | Self::Network(prefix) => Some(prefix.address()),
+            Self::Service(_) | Self::Host(_) | Self::Account(_) | Self::NamedHost(_) => None,
+        }
+    }
+
+    /// Returns which rules of packs apply. `None` for hosts with the failures of all sources, which only built-in
+    /// kinds use.
+    pub(super) const fn rule_subject(&self) -> Option<RuleSubject> {
+        match self {
+            Self::Source(_) | Self::Neighbourhood(_) | Self::Network(_) => Some(RuleSubject::Source),
+            Self::Service(_) => Some(RuleSubject::Service),
+            Self::Account(_) => Some(RuleSubject::Account),
+            Self::NamedHost(_) => Some(RuleSubject::Host),
+            Self::Host(_) => None,
+        }
+    }
+
+    /// Returns the severest verb that a decision about the subject can have.
+    pub(super) const fn severest_verb(&self) -> Verb {
+        if matches!(self, Self::Service(_)) { Verb::Shield } else { Verb::Block }
+    }
+
+    /// Returns the /64 of an IPv6 source.
+    pub(super) fn neighbourhood(&self) -> Option<Self> {
+        match self {
+            Self::Source(address @ IpAddr::V6(_)) => {
+                Some(Self::Neighbourhood(Prefix::containing(*address, NEIGHBOURHOOD_LEN)))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the key under which the failures of all sources at the same address are counted, or the key itself
+    /// if it has no address.
+    pub(super) fn host(&self) -> Self {
+        match self {
+            Self::Source(address) | Self::Host(address) => Self::Host(*address),
+            Self::Neighbourhood(prefix) | Self::Network(prefix) => Self::Host(prefix.address()),
+            Self::Service(service) => Self::Host(service.address),
+            Self::Account(_) | Self::NamedHost(_) => *self,
+        }
+    }
+
+    /// Returns the service, or a service that stands for the whole host.
+    pub(super) fn service(&self) -> Option<Service> {
+        match self {
+            Self::Service(service) => Some(*service),
+            Self::Host(address) => Some(Service { address: *address, protocol: Protocol::ANY, port: 0 }),
+            _ => None,
+        }
+    }
+
+    /// Returns the subject with this key. `reported` is the subject of a record about it.
+    pub(super) fn subject(&self, reported: &Subject) -> Subject {
+        self.target().as_ref().map_or_else(|| reported.clone(), Subject::from)
+    }
+
+    /// Returns the target of a decision. If a service's flood has a signature, the target is only that flood.
+    pub(super) fn target_with(&self, signature: Signature) -> Option<Target> {
+        match self {
+            Self::Service(service) if !signature.is_any() => {
+                Some(Target::Flood(Flood { service: *service, signature }))
+            }
+            _ => self.target(),
+        }
+    }
+
+    /// Returns the target of a decision. Returns `None` for accounts, named hosts and all networks except an
+    /// IPv6 neighbourhood: these are only reported.
+    pub(super) fn target(&self) -> Option<Target> {
+        Some(match self {
+            Self::Source(address) => Target::Source(Prefix::host(*address)),
+            Self::Neighbourhood(prefix) => Target::Source(*prefix),
+            Self::Service(service) => Target::Service(*service),
+            Self::Host(address) => {
+                Target::Service(Service { address: *address, protocol: Protocol::ANY, port: 0 })
+            }
+            Self::Network(prefix) if !prefix.is_ipv4() && prefix.prefix_len() == NEIGHBOURHOOD_LEN => {
+                Target::Source(*prefix)
+            }
+            Self::Network(_) | Self::Account(_) | Self::NamedHost(_) => return None,
+        })
+    }
+}
+
+/// An earlier proposal, remembered so that it is not repeated for every further record.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct PastProposal {
+    pub(super) verb: Verb,
+    /// The signature of a shielded flood.
+    pub(super) signature: Signature,
+    /// The strongest kind, and whether the policy only simulated it at that time.
+    pub(super) kind: Kind,
+    pub(super) simulated: bool,
+    /// Whether the proposal only reports, see [`netguard_core::policy::KindRow::report_only_by_default`].
+    pub(super) alert: bool,
+    pub(super) at: Timestamp,
+    ttl_seconds: u32,
+}
+
+impl PastProposal {
+    pub(super) fn of(proposal: &Proposal, signature: Signature, alert: bool, at: Timestamp) -> Self {
+        let Proposal { verb, ttl, .. } = *proposal;
+        let simulated = proposal.is_simulated();
+        let kind = proposal.kinds.first().copied().unwrap_or(Kind::Anomaly);
+        let ttl_seconds = u32::try_from(ttl.as_secs()).unwrap_or(u32::MAX);
+        Self { verb, signature, kind, simulated, alert, at, ttl_seconds }
+    }
+
+    /// Remembers a detection about a subject that no firewall can act on.
+    pub(super) fn of_detection(verb: Verb, leading: &Rule, at: Timestamp) -> Self {
+        let ttl_seconds = u32::try_from(leading.ttl.as_secs()).unwrap_or(u32::MAX);
+        let (kind, alert) = (leading.row.kind, leading.row.report_only_by_default);
+        Self { verb, signature: Signature::default(), kind, simulated: false, alert, at, ttl_seconds }
+    }
+
+    fn ttl(&self) -> Duration {
+        Duration::from_secs(self.ttl_seconds.into())
+    }
+
+    fn ends(&self) -> Timestamp {
+        self.at.saturating_add(self.ttl())
+    }
+
+    /// Whether the decision may still be in force.
+    fn may_be_in_force(&self, now: Timestamp) -> bool {
+        now < self.ends()
+    }
+
+    /// Returns until when the proposal is not repeated.
+    pub(super) fn repeat_after(&self) -> Timestamp {
+        self.at.saturating_add(self.ttl() / 2)
+    }
+}
+
+/// Earlier points of a family of kinds, which decay over time.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct CarriedPoints {
+    pub(super) at: CompactTime,
+    pub(super) points_milli: u32,
+    pub(super) half_life_seconds: u32,
+    pub(super) family: u8,
+}
+
+/// The state of one subject.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct SubjectState {
+    pub(super) rings: Rings,
+    pub(super) reporters: Reporters,
+    /// One entry for each family that had points.
+    pub(super) carried: Vec<CarriedPoints>,
+    flows: SampleFlows,
+    rare: Option<Box<RareState>>,
+    pub(super) last: CompactTime,
+    /// The weight in bytes that was added to the judge's total.
+    #[serde(skip)]
+    weight: u32,
+}
+
+/// Data that most subjects do not have.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct RareState {
+    pub(super) proposed: Vec<PastProposal>,
+    /// Whether a rule of a pack ever matched.
+    pub(super) has_rule_matches: bool,
+    /// When rules with a bucket matched.
+    pub(super) matches: TimedMatches,
+    /// For a neighbourhood: addresses that recently had evidence. For an account or a named host: addresses that
+    /// took part.
+    #[allow(clippy::box_collection, reason = "one word instead of three, because most subjects have none")]
+    members: Option<Box<Vec<(IpAddr, Timestamp)>>>,
+    /// The last peers of a monitored host.
+    pub(super) last_peers: LastPeers,
+    /// What logs say about the subject.
+    pub(super) logs: LogNotes,
+    /// Time of the last warning about the subject.
+    pub(super) last_warning: CompactTime,
+    /// The port of the last login service, for the text of a reason.
+    pub(super) login_port: u16,
+}
+
+static EMPTY_RARE_STATE: RareState = RareState {
+    proposed: Vec::new(),
+    has_rule_matches: false,
+    matches: TimedMatches::NONE,
+    members: None,
+    last_peers: LastPeers::NONE,
+    logs: LogNotes::NONE,
+    last_warning: CompactTime::NEVER,
+    login_port: 0,
+};
+
+impl SubjectState {
+    pub(super) fn add_record(
+        &mut self,
+        record: &EvidenceRecord,
+        counts: &Counts,
+        at: Timestamp,
+        now: Timestamp,
+        reach: Retention,
+    ) {
+        self.rings.add(record, counts, at, now, reach);
+        self.last = self.last.max(CompactTime::of(at));
+        if let Some(shape) = record.shapes.iter().max_by_key(|shape| shape.short_sessions)
+            && shape.short_sessions > 0
+        {
+            self.rare_mut().login_port = shape.port;
+        }
+        if !record.peer.is_empty() {
+            self.rare_mut().last_peers.record(record);
+        }
+        if !record.rules.is_empty() {
+            self.rare_mut().has_rule_matches = true;
+        }
+        if !record.seen_from.is_empty() {
+            record.seen_from.iter().for_each(|address| self.add_member(*address, at));
+        }
+        self.flows.add(&record.flows);
+    }
+
+    /// Adds the ports that failed for `source` at this host. Returns whether any of the ports is new.
+    pub(super) fn add_failures_of_source(
+        &mut self,
+        record: &EvidenceRecord,
+        source: u64,
+        at: Timestamp,
+        now: Timestamp,
+        reach: Retention,
+    ) -> bool {
+        self.last = self.last.max(CompactTime::of(at));
+        self.rings.add_failures_of_source(record, source, at, now, reach)
+    }
+
+    pub(super) fn rare(&self) -> &RareState {
+        self.rare.as_deref().unwrap_or(&EMPTY_RARE_STATE)
+    }
+
+    pub(super) fn rare_mut(&mut self) -> &mut RareState {
+        self.rare.get_or_insert_default()
+    }
+
+    pub(super) fn sample_flows(&self) -> Vec<String> {
+        self.flows.ids()
+    }
+
+    fn all_members(&self) -> impl Iterator<Item = &(IpAddr, Timestamp)> {
+        self.rare().members.iter().flat_map(|members| members.iter())
+    }
+
+    pub(super) fn member_count(&self) -> usize {
+        self.all_members().count()
+    }
+
+    /// Returns the members with evidence since then, sorted.
+    pub(super) fn members_since(&self, since: Timestamp) -> Vec<IpAddr> {
+        let mut members: Vec<_> =
+            self.all_members().filter(|(_, at)| *at >= since).map(|(address, _)| *address).collect();
+        members.sort_unstable();
+        members
+    }
+
+    /// Removes everything except the weight, which is still part of the judge's total.
+    pub(super) fn clear(&mut self) {
+        *self = Self { weight: self.weight, ..Self::default() };
+    }
+
+    /// Stores an address of a neighbourhood.
+    pub(super) fn add_member(&mut self, address: IpAddr, at: Timestamp) {
+        let members = self.rare_mut().members.get_or_insert_default();
+        if let Some(member) = members.iter_mut().find(|(member, _)| *member == address) {
+            member.1 = member.1.max(at);
+        } else if members.len() < MAX_MEMBERS {
+            members.reserve_exact(1);
+            members.push((address, at));
+        } else if let Some(oldest) = members.iter_mut().min_by_key(|(_, at)| *at) {
+            *oldest = (address, at);
+        }
+    }
+
+    /// Whether `verb`, or a severer one, was proposed less than half its duration ago. Ignores proposals that were
+    /// only simulated and would be enforced now. Alerts and decisions never suppress each other.
+    pub(super) fn is_already_proposed(
+        &self,
+        (verb, signature): (Verb, Signature),
+        alert: bool,
+        is_enforced: impl Fn(Kind) -> bool,
+        now: Timestamp,
+    ) -> bool {
+        self.rare().proposed.iter().any(|p| {
+            p.verb >= verb
+                && p.signature.covers(&signature)
+                && p.alert == alert
+                && now < p.repeat_after()
+                && !(p.simulated && is_enforced(p.kind))
+        })
+    }
+
+    pub(super) fn remember_proposal(&mut self, proposed: PastProposal) {
+        let known = &mut self.rare_mut().proposed;
+        known.retain(|known| {
+            known.verb != proposed.verb
+                || known.alert != proposed.alert
+                || !proposed.signature.covers(&known.signature)
+        });
+        known.reserve_exact(1);
+        known.push(proposed);
+    }
+
+    pub(super) fn summary(&self) -> SubjectSummary {
+        let mut sensors = self.reporters.sensors();
+        let first = sensors.next();
+        let points = self.carried.iter().map(|carried| carried.points_milli).max().unwrap_or(0);
+        SubjectSummary {
+            decided_until: self.rare().proposed.iter().map(PastProposal::ends).max().unwrap_or_default(),
+            sole_sensor: first.filter(|_| sensors.next().is_none()),
+            points_log2: u32::BITS - points.leading_zeros(),
+            last: self.last,
+        }
+    }
+
+    /// Whether a proposed decision may still be in force.
+    pub(super) fn is_decided(&self, now: Timestamp) -> bool {
+        self.rare().proposed.iter().any(|p| p.may_be_in_force(now))
+    }
+
+    /// Returns the signature of the active shield that covers such a flood.
+    pub(super) fn shield(&self, signature: &Signature, now: Timestamp) -> Option<Signature> {
+        self.shields(now).find(|known| known.covers(signature))
+    }
+
+    /// Returns the signatures of all active shields.
+    pub(super) fn shields(&self, now: Timestamp) -> impl Iterator<Item = Signature> + '_ {
+        let is_active = move |p: &&PastProposal| p.verb == Verb::Shield && p.may_be_in_force(now);
+        self.rare().proposed.iter().filter(is_active).map(|p| p.signature)
+    }
+
+    pub(super) fn forget_proposals(&mut self, verb: Verb) {
+        if let Some(rare) = &mut self.rare {
+            rare.proposed.retain(|proposed| proposed.verb != verb);
+        }
+    }
+
+    /// Removes expired evidence. Returns true if nothing worth keeping is left.
+    pub(super) fn age(&mut self, now: Timestamp, reach: Retention) -> bool {
+        self.rings.age(now, reach);
+        self.rings.shrink();
+        let kept_since = now.saturating_sub(reach.everything);
+        if let Some(rare) = &mut self.rare {
+            rare.proposed.retain(|p| p.may_be_in_force(now));
+            if let Some(members) = &mut rare.members {
+                members.retain(|(_, at)| *at >= kept_since);
+            }
+            rare.logs.age(kept_since);
+            rare.matches.age(CompactTime::of(now.saturating_sub(reach.matches)));
+        }
+        self.reporters.age(now, reach.everything);
+        if self.last < CompactTime::of(now.saturating_sub(RETRANSMISSION_TIME)) {
+            self.flows.keep_one();
+        }
+        let RareState { proposed, matches, logs, .. } = self.rare();
+        self.rings.is_empty() && proposed.is_empty() && matches.is_empty() && logs.is_empty()
+    }
+
+    /// Computes the approximate memory of the subject, and adds the difference to the previous value to `bytes`.
+    pub(super) fn update_weight(&mut self, bytes: &mut usize) {
+        let rare = self.rare.as_ref().map_or(0, |rare| {
+            size_of::<RareState>()
+                + rare.proposed.capacity() * size_of::<PastProposal>()
+                + rare.members.as_ref().map_or(0, |members| {
+                    size_of::<Vec<(IpAddr, Timestamp)>>()
+                        + members.capacity() * size_of::<(IpAddr, Timestamp)>()
+                })
+                + rare.last_peers.weight()
+                + rare.logs.weight()
+                + rare.matches.weight()
+        });
+        let weight = SubjectEntry::BYTES
+            + size_of::<Self>()
+            + self.rings.weight()
+            + self.reporters.weight()
+            + self.carried.capacity() * size_of::<CarriedPoints>()
+            + self.flows.weight()
+            + rare;
+        *bytes = bytes.saturating_sub(self.weight()).saturating_add(weight);
+        self.set_weight(weight);
+    }
+
+    /// Returns the state with this weight.
+    pub(super) fn with_weight(mut self, weight: usize) -> Self {
+        self.set_weight(weight);
+        self
+    }
+
+    fn set_weight(&mut self, weight: usize) {
+        self.weight = u32::try_from(weight).unwrap_or(u32::MAX);
+    }
+
+    /// Returns the weight that was computed last.
+    pub(super) fn weight(&self) -> usize {
+        usize::try_from(self.weight).unwrap_or(usize::MAX)
+    }
+}

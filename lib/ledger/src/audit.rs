@@ -1,0 +1,271 @@
+//! The audit trail.
+
+pub use netguard_core::audit_chain::{MAX_AUDIT, MAX_AUDIT_BY_PEOPLE};
+
+use super::{Command, Outcome, Refusal, Request};
+use netguard_core::{
+    audit_chain::{AuditChain, AuditEntry, RENEW},
+    decision::Decision,
+    time::Timestamp,
+};
+use rpds::RedBlackTreeMapSync;
+use serde::{Deserialize, Serialize};
+use std::ops::Bound;
+
+/// The audit trail: the latest entries, oldest first.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Audit {
+    pub(crate) entries: RedBlackTreeMapSync<u64, AuditEntry>,
+    pub(crate) written: u64,
+    /// Entries of people's actions that are older than these.
+    pub(crate) by_people: RedBlackTreeMapSync<u64, AuditEntry>,
+    /// Proves that the trail is complete. Since version 4.
+    pub(crate) chain: AuditChain,
+}
+
+impl Audit {
+    /// Appends an entry. With `is_chained`, as since version 4, it becomes a leaf of the trees, and entries of
+    /// people's actions are kept when they are no longer among the latest.
+    pub(super) fn append(
+        &mut self,
+        log_index: u64,
+        at: Timestamp,
+        request: &Request,
+        outcome: String,
+        is_chained: bool,
+    ) {
+        self.written += 1;
+        let entry = AuditEntry {
+            number: self.written,
+            log_index,
+            at,
+            actor: request.actor.to_string(),
+            action: request.command.action().to_owned(),
+            subject: request.command.subject(),
+            outcome,
+            trace: request.trace.clone(),
+        };
+        if is_chained {
+            self.chain.append(&entry.leaf());
+        }
+        self.entries.insert_mut(entry.number, entry);
+        if self.entries.size() <= MAX_AUDIT {
+            return;
+        }
+        let Some(oldest) = self.entries.first().map(|(_, oldest)| oldest.clone()) else { return };
+        self.entries.remove_mut(&oldest.number);
+        if !is_chained {
+            return;
+        }
+        self.chain.drop_entry(&oldest.leaf());
+        if oldest.is_by_person() {
+            self.by_people.insert_mut(oldest.number, oldest);
+        }
+        if self.by_people.size() > MAX_AUDIT_BY_PEOPLE
+            && let Some(oldest) = self.by_people.first().map(|(_, oldest)| oldest.clone())
+        {
+            self.by_people.remove_mut(&oldest.number);
+            self.chain.drop_entry_of_person(&oldest.leaf());
+        }
+    }
+
+    pub(super) fn entries_after(&self, number: u64, limit: usize) -> impl Iterator<Item = &AuditEntry> {
+        let later = (Bound::Excluded(number), Bound::Unbounded);
+        let by_people = self.by_people.range::<u64, _>(later);
+        by_people.chain(self.entries.range::<u64, _>(later)).map(|(_, entry)| entry).take(limit)
+    }
+
+    /// Iterates over at most `limit` entries with numbers below `number`, newest first.
+    pub(super) fn entries_before(&self, number: u64, limit: usize) -> impl Iterator<Item = &AuditEntry> {
+        let earlier = (Bound::Unbounded, Bound::Excluded(number));
+        let by_people = self.by_people.range::<u64, _>(earlier).rev();
+        self.entries.range::<u64, _>(earlier).rev().chain(by_people).map(|(_, entry)| entry).take(limit)
+    }
+
+    pub(super) fn last_number(&self) -> u64 {
+        self.written
+    }
+
+    /// Stores a signed head, if it covers more entries than the latest one.
+    pub(super) fn record_head(&mut self, last: u64, head: &str) -> Outcome {
+        if last <= self.chain.signed_to {
+            return Outcome::Unchanged;
+        }
+        self.chain.signed_to = last;
+        head.clone_into(&mut self.chain.head);
+        Outcome::Done
+    }
+}
+
+/// Describes an outcome for the audit trail. All replicas must write the same text, so a text can only change
+/// together with the version.
+pub(super) fn outcome_text(outcome: &Result<Outcome, Refusal>, version: u16) -> String {
+    match outcome {
+        // The texts of NetGuard 0.1.0.
+        Err(Refusal::Revoked { role, agent }) if version < 4 => {
+            format!(
+                "refused: {role}/{agent} is revoked; its name is free again 72 h after its last certificate ended"
+            )
+        }
+        Err(Refusal::Ttl { seconds, max }) if version < 4 => {
+            format!("refused: a TTL of {seconds} s is outside 1 s to {max} s (policy max_ttl_seconds)")
+        }
+        Err(refusal) => format!("refused: {refusal}"),
+        Ok(Outcome::Unchanged) => "unchanged".to_owned(),
+        Ok(Outcome::Done) => "done".to_owned(),
+        Ok(Outcome::Decisions(decisions)) => match decisions.as_slice() {
+            [one] => decision_text(one),
+            many => format!("{} decisions", many.len()),
+        },
+        Ok(Outcome::Token { id, .. }) => format!("token {id}"),
+        Ok(Outcome::Enrolled { role, agent, .. }) => format!("enrolled {role}/{agent}"),
+        Ok(Outcome::PolicyVersion(version)) => format!("policy version {version}"),
+        Ok(Outcome::Expired { decisions, allowlist, tokens }) => {
+            format!("{decisions} decisions, {allowlist} allowlist entries and {tokens} tokens expired")
+        }
+        Ok(Outcome::Imported(_)) => "imported".to_owned(),
+        Ok(Outcome::Allowed(_)) => "allowed".to_owned(),
+        Ok(Outcome::Networks { unconfirmed }) if unconfirmed.is_empty() => "done".to_owned(),
+        Ok(Outcome::Networks { unconfirmed }) => {
+            format!("{} not accepted", unconfirmed.networks.len() + unconfirmed.addresses.len())
+        }
+        Ok(Outcome::Released(decision)) => decision_text(decision),
+        Ok(Outcome::Lifted { count, .. }) => format!("{count} decisions"),
+        Ok(Outcome::Pruned(agents)) => format!("{agents} agents left the registry"),
+        Ok(Outcome::Rollout(rollout)) => format!("rollout {}: {}", rollout.id, rollout.state.name()),
+        Ok(Outcome::Content(item)) => match item.versions.last() {
+            Some(newest) => format!("version {}: {}", newest.number, newest.state.name()),
+            None => "done".to_owned(),
+        },
+        Ok(Outcome::Created(number)) => format!("number {number}"),
+        Ok(Outcome::Breaker { open: true }) => "the breaker is open".to_owned(),
+        Ok(Outcome::Breaker { open: false }) => "the breaker is closed".to_owned(),
+    }
+}
+
+fn decision_text(decision: &Decision) -> String {
+    let simulated = if decision.is_simulated() { ", simulated" } else { "" };
+    format!("decision {}: {} {}{simulated}", decision.id, decision.verb, decision.target)
+}
+
+impl Command {
+    /// Returns the name of the action in the audit trail.
+    #[must_use]
+    pub const fn action(&self) -> &'static str {
+        match self {
+            Self::Initialise { .. } => "initialise",
+            Self::Propose { .. } => "propose",
+            Self::Detect(_) => "detect",
+            Self::AdminBlock { .. } => "block",
+            Self::UnblockPrefix { .. }
+            | Self::UnblockDecision { .. }
+            | Self::UnblockDecisions { .. }
+            | Self::Release { .. } => "unblock",
+            Self::Expire => "expire",
+            Self::AllowlistAdd { .. } | Self::Allow(_) => "allowlist.add",
+            Self::AllowlistRemove { .. } => "allowlist.remove",
+            Self::NeverBlockSet { .. } => "never_block.set",
+            Self::PolicyApply { .. } => "policy.apply",
+            Self::TokenCreate { .. } => "token.create",
+            Self::TokenRevoke { .. } => "token.revoke",
+            Self::Enrol { .. } => "enrol",
+            Self::Renewed { .. } => RENEW,
+            Self::AgentRevoke { .. } => "agent.revoke",
+            Self::MembershipChanged { .. } => "membership",
+            Self::NotEnrolled(_) => "enrol.refused",
+            Self::Import(_) => "import",
+            Self::BouncerAdd { .. } => "bouncer.add",
+            Self::BouncerRemove { .. } => "bouncer.remove",
+            Self::RolloutStage { .. } => "rollout.stage",
+            Self::RolloutPromote { .. } => "rollout.promote",
+            Self::RolloutRevert { .. } => "rollout.revert",
+            Self::BreakerTrip { .. } => "breaker.trip",
+            Self::BreakerReset { .. } => "breaker.reset",
+            Self::RaiseVersion { .. } => "cluster.upgrade",
+            Self::SetClock { .. } => "cluster.clock",
+            Self::AgentsPrune { .. } => "agents.prune",
+            Self::SensorNetworks { .. } => "sensor.networks",
+            Self::NetworksAccept { .. } => "sensor.accept",
+            Self::Content(command) => command.action(),
+            Self::Alert(command) => command.action(),
+            Self::Relay(command) => command.action(),
+            Self::People(command) => command.action(),
+            Self::AuditHead { .. } => "audit.head",
+            Self::Identity(command) => command.action(),
+            Self::Authority(command) => command.action(),
+        }
+    }
+
+    /// Returns whether the audit trail records the command.
+    #[must_use]
+    pub const fn is_audited(&self) -> bool {
+        match self {
+            Self::Alert(command) => command.is_audited(),
+            Self::Relay(command) => command.is_audited(),
+            Self::People(command) => command.is_audited(),
+            Self::Authority(command) => command.is_audited(),
+            // An entry about a head would need the next head.
+            Self::AuditHead { .. } => false,
+            _ => true,
+        }
+    }
+
+    /// Returns whether the event stream reports the command.
+    #[must_use]
+    pub const fn is_reported(&self) -> bool {
+        self.is_audited() || matches!(self, Self::AuditHead { .. })
+    }
+
+    /// Describes the object of the command for the audit trail. It never contains a secret.
+    #[must_use]
+    pub fn subject(&self) -> String {
+        match self {
+            Self::Initialise { cluster, .. } => cluster.clone(),
+            Self::Propose { decision } => format!("{} {}", decision.verb, decision.target),
+            Self::Detect(detection) => detection.subject.to_string(),
+            Self::AdminBlock { verb, prefix, ttl_seconds, .. } => {
+                format!("{verb} {prefix} for {ttl_seconds} s")
+            }
+            Self::UnblockPrefix { prefix, .. }
+            | Self::AllowlistAdd { prefix, .. }
+            | Self::AllowlistRemove { prefix } => prefix.to_string(),
+            Self::Release { id, imported_for, .. } => format!("{id}, imported for {imported_for}"),
+            Self::UnblockDecision { id, .. } => id.to_string(),
+            Self::UnblockDecisions { ids, .. } => format!("{} decisions", ids.len()),
+            Self::Expire | Self::AgentsPrune { .. } => String::new(),
+            Self::SensorNetworks { sensor, from, .. } => format!("{sensor} from {from}"),
+            Self::NetworksAccept { sensor, .. } => sensor.clone(),
+            Self::NeverBlockSet { owner, entries } => format!("{owner}: {} entries", entries.len()),
+            Self::PolicyApply { base_version, .. } => format!("over version {base_version}"),
+            Self::TokenCreate { id, role, name, .. } => {
+                format!("{id} for {role}/{}", name.as_deref().unwrap_or("*"))
+            }
+            Self::TokenRevoke { id } => id.to_string(),
+            Self::Enrol { token, agent, .. } => format!("{agent} with token {token}"),
+            Self::Renewed { role, agent, .. } | Self::AgentRevoke { role, agent, .. } => {
+                format!("{role}/{agent}")
+            }
+            Self::MembershipChanged { what } => what.clone(),
+            Self::NotEnrolled(refused) => refused.to_string(),
+            Self::Allow(allow) => match allow.entries.as_slice() {
+                [only] => only.prefix.to_string(),
+                entries => format!("{} entries", entries.len()),
+            },
+            Self::Import(import) => format!("{} of {} entries", import.verb, import.entries.len()),
+            Self::BouncerAdd { name, .. } | Self::BouncerRemove { name } => name.clone(),
+            Self::RolloutStage { id, canaries } => format!("{id} on {}", canaries.join(", ")),
+            Self::RolloutPromote { id, why } | Self::RolloutRevert { id, why } => format!("{id}: {why}"),
+            Self::BreakerTrip { responder, why, .. } => format!("{responder}: {why}"),
+            Self::BreakerReset { reason } => reason.clone(),
+            Self::Content(command) => command.subject(),
+            Self::Alert(command) => command.subject(),
+            Self::Relay(command) => command.subject(),
+            Self::People(command) => command.subject(),
+            Self::AuditHead { last, .. } => format!("up to entry {last}"),
+            Self::Identity(command) => command.subject(),
+            Self::Authority(command) => command.subject(),
+            Self::RaiseVersion { to } => format!("to version {to}"),
+            Self::SetClock { to } => format!("to {} s after 1970-01-01", to.as_secs()),
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! Stops automatic decisions if several responders report that they would stop known peers.
+
+use super::{Change, Ledger, Outcome, Refusal, apply::Context};
+use netguard_core::{identity::is_name, time::Timestamp};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Maximum number of tripped responders that are stored, far more than it takes to open the breaker.
+const MAX_TRIPS: usize = 64;
+
+/// A responder that refuses decisions, because they would stop its known peers.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Trip {
+    pub at: Timestamp,
+    /// A description of the known peers that the decisions would stop.
+    pub why: String,
+}
+
+/// The cluster's breaker. It keeps automatic decisions from being enforced if they stop known peers of
+/// several responders.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Breaker {
+    /// The responders that have tripped since the last reset, by name.
+    pub trips: BTreeMap<String, Trip>,
+    /// When the breaker opened. Since then, automatic decisions are simulated.
+    pub open_since: Option<Timestamp>,
+    /// Number of resets by operators.
+    pub resets: u64,
+}
+
+impl Ledger {
+    #[must_use]
+    pub fn breaker(&self) -> &Breaker {
+        &self.breaker
+    }
+
+    /// Records that a responder tripped. A trip from before the last reset is ignored.
+    pub(super) fn breaker_trip(
+        &mut self,
+        context: &mut Context<'_>,
+        responder: &str,
+        resets: u64,
+        why: &str,
+    ) -> Result<Outcome, Refusal> {
+        context.check_text("a reason", why)?;
+        if !is_name(responder) {
+            return Err(Refusal::BadValue {
+                what: "a tripped breaker".to_owned(),
+                takes: "the name of a responder".to_owned(),
+            });
+        }
+        let known = self.breaker.trips.contains_key(responder);
+        if resets != self.breaker.resets || known || self.breaker.trips.len() >= MAX_TRIPS {
+            return Ok(Outcome::Unchanged);
+        }
+        let trip = Trip { at: context.now, why: why.to_owned() };
+        self.breaker.trips.insert(responder.to_owned(), trip);
+        let most = usize::try_from(self.policy().breaker_responders).unwrap_or(usize::MAX);
+        let enough = self.count_responders(context.now, most).max(1);
+        if self.breaker.open_since.is_none() && self.breaker.trips.len() >= enough {
+            self.breaker.open_since = Some(context.now);
+        }
+        Ok(Outcome::Breaker { open: self.breaker.open_since.is_some() })
+    }
+
+    pub(super) fn breaker_reset(
+        &mut self,
+        context: &mut Context<'_>,
+        reason: &str,
+    ) -> Result<Outcome, Refusal> {
+        context.check_text("a reason", reason)?;
+        if self.breaker.trips.is_empty() {
+            return Ok(Outcome::Unchanged);
+        }
+        self.breaker = Breaker { resets: self.breaker.resets + 1, ..Breaker::default() };
+        context.changes.push(Change::BreakerResets(self.breaker.resets));
+        Ok(Outcome::Breaker { open: false })
+    }
+}

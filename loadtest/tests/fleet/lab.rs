@@ -1,0 +1,67 @@
+//! Runs the lab's program, and finds the programs of NetGuard beside it.
+
+#![allow(
+    unreachable_pub,
+    dead_code,
+    missing_debug_implementations,
+    clippy::unwrap_used,
+    clippy::print_stdout,
+    reason = "shared by several tests"
+)]
+
+use netguard_lab::fleet::{Binaries, POLL_INTERVAL};
+use serde_json::Value;
+use std::{
+    path::Path,
+    process::{Command, ExitStatus, Stdio},
+    time::{Duration, Instant},
+};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_netguard-lab");
+/// Time limit for a condition, on a busy machine.
+const TIMEOUT: Duration = Duration::from_secs(240);
+
+/// Returns the programs in the directory of the lab.
+pub fn binaries() -> anyhow::Result<Binaries> {
+    Binaries::find(Path::new(PROGRAM).parent())
+}
+
+/// A command of the lab that has ended.
+pub struct Finished {
+    pub status: ExitStatus,
+    pub stdout: String,
+    /// The JSON in the last line of the output.
+    pub figures: Value,
+}
+
+/// Runs a command of the lab with `--json`, in the directory of the workspace, where the tools of other makers are installed.
+pub fn run(arguments: &[&str]) -> Finished {
+    let output = Command::new(PROGRAM)
+        .args(arguments)
+        .arg("--json")
+        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
+        .stdin(Stdio::null())
+        .stderr(Stdio::inherit())
+        .output()
+        .unwrap();
+    let stdout = String::from_utf8(output.stdout).unwrap();
+    println!("{stdout}");
+    let last_line = stdout.lines().last().expect("the lab has printed nothing");
+    let figures = serde_json::from_str(last_line).expect("the last line is JSON");
+    Finished { status: output.status, stdout, figures }
+}
+
+/// Waits until `poll` returns a value. `condition` completes the sentence "waiting until …".
+pub async fn wait_until<T>(
+    condition: &str,
+    mut poll: impl AsyncFnMut() -> anyhow::Result<Option<T>>,
+) -> anyhow::Result<T> {
+    let deadline = Instant::now() + TIMEOUT;
+    loop {
+        if let Some(found) = poll().await? {
+            return Ok(found);
+        }
+        anyhow::ensure!(Instant::now() < deadline, "gave up after {TIMEOUT:?} waiting until {condition}");
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,94 @@
+//! Refused logins that only a log shows, with real sensors, coordinators and kernel firewalls.
+
+use crate::lab;
+use anyhow::{Context as _, ensure};
+use netguard_core::{decision::Decision, policy::Mode, time::eve_time};
+use netguard_lab::{
+    fleet::{Fleet, POLL_INTERVAL},
+    world::{in_world, namespace::Namespace, tap},
+};
+use netguard_testkit::requirements::has_root;
+use std::{
+    fs::File,
+    io::{self, Write as _},
+    net::{SocketAddr, TcpListener, TcpStream},
+    time::{Duration, Instant},
+};
+
+const LOG: &str = "/var/log/auth.log";
+const GUESSES: usize = 8;
+const DEADLINE: Duration = Duration::from_secs(60);
+
+/// Opens connections to a service. Nothing is sent, so that packets show no refused login.
+fn connect(from: &Namespace, service: SocketAddr) -> anyhow::Result<Vec<TcpStream>> {
+    let connect = || (0..GUESSES).map(|_| TcpStream::connect(service)).collect::<io::Result<Vec<_>>>();
+    from.within(connect)?.with_context(|| format!("cannot connect to {service}"))
+}
+
+/// Returns the line that sshd writes about a refused password.
+fn refused(user: &str, client: SocketAddr) -> String {
+    let (at, port) = (eve_time(tap::now()), client.port());
+    format!("{at} host-1 sshd[{port}]: Failed password for {user} from {} port {port} ssh2\n", client.ip())
+}
+
+#[tokio::test]
+async fn refused_logins_in_a_file_block_their_source_on_all_hosts_and_no_other_named_address() {
+    if !has_root() {
+        return;
+    }
+    in_world(async |world| {
+        let binaries = lab::binaries()?;
+        let mut fleet = Fleet::start(world, &binaries, "info,openraft=error").await?;
+        fleet.admin.change_policy(|policy| policy.mode = Mode::Enforce).await?;
+        let (host, attacker) =
+            (fleet.hosts.first().context("no host")?, world.attackers.first().context("no attacker")?);
+        let [login, website] = [22, 80].map(|port| SocketAddr::from((host.namespace.address(), port)));
+        let _listeners = host
+            .namespace
+            .within(|| Ok::<_, io::Error>([TcpListener::bind(login)?, TcpListener::bind(website)?]))??;
+
+        // The attacker writes a customer into the names of users, and a local user writes lines about the customer.
+        let (guesses, visits) = (connect(attacker, login)?, connect(&world.innocent, website)?);
+        let mut lines = String::new();
+        for (guess, visit) in guesses.iter().zip(&visits) {
+            let customer = visit.local_addr()?;
+            let name = format!("invalid user root from {} port {} ssh2", customer.ip(), customer.port());
+            lines += &refused(&name, guess.local_addr()?);
+            lines += &refused("root", customer);
+        }
+        let mut log = File::options().create(true).append(true).open(host.files.path(LOG))?;
+        log.write_all(lines.as_bytes())?;
+
+        let source = attacker.address().to_string();
+        let (decision, _) = fleet.admin.wait_until_effective(&source, fleet.hosts.len(), DEADLINE).await?;
+        ensure!(decision.kinds == ["brute_force"], "{decision:?}");
+        ensure!(
+            decision.reason.contains("/var/log/auth.log of host-1 (refused_login: "),
+            "{}",
+            decision.reason
+        );
+        let expected = format!("{GUESSES} lines of {LOG} on host-1");
+        let deadline = Instant::now() + DEADLINE;
+        loop {
+            let notes = fleet.admin.explain(&source).await?.notes;
+            if notes.iter().any(|note| note.contains(&expected)) {
+                break;
+            }
+            ensure!(Instant::now() < deadline, "{notes:?} do not contain {expected:?}");
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+
+        let id = Decision::try_from(decision)?.id.to_string();
+        let config = world.scratch().join("host-1-sensor.yaml").display().to_string();
+        let show = ["logs", "show", &id, "--config", &config];
+        let shown = host.namespace.run(&binaries.path("netguard-sensor")?, &show)?;
+        ensure!(shown.matches("Failed password").count() == GUESSES, "{shown}");
+
+        let customer = fleet.admin.explain(&world.innocent.address().to_string()).await?;
+        let mut decisions = customer.decisions.iter().filter_map(|explained| explained.decision.as_ref());
+        ensure!(decisions.all(|decision| decision.simulated), "{customer:?}");
+        fleet.check()
+    })
+    .await
+    .unwrap();
+}

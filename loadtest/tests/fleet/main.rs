@@ -1,0 +1,29 @@
+//! Tests of real programs, most of them on hosts in network namespaces.
+
+mod canary;
+mod clocks;
+mod commands;
+mod connections;
+mod content;
+mod coordinators;
+mod demo;
+mod evidence_producer;
+mod fail2ban;
+mod host_files;
+mod lab;
+mod lists;
+mod logged_text;
+mod logs;
+mod logs_lab;
+mod long;
+mod metrics;
+mod missing_resources;
+mod privileges;
+mod real_tools;
+mod recovery;
+mod relay_lab;
+mod responders;
+mod schedules;
+mod sensors;
+mod simulate;
+mod world;

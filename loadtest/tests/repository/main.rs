@@ -1,0 +1,14 @@
+//! Tests without root: the documentation, the chart, the package and the promises agree with the code.
+
+mod captures;
+mod chart;
+mod closed_pipe;
+mod crate_dependencies;
+mod generated_traffic;
+mod guarantees;
+mod links;
+mod packaging;
+mod reference;
+mod scripts;
+mod self_test;
+mod surface;

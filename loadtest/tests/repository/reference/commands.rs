@@ -1,0 +1,148 @@
+//! Renders a page for each program with its commands and options, as clap parses them.
+
+use super::{BLESS_COMMAND, check_page, format_cell, format_list};
+use clap::{Arg, Command};
+use std::fmt::Write as _;
+
+/// Returns the anchor of a command's heading.
+fn anchor(path: &str) -> String {
+    path.replace(' ', "-")
+}
+
+/// Returns all subcommands of `command` with their full names, in the order of the help.
+fn subcommands_of(command: &Command, path: &str) -> Vec<(String, Command)> {
+    let mut all = Vec::new();
+    for subcommand in command
+        .get_subcommands()
+        .filter(|subcommand| subcommand.get_name() != "help" && !subcommand.is_hide_set())
+    {
+        let path = format!("{path} {}", subcommand.get_name());
+        let nested = subcommands_of(subcommand, &path);
+        // A command that only groups others cannot be called.
+        if !subcommand.is_subcommand_required_set() {
+            all.push((path, subcommand.clone()));
+        }
+        all.extend(nested);
+    }
+    all
+}
+
+fn is_documented(arg: &Arg, is_program: bool) -> bool {
+    let is_standard = matches!(arg.get_id().as_str(), "help" | "version");
+    !is_standard && !arg.is_hide_set() && (is_program || !arg.is_global_set())
+}
+
+/// Returns the syntax of an argument, such as `-o, --output <OUTPUT>` or `<PREFIX>`.
+fn syntax(arg: &Arg) -> String {
+    let names = arg.get_value_names().unwrap_or_default();
+    let values: Vec<_> = names.iter().map(|name| format!("<{name}>")).collect();
+    let short = arg.get_short().map(|short| format!("-{short}"));
+    let long = arg.get_long().map(|long| format!("--{long}"));
+    let flags: Vec<_> = short.into_iter().chain(long).collect();
+    let value = arg.get_action().takes_values().then(|| values.join(" "));
+    let parts = [(!flags.is_empty()).then(|| flags.join(", ")), value];
+    parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
+}
+
+fn describe(arg: &Arg) -> String {
+    // If the program determines the default when it runs, the help text has it in brackets.
+    let help = arg.get_help().unwrap_or_default().to_string();
+    let (help, default) = help.split_once(" [default: ").unwrap_or((&help, ""));
+    let mut sentences = vec![format_cell(help)];
+    if let Some(default) = default.strip_suffix(']') {
+        sentences.push(format!("Default: {default}."));
+    }
+    if arg.get_action().takes_values() {
+        let values = arg.get_possible_values();
+        if !values.is_empty() {
+            sentences.push(format!(
+                "One of {}.",
+                format_list(values.iter().map(clap::builder::PossibleValue::get_name))
+            ));
+        }
+        let defaults: Vec<_> = arg.get_default_values().iter().map(|value| value.to_string_lossy()).collect();
+        if defaults.iter().any(|value| !value.is_empty()) {
+            sentences.push(format!("Default: {}.", format_list(defaults)));
+        }
+    }
+    if let Some(variable) = arg.get_env() {
+        sentences.push(format!("Environment: `{}`.", variable.to_string_lossy()));
+    }
+    if arg.is_required_set() && !arg.is_positional() {
+        sentences.push("Required.".to_owned());
+    }
+    sentences.retain(|part| !part.is_empty());
+    sentences.join(" ")
+}
+
+fn write_options(page: &mut String, command: &Command, is_program: bool) {
+    let arguments: Vec<_> = command.get_arguments().filter(|arg| is_documented(arg, is_program)).collect();
+    if arguments.is_empty() {
+        return;
+    }
+    page.push_str("\n| option | meaning |\n|---|---|\n");
+    for arg in arguments {
+        writeln!(page, "| `{}` | {} |", syntax(arg), describe(arg)).unwrap();
+    }
+}
+
+/// Writes the text that follows the options in the help. Examples become code blocks, which
+/// `loadtest/tests/commands` tests.
+fn write_after_help(page: &mut String, command: &Command) {
+    let Some(text) = command.get_after_help() else { return };
+    for paragraph in text.to_string().split("\n\n") {
+        let (title, lines) = paragraph.split_once('\n').unwrap_or((paragraph, ""));
+        write!(page, "\n{title}\n").unwrap();
+        if !lines.is_empty() {
+            let lines: Vec<_> = lines.lines().map(|line| line.strip_prefix("  ").unwrap_or(line)).collect();
+            write!(page, "\n```\n{}\n```\n", lines.join("\n")).unwrap();
+        }
+    }
+}
+
+fn render(mut program: Command) -> String {
+    program.build();
+    let name = program.get_name().to_owned();
+    let about = |command: &Command| format_cell(&command.get_about().unwrap_or_default().to_string());
+    let mut page = format!("# {name}\n\n{}\n", about(&program));
+    write_options(&mut page, &program, true);
+    write_after_help(&mut page, &program);
+    let commands = subcommands_of(&program, &name);
+    page.push_str("\n| command | |\n|---|---|\n");
+    for (path, command) in &commands {
+        writeln!(page, "| [`{path}`](#{}) | {} |", anchor(path), about(command)).unwrap();
+    }
+    for (path, command) in &commands {
+        let usage = command.clone().render_usage().to_string();
+        let usage = usage.trim_start_matches("Usage:").trim();
+        write!(page, "\n## {path}\n\n{}\n\n```text\n{usage}\n```\n", about(command)).unwrap();
+        write_options(&mut page, command, false);
+        write_after_help(&mut page, command);
+    }
+    write!(page, "\nThis page is rendered from the program's command line: `{BLESS_COMMAND}`.\n").unwrap();
+    page
+}
+
+#[test]
+fn every_program_has_a_page_with_all_its_commands() {
+    for program in netguard::pages::programs() {
+        let name = format!("{}.md", program.get_name());
+        check_page(&name, &render(program));
+    }
+}
+
+#[test]
+fn every_command_and_option_has_a_description() {
+    for mut program in netguard::pages::programs() {
+        program.build();
+        let name = program.get_name().to_owned();
+        for (path, command) in
+            subcommands_of(&program, &name).iter().chain([&(name.clone(), program.clone())])
+        {
+            assert!(command.get_about().is_some(), "`{path}` has no help");
+            for arg in command.get_arguments().filter(|arg| is_documented(arg, true)) {
+                assert!(arg.get_help().is_some(), "`{path}`: {} has no help", syntax(arg));
+            }
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! Checks that all names that users type, configure, read and call remain available. Each release has a file
+//! in this directory, with one name and its type per line. New names can be added at any time. If a name is
+//! missing or has another type, the test fails and prints that line.
+//!
+//! To add a release, run `NETGUARD_RELEASE=. cargo test -p netguard-lab --test repository surface -- --ignored` with the
+//! release's source tree instead of the dot.
+#![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
+
+mod calls;
+mod files;
+mod pages;
+
+use std::{
+    collections::BTreeMap,
+    fmt::Write as _,
+    fs,
+    path::{Path, PathBuf},
+};
+
+/// The names, each with its type. The type is empty if it is not known.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Surface(BTreeMap<String, String>);
+
+const SEPARATOR: &str = " : ";
+
+impl Surface {
+    /// Reads the names in the source tree `root`.
+    fn read_from(root: &Path) -> Self {
+        let mut surface = Self::default();
+        pages::read(root, &mut surface);
+        calls::read(root, &mut surface);
+        files::read(root, &mut surface);
+        surface
+    }
+
+    fn add(&mut self, name: impl Into<String>, kind: impl Into<String>) {
+        self.0.insert(name.into(), kind.into());
+    }
+
+    fn parse(text: &str) -> Self {
+        let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+        let named = lines.map(|line| line.split_once(SEPARATOR).unwrap_or((line, "")));
+        Self(named.map(|(name, kind)| (name.to_owned(), kind.to_owned())).collect())
+    }
+
+    fn text(&self) -> String {
+        let mut text = String::new();
+        for (name, kind) in &self.0 {
+            let separator = if kind.is_empty() { "" } else { SEPARATOR };
+            writeln!(text, "{name}{separator}{kind}").unwrap();
+        }
+        text
+    }
+
+    /// Describes the names of this release that are missing or have another type in `current`.
+    fn missing_in(&self, current: &Self) -> Vec<String> {
+        let missing = self.0.iter().filter_map(|(name, kind)| match current.0.get(name) {
+            None => Some(format!("gone: {name}")),
+            Some(other) if other != kind && !other.is_empty() && !kind.is_empty() => {
+                Some(format!("changed: {name} was `{kind}` and is `{other}`"))
+            }
+            Some(_) => None,
+        });
+        missing.collect()
+    }
+}
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+fn releases_dir() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/repository/surface")
+}
+
+#[test]
+fn all_names_of_earlier_releases_are_still_available() {
+    let current = Surface::read_from(&root());
+    // Intended changes, each with what users do instead. The changelog contains the same information.
+    let intended_changes =
+        Surface::parse(&fs::read_to_string(releases_dir().join("on_purpose.txt")).unwrap());
+    let mut releases = 0;
+    for entry in fs::read_dir(releases_dir()).unwrap() {
+        let path = entry.unwrap().path();
+        let release = path.file_stem().unwrap().to_str().unwrap().to_owned();
+        if !release.starts_with(|first: char| first.is_ascii_digit()) {
+            continue;
+        }
+        releases += 1;
+        let previous = Surface::parse(&fs::read_to_string(&path).unwrap());
+        let missing = previous.missing_in(&current);
+        let missing: Vec<_> =
+            missing.iter().filter(|line| !intended_changes.0.keys().any(|known| known == *line)).collect();
+        assert!(
+            missing.is_empty(),
+            "users of {release} still need these names: keep them beside the new ones, or explain in \
+             loadtest/tests/surface/on_purpose.txt and CHANGELOG.md what to use instead:\n{missing:#?}"
+        );
+    }
+    assert!(releases > 0);
+}
+
+#[test]
+fn missing_names_and_changed_types_are_reported_and_new_names_are_accepted() {
+    let previous = Surface::parse("# 1\nmetric a_total : counter\nmetric b\nroute /c\n");
+    assert_eq!(Surface::parse(&previous.text()), previous);
+    let current = Surface::parse("metric a_total : gauge\nmetric b : gauge\nmetric d : gauge\n");
+    assert_eq!(
+        previous.missing_in(&current),
+        ["changed: metric a_total was `counter` and is `gauge`", "gone: route /c"]
+    );
+    assert_eq!(previous.missing_in(&previous), [""; 0]);
+}
+
+/// If the layout of a page changes, the parser might find no names in it without any other sign.
+#[test]
+fn all_groups_of_names_are_read() {
+    let current = Surface::read_from(&root());
+    for (prefix, minimum) in [
+        ("netguard-admin ", 150),
+        ("netguard-coordinator ", 50),
+        ("netguard-sensor ", 20),
+        ("netguard-responder ", 30),
+        ("netguard-relay ", 10),
+        ("netguard-console ", 10),
+        ("netguard ", 10),
+        ("netguard-admin exits with ", 4),
+        ("coordinator.yaml ", 40),
+        ("sensor.yaml ", 30),
+        ("responder.yaml ", 30),
+        ("relay.yaml ", 15),
+        ("console.yaml ", 10),
+        ("standalone.yaml ", 10),
+        ("policy ", 50),
+        ("kind ", 25),
+        ("metric ", 100),
+        ("event ", 150),
+        ("error ", 8),
+        ("route ", 6),
+        ("header ", 3),
+        ("call netguard.v1.", 30),
+        ("message netguard.v1.", 300),
+        ("message netguard.peer.v1.", 20),
+        ("admin:viewer may call ", 10),
+        ("chart value ", 80),
+        ("installed ", 10),
+        ("alert ", 15),
+    ] {
+        let found = current.0.keys().filter(|name| name.starts_with(prefix)).count();
+        assert!(found >= minimum, "only {found} names start with `{prefix}`");
+    }
+}
+
+#[test]
+#[ignore = "writes the file of a release: NETGUARD_RELEASE is its source tree"]
+fn write_the_names_of_a_release() {
+    let tree = PathBuf::from(std::env::var_os("NETGUARD_RELEASE").expect("NETGUARD_RELEASE is not set"));
+    let tree = if tree.is_absolute() { tree } else { root().join(tree) };
+    let manifest = fs::read_to_string(tree.join("Cargo.toml")).unwrap();
+    let version =
+        manifest.lines().find_map(|line| line.strip_prefix("version = ")).unwrap().trim_matches('"');
+    let text = format!(
+        "# The names that users of NetGuard {version} rely on. Never change this file.\n{}",
+        Surface::read_from(&tree).text()
+    );
+    fs::write(releases_dir().join(format!("{version}.txt")), text).unwrap();
+}

@@ -1,5 +1,0 @@
-//! Makes the conformance suite available under the name that the tests use.
-
-#![allow(unreachable_pub, unused_imports, reason = "shared by several test programs")]
-
-pub use netguard_responder::conformance::*;

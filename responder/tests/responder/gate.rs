@@ -1,0 +1,181 @@
+//! Tests forward authentication with real nginx, Caddy, Traefik and HAProxy, configured as in
+//! docs/reverse-proxies.md. Clients are allowed, blocked as soon as there is a decision, and throttled, and
+//! cannot hide behind forged headers.
+
+#![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
+
+mod proxy;
+mod tls;
+mod visitor;
+
+use crate::{
+    cluster::{Ca, Coordinator, block, delta, enrol, part, send},
+    namespaces::{Namespaces, async_inside, has_tools_and},
+};
+use netguard_core::{
+    change::{Change, Entry},
+    plan::Element,
+};
+use netguard_daemon::drain::Drain;
+use netguard_proto::{convert::Delta, v1::push};
+use netguard_responder::{
+    app,
+    config::{BackendKind, ResponderConfig},
+    forward_auth::ForwardAuthConfig,
+};
+use proxy::Proxy;
+use std::path::Path;
+use visitor::wait_for;
+
+const INNOCENT: &str = "10.77.1.10";
+const GUILTY: &str = "10.77.1.11";
+const SUSPECT: &str = "10.77.1.12";
+/// A load balancer in front of the proxy.
+const BALANCER: &str = "10.77.1.13";
+
+fn throttle(source: &str) -> Entry {
+    Entry { verb: Element::throttle(source.parse().unwrap()).verb, ..block(source) }
+}
+
+fn lift(previous: u64, source: &str) -> push::Of {
+    let Entry { verb, target, .. } = block(source);
+    let changes = vec![Change::Remove { verb, target }];
+    push::Of::Delta(Delta { previous, revision: previous + 1, changes, ..Delta::default() }.into())
+}
+
+/// Returns the settings of a gate whose proxy is on this host, behind a load balancer.
+fn gate_behind_balancer() -> ForwardAuthConfig {
+    let mut config = ForwardAuthConfig::default();
+    config.trusted_proxies.push(BALANCER.parse().unwrap());
+    config
+}
+
+async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, elsewhere: bool) {
+    let (ca, drain) = (Ca::new(), Drain::new());
+    enrol(&ca, dir);
+    let mut coordinator = Coordinator::start(&ca).await;
+    let config = ResponderConfig {
+        coordinators: vec![coordinator.address.to_string()],
+        backend: BackendKind::Memory,
+        data_dir: dir.to_owned(),
+        run_dir: dir.join("run"),
+        metrics: "127.0.0.1:0".parse().unwrap(),
+        forward_auth: Some(if elsewhere { tls::gate_elsewhere(dir) } else { gate_behind_balancer() }),
+        ..ResponderConfig::default()
+    };
+    let running = app::run(config, drain.clone()).await.unwrap();
+    let address = if elsewhere { tls::ELSEWHERE } else { "127.0.0.1:9446" };
+    assert_eq!(running.forward_auth, Some(address.parse().unwrap()));
+    let server = proxy.start(dir, elsewhere.then_some(address));
+    let log_dir = dir.to_owned();
+    let sees = async |from: &'static str, headers: &str, status: &'static str| {
+        let (outside, log_dir, headers) = (outside.clone(), log_dir.clone(), headers.to_owned());
+        tokio::task::spawn_blocking(move || wait_for(&outside, from, &headers, status, &log_dir))
+            .await
+            .unwrap()
+    };
+    // Every client passes before the first snapshot.
+    sees(GUILTY, "", "200").await;
+    let (_, pushes) = coordinator.subscription().await;
+    send(&pushes, part(1, &[block(GUILTY)], true)).await;
+    let page = sees(GUILTY, "", "403").await;
+    assert!(!page.text.contains(proxy.page()), "{page:?}");
+    assert!(sees(INNOCENT, "", "200").await.text.contains(proxy.page()));
+    // Forged headers neither help a client nor harm another one.
+    for forged in [
+        "X-Forwarded-For: 10.77.1.10\r\n",
+        "X-Forwarded-For: 127.0.0.1\r\n",
+        "X-Forwarded-For: 127.0.0.1, ::1\r\nX-Forwarded-For: nonsense\r\n",
+        "X-Real-IP: 10.77.1.10\r\n",
+        "X-NetGuard-Answer: pass\r\n",
+    ] {
+        sees(GUILTY, forged, "403").await;
+    }
+    sees(INNOCENT, "X-Forwarded-For: 10.77.1.11\r\n", "200").await;
+    if !elsewhere {
+        // The balancer adds its client to what the client sent.
+        for (client, status) in [(INNOCENT, "200"), (GUILTY, "403")] {
+            sees(BALANCER, &format!("X-Forwarded-For: 127.0.0.1, {client}\r\n"), status).await;
+        }
+    }
+    // Unusual requests: a GET with a body, and cookies as large as nginx accepts them.
+    let cookies = format!("Cookie: a={}\r\n", "a".repeat(7_000)).repeat(3);
+    for unusual in ["Content-Length: 3\r\n\r\nx", &cookies] {
+        sees(INNOCENT, unusual, "200").await;
+        sees(GUILTY, unusual, "403").await;
+    }
+
+    // Blocks and their removals apply as soon as they are pushed.
+    send(&pushes, delta(1, &block(INNOCENT))).await;
+    sees(INNOCENT, "", "403").await;
+    send(&pushes, lift(2, INNOCENT)).await;
+    sees(INNOCENT, "", "200").await;
+    send(&pushes, lift(3, GUILTY)).await;
+    sees(GUILTY, "", "200").await;
+
+    // The rate is twenty requests a minute, and the answer says when to try again.
+    send(&pushes, delta(4, &throttle(SUSPECT))).await;
+    let page = sees(SUSPECT, "", "429").await;
+    assert!(page.text.to_ascii_lowercase().contains("retry-after: "), "{page:?}");
+    sees(INNOCENT, "", "200").await;
+
+    // Without the responder, nginx and HAProxy still serve requests, the other proxies do not.
+    send(&pushes, delta(5, &block(GUILTY))).await;
+    sees(GUILTY, "", "403").await;
+    drain.start();
+    sees(GUILTY, "", proxy.without_gate()).await;
+    drop(server);
+    coordinator.drain.start();
+}
+
+/// Runs the scenario. `elsewhere`: whether the responder listens on another address, which needs TLS.
+fn test(proxy: Proxy, elsewhere: bool) {
+    if !has_tools_and(&[proxy.program().to_str().unwrap(), "setpriv"]) {
+        return;
+    }
+    let namespaces = Namespaces::new();
+    namespaces.more_outside(10..=13);
+    let dir = tempfile::tempdir().unwrap();
+    let (outside, path) = (namespaces.outside.clone(), dir.path().to_owned());
+    async_inside(
+        &namespaces.host,
+        move || async move { run_scenario(proxy, outside, &path, elsewhere).await },
+    );
+}
+
+#[test]
+fn nginx_follows_the_gates_answers() {
+    test(Proxy::Nginx, false);
+}
+
+#[test]
+fn caddy_follows_the_gates_answers() {
+    test(Proxy::Caddy, false);
+}
+
+#[test]
+#[ignore = "Debian 12 has no Traefik: `make peers-test` installs it"]
+fn traefik_follows_the_gates_answers() {
+    test(Proxy::Traefik, false);
+}
+
+#[test]
+fn haproxy_follows_the_gates_answers() {
+    test(Proxy::Haproxy, false);
+}
+
+#[test]
+fn nginx_uses_a_gate_with_tls() {
+    test(Proxy::Nginx, true);
+}
+
+#[test]
+fn caddy_uses_a_gate_with_tls() {
+    test(Proxy::Caddy, true);
+}
+
+#[test]
+#[ignore = "Debian 12 has no Traefik: `make peers-test` installs it"]
+fn traefik_uses_a_gate_with_tls() {
+    test(Proxy::Traefik, true);
+}

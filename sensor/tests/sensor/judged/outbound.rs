@@ -1,0 +1,203 @@
+//! Outbound activity of a monitored host: beacons, and data hidden in DNS names.
+
+use crate::judged::{
+    connection::Connection,
+    packets::*,
+    scene::{HOST, Scene, only},
+};
+use netguard_core::{decision::Verb, kind::Kind};
+use std::{net::Ipv4Addr, time::Duration};
+
+const PEER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 9);
+const RESOLVER: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 53);
+const MINUTE: Duration = Duration::from_secs(60);
+
+fn beacon() -> Vec<(Verb, Kind, String)> {
+    only(Verb::Throttle, Kind::Beacon, "192.0.2.2")
+}
+
+fn tunnel() -> Vec<(Verb, Kind, String)> {
+    only(Verb::Throttle, Kind::DnsTunnel, "192.0.2.2")
+}
+
+/// Pseudo-random numbers that are the same each time (xorshift64).
+struct Random(u64);
+
+impl Random {
+    fn below(&mut self, end: u64) -> u64 {
+        self.0 ^= self.0 << 13;
+        self.0 ^= self.0 >> 7;
+        self.0 ^= self.0 << 17;
+        (self.0 >> 16) % end
+    }
+}
+
+fn bytes(count: u64) -> Vec<u8> {
+    vec![0xaa; usize::try_from(count).unwrap()]
+}
+
+/// Requests a page with `curl` at a fixed interval, from a server with a name. `answer` returns the size of each
+/// response.
+fn request_loop(mut answer: impl FnMut() -> u64) -> Vec<(Verb, Kind, String)> {
+    let mut scene = Scene::new();
+    for client_port in 50_000..50_040 {
+        let mut connection = Connection::open(&mut scene, (HOST, client_port), (PEER, 80));
+        let request =
+            b"GET /news HTTP/1.1\r\nHost: c2.example\r\nUser-Agent: curl/7.88.1\r\nAccept: */*\r\n\r\n";
+        connection.send(&mut scene, true, request);
+        let length = answer();
+        let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n");
+        connection.send(&mut scene, false, &[head.as_bytes(), &bytes(length)].concat());
+        connection.close(&mut scene);
+        scene.advance(MINUTE);
+    }
+    scene.decisions()
+}
+
+#[test]
+fn a_beacon_to_a_peer_with_a_name_is_detected_and_a_dashboard_is_not() {
+    assert_eq!(request_loop(|| 512), beacon());
+    let mut dice = Random(7);
+    assert_eq!(request_loop(|| 512 + dice.below(2_000)), []);
+}
+
+/// Exchanges messages of these sizes in one long connection, once a minute with a jitter of up to this number of
+/// seconds.
+fn long_connection(port: u16, sizes: (u64, u64), jitter: u64) -> Vec<(Verb, Kind, String)> {
+    let (mut scene, mut dice) = (Scene::new(), Random(9));
+    let mut connection = Connection::open(&mut scene, (HOST, 50_000), (PEER, port));
+    for _ in 0..60 {
+        connection.send(&mut scene, true, &bytes(sizes.0));
+        connection.send(&mut scene, false, &bytes(sizes.1));
+        scene.advance(Duration::from_millis(60_000 - 1_000 * jitter + dice.below(2_000 * jitter + 1)));
+    }
+    scene.decisions()
+}
+
+#[test]
+fn commands_within_one_long_connection_are_detected_with_and_without_jitter() {
+    for port in [443, 4444] {
+        for jitter in [0, 6, 15] {
+            assert_eq!(long_connection(port, (200, 80), jitter), beacon(), "port {port}, {jitter} s");
+        }
+    }
+}
+
+#[test]
+fn keep_alives_and_push_messages_within_one_long_connection_are_ignored() {
+    for jitter in [0, 6, 15] {
+        assert_eq!(long_connection(443, (38, 38), jitter), [], "pings, {jitter} s");
+        assert_eq!(long_connection(5223, (200, 80), jitter), [], "push, {jitter} s");
+    }
+}
+
+/// Sends datagrams of these sizes, which are answered: all from one port, or each time from another.
+fn datagrams(is_one_port: bool, mut size: impl FnMut() -> u64) -> Vec<(Verb, Kind, String)> {
+    let mut scene = Scene::new();
+    for number in 0..40 {
+        let client = (HOST, if is_one_port { 50_000 } else { 50_000 + number });
+        let mut left = size();
+        while left > 0 {
+            let chunk = left.min(1_000);
+            scene.send(&udp(client, (PEER, 30_000), &bytes(chunk)), Duration::from_millis(20));
+            scene.send(&udp((PEER, 30_000), client, &bytes(chunk)), Duration::from_millis(20));
+            left -= chunk;
+        }
+        scene.advance(Duration::from_secs(50));
+    }
+    scene.decisions()
+}
+
+#[test]
+fn commands_within_one_conversation_of_datagrams_are_detected_without_jitter() {
+    assert_eq!(datagrams(true, || 200), beacon());
+    assert_eq!(datagrams(true, || 32), [], "a keep-alive");
+}
+
+#[test]
+fn regular_sessions_of_voice_or_games_are_ignored_and_identical_ones_are_detected() {
+    let mut dice = Random(3);
+    assert_eq!(datagrams(false, || 500 + dice.below(30_000)), []);
+    assert_eq!(datagrams(false, || 400), beacon());
+}
+
+/// Returns a DNS query for a TXT record, or with `text` its answer.
+fn dns(name: &str, text: Option<&str>) -> Vec<u8> {
+    let mut message =
+        vec![0, 7, if text.is_some() { 0x84 } else { 1 }, 0, 0, 1, 0, u8::from(text.is_some()), 0, 0, 0, 0];
+    for label in name.split('.') {
+        message.push(u8::try_from(label.len()).unwrap());
+        message.extend(label.as_bytes());
+    }
+    message.extend([0, 0, 16, 0, 1]);
+    if let Some(text) = text {
+        let length = u8::try_from(text.len()).unwrap();
+        message.extend([0xc0, 12, 0, 16, 0, 1, 0, 0, 0, 60, 0, length + 1, length]);
+        message.extend(text.as_bytes());
+    }
+    message
+}
+
+/// Looks up a name every second. `lookup` returns the name and the text of its answer.
+fn look_up(server: Ipv4Addr, mut lookup: impl FnMut(u64) -> (String, String)) -> Vec<(Verb, Kind, String)> {
+    let mut scene = Scene::new();
+    for number in 0..200 {
+        let (name, text) = lookup(number);
+        let client = (HOST, 40_000 + u16::try_from(number).unwrap());
+        scene.send(&udp(client, (server, 53), &dns(&name, None)), Duration::from_millis(20));
+        scene.send(&udp((server, 53), client, &dns(&name, Some(&text))), Duration::from_secs(1));
+    }
+    scene.decisions()
+}
+
+fn digits(dice: &mut Random, count: usize) -> String {
+    (0..count).map(|_| char::from_digit(u32::try_from(dice.below(16)).unwrap(), 16).unwrap()).collect()
+}
+
+#[test]
+fn a_dns_tunnel_without_a_domain_is_detected() {
+    let mut dice = Random(5);
+    let found = look_up(PEER, |_| (format!("dnscat.{}", digits(&mut dice, 34)), digits(&mut dice, 34)));
+    assert_eq!(found, tunnel());
+}
+
+#[test]
+fn data_transfer_in_dns_answers_is_detected() {
+    let mut dice = Random(5);
+    let counted = look_up(RESOLVER, |number| (format!("{number}.f.example.com"), digits(&mut dice, 180)));
+    assert_eq!(counted, tunnel(), "names that count up");
+    let one = look_up(PEER, |_| ("f.example.com".to_owned(), digits(&mut dice, 180)));
+    assert_eq!(one, tunnel(), "one name, again and again");
+}
+
+#[test]
+fn lookups_for_mail_policies_blocklists_and_antivirus_are_ignored() {
+    let mut dice = Random(5);
+    let key = digits(&mut dice, 200);
+    for (case, found) in [
+        (
+            "spf",
+            look_up(RESOLVER, |n| {
+                (format!("u{n}.wl.mail.example"), format!("v=spf1 ip4:198.51.100.{n} -all"))
+            }),
+        ),
+        (
+            "dkim",
+            look_up(RESOLVER, |n| {
+                (format!("s{}._domainkey.mail.example", n % 50), format!("v=DKIM1; p={n}{key}"))
+            }),
+        ),
+        (
+            "blocklist",
+            look_up(RESOLVER, |n| {
+                (format!("{n}.7.0.10.bl.example.org"), format!("https://bl.example.org/?{n}"))
+            }),
+        ),
+        (
+            "antivirus",
+            look_up(RESOLVER, |_| (format!("{}.i.sophosxl.net", digits(&mut dice, 60)), "clean".to_owned())),
+        ),
+    ] {
+        assert_eq!(found, [], "{case}");
+    }
+}

@@ -1,0 +1,121 @@
+//! A million packets that anybody can send with a forged source address block nobody.
+
+use crate::judged::{
+    packets::*,
+    scene::{HOST, Scene},
+};
+use netguard_core::decision::Verb;
+use std::{net::Ipv4Addr, time::Duration};
+
+const PACKETS: u32 = 1_000_000;
+/// 20,000 packets a second.
+const MOMENT: Duration = Duration::from_micros(50);
+const RESOLVER: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 53);
+const BALANCER: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 80);
+const CUSTOMER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 9);
+
+/// Legitimate traffic: a load balancer checks two services every second, the resolver answers, a customer is served.
+fn send_legitimate_traffic(scene: &mut Scene, turn: u32) {
+    let mut send = |packet: Vec<u8>| scene.send(&packet, MOMENT);
+    let client = 20_000 + port(turn % 20_000);
+    for service in [80, 443] {
+        let (from, to) = ((BALANCER, client), (HOST, service));
+        send(tcp(from, to, SYN, (9, 0), &[]));
+        send(tcp(to, from, SYN | ACK, (500, 10), &[]));
+        send(tcp(from, to, ACK, (10, 501), &[]));
+        send(tcp(from, to, RST | ACK, (10, 501), &[]));
+    }
+    let (from, to) = ((CUSTOMER, client), (HOST, 443));
+    send(tcp(from, to, SYN, (9, 0), &[]));
+    send(tcp(to, from, SYN | ACK, (500, 10), &[]));
+    send(tcp(from, to, ACK | PSH, (10, 501), b"hello"));
+    send(tcp(to, from, ACK | PSH, (501, 15), b"hello to you"));
+    send(tcp(from, to, ACK | FIN, (15, 513), &[]));
+    send(tcp(to, from, ACK | FIN, (513, 16), &[]));
+    send(udp((HOST, client), (RESOLVER, 53), b"where"));
+    send(udp((RESOLVER, 53), (HOST, client), b"there"));
+}
+
+struct Random(u64);
+
+impl Random {
+    /// xorshift64 (Marsaglia, 2003).
+    fn next(&mut self) -> u32 {
+        self.0 ^= self.0 << 13;
+        self.0 ^= self.0 >> 7;
+        self.0 ^= self.0 << 17;
+        u32::try_from(self.0 >> 32).unwrap()
+    }
+
+    fn byte(&mut self) -> u8 {
+        u8::try_from(self.next() % 256).unwrap()
+    }
+}
+
+fn forged_packet(random: &mut Random) -> Vec<u8> {
+    let source = match random.next() % 8 {
+        0 => RESOLVER,
+        1 => BALANCER,
+        2 => CUSTOMER,
+        3 => HOST,
+        // A few sources repeatedly, and many others once.
+        4 | 5 => source_address(random.next() % 16),
+        _ => source_address(random.next()),
+    };
+    let from = (source, port(random.next()));
+    let to = (HOST, if random.next().is_multiple_of(2) { 443 } else { port(random.next() % 2_000) });
+    let numbers = (random.next(), random.next());
+    match random.next() % 16 {
+        // All combinations of flags, and sequence numbers that may be right by chance.
+        0..=3 => tcp(from, to, random.byte(), numbers, &[]),
+        4 => tcp(from, to, random.byte(), (numbers.0 % 1_000, numbers.1 % 1_000), b"data"),
+        5 => tcp(from, to, SYN, numbers, &[]),
+        // The host answers a SYN, and the attacker guesses the ACK to it.
+        6 => tcp(to, from, SYN | ACK, (numbers.0, 10), &[]),
+        7 => tcp(from, to, ACK, (10, numbers.1), &[]),
+        8 | 9 => udp(from, to, b"data"),
+        10 => icmp(random.byte() % 20, random.byte() % 16, source, HOST, &udp(to, from, &[])),
+        11 => {
+            let from = format!("2001:db8:{:x}::1", random.next() % 65_536).parse().unwrap();
+            let message = [random.byte(), random.byte() % 8, 0, 0, 0, 0, 0, 0];
+            ipv6(ICMPV6, from, "2001:db8::2".parse().unwrap(), &message)
+        }
+        12 => ipv4(132, source, HOST, &[0, 80, 0, 80, 0, 0, 0, 0, 0, 0, 0, 0, random.byte(), 0, 0, 4]),
+        // GRE with a packet from another source inside.
+        13 => ipv4(47, source, HOST, &[&[0, 0, 8, 0][..], &tcp(from, to, SYN, numbers, &[])].concat()),
+        14 => ipv4(random.byte(), source, HOST, &[0; 24]),
+        _ => {
+            let segment = tcp(from, to, random.byte(), numbers, &[0; 12]);
+            fragment(
+                segment,
+                port(random.next() % 64),
+                port(random.next() % 4) * 4,
+                random.next().is_multiple_of(2),
+            )
+        }
+    }
+}
+
+#[test]
+fn a_million_forged_packets_block_nobody() {
+    let mut scene = Scene::new();
+    for turn in 0..10 {
+        send_legitimate_traffic(&mut scene, turn);
+        scene.advance(Duration::from_secs(1));
+    }
+    let mut random = Random(0x1234_5678_9abc_def0);
+    for number in 0..PACKETS {
+        if number.is_multiple_of(20_000) {
+            send_legitimate_traffic(&mut scene, 10 + number / 20_000);
+        }
+        if number.is_multiple_of(16) {
+            let [claimed, asked] = [RESOLVER, source_address(random.next())];
+            scene.send_frame(&arp(1 + random.byte() % 2, random.byte(), claimed, asked), MOMENT);
+        }
+        scene.send(&forged_packet(&mut random), MOMENT);
+    }
+    let decided = scene.decisions();
+    assert!(!decided.is_empty(), "such a flood is detected");
+    let blocked: Vec<_> = scene.proposals().iter().filter(|proposal| proposal.verb == Verb::Block).collect();
+    assert!(blocked.is_empty(), "{:?}", blocked.iter().map(|p| (&p.target, &p.reason)).collect::<Vec<_>>());
+}

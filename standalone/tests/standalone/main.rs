@@ -1,0 +1,4 @@
+//! Tests of `netguard` on hosts in network namespaces.
+
+mod one_host;
+mod trace;
