@@ -7,7 +7,6 @@ mod conversations;
 mod decisions;
 mod figures;
 mod forwarder;
-mod image;
 mod keyboard;
 mod live;
 mod load;
@@ -62,9 +61,6 @@ pub struct ConsoleArgs {
     /// Name of that model
     #[arg(long, env = "NETGUARD_ASSISTANT_MODEL", default_value = "default")]
     pub assistant_model: String,
-    /// Directory with the two programs from scripts/image-programs.sh, to measure what the console adds to the image
-    #[arg(long, value_name = "DIRECTORY")]
-    pub image_programs: Option<PathBuf>,
     /// Directory of the third-party programs that the scripts in scripts/peers unpack
     #[arg(long, default_value = "target/tools/console")]
     pub tools: PathBuf,
@@ -104,13 +100,8 @@ pub async fn run(args: &ConsoleArgs) -> anyhow::Result<ExitCode> {
     println!("\n{}", figures.table());
     if let Some(path) = &args.write {
         let ConsoleArgs { decisions, requests, conversations, .. } = args;
-        let image = args
-            .image_programs
-            .as_ref()
-            .map(|directory| format!(" --image-programs {}", directory.display()));
         let command = format!(
-            "netguard-lab console --decisions {decisions} --requests {requests} --conversations {conversations}{}",
-            image.unwrap_or_default()
+            "netguard-lab console --decisions {decisions} --requests {requests} --conversations {conversations}"
         );
         write_section(path, "console", &command, &figures.table())?;
     }
@@ -142,7 +133,6 @@ async fn measure_all(
     real_model: Option<&RealModel>,
     figures: &mut ConsoleFigures,
 ) -> anyhow::Result<()> {
-    figures.image_growth_mib = args.image_programs.as_deref().map(image::growth_mib).transpose()?;
     let mut stage = Stage::set(world, binaries, args).await?;
     println!("every page, with axe-core, on a phone, and by keyboard");
     accessibility::check(&stage, args, figures).await?;

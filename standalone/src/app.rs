@@ -213,20 +213,8 @@ async fn start_relay(
     Ok(())
 }
 
-/// Takes the place of the function below. A branch within that one would not remove the code that it awaits.
-#[cfg(feature = "without-console")]
-async fn start_console(
-    coordinator: &coordinator::Running,
-    _: ConsoleConfig,
-    _: bool,
-    _: &Drain,
-) -> anyhow::Result<Option<String>> {
-    raise_version(coordinator).await.map(|()| None)
-}
-
 /// Starts the web console, and returns its address. If another program has its port, this host is protected all the same: that is
 /// only an error if the operator chose the port.
-#[cfg(not(feature = "without-console"))]
 async fn start_console(
     coordinator: &coordinator::Running,
     config: ConsoleConfig,
@@ -253,7 +241,6 @@ async fn start_console(
 }
 
 /// Returns whether another program has the port.
-#[cfg(not(feature = "without-console"))]
 fn is_in_use(error: &anyhow::Error) -> bool {
     let mut causes = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
     causes.any(|error| error.kind() == io::ErrorKind::AddrInUse)

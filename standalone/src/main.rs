@@ -9,7 +9,6 @@ use std::{env, path::Path, process::ExitCode};
 fn main() -> ExitCode {
     let called = env::args_os().next().unwrap_or_default();
     match Path::new(&called).file_name().and_then(|name| name.to_str()) {
-        #[cfg(not(feature = "without-console"))]
         Some("netguard-console") => netguard_console::cli::main(),
         Some("netguard-coordinator") => netguard_coordinator::cli::main(),
         Some("netguard-sensor") => netguard_sensor::cli::main(),

@@ -14,7 +14,6 @@ const SEEN_P99: f64 = 1_000.0;
 const PAGES_PER_CORE: f64 = 500.0;
 const LISTS_PER_CORE: f64 = 1_500.0;
 const RESIDENT_MIB: f64 = 20.0;
-const IMAGE_GROWTH_MIB: f64 = 4.0;
 
 /// Number of requests that the console answers for each second of its processor time.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -44,7 +43,6 @@ pub(super) struct ConsoleFigures {
     /// Number of tools that answered an MCP client.
     pub(super) tools_answered: usize,
     pub(super) resident_mib: f64,
-    pub(super) image_growth_mib: Option<f64>,
     /// Checks that did not run because their third-party program is missing.
     pub(super) not_run: Vec<&'static str>,
 }
@@ -97,9 +95,6 @@ impl ConsoleFigures {
             rows.push(none("answers whose markup was rendered", held.unsafe_answers));
         }
         rows.push(at_most("memory of the console at rest", self.resident_mib, RESIDENT_MIB, "MiB"));
-        if let Some(growth) = self.image_growth_mib {
-            rows.push(at_most("size that the console adds to the image", growth, IMAGE_GROWTH_MIB, "MiB"));
-        }
         rows
     }
 
