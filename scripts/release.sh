@@ -13,6 +13,7 @@ if [ -n "$(git status --porcelain)" ]; then
     echo "WARNING: there are uncommitted changes, so this build cannot be reproduced" >&2
 fi
 version=$(sed -n '/^\[workspace.package\]/,/^\[/s/^version = "\(.*\)"/\1/p' Cargo.toml)
+architecture=$(dpkg --print-architecture)
 dist=$PWD/target/dist
 rm -rf "$dist"
 mkdir -p "$dist"
@@ -41,7 +42,7 @@ if builds packages; then
     cp target/package/netguard_"$version"_*.{deb,tar.gz} "$dist"
 fi
 if builds image; then
-    ARCHIVE_ONLY=$dist/netguard-image_${version}_$(dpkg --print-architecture).tar scripts/image.sh "netguard/netguard:$version"
+    ARCHIVE_ONLY=$dist/netguard-image_${version}_$architecture.tar scripts/image.sh "netguard/netguard:$version"
 fi
 if builds sbom; then
     # This crate contains all programs. The tool writes a file for each member of the workspace.
@@ -52,8 +53,8 @@ if builds sbom; then
     encoded=${PWD//\//%2F}
     sed -e '/"serialNumber": /d' -e "s|\"timestamp\": \"[^\"]*\"|\"timestamp\": \"$created\"|" \
         -e "s|$PWD|/netguard|g" -e "s|$encoded|%2Fnetguard|g" standalone/netguard-sbom.json \
-        >"$dist/netguard_$version.cdx.json"
-    find . -maxdepth 2 -name netguard-sbom.json -delete
+        >"$dist/netguard_${version}_$architecture.cdx.json"
+    find . -maxdepth 3 -name netguard-sbom.json -delete
 fi
 # Compressed files are searched by their content.
 for file in "$dist"/*; do
