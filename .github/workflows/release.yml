@@ -1,0 +1,86 @@
+# Builds the files of `make release` for a tag such as v0.3.0, on x86-64 and arm64, and publishes them as one release.
+# The secret RELEASE_KEY is the private SSH key that signs the checksums. Without it, the release stays an unsigned draft.
+name: release
+
+on:
+  push:
+    tags: ["v[0-9]*"]
+
+permissions: {}
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  build:
+    strategy:
+      matrix:
+        include:
+          - { architecture: amd64, runner: ubuntu-24.04 }
+          - { architecture: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    # Programs need at least the C library that they were built with, so this is the oldest supported Debian.
+    container: rust:1.95.0-bookworm
+    timeout-minutes: 180
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - name: Check that the tag is the version of the workspace
+        run: |
+          version=$(sed -n '/^\[workspace.package\]/,/^\[/s/^version = "\(.*\)"/\1/p' Cargo.toml)
+          if [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "::error::Cargo.toml has the version $version, so the tag must be v$version"
+            exit 1
+          fi
+      - name: Build
+        run: |
+          # The checkout belongs to the runner's user, and the container runs as root.
+          git config --global --add safe.directory "$PWD"
+          make release
+          # The next job writes one list for both architectures.
+          rm target/dist/SHA256SUMS
+      - uses: actions/upload-artifact@v6
+        with:
+          name: dist-${{ matrix.architecture }}
+          path: target/dist
+          if-no-files-found: error
+          retention-days: 7
+
+  # Only this job has the key and may write, and it runs no code of a dependency.
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      # The name of each file contains its architecture.
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: dist-*
+          merge-multiple: true
+          path: target/dist
+      - name: Write and sign the checksums
+        env:
+          RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
+        run: scripts/sign.sh target/dist
+      - name: Publish
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          options=()
+          if [ ! -e target/dist/SHA256SUMS.sig ]; then
+            echo "::warning::The release is an unsigned draft, because the secret RELEASE_KEY is not set"
+            options=(--draft)
+          fi
+          pages=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME
+          gh release create "$GITHUB_REF_NAME" target/dist/* --verify-tag "${options[@]}" \
+            --title "NetGuard ${GITHUB_REF_NAME#v}" \
+            --notes "[Changes]($pages/CHANGELOG.md) · [Install]($pages/docs/install-debian.md) · [Check the files]($pages/SECURITY.md#checking-a-release)"
