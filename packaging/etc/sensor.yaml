@@ -20,7 +20,7 @@ interfaces: ["e*"]
 #  files: [{ path: /srv/shop/access.log, program: nginx }]
 #  proxies: [192.0.2.10]                  # your reverse proxies, which name the clients
 
-# Records for other programs, see /usr/share/doc/netguard/logs.md.
+# Records for other programs, see /usr/share/doc/netguard/events-and-records.md.
 #records:
 #  - { format: eve, to: file, path: /var/log/netguard/eve.json, rotate_size: 100MiB, keep: 14 }
 

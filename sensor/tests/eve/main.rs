@@ -1,5 +1,5 @@
-//! Compares whole events with what docs/logs.md describes. Each test writes one small transaction to a capture, and
-//! reads it as an operator would.
+//! Compares whole events with what docs/events-and-records.md describes. Each test writes one small transaction to a
+//! capture, and reads it as an operator would.
 #![allow(
     clippy::unwrap_used,
     clippy::cast_possible_truncation,
