@@ -1,8 +1,8 @@
-# Two commands for users: `make demo`, `make test`. Two for developers: `make verify` only reads, `make fix` changes.
+# For users: `make run`, `make demo`, `make test`. For developers: `make check` and `make verify` only read, `make fix` changes.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 CARGO ?= cargo
-CARGO_DENY_VERSION := 0.20.2
+RUN_ARGS ?=
 DEMO_ARGS ?= --enforce
 SHOP_ARGS ?=
 # Simulated clusters of `make simulate-test`.
@@ -12,13 +12,24 @@ FUZZ_SECONDS ?= 60
 # Samples of logs, rules and captures.
 NETGUARD_DATA ?= ../shared/data
 export CARGO_TERM_COLOR ?= never
+# One build for `run`, `demo`, `shop` and `screenshots`: they select the same crates, so that these get the same features.
+DEMO_PROGRAMS ?= target/demo
+BUILD_DEMO = $(CARGO) build --locked --profile demo --no-default-features -p netguard -p netguard-lab -p netguard-admin \
+	-p netguard-console -p netguard-coordinator -p netguard-relay -p netguard-responder -p netguard-sensor
+# Kafka's library needs Rust 1.95.
+KAFKA = $(shell printf '1.95\n%s\n' "$$(rustc -V | cut -d' ' -f2)" | sort -CV && echo netguard-relay/kafka)
+LINTED = --locked --workspace --features "netguard-fuzz/targets $(KAFKA)"
+TIMED := scripts/timed.sh
 
-.PHONY: help demo shop test peers-test logs-test relay-test simulate-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test setup-deny
+.PHONY: help run demo shop check test test-long peers-test logs-test relay-test simulate-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test go-tools
 
 help:
+	@echo "make run     watches this host without enforcing, and prints the link to its web console (root or sudo)"
 	@echo "make demo    a fleet in network namespaces, real attacks, real blocks, and the mail about them (root or sudo)"
 	@echo "make shop    a web shop with 200 buyers on three hosts, and attackers that are visible only in logs (root or sudo)"
-	@echo "make test    everything the gate checks, with all the set-up it needs (root or sudo)"
+	@echo "make check   format, lints and the tests without root, for the crates that changed"
+	@echo "make test    the quick tests, with the Debian packages that they need (root or sudo)"
+	@echo "make test-long  the other tests, with the tools that are built from Go (root or sudo)"
 	@echo "make peers-test  tests with Traefik, which Debian does not have: needs it or micromamba (root or sudo)"
 	@echo "make logs-test  lost lines, speed and alerts beside Debian's CrowdSec, and attacks spread over hosts and minutes (root or sudo)"
 	@echo "make relay-test  events and alerts in the systems that people use, also while relays, leaders and targets fail (root or sudo)"
@@ -36,25 +47,38 @@ help:
 	@echo "make image   one container image with all programs, each started once"
 	@echo "make kube-test  the chart on a real Kubernetes control plane (root or sudo)"
 
+run:
+	@PATH="$$PATH:/usr/sbin:/sbin" command -v nft >/dev/null || scripts/install-packages.sh nftables
+	$(BUILD_DEMO) --bin netguard
+	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard run --sign-in me $(RUN_ARGS)
+
 demo:
-	$(CARGO) build --locked --profile demo -p netguard-lab -p netguard-sensor -p netguard-coordinator -p netguard-responder \
-		-p netguard-relay -p netguard-console -p netguard-admin
 	scripts/install-tools.sh
-	scripts/as-root.sh target/demo/netguard-lab demo $(DEMO_ARGS)
+	$(BUILD_DEMO)
+	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab demo $(DEMO_ARGS)
 
 shop:
-	$(CARGO) build --locked --profile demo -p netguard-lab -p netguard-sensor -p netguard-coordinator -p netguard-responder -p netguard-admin
+	$(BUILD_DEMO)
 	scripts/install-shop.sh
-	scripts/as-root.sh target/demo/netguard-lab shop $(SHOP_ARGS)
+	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab shop $(SHOP_ARGS)
 
-test: setup-test verify
-	scripts/chart.sh
-	scripts/test.sh
-	@cat target/not-checked 2>/dev/null || true
+check:
+	scripts/check.sh
+
+test: setup-test
+	scripts/test.sh --skip long::
+
+test-long: setup-test go-tools
+	$(TIMED) "tools of the long tests" sh -c 'scripts/install-shop.sh && scripts/peers/browser.sh'
+	$(TIMED) chart scripts/chart.sh
+	scripts/test.sh long::
+	@# Debian has no Traefik, but micromamba can install it.
+	@if command -v traefik micromamba >/dev/null; then $(MAKE) --no-print-directory peers-test; \
+		else echo "NOT RUN: the tests with Traefik need it, or micromamba"; fi
 
 peers-test:
 	scripts/install-traefik.sh
-	scripts/test.sh --test gate -- --ignored traefik
+	scripts/test.sh --ignored traefik
 
 logs-test:
 	$(CARGO) build --locked --release --bins -p netguard-lab -p netguard-sensor -p netguard-coordinator -p netguard-responder -p netguard-admin
@@ -86,11 +110,10 @@ console-test:
 	scripts/as-root.sh target/release/netguard-lab console --json
 
 screenshots:
-	$(CARGO) build --locked --profile demo -p netguard-lab -p netguard-coordinator -p netguard-console -p netguard-sensor \
-		-p netguard-responder -p netguard-admin
+	$(BUILD_DEMO)
 	scripts/install-tools.sh
 	scripts/peers/browser.sh
-	scripts/as-root.sh target/demo/netguard-lab console --screenshots target/screenshots
+	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab console --screenshots target/screenshots
 	install -D -m 644 target/screenshots/now-light.png docs/images/console.png
 
 simulate-test:
@@ -104,7 +127,7 @@ upgrade-test:
 
 package:
 	$(CARGO) build --locked --release --bins -p netguard -p netguard-admin -p netguard-console -p netguard-coordinator \
-		-p netguard-relay -p netguard-responder -p netguard-sensor -p netguard-lab --no-default-features --features netguard-relay/kafka
+		-p netguard-relay -p netguard-responder -p netguard-sensor --features netguard-relay/kafka
 	scripts/package.sh release
 
 package-test:
@@ -113,16 +136,18 @@ package-test:
 		scripts/as-root.sh apt-get install -y -qq debootstrap systemd-container iproute2
 	scripts/as-root.sh scripts/package-test.sh debug
 
-verify: setup-deny
-	$(CARGO) fmt --all --check
-	$(CARGO) clippy --locked --workspace --all-targets --features netguard-fuzz/targets -- -D warnings
+verify:
+	$(TIMED) format $(CARGO) fmt --all --check
+	$(TIMED) "lints of scripts" scripts/lint-scripts.sh
+	$(TIMED) clippy $(CARGO) clippy $(LINTED) --all-targets -- -D warnings
 	@# With examples it takes the dependencies as clippy does, and checks none of them anew.
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --lib --examples --features netguard-fuzz/targets
-	scripts/deny.sh
+	RUSTDOCFLAGS="-D warnings" $(TIMED) rustdoc $(CARGO) doc $(LINTED) --no-deps --lib --examples
+	$(TIMED) "installing cargo-deny" scripts/install-deny.sh
+	PATH="$$PATH:$(CURDIR)/target/tools/deny/bin" $(TIMED) "dependency policy" scripts/deny.sh
 
 fix:
 	$(CARGO) fmt --all
-	$(CARGO) clippy --workspace --all-targets --features netguard-fuzz/targets --fix --allow-dirty --allow-staged
+	$(CARGO) clippy $(LINTED) --all-targets --fix --allow-dirty --allow-staged
 
 fuzz:
 	scripts/fuzz.sh $(FUZZ_SECONDS)
@@ -140,14 +165,8 @@ kube-test:
 	scripts/kube-test.sh
 
 setup-test:
-	scripts/install-tools.sh
-	scripts/install-persistent.sh
-	scripts/install-log-senders.sh
-	scripts/install-helm.sh
-	scripts/install-jaeger.sh
-	scripts/install-shop.sh
-	scripts/peers/relay.sh debian
-	scripts/peers/browser.sh
+	$(TIMED) "Debian's packages" sh -c 'scripts/install-tools.sh && scripts/install-persistent.sh && \
+		scripts/install-log-senders.sh && scripts/peers/relay.sh debian'
 
-setup-deny:
-	@command -v cargo-deny >/dev/null || $(CARGO) install cargo-deny --locked --debug --version $(CARGO_DENY_VERSION)
+go-tools:
+	$(TIMED) "Helm and Jaeger" sh -c 'scripts/install-helm.sh && scripts/install-jaeger.sh'

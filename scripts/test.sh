@@ -1,38 +1,36 @@
 #!/usr/bin/env bash
-# Runs all tests of the workspace. Tests with network namespaces need root, so every test program runs through
-# as-root.sh. The tests of the lab run at the same time as all others, because they mostly wait for timers and other
-# programs.
+# Runs the tests of the workspace: scripts/test.sh [ARGUMENT…], with the arguments of test programs, such as a part of a
+# name. The program `fleet` runs at the same time as all others, because it mostly waits for timers and other programs.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+mkdir -p target
+: >target/not-checked
+touch target/times
+earlier_times=$(wc -l <target/times)
 # Build programs and tests in one command, so that both use the same dependencies with the same features. The
 # end-to-end tests start the daemons as processes.
-cargo build --locked --workspace --bins --tests
+scripts/timed.sh "compiling the tests" cargo build --locked --workspace --bins --tests
 runner="CARGO_TARGET_$(rustc -vV | sed -n 's/^host: //p' | tr 'a-z-' 'A-Z_')_RUNNER"
-export "$runner=$PWD/scripts/as-root.sh"
+export "$runner=$PWD/scripts/test-program.sh"
 run() { cargo test --locked --workspace --no-fail-fast "$@"; }
-if [ $# -gt 0 ]; then run "$@"; exit; fi
 
-# Prints the arguments that select these integration tests.
-tests_of() {
-    for test in "$@"; do
-        case "$test" in
-        */main.rs) test=$(dirname "$test") ;;
-        esac
-        echo "--test=$(basename "$test" .rs)"
-    done | sort -u
-}
-mapfile -t lab < <(tests_of loadtest/tests/*.rs loadtest/tests/*/main.rs)
-mapfile -t others < <(tests_of */tests/*.rs */tests/*/main.rs | grep -vxF -f <(printf '%s\n' "${lab[@]}"))
+others=()
+shopt -s nullglob
+for test in {.,lib}/*/tests/{*.rs,*/main.rs}; do
+    name=$(basename "${test%/main.rs}" .rs)
+    [ "$name" = fleet ] || others+=("--test=$name")
+done
 output=$(mktemp)
 # A separate process group, so that these tests always end with this script.
 set -m
-run "${lab[@]}" >"$output" 2>&1 &
-lab_tests=$!
+run --test=fleet -- "$@" >"$output" 2>&1 &
+fleet=$!
 set +m
-trap 'kill -- "-$lab_tests" 2>/dev/null || true; rm -f "$output"' EXIT
+trap 'kill -- "-$fleet" 2>/dev/null || true; rm -f "$output"' EXIT
 failed=0
-run --lib --bins "${others[@]}" || failed=1
-run --doc || failed=1
-wait "$lab_tests" || failed=1
+run --lib --bins "${others[@]}" -- "$@" || failed=1
+wait "$fleet" || failed=1
 cat "$output"
+tail -n +$((earlier_times + 1)) target/times | sort -rn
+cat target/not-checked
 exit "$failed"
