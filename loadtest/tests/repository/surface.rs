@@ -94,7 +94,7 @@ fn all_names_of_earlier_releases_are_still_available() {
         assert!(
             missing.is_empty(),
             "users of {release} still need these names: keep them beside the new ones, or explain in \
-             loadtest/tests/surface/on_purpose.txt and CHANGELOG.md what to use instead:\n{missing:#?}"
+             loadtest/tests/repository/surface/on_purpose.txt and CHANGELOG.md what to use instead:\n{missing:#?}"
         );
     }
     assert!(releases > 0);
@@ -135,6 +135,9 @@ fn all_groups_of_names_are_read() {
         ("kind ", 25),
         ("metric ", 100),
         ("event ", 150),
+        ("format ", 100),
+        ("operation ", 100),
+        ("route GET ", 20),
         ("error ", 8),
         ("route ", 6),
         ("header ", 3),

@@ -4,11 +4,14 @@
 use super::{Surface, files::files_below};
 use std::{fs, path::Path};
 
+/// The paths that users put into the settings of other programs, besides those below `/v1/`.
+const PATHS: [&str; 7] = ["/metrics", "/healthz", "/readyz", "/health", "/mcp", "/ui/", "/ui/oidc/callback"];
+
 pub(super) fn read(root: &Path, surface: &mut Surface) {
     for path in files_below(&root.join("proto/proto/netguard"), "proto") {
         add_protocol(&fs::read_to_string(path).unwrap(), surface);
     }
-    for member in ["coordinator", "daemon", "responder"] {
+    for member in ["console", "coordinator", "lib/daemon", "responder"] {
         for path in files_below(&root.join(member).join("src"), "rs") {
             let text = fs::read_to_string(path).unwrap();
             add_http_names(text.split("#[cfg(test)]").next().unwrap_or_default(), surface);
@@ -51,9 +54,10 @@ fn add_protocol(text: &str, surface: &mut Surface) {
 /// Adds the HTTP paths and response headers that are string literals in the source.
 fn add_http_names(text: &str, surface: &mut Surface) {
     for literal in text.split('"').skip(1).step_by(2) {
-        if ["/metrics", "/healthz", "/readyz", "/health"].contains(&literal) || literal.starts_with("/v1/") {
+        // The console calls `/v1/chat/` at a model's server.
+        if PATHS.contains(&literal) || literal.starts_with("/v1/") && !literal.starts_with("/v1/chat/") {
             surface.add(format!("route {literal}"), "");
-        } else if literal.starts_with("x-netguard-") {
+        } else if literal.starts_with("x-netguard-") || literal == "netguard-stale" {
             surface.add(format!("header {literal}"), "");
         }
     }

@@ -1,5 +1,5 @@
-//! Reads the names in the reference pages: commands, settings, kinds, metrics, events, errors and
-//! permissions. Other tests check that these pages match the code.
+//! Reads the names in the reference pages: commands, settings, kinds, metrics, events and their
+//! formats, errors, permissions and the REST API. Other tests check that these pages match the code.
 
 use super::Surface;
 use serde_json::Value;
@@ -21,6 +21,10 @@ pub(super) fn read(root: &Path, surface: &mut Surface) {
         }
     }
     add_events(&page("events.md"), surface);
+    for row in table_rows(&page("formats.md")) {
+        surface.add(format!("format {}: {}", row.heading, row.code(0)), "");
+    }
+    add_operations(&page("rest.md"), surface);
     for row in table_rows(&page("errors.md")).filter(|row| row.header[0] == "code") {
         let exit = row.cells.last().unwrap();
         surface.add(format!("error {}", row.code(0)), format!("netguard-admin exits with {exit}"));
@@ -143,6 +147,29 @@ fn add_settings(page: &str, surface: &mut Surface) {
             for value in row.values() {
                 surface.add(format!("{file} {key}={value}"), "");
             }
+        }
+    }
+}
+
+/// Adds the operations of the REST API with their fields, and the routes of older systems.
+fn add_operations(page: &str, surface: &mut Surface) {
+    for row in table_rows(page) {
+        match row.header[0].as_str() {
+            "operation" => {
+                let name = row.cells[0].split(['[', ']']).nth(1).unwrap();
+                surface.add(format!("operation {name}"), format!("{} as {}", row.code(1), row.cells[2]));
+            }
+            "field" => {
+                let name = format!("operation {} {} {}", row.heading, row.cells[1], row.code(0));
+                let choices = code_spans(&row.cells[2]);
+                let kind = if choices.is_empty() { &row.cells[2] } else { "choice" };
+                let required = if row.cells[3].contains("*Required.*") { ", required" } else { "" };
+                for choice in choices {
+                    surface.add(format!("{name}={choice}"), "");
+                }
+                surface.add(name, format!("{kind}{required}"));
+            }
+            _ => surface.add(format!("route {}", row.code(1)), ""),
         }
     }
 }
