@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/audit: restricted
@@ -27,9 +27,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: agents
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     # Agents use the host's network, which only this profile permits. Their pods drop all other rights that they do
     # not need.
@@ -48,9 +48,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   podSelector:
@@ -96,9 +96,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   podSelector:
@@ -163,9 +163,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   # This quota allows the priority class, and limits nothing.
@@ -188,9 +188,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: agents
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   # This quota allows the priority class, and limits nothing.
@@ -213,9 +213,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   maxUnavailable: 1
@@ -236,9 +236,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   # Only one at a time, so that the others are always a majority.
@@ -260,9 +260,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   maxUnavailable: 1
@@ -283,9 +283,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -300,9 +300,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -317,9 +317,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -334,9 +334,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 ---
 # Source: netguard/templates/coordinator/settings.yaml
@@ -350,9 +350,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: settings
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 ---
 # Source: netguard/templates/relay/relay.yaml
@@ -366,9 +366,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
   annotations:
     eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/netguard-relay
@@ -385,9 +385,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 data:
   responder.yaml: |
@@ -418,9 +418,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 data:
   sensor.yaml: |
@@ -447,9 +447,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 data:
   console.yaml: |
@@ -483,9 +483,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 data:
   coordinator.yaml: |
@@ -542,9 +542,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -561,9 +561,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -580,9 +580,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -599,9 +599,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -618,9 +618,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -637,9 +637,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     release: prometheus
 data:
@@ -864,9 +864,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 data:
   relay.yaml: |
@@ -901,9 +901,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 rules:
   - apiGroups: [authentication.k8s.io]
@@ -920,9 +920,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -944,9 +944,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 rules:
   # The CA certificate is published in a ConfigMap. `create` cannot be limited to a name.
@@ -974,9 +974,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 rules:
   # The CA certificate is published in a ConfigMap. `create` cannot be limited to a name.
@@ -999,9 +999,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1023,9 +1023,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1047,9 +1047,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   ipFamilyPolicy: PreferDualStack
@@ -1073,9 +1073,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   ipFamilyPolicy: PreferDualStack
@@ -1103,9 +1103,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   clusterIP: None
@@ -1134,9 +1134,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   selector:
@@ -1154,9 +1154,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: responder
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.2.0"
+        app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.2.0
+        helm.sh/chart: netguard-0.3.0
         team: platform
       annotations:
         checksum/config: 1151e648204d945230e58350db6e2de41eb01bb9c59258e4885b5c387a12bc31
@@ -1309,9 +1309,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   selector:
@@ -1329,9 +1329,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: sensor
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.2.0"
+        app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.2.0
+        helm.sh/chart: netguard-0.3.0
         team: platform
       annotations:
         checksum/config: 12bd6fc02b970facac4c9f4616f8f7a49ca6badeb8e99876ab6ee02169a6359b
@@ -1477,9 +1477,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   replicas: 3
@@ -1495,9 +1495,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: console
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.2.0"
+        app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.2.0
+        helm.sh/chart: netguard-0.3.0
         team: platform
       annotations:
         checksum/config: fd236740b4e4aad338507f1f570b5c2f470431a975501bbe2d0767ebc55f8c37
@@ -1634,9 +1634,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   serviceName: netguard-peers
@@ -1660,13 +1660,13 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: coordinator
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.2.0"
+        app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.2.0
+        helm.sh/chart: netguard-0.3.0
         team: platform
       annotations:
         # A changed configuration restarts the coordinators one after the other.
-        checksum/config: 2364dd0477ce14a162b3ee1786afb5ad6f79240f25f53a101d433b9f47aa08ee
+        checksum/config: b5e6031a9a807fd025cb5634e465ed5e1fdf38ac7415a9efcf36ee61b34bd645
         example.com/owner: platform
     spec:
       serviceAccountName: netguard
@@ -1826,9 +1826,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   serviceName: netguard-relay
@@ -1846,9 +1846,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: relay
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.2.0"
+        app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.2.0
+        helm.sh/chart: netguard-0.3.0
         team: platform
       annotations:
         checksum/config: 36a66725408712138aced98fd0ac4ed0c39a3d768a650c9194a79d3a731873b2
@@ -1979,9 +1979,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
   annotations:
     nginx.ingress.kubernetes.io/backend-protocol: HTTPS
@@ -2013,9 +2013,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
 spec:
   secretName: netguard-bouncers
@@ -2044,9 +2044,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     release: prometheus
 spec:
@@ -2073,9 +2073,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     release: prometheus
 spec:
@@ -2102,9 +2102,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     release: prometheus
 spec:
@@ -2131,9 +2131,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     release: prometheus
 spec:
@@ -2160,9 +2160,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     release: prometheus
 spec:
@@ -2189,9 +2189,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
     release: prometheus
 spec:
@@ -2415,9 +2415,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: settings
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.2.0
+    helm.sh/chart: netguard-0.3.0
     team: platform
   annotations:
     helm.sh/hook: post-install,post-upgrade,post-rollback
@@ -2432,9 +2432,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: settings
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.2.0"
+        app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.2.0
+        helm.sh/chart: netguard-0.3.0
         team: platform
     spec:
       restartPolicy: OnFailure
