@@ -5,9 +5,9 @@
 //! Every conversion names all fields, so that a new field does not compile before its stored form is declared
 //! here. What an older version cannot represent is refused, never dropped.
 //!
-//! To store a new field or variant, add it in [`v4`]. If its type was the same in both versions until now,
-//! first copy it there from [`v3`], with all types that contain it. In `v3`, list it under `without`, with
-//! the value that its absence stands for.
+//! [`v3`] and [`v4`] are released. To store a new field or variant, copy its type into the module of the next
+//! version, with all types that contain it, and add it there. In the released versions, only list it under
+//! `without`, with the value that its absence stands for.
 
 mod convert;
 #[macro_use]

@@ -129,6 +129,7 @@ macro_rules! stored {
             fn samples(_numbers: &mut $crate::stored::tests::Numbers) -> Vec<Self> {
                 let mut samples = Vec::new();
                 $({
+                    _numbers.name(&[stringify!($variant), $($(stringify!($field)),*)?]);
                     $($(let $field = <$type as $crate::stored::tests::Sample>::samples(_numbers);)*)?
                     $(let $inner = <$inner_type as $crate::stored::tests::Sample>::samples(_numbers);)?
                     let most = [1, $($($field.len(),)*)? $($inner.len(),)?].into_iter().max().unwrap_or_default();
@@ -147,6 +148,7 @@ macro_rules! stored {
         #[cfg(test)]
         impl $crate::stored::tests::Sample for $name {
             fn samples(numbers: &mut $crate::stored::tests::Numbers) -> Vec<Self> {
+                numbers.name(&[$(stringify!($field)),*]);
                 $(let $field = <$type as $crate::stored::tests::Sample>::samples(numbers);)*
                 let most = [$($field.len()),*].into_iter().max().unwrap_or_default();
                 (0..most).map(|n| Self { $($field: $field[n % $field.len()].clone()),* }).collect()

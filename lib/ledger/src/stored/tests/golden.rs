@@ -5,30 +5,39 @@ use crate::{
 };
 use sha2::{Digest, Sha256};
 
-/// Compares the SHA-256 of the stored samples of a type, which contain every variant and field, and reads
-/// them back. Returns the new digest if it differs.
-fn check<S: Stored + Sample>(name: &str, golden: &str) -> Option<String> {
-    let written = postcard::to_stdvec(&S::samples(&mut Numbers::default())).unwrap();
-    let digest: String = Sha256::digest(&written).iter().map(|byte| format!("{byte:02x}")).collect();
-    let read: Vec<S> = postcard::from_bytes(&written).unwrap();
-    let again: Vec<S> = read.into_iter().map(|stored| S::store(&stored.restore()).unwrap()).collect();
-    assert!(postcard::to_stdvec(&again).unwrap() == written, "{name} differs after it was read");
-    (digest != golden).then(|| format!("{name}: {digest}"))
+/// Compares the SHA-256 of some bytes with that of a release. A failure does not show the new digest, since a
+/// released version never gets one.
+fn assert_unchanged(what: &str, bytes: &[u8], released: &str) {
+    let digest: String = Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect();
+    assert!(
+        digest == released,
+        "{what} is stored differently now, so that the data of users would be misread. Undo that, and declare new \
+         fields and variants in the next version: see the module `stored`"
+    );
 }
 
-fn assert_unchanged(differences: [Option<String>; 3]) {
-    let changed: Vec<_> = differences.into_iter().flatten().collect();
-    assert!(
-        changed.is_empty(),
-        "the stored form changed. Released versions must never change: declare new fields and variants in the next one, \
-         see core/src/stored.rs. If this version is not released yet, put the new digests here: {changed:#?}"
-    );
+/// Checks the bytes of the samples of a type, which contain every variant and field, and reads them back.
+/// Returns the names of the fields and variants in their stored order.
+fn check<S: Stored + Sample>(what: &str, released: &str) -> String {
+    let mut numbers = Numbers::default();
+    let written = postcard::to_stdvec(&S::samples(&mut numbers)).unwrap();
+    assert_unchanged(what, &written, released);
+    let read: Vec<S> = postcard::from_bytes(&written).unwrap();
+    let again: Vec<S> = read.into_iter().map(|stored| S::store(&stored.restore()).unwrap()).collect();
+    assert!(postcard::to_stdvec(&again).unwrap() == written, "{what} differs after it was read");
+    numbers.names.join(" ")
+}
+
+/// Checks the order of all names: two fields or variants of the same type can change places without changing
+/// the bytes of the samples.
+fn check_order(names: &[String], released: &str) {
+    assert_unchanged("a field or variant", names.join(" ").as_bytes(), released);
 }
 
 /// NetGuard 0.1.0. These digests never change.
 #[test]
 fn the_stored_format_of_version_3_is_unchanged() {
-    assert_unchanged([
+    let names = [
         check::<v3::Request>(
             "a version 3 request",
             "fc002ec28f661cc645d34f2c714f0d09e08b89b8806efbce3d9499bd85d918b3",
@@ -41,13 +50,14 @@ fn the_stored_format_of_version_3_is_unchanged() {
             "a version 3 ledger",
             "87b51cbe8806cb410cd99cc33dca5df5ec68c0e79528ebabd3f5343fc7619214",
         ),
-    ]);
+    ];
+    check_order(&names, "0f9f566a8eac6104c7a7c192943184a4b65fd76c0ea5c7354f683193dcc24a16");
 }
 
-/// NetGuard 0.2.0. These digests never change once it is released.
+/// NetGuard 0.2.0. These digests never change.
 #[test]
 fn the_stored_format_of_version_4_is_unchanged() {
-    assert_unchanged([
+    let names = [
         check::<v4::Request>(
             "a version 4 request",
             "a8cdbb70a2b3cc1c54957a4a02360224c3dd0a4d462da8569385d2d4cd7056f9",
@@ -60,6 +70,7 @@ fn the_stored_format_of_version_4_is_unchanged() {
             "a version 4 ledger",
             "3391e9d573bd1d33f4495991be7077d193a94d0314dfea052234ad835b9a7d33",
         ),
-    ]);
+    ];
+    check_order(&names, "697a6ad0c2176ae226513eb5685f221e0017e9e5cd8b23865f24e20038850674");
     assert_eq!(NEWEST_VERSION, 4, "add such a test for the newest version");
 }

@@ -17,14 +17,21 @@ pub(in crate::stored) trait Sample: Clone {
     fn samples(numbers: &mut Numbers) -> Vec<Self>;
 }
 
-/// Returns different numbers, so that the digest changes if fields change places.
+/// Returns different numbers, and records the names of the fields and variants that get them.
 #[derive(Debug, Default)]
-pub(in crate::stored) struct Numbers(u8);
+pub(in crate::stored) struct Numbers {
+    last: u8,
+    pub(super) names: Vec<&'static str>,
+}
 
 impl Numbers {
     fn next(&mut self) -> u8 {
-        self.0 = self.0 % 250 + 1;
-        self.0
+        self.last = self.last % 250 + 1;
+        self.last
+    }
+
+    pub(in crate::stored) fn name(&mut self, names: &[&'static str]) {
+        self.names.extend(names);
     }
 }
 
