@@ -3,8 +3,9 @@
 #   scripts/stored-data.sh PROGRAMS FORMAT
 # Runs the programs in the directory PROGRAMS, which write ledgers of this FORMAT, as a cluster with two hosts in
 # separate network namespaces, once with each store. The cluster decides about real attacks, and the script uses every
-# command that stores something. Afterwards, each tests/fixtures/ has the files without keys and certificates, and the
-# output of this version's `netguard-admin` as JSON. Needs root, and lz4, nmap and hping3. Takes twenty minutes.
+# command that stores something, except those that need a wrong clock or an OpenID Connect provider. Afterwards, the
+# fixtures have the files without keys and certificates, and the output of this version's `netguard-admin` as JSON.
+# Needs root, and lz4, nmap and hping3. Takes five minutes.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 here=$PWD/scripts
@@ -12,7 +13,7 @@ if [ -z "${STORED_DATA_INSIDE:-}" ]; then
     [ $# -eq 2 ] || { sed -n 3p "$0" >&2; exit 2; }
     for store in redb sled; do
         # All processes, mounts and networks end with this namespace.
-        "$here/as-root.sh" unshare --net --mount --pid --fork --kill-child --mount-proc \
+        "$here/as-root.sh" unshare --net --uts --mount --pid --fork --kill-child --mount-proc \
             env STORED_DATA_INSIDE=yes "$here/stored-data.sh" "$(realpath "$1")" "$2" "$store"
     done
     exit
@@ -22,11 +23,16 @@ out=$PWD/lib/cluster/tests/fixtures/$2/$store
 mkdir -p "$out"
 export PATH="$programs:$PATH:/usr/sbin:/sbin"
 for tool in lz4 nmap hping3 jq perl; do command -v "$tool" >/dev/null || { echo "missing: $tool" >&2; exit 1; }; done
+release=$(netguard-coordinator --version | cut -d' ' -f2)
 work=$(mktemp -d)
 trap 'code=$?; [ $code -eq 0 ] && rm -rf "$work" || echo "the logs are in $work" >&2' EXIT
 say() { echo "$(date +%T) $*" >&2; }
 
-# The stored data must contain nothing of this machine's network.
+# The stored data must contain nothing of this machine's network, name and logs.
+hostname released
+mount -t tmpfs -o mode=755 tmpfs /var/log
+install -m 644 /dev/null /var/log/syslog
+install -D -m 644 /dev/null /var/log/nginx/access.log
 echo "nameserver 10.77.0.1" >"$work/resolv.conf"
 mount --bind "$work/resolv.conf" /etc/resolv.conf
 
@@ -65,6 +71,9 @@ coordinator() { # NUMBER
 data_dir: $work/coordinator-$1
 listen: {agents: "$address:7443", peers: "$address:7444", health: "$address:9443"}
 store: $store
+audit: {heads_every: 10s}
+# Events move to a segment after a thirtieth of this time.
+history: {keep: 30m}
 EOT
     netguard-coordinator run --config "$work/coordinator-$1.yaml" >>"$work/coordinator-$1.log" 2>&1 &
     pids[$1]=$!
@@ -89,6 +98,7 @@ join 2
 join 3
 
 say "two hosts, and peers with long-lived connections to them"
+logs=([1]=/var/log/nginx/access.log [2]=/var/log/syslog)
 for number in 1 2; do
     for role in sensor responder; do
         token=$(admin -o json token create --role $role --name "host-$number" | jq -r .token)
@@ -97,7 +107,7 @@ for number in 1 2; do
         {
             echo "coordinators: [$servers]"
             echo "data_dir: $data"
-            [ $role = sensor ] && echo "interfaces: [eth0]"
+            [ $role = sensor ] && printf 'interfaces: [eth0]\nlogs: {discover: "off", files: [{path: %s}]}\n' "${logs[$number]}"
             [ $role = responder ] && printf 'backend: nftables\nrun_dir: %s\ngood_after: 10s\n' "$data-run"
         } >"$data.yaml"
         ip netns exec "host-$number" "netguard-$role" run --config "$data.yaml" >"$data.log" 2>&1 &
@@ -130,6 +140,14 @@ listing() { # SERVER
         --slurpfile bouncers <("${query[@]}" bouncers list) \
         --slurpfile rollouts <("${query[@]}" rollouts) \
         --slurpfile policies <(policies) \
+        --slurpfile people <("${query[@]}" people list) \
+        --slurpfile api_tokens <("${query[@]}" api-tokens list) \
+        --slurpfile admins <("${query[@]}" admins list) \
+        --slurpfile content <("${query[@]}" content list) \
+        --slurpfile detections <("${query[@]}" detections) \
+        --slurpfile alerts <("${query[@]}" alerts list --all | jq '.alerts |= sort_by(.id)') \
+        --slurpfile silences <("${query[@]}" alerts silences) \
+        --slurpfile outputs <("${query[@]}" outputs list) \
         --slurpfile audit <("${query[@]}" audit --last 100000) \
         '$ARGS.named | map_values(.[0])'
 }
@@ -212,6 +230,9 @@ until_true "the breakers of both responders have tripped" tripped
 admin unblock 10.77.0.48/29 >/dev/null
 admin breaker reset --reason 'that was a mistake' >/dev/null
 
+# shellcheck source=scripts/stored-data/version-4.sh
+. "$here/stored-data/version-4.sh"
+
 # One coordinator stops here. Its log begins with the first entry, and it has no snapshot.
 say "coordinator 3 stops"
 settled_listing 10.77.0.13:7443 "$out/node-3.json"
@@ -233,17 +254,16 @@ say "coordinator 4 joins"
 join 4
 
 say "changes after the snapshot"
+until_true "the history has a segment" compgen -G "$work/coordinator-2/history/*.events"
 admin policy set mode=simulate >/dev/null
 admin block 198.51.100.77 $long --reason 'after the snapshot' >/dev/null
 admin allowlist add 198.51.100.78 --reason 'after the snapshot' >/dev/null
 admin bouncers add nginx-4 >/dev/null
 
-if [ "$store" = sled ]; then
-    say "waiting until the sensors have stored their baselines, which takes five minutes"
-    while [ $SECONDS -lt 660 ]; do sleep 1; done
-fi
-for agent in {sensor,responder}-{1,2}; do stop "$agent"; done
+for agent in {sensor,responder}-{1,2} relay console; do stop "$agent"; done
 settled_listing 10.77.0.14:7443 "$out/node-4.json"
+netguard-admin --server 10.77.0.12:7443 --identity "$work/owner" -o json events --last 1000 |
+    jq -r '"\(.event_id) \(.event_type)"' >"$work/events.txt"
 for number in 4 2 1; do stop "$number"; done
 
 pack() { # NAME FOLDER FILE…
@@ -252,8 +272,8 @@ pack() { # NAME FOLDER FILE…
 pack node-4 coordinator-4 node.json raft raft.begun
 pack node-3 coordinator-3 node.json raft raft.begun evidence
 if [ "$store" = sled ]; then
-    peers=$(echo "$work"/host-1-responder/*-peers.json) learnt=$(echo "$work"/host-1-sensor/baselines-*)
-    install -D -m 644 "$peers" "responder/tests/fixtures/$(jq .version "$peers")/$(basename "$peers")"
-    install -D -m 644 "$learnt" "sensor/tests/fixtures/$(($(od -An -tu1 -N1 "$learnt")))/$(basename "$learnt")"
+    install -D -m 644 -t "responder/tests/fixtures/$release" "$work"/host-1-responder/*-peers.json
+    install -D -m 644 -t "sensor/tests/fixtures/$release" "$work"/host-1-sensor/{baselines-*,log-*}
+    install -D -m 644 -t "coordinator/src/history/testdata/$release" "$work"/coordinator-2/history/* "$work/events.txt"
 fi
 ls -l "$out" >&2

@@ -182,6 +182,11 @@ mod tests {
         let with_a_new_field = stored.replace("}", r#","host":"web-2"}"#);
         fs::write(directory.path().join(FILE_NAME), with_a_new_field).unwrap();
         assert_eq!(kept_lines(directory.path(), Prefix::host(source)).unwrap().len(), 1);
+
+        let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/0.2.0");
+        let lines = kept_lines(&released, Prefix::host([10, 77, 0, 101].into())).unwrap();
+        let written: Vec<_> = lines.iter().map(|line| serde_json::to_string(line).unwrap() + "\n").collect();
+        assert_eq!(written.concat(), fs::read_to_string(released.join(FILE_NAME)).unwrap());
     }
 
     #[test]

@@ -1,10 +1,12 @@
 //! Pins the stored form of the history.
 
+use super::{limits, open};
 use crate::history::{
     Record,
     block::{BlockBuilder, BlockHeader},
     segment::find_block,
 };
+use std::{fs, path::Path};
 
 /// A segment with an event and a mark, which was made independently of this code.
 const SEGMENT: &[u8] = include_bytes!("../testdata/format_1.events");
@@ -22,6 +24,35 @@ fn a_segment_of_format_1_can_always_be_read() {
     let event = event.event.as_ref().unwrap();
     assert_eq!((event.event_type(), event.describe().as_str()), ("lost", "1 events are missing: x"));
     assert_eq!(event.id(), "3.2.5".parse().ok());
+}
+
+/// `scripts/stored-data.sh` makes a folder for each release, with a coordinator's history and the events that it listed.
+#[test]
+fn histories_of_earlier_releases_are_read_completely() {
+    let testdata = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/history/testdata");
+    let inside = |folder: &Path| fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let releases: Vec<_> = inside(&testdata).filter(|path| path.is_dir()).collect();
+    assert!(!releases.is_empty());
+    for release in releases {
+        let dir = tempfile::tempdir().unwrap();
+        for file in inside(&release) {
+            fs::copy(&file, dir.path().join(file.file_name().unwrap())).unwrap();
+        }
+        let opened = open(dir.path(), limits(1 << 30));
+        let (mut next, mut segment, mut records) = (0, None, Vec::new());
+        while let Some(read) = opened.segments.read(next, &mut segment) {
+            next = read.last().unwrap().0 + 1;
+            records.extend(read.into_iter().map(|(_, record)| record));
+        }
+        assert!(!records.is_empty() && !opened.records.is_empty(), "only one kind of file has records");
+        let events = records.iter().chain(&opened.records).filter_map(|record| record.event.as_ref());
+        let read: Vec<_> =
+            events.map(|event| format!("{} {}", event.id().unwrap(), event.event.event_type())).collect();
+        let listed = fs::read_to_string(release.join("events.txt")).unwrap();
+        let listed: Vec<_> = listed.lines().collect();
+        // The coordinator stored further events until it stopped.
+        assert_eq!(read[..listed.len()], listed, "{}", release.display());
+    }
 }
 
 #[test]

@@ -9,11 +9,17 @@ mod listed;
 use super::cluster::PATIENCE;
 use crate::{
     node::Node,
-    raft::{log::RaftLog, state_machine::StateMachine},
+    raft::{
+        configuration::TypeConfig,
+        log::RaftLog,
+        state_machine::StateMachine,
+        stored::{decode, encode},
+    },
     store::{Log, Snapshots, StoreKind},
 };
+use netguard_ledger::Ledger;
 use openraft::{
-    RaftLogReader as _, RaftSnapshotBuilder as _,
+    Entry, RaftLogReader as _, RaftSnapshotBuilder as _,
     storage::{RaftLogStorage as _, RaftStateMachine as _},
 };
 use serde_json::Value;
@@ -59,6 +65,18 @@ async fn open_log(store: StoreKind, dir: &Path, owner: &str) -> Log {
     }
 }
 
+/// Checks that this program writes the snapshot and each log entry with the bytes that it has read.
+fn check_bytes(snapshots: &Snapshots, log: &Log) {
+    if let Some(snapshot) = snapshots.latest().unwrap() {
+        let written = Ledger::from_bytes(&snapshot.data).unwrap().to_bytes().unwrap();
+        assert!(written == snapshot.data, "the snapshot is written differently");
+    }
+    for (index, bytes) in log.read(0..=u64::MAX).unwrap() {
+        let (entry, version) = decode::<Entry<TypeConfig>>(&bytes).unwrap();
+        assert!(encode(&entry, version).unwrap() == bytes, "log entry {index} is written differently");
+    }
+}
+
 /// Opens a data directory like a start of the program, applies the whole log and writes a snapshot. Returns the
 /// ledger's content, and whether there was a snapshot with log entries after it.
 async fn open(data_dir: &Path, store: StoreKind) -> (Value, bool) {
@@ -67,9 +85,11 @@ async fn open(data_dir: &Path, store: StoreKind) -> (Value, bool) {
     assert_eq!(node.advertise_peers.to_string(), format!("10.77.0.1{}:7444", node.node_id));
     let (dir, owner) = (data_dir.join("raft"), format!("{}/{}", node.cluster, node.node_id));
     let snapshots = Snapshots::open(&dir.join("snapshots")).unwrap();
+    let log = open_log(store, &dir, &owner).await;
+    check_bytes(&snapshots, &log);
     let newest = snapshots.newest();
     let mut machine = StateMachine::open(Arc::new(snapshots)).unwrap();
-    let mut log = RaftLog::new(open_log(store, &dir, &owner).await, newest, machine.published());
+    let mut log = RaftLog::new(log, newest, machine.published());
     assert!(log.read_vote().await.unwrap().is_some(), "the vote is missing");
 
     let (applied, _) = machine.applied_state().await.unwrap();
@@ -87,7 +107,7 @@ async fn open(data_dir: &Path, store: StoreKind) -> (Value, bool) {
 async fn data_of_earlier_releases_opens_completely() {
     let mut with_snapshot = 0;
     let stored = stored();
-    assert!(stored.len() >= 4, "only {stored:?}");
+    assert!(stored.len() >= 8, "only {stored:?}");
     for (store, archive) in stored {
         let expected = fs::read(archive.with_extension("").with_extension("json")).unwrap();
         let expected: Value = serde_json::from_slice(&expected).unwrap();
@@ -100,5 +120,5 @@ async fn data_of_earlier_releases_opens_completely() {
         let (again, _) = open(data_dir.path(), store).await;
         assert_eq!(again, listed, "{}", archive.display());
     }
-    assert!(with_snapshot > 0, "no archive has a snapshot with log entries after it");
+    assert!(with_snapshot >= 4, "a format or store has no snapshot with log entries after it");
 }

@@ -1,5 +1,7 @@
 //! Lists the stored content of a ledger as `netguard-admin -o json` does.
 
+mod version_4;
+
 use netguard_core::{
     decision::Decision,
     identity::Role,
@@ -15,6 +17,7 @@ pub(super) fn all_of(ledger: &Ledger) -> Value {
     let agents =
         |role: Role| -> Vec<_> { ledger.agents().filter(|agent| agent.role == role).map(agent).collect() };
     let revision = ledger.revision();
+    let (people, admins) = (ledger.people(), ledger.admins());
     json!({
         "blocklist": {
             "decisions": ledger.decisions().map(|one| decision(ledger, one)).collect::<Vec<_>>(),
@@ -28,6 +31,14 @@ pub(super) fn all_of(ledger: &Ledger) -> Value {
         "rollouts": { "rollouts": rollouts(ledger), "revision": revision },
         "policies": { "versions": policies(ledger) },
         "audit": { "entries": audit(ledger) },
+        "people": { "people": version_4::people(people), "console_url": people.console_url() },
+        "api_tokens": { "tokens": version_4::api_tokens(people) },
+        "admins": { "admins": version_4::admins(ledger), "refuses_unknown": admins.refuses_unknown() },
+        "content": { "contents": version_4::contents(ledger) },
+        "detections": { "detections": version_4::detections(ledger) },
+        "alerts": { "alerts": version_4::alerts(ledger) },
+        "silences": { "silences": version_4::silences(ledger) },
+        "outputs": { "outputs": version_4::outputs(ledger) },
     })
 }
 
@@ -37,18 +48,21 @@ pub(super) fn compare(archive: &str, expected: &Value, listed: &Value) {
         for (name, rows) in content.as_object().unwrap() {
             let now = &listed[list][name];
             match rows.as_array() {
-                Some(rows) => {
-                    let now = now.as_array().unwrap_or_else(|| panic!("{list} {name} is not listed"));
-                    assert_eq!(now.len(), rows.len(), "{archive}: {list}");
-                    for (row, now) in rows.iter().zip(now) {
-                        compare_row(&format!("{archive}: {list}"), row, now);
-                    }
-                }
-                // These fields are for paging and are not content.
-                None if ["more", "next"].contains(&name.as_str()) => {}
+                Some(rows) => compare_rows(&format!("{archive}: {list}"), rows, now),
+                // These fields are for paging, or are computed, and are not content.
+                None if ["more", "next", "total", "count", "bytes", "max_bytes", "relay"]
+                    .contains(&name.as_str()) => {}
                 None => assert_eq!(now, rows, "{archive}: {list} {name}"),
             }
         }
+    }
+}
+
+fn compare_rows(place: &str, expected: &[Value], now: &Value) {
+    let now = now.as_array().unwrap_or_else(|| panic!("{place} is not listed"));
+    assert_eq!(now.len(), expected.len(), "{place}");
+    for (row, now) in expected.iter().zip(now) {
+        compare_row(place, row, now);
     }
 }
 
@@ -60,6 +74,8 @@ fn compare_row(place: &str, expected: &Value, now: &Value) {
             for (setting, then) in expected[name].as_object().unwrap() {
                 assert_eq!(&value[setting], then, "{place}: {setting} of policy {}", expected["version"]);
             }
+        } else if let Some(rows) = expected[name].as_array().filter(|_| value[0].is_object()) {
+            compare_rows(&format!("{place}: {name}"), rows, value);
         } else {
             assert_eq!(value, &expected[name], "{place}: {name} of {expected}");
         }
@@ -113,6 +129,9 @@ fn decision(ledger: &Ledger, decision: &Decision) -> Value {
         "revision": decision.revision,
         "traceparent": decision.trace.as_str(),
     });
+    if ledger.claim_reasons(decision.id).count() > 1 {
+        row["claims"] = version_4::claims(ledger, decision);
+    }
     time(&mut row, "created_at", Some(decision.created_at));
     time(&mut row, "expires_at", Some(decision.expires_at));
     time(&mut row, "first_packet_at", decision.first_packet_at);
