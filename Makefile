@@ -97,10 +97,11 @@ simulate-test:
 	$(CARGO) build --locked --release --bin netguard-lab
 	target/release/netguard-lab simulate --seeds $(SEEDS) --json
 
+upgrade-test: FROM ?= 0.2.0
 upgrade-test:
 	$(CARGO) build --locked --bins -p netguard-lab -p netguard-sensor -p netguard-coordinator -p netguard-responder -p netguard-admin
 	scripts/install-tools.sh
-	released=$$(scripts/released.sh 0.1.0) && scripts/as-root.sh target/debug/netguard-lab upgrade --from "$$released"
+	released=$$(scripts/released.sh $(FROM)) && scripts/as-root.sh target/debug/netguard-lab upgrade --from "$$released"
 
 package:
 	$(CARGO) build --locked --release --bins -p netguard -p netguard-admin -p netguard-console -p netguard-coordinator \

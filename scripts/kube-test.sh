@@ -5,13 +5,13 @@
 # described by the object of each pod, with its command, arguments, environment, mounted configuration, and the tokens
 # that the API server creates for this pod.
 # All helm and kubectl commands are taken from README.md and docs/. The test fails if it does not run one of them.
-# In the end, the chart and the programs of the last release are installed and upgraded.
+# In the end, the chart and the programs of 0.1.0 are installed and upgraded: its cluster has to enable consoles first.
 # Not tested, because it needs real nodes: pulling images, probes, and NetworkPolicies.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 KUBERNETES=1.36.8
 tools=$PWD/target/tools
-export last_release=0.1.0 released=${2:-}
+export earlier_release=0.1.0 released=${2:-}
 if [ "${1:-}" != inside ]; then
     scripts/install-helm.sh
     missing=()
@@ -35,7 +35,7 @@ if [ "${1:-}" != inside ]; then
     fi
     cargo build --locked --workspace --bins
     # The chart is beside the programs that are built from the history.
-    released=$(env -u NETGUARD_RELEASED scripts/released.sh $last_release)
+    released=$(env -u NETGUARD_RELEASED scripts/released.sh $earlier_release)
     exec scripts/as-root.sh unshare --net --mount --pid --fork --kill-child --mount-proc \
         "$PWD/scripts/kube-test.sh" inside "$released"
 fi
@@ -388,7 +388,7 @@ if wrong=$(kubectl apply -f k8s/netguard-ha.yaml 2>&1 >/dev/null | grep -v "moni
 fi
 say "the API server accepts k8s/netguard-ha.yaml"
 
-# Everything is removed, and the last release is installed. It has no quotas, which these priority classes need here.
+# Everything is removed, and 0.1.0 is installed. It has no quotas, which these priority classes need here.
 running=$(on_worker)
 for number in 0 1 2; do pod stop $system netguard-$number; done
 for name in $running; do pod stop $agents "$name"; done
@@ -397,11 +397,11 @@ kubectl delete clusterrole,clusterrolebinding netguard-$system >/dev/null
 nft flush ruleset
 helm install netguard "$released/../../source/helm/netguard" --namespace $system --create-namespace "${ready[@]}" \
     --set coordinator.priorityClassName=,agents.priorityClassName= >"$work/helm.log" 2>&1 || fail "helm install has failed"
-say "installed $last_release"
+say "installed $earlier_release"
 run_all
 admin block 203.0.113.7 --ttl 1h --reason "kept over the upgrade" >/dev/null
 rolls_out upgrade helm upgrade netguard helm/netguard --namespace $system "${ready[@]}"
-say "upgraded from $last_release"
+say "upgraded from $earlier_release"
 until_ok 30 "there are two consoles" two_consoles
 pod run $system "${consoles[0]}"
 console() { curl --silent --insecure "https://localhost:7445$1" "${@:2}"; }

@@ -7,7 +7,7 @@
 #   pod.sh stop NAMESPACE POD     runs the preStop hook, sends SIGTERM, and deletes the object
 #   pod.sh kill NAMESPACE POD     kills the program without warning, and keeps the object
 # Each container has its mounts in a separate mount namespace. The programs are target/debug/netguard, or those in $released
-# if the image has the tag $last_release.
+# if the image has the tag $earlier_release.
 set -euo pipefail
 action=$1 namespace=$2 name=$3
 shift 3
@@ -84,7 +84,7 @@ enter() {
         esac
         echo 'program=$(basename "$1"); shift'
         case $(jq -r '.spec.containers[0].image' "$home/pod.json") in
-            *:"$last_release") echo "exec '$released'/\$program"' "$@"' ;;
+            *:"$earlier_release") echo "exec '$released'/\$program"' "$@"' ;;
             *) echo 'exec -a "$program"'" '$PWD/target/debug/netguard'"' "$@"' ;;
         esac
     } >"$script"

@@ -27,6 +27,13 @@ const COMMANDS: &str = "
     admin admins revoke alice --role admin:operator --reason 'notebook stolen'
     admin block 192.88.99.0/24 --ttl 1d --canary --reason 'tried on canaries'
     until admin -o json rollouts | grep --quiet '\"state\": \"all\"'; do sleep 0.2; done
+    if [[ $(admin --version) != *' 0.1.0' ]]; then
+        admin people add carol --role owner --ttl 1d
+        admin api-tokens create scripts --person carol
+        admin alerts silence --kind host_sweep --for 1d --reason 'an inventory'
+        echo 'patterns: [{name: coupon, kind: web_scan, path: {starts_with: /cart}}]' | admin content add - --name shop
+        until admin -o json content list | grep --quiet '\"state\": \"active\"'; do sleep 0.2; done
+    fi
 ";
 
 pub(super) fn create(world: &World, programs: &Binaries) -> anyhow::Result<()> {

@@ -120,7 +120,8 @@ impl Upgrade<'_> {
         Ok(())
     }
 
-    /// Activates the new version at once. Otherwise the cluster would wait for an hour.
+    /// Activates the new version at once. Otherwise the cluster would wait for an hour. This changes nothing if
+    /// both releases have the same version of the ledger.
     fn activate_new_version(&self) -> anyhow::Result<()> {
         let (program, owner) = (
             self.programs.current.path("netguard-admin")?,
