@@ -45,6 +45,7 @@ impl Timestamp {
 
     /// Returns the time `duration` later, at most the largest timestamp.
     #[must_use]
+    #[inline]
     pub fn saturating_add(self, duration: Duration) -> Self {
         Self(self.0.saturating_add(saturating_micros(duration)))
     }
@@ -57,12 +58,14 @@ impl Timestamp {
 
     /// Returns the time `duration` earlier, at least the epoch.
     #[must_use]
+    #[inline]
     pub fn saturating_sub(self, duration: Duration) -> Self {
         Self(self.0.saturating_sub(saturating_micros(duration)))
     }
 
     /// Returns the time that passed since `earlier`, or zero if `earlier` is not before this.
     #[must_use]
+    #[inline]
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_micros(self.0.saturating_sub(earlier.0))
     }
@@ -102,6 +105,7 @@ pub fn format_rounded(duration: Duration) -> String {
 }
 
 /// Returns the duration in microseconds, at most [`u64::MAX`].
+#[inline]
 pub fn saturating_micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }

@@ -70,6 +70,7 @@ impl Distinct {
     }
 
     /// Removes all values, and keeps the allocation.
+    #[inline]
     pub fn clear(&mut self) {
         match &mut self.0 {
             DistinctState::Exact(values) => values.clear(),
@@ -78,11 +79,13 @@ impl Distinct {
     }
 
     /// Counts a port.
+    #[inline]
     pub fn insert_port(&mut self, port: u16) {
         self.insert(u64::from(port));
     }
 
     /// Counts an address.
+    #[inline]
     pub fn insert_address(&mut self, address: IpAddr) {
         self.insert(address_value(address_to_number(address)));
     }
@@ -100,17 +103,20 @@ impl Distinct {
     }
 
     /// Counts an address with a port.
+    #[inline]
     pub fn insert_endpoint(&mut self, address: IpAddr, port: u16) {
         self.insert(Self::value_of_endpoint(address, port));
     }
 
     /// Returns the value as which [`Self::insert_endpoint`] counts an endpoint.
     #[must_use]
+    #[inline]
     pub fn value_of_endpoint(address: IpAddr, port: u16) -> u64 {
         mix(Self::value_of(address) ^ mix(u64::from(port) | 1 << 32))
     }
 
     /// Counts a 64-bit value. Equal values count once.
+    #[inline]
     pub fn insert(&mut self, value: u64) {
         match &mut self.0 {
             DistinctState::Exact(values) => {

@@ -30,10 +30,12 @@ impl From<FactCounters> for Vec<(Fact, u64)> {
 
 impl FactCounters {
     #[must_use]
+    #[inline]
     pub fn get(&self, fact: Fact) -> u64 {
         self.0.get(fact as usize).copied().unwrap_or(0)
     }
 
+    #[inline]
     pub fn add(&mut self, fact: Fact, count: u64) {
         if let Some(slot) = self.0.get_mut(fact as usize) {
             *slot = slot.saturating_add(count);

@@ -59,6 +59,7 @@ impl Prefix {
     }
 
     #[must_use]
+    #[inline]
     pub fn contains(&self, address: IpAddr) -> bool {
         self.0.contains(&canonical(address))
     }
@@ -177,6 +178,7 @@ fn parse_strict(text: &str) -> Result<IpAddr, PrefixError> {
 
 /// Returns the canonical form of an address: IPv4-mapped IPv6 becomes IPv4, any other address stays the same.
 #[must_use]
+#[inline]
 pub fn canonical(address: IpAddr) -> IpAddr {
     match address {
         IpAddr::V4(_) => address,
@@ -195,6 +197,7 @@ pub fn address_to_number(address: IpAddr) -> u128 {
 }
 
 /// Returns the address with this number; the inverse of [`address_to_number`].
+#[inline]
 pub fn address_from_number(number: u128) -> IpAddr {
     canonical(IpAddr::V6(number.into()))
 }
