@@ -7,6 +7,7 @@
 //! * `alerts` turns events into alerts, which the relay sends to people
 //! * [`content`] gives sensors their rule packs, indicator sets and models
 //! * [`api`] serves people and programs, and checks every call; `service` has the operations behind it
+//! * [`caller`] is the authenticated caller of a request
 //! * [`sign_in`] checks passwords, links and OpenID Connect sign-ins of people
 //! * [`never_block`] protects the addresses that this coordinator's host needs
 //! * [`self_test`] checks whether a coordinator could run here

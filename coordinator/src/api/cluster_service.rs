@@ -7,6 +7,7 @@ use crate::{
     enforcement::agents::Agents,
     events::EventHub,
     evidence::{
+        evidence_pipeline::EvidencePipeline,
         flow_summaries::{FlowQuery, FlowSummaries},
         ingest::ClockOffset,
         judge_worker::JudgeHandle,
@@ -20,8 +21,12 @@ use crate::{
 use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::subject::Subject;
 use netguard_proto::{
+    MAX_MESSAGE_BYTES,
     convert::{self, Batch, ConvertError},
-    peer::{self, cluster_service_server::ClusterService},
+    peer::{
+        self,
+        cluster_service_server::{ClusterService, ClusterServiceServer},
+    },
     v1,
 };
 use std::{pin::Pin, sync::Arc, time::Duration};
@@ -40,15 +45,34 @@ const JUDGE_RETRY_INTERVAL: Duration = Duration::from_millis(10);
 /// `ClusterService`, behind the authorisation layer.
 #[derive(Debug, Clone)]
 pub struct ClusterServer {
-    pub(crate) consensus: Consensus,
-    pub(crate) judge: JudgeHandle,
-    pub(crate) sensor_count: SensorCount,
-    pub(crate) agents: Agents,
-    pub(crate) events: EventHub,
-    pub(crate) summaries: FlowSummaries,
-    pub(crate) content: ContentHub,
-    pub(crate) metrics: PipelineMetrics,
-    pub(crate) stop: CancellationToken,
+    consensus: Consensus,
+    judge: JudgeHandle,
+    sensor_count: SensorCount,
+    agents: Agents,
+    events: EventHub,
+    summaries: FlowSummaries,
+    content: ContentHub,
+    metrics: PipelineMetrics,
+    stop: CancellationToken,
+}
+
+impl EvidencePipeline {
+    /// Returns the service for other coordinators, which only the peers' listener may offer.
+    #[must_use]
+    pub fn cluster_service(&self) -> ClusterServiceServer<ClusterServer> {
+        let server = ClusterServer {
+            consensus: self.consensus.clone(),
+            judge: self.judge.clone(),
+            sensor_count: self.sensor_count.clone(),
+            agents: self.agents.clone(),
+            events: self.events.clone(),
+            summaries: self.summaries.clone(),
+            content: self.content.clone(),
+            metrics: self.metrics.clone(),
+            stop: self.stop.clone(),
+        };
+        ClusterServiceServer::new(server).max_decoding_message_size(MAX_MESSAGE_BYTES)
+    }
 }
 
 impl ClusterServer {

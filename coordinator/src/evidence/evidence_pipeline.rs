@@ -3,7 +3,6 @@
 
 use crate::{
     alerts,
-    api::cluster_service::ClusterServer,
     content::{ContentHub, ContentServer},
     enforcement::{
         agents::{Agents, query_peers, query_peers_within},
@@ -35,7 +34,7 @@ use netguard_daemon::metrics::Metrics;
 use netguard_proto::{
     MAX_MESSAGE_BYTES, convert,
     ingest::SensorServiceServer,
-    peer::{ExplainSubjectRequest, cluster_service_server::ClusterServiceServer},
+    peer::ExplainSubjectRequest,
     v1::{
         TestPolicyRequest, content_service_server::ContentServiceServer,
         decision_service_server::DecisionServiceServer, responder_service_server::ResponderServiceServer,
@@ -52,17 +51,17 @@ const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// All components between a sensor's stream and a responder's. Clones share the same components.
 #[derive(Debug, Clone)]
 pub struct EvidencePipeline {
-    consensus: Consensus,
-    agents: Agents,
-    events: EventHub,
-    judge: JudgeHandle,
+    pub(crate) consensus: Consensus,
+    pub(crate) agents: Agents,
+    pub(crate) events: EventHub,
+    pub(crate) judge: JudgeHandle,
     ownership: Ownership,
     router: Router,
-    sensor_count: SensorCount,
-    summaries: FlowSummaries,
-    content: ContentHub,
-    metrics: PipelineMetrics,
-    stop: CancellationToken,
+    pub(crate) sensor_count: SensorCount,
+    pub(crate) summaries: FlowSummaries,
+    pub(crate) content: ContentHub,
+    pub(crate) metrics: PipelineMetrics,
+    pub(crate) stop: CancellationToken,
 }
 
 impl EvidencePipeline {
@@ -155,23 +154,6 @@ impl EvidencePipeline {
             self.stop.clone(),
         );
         ResponderServiceServer::new(push).max_decoding_message_size(MAX_MESSAGE_BYTES)
-    }
-
-    /// Returns the service for other coordinators, which only the peers' listener may offer.
-    #[must_use]
-    pub fn cluster_service(&self) -> ClusterServiceServer<ClusterServer> {
-        let server = ClusterServer {
-            consensus: self.consensus.clone(),
-            judge: self.judge.clone(),
-            sensor_count: self.sensor_count.clone(),
-            agents: self.agents.clone(),
-            events: self.events.clone(),
-            summaries: self.summaries.clone(),
-            content: self.content.clone(),
-            metrics: self.metrics.clone(),
-            stop: self.stop.clone(),
-        };
-        ClusterServiceServer::new(server).max_decoding_message_size(MAX_MESSAGE_BYTES)
     }
 
     /// Returns the service from which sensors fetch content, for the agents' listener.

@@ -12,7 +12,12 @@ use std::{
 };
 
 fn programs() -> Vec<Command> {
-    netguard::pages::programs().into_iter().chain([netguard_lab::cli::Cli::command()]).collect()
+    let [netguard, others @ ..] = netguard::pages::programs();
+    // `netguard admin` is `netguard-admin`.
+    let netguard = netguard.subcommands(
+        others.iter().map(|other| other.clone().name(&*other.get_name().replace("netguard-", "").leak())),
+    );
+    others.into_iter().chain([netguard, netguard_lab::cli::Cli::command()]).collect()
 }
 
 fn pages() -> Vec<PathBuf> {

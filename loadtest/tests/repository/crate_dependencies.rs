@@ -10,6 +10,11 @@ use std::{
 /// For each crate, the crates of this workspace that it may depend on. A crate without a row is an error.
 const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("netguard-core", &[]),
+    ("netguard-detect", &["netguard-core"]),
+    ("netguard-judge", &["netguard-core"]),
+    ("netguard-ledger", &["netguard-core"]),
+    ("netguard-cluster", &["netguard-core", "netguard-ledger", "netguard-proto", "netguard-daemon"]),
+    ("netguard-features", &[]),
     ("netguard-proto", &["netguard-core"]),
     ("netguard-client", &["netguard-core", "netguard-proto"]),
     ("netguard-daemon", &["netguard-client"]),
@@ -21,13 +26,23 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "netguard-proto",
             "netguard-client",
             "netguard-daemon",
+            "netguard-detect",
             "netguard-evidence",
             "netguard-rules",
         ],
     ),
     (
         "netguard-coordinator",
-        &["netguard-core", "netguard-proto", "netguard-client", "netguard-daemon", "netguard-rules"],
+        &[
+            "netguard-core",
+            "netguard-proto",
+            "netguard-client",
+            "netguard-daemon",
+            "netguard-rules",
+            "netguard-judge",
+            "netguard-ledger",
+            "netguard-cluster",
+        ],
     ),
     ("netguard-responder", &["netguard-core", "netguard-proto", "netguard-client", "netguard-daemon"]),
     ("netguard-console", &["netguard-core", "netguard-proto", "netguard-client", "netguard-daemon"]),
@@ -40,7 +55,10 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
 /// These crates may depend on all others.
 const UNRESTRICTED: &[&str] = &["netguard", "netguard-fuzz", "netguard-lab"];
 
-/// All dependencies of the core, including those for building it. None of them does I/O, reads a clock or
+/// The core, and the crates that are as pure.
+const PURE: [&str; 4] = ["netguard-core", "netguard-detect", "netguard-judge", "netguard-ledger"];
+
+/// All dependencies of these crates, including those for building them. None of them does I/O, reads a clock or
 /// draws random numbers.
 const CORE_DEPENDENCIES: &[&str] = &[
     "aho-corasick",
@@ -50,6 +68,7 @@ const CORE_DEPENDENCIES: &[&str] = &[
     "hashbrown",
     "ipnet",
     "memchr",
+    "netguard-core",
     "postcard",
     "prefetch-index",
     "rpds",
@@ -84,7 +103,7 @@ const FORBIDDEN_IN_CORE: &[&str] = &[
     "chrono",
 ];
 
-fn metadata() -> Metadata {
+pub(crate) fn metadata() -> Metadata {
     MetadataCommand::new()
         .manifest_path(concat!(env!("CARGO_MANIFEST_DIR"), "/../Cargo.toml"))
         .other_options(
@@ -199,7 +218,7 @@ fn unsafe_code_is_allowed_in_three_files() {
     );
 }
 
-fn collect_sources(folder: &Path, files: &mut Vec<PathBuf>) {
+pub(crate) fn collect_sources(folder: &Path, files: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         let path = entry.path();
         if path.is_dir() {
@@ -213,11 +232,16 @@ fn collect_sources(folder: &Path, files: &mut Vec<PathBuf>) {
 #[test]
 fn the_core_has_only_pure_dependencies() {
     let metadata = metadata();
-    let core =
-        metadata.workspace_packages().into_iter().find(|package| package.name == "netguard-core").unwrap();
+    let mut pure = metadata.workspace_packages();
+    pure.retain(|package| PURE.contains(&package.name.as_str()));
+    assert_eq!(pure.len(), PURE.len());
+    for package in &pure {
+        let lints = fs::read_to_string(package.manifest_path.with_file_name("clippy.toml")).unwrap();
+        assert!(lints.contains("SystemTime::now"), "the lints of {} allow a clock", package.name);
+    }
     let expected: BTreeSet<_> = CORE_DEPENDENCIES.iter().map(|name| (*name).to_owned()).collect();
     assert_eq!(
-        dependencies(core),
+        pure.iter().flat_map(|package| dependencies(package)).collect::<BTreeSet<_>>(),
         expected,
         "add a new dependency of the core to this list only if it is pure"
     );
@@ -228,7 +252,7 @@ fn the_core_has_only_pure_dependencies() {
     let names: BTreeMap<_, _> =
         metadata.packages.iter().map(|package| (&package.id, package.name.as_str())).collect();
     let mut dependency_tree = BTreeSet::new();
-    let mut to_visit = vec![&core.id];
+    let mut to_visit: Vec<_> = pure.iter().map(|package| &package.id).collect();
     while let Some(id) = to_visit.pop() {
         for dependency in &nodes[id].deps {
             let is_normal = dependency.dep_kinds.iter().any(|kind| kind.kind == DependencyKind::Normal);

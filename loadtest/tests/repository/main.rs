@@ -3,7 +3,9 @@
 mod captures;
 mod chart;
 mod closed_pipe;
+mod coordinator_layers;
 mod crate_dependencies;
+mod features;
 mod generated_traffic;
 mod guarantees;
 mod links;

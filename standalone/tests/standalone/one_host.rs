@@ -80,7 +80,8 @@ fn a_scan_is_shown_and_blocked_with_enforce_until_its_timeout() -> anyhow::Resul
         let mut observing = netguard(world, host, "observing", &[])?;
         wait_for_output(&observing, "only shows its decisions").await?;
         wait_for_output(&observing, "The web console is at http://127.0.0.1:7445.").await?;
-        sign_in_to_console(world, host)?;
+        let link = run_admin(world, host, &["people", "add", "alice", "--role", "owner"])?;
+        sign_in_to_console(host, "alice", &link)?;
         scan(first, host)?;
         wait_for_output(&observing, &format!("SIMULATED block {}", first.address())).await?;
         let rules = host.run("nft", &["list", "ruleset"])?;
@@ -112,12 +113,63 @@ fn a_scan_is_shown_and_blocked_with_enforce_until_its_timeout() -> anyhow::Resul
     }))
 }
 
-/// Signs in with the link that `people add` prints, and opens the first page of the console.
-fn sign_in_to_console(world: &World, host: &Namespace) -> anyhow::Result<()> {
-    let link = run_admin(world, host, &["people", "add", "alice", "--role", "owner"])?;
+#[test]
+fn make_run_finds_the_interface_prints_a_link_and_shows_a_scan() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(in_world(async |world| {
+        let (host, attacker) = (&world.hosts[0], &world.attackers[0]);
+        let _service = host.within(|| TcpListener::bind(("0.0.0.0", 80)))??;
+        // The program of this test stands in for the one that `make run` builds.
+        let program = env!("CARGO_BIN_EXE_netguard");
+        let programs = format!("DEMO_PROGRAMS={}", program.trim_end_matches("/netguard"));
+        let data = format!("RUN_ARGS=--data-dir {}", data_dir(world).display());
+        let workspace = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+        let make = ["-C", workspace, "run", "CARGO=true", &programs, &data];
+        let start = async |name| {
+            let running = Process::start(host, world.scratch(), name, "make", &make)?;
+            let link = eventually("a link", &running, || {
+                let output = running.output();
+                Some(output.split_once("signs you in once: ")?.1.split_once('\n')?.0.to_owned())
+            })
+            .await?;
+            anyhow::Ok((running, link))
+        };
+
+        let (mut running, link) = start("first").await?;
+        assert!(running.output().contains(&format!("({INTERFACE}) and only shows")), "{}", running.output());
+        assert!(link.starts_with("http://127.0.0.1:7445/ui/link/"), "{link}");
+        sign_in_to_console(host, "me", &link)?;
+        scan(attacker, host)?;
+        let source = attacker.address().to_string();
+        wait_for_output(&running, &format!("SIMULATED block {source}")).await?;
+        assert!(!host.run("nft", &["list", "ruleset"])?.contains(&source));
+        let identity = data_dir(world).join("admin");
+        let listed = host.run(program, &["admin", "--identity", identity.to_str().unwrap(), "blocklist"])?;
+        assert!(listed.contains(&source), "{listed}");
+        running.stop();
+
+        let (_running, link) = start("second").await?;
+        sign_in_to_console(host, "me", &link)
+    }))
+}
+
+#[test]
+fn the_other_programs_run_through_netguard() {
+    for name in ["admin", "console", "coordinator", "relay", "responder", "sensor"] {
+        let output = Command::new(env!("CARGO_BIN_EXE_netguard")).args([name, "--help"]).output().unwrap();
+        let help = String::from_utf8(output.stdout).unwrap();
+        assert!(output.status.success() && help.contains(&format!("Usage: netguard {name} ")), "{help}");
+    }
+}
+
+/// Signs a person in with their link, and opens the first page of the console.
+fn sign_in_to_console(host: &Namespace, person: &str, link: &str) -> anyhow::Result<()> {
     let secret = link.trim().rsplit('/').next().unwrap_or_default();
     let welcome = request(host, &format!("GET /ui/link/{secret}"), "", "")?;
-    anyhow::ensure!(welcome.contains("Welcome, ") && welcome.contains("alice"), "{welcome}");
+    anyhow::ensure!(welcome.contains("Welcome, ") && welcome.contains(person), "{welcome}");
     let password = "password=correct+horse+battery&repeated=correct+horse+battery";
     let signed_in = request(host, &format!("POST /ui/link/{secret}"), "", password)?;
     let cookie = signed_in.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());

@@ -1,0 +1,78 @@
+//! The modules of the coordinator import in one direction, as docs/architecture.md says.
+
+use super::crate_dependencies::collect_sources;
+use std::{collections::BTreeSet, fs, path::Path};
+
+/// From the top: a module imports only those of the layers after its own. A module without a layer is an error.
+const LAYERS: &[&[&str]] = &[
+    &["lib", "main", "cli", "testing", "simulation"],
+    &["app", "self_test"],
+    &["config", "local_agents"],
+    &["api"],
+    &["service"],
+    &["evidence", "sign_in", "never_block", "audit_heads"],
+    &["alerts", "content", "coordinator_metrics"],
+    &["enforcement"],
+    &["events"],
+    &["history"],
+    &["caller", "coalesce", "log_budget", "pipeline_metrics", "token_bucket"],
+];
+
+fn layer_of(module: &str) -> usize {
+    let layer = LAYERS.iter().position(|layer| layer.contains(&module));
+    layer.unwrap_or_else(|| panic!("the coordinator's module `{module}` has no layer: add it to LAYERS"))
+}
+
+/// Returns the first names of all paths that begin with `root`, also within braces.
+fn imported_modules(code: &str, root: &str) -> BTreeSet<String> {
+    let name =
+        |text: &str| text.trim_start().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
+    let mut modules = BTreeSet::<String>::new();
+    for path in code.split(root).skip(1) {
+        modules.insert(name(path));
+        let mut depth = 0;
+        for (at, character) in path.char_indices() {
+            depth += i32::from(character == '{') - i32::from(character == '}');
+            match (depth, character) {
+                (0, _) => break,
+                (1, '{' | ',') => drop(modules.insert(name(&path[at + 1..]))),
+                _ => {}
+            }
+        }
+    }
+    modules.remove("");
+    modules
+}
+
+#[test]
+fn modules_of_the_coordinator_import_only_lower_layers() {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../coordinator/src");
+    let (mut files, mut upwards, mut imports) = (Vec::new(), Vec::new(), 0);
+    collect_sources(&source, &mut files);
+    for file in files {
+        let path = file.strip_prefix(&source).unwrap().with_extension("");
+        let names: Vec<_> = path.iter().map(|name| name.to_str().unwrap()).collect();
+        // Tests may use any module to set up their story.
+        if names.contains(&"tests") {
+            continue;
+        }
+        let text = fs::read_to_string(&file).unwrap();
+        let lines = text.lines().take_while(|line| !line.ends_with("mod tests {"));
+        let code: String = lines.filter(|line| !line.trim_start().starts_with("//")).collect();
+        let code = code.replace(&"super::".repeat(names.len()), "crate::");
+        for other in imported_modules(&code, "crate::").iter().filter(|other| *other != names[0]) {
+            imports += 1;
+            if layer_of(other) <= layer_of(names[0]) {
+                upwards.push(format!("{} imports {other}", path.display()));
+            }
+        }
+    }
+    assert_eq!(upwards, [""; 0]);
+    assert!(imports > 100, "only {imports} imports were found");
+}
+
+#[test]
+fn imports_are_found_in_braces_and_in_expressions() {
+    let code = "use crate::{api::{a, b}, events::{self, c},}; fn f() { crate::history::open(x, y) }";
+    assert_eq!(Vec::from_iter(imported_modules(code, "crate::")), ["api", "events", "history"]);
+}

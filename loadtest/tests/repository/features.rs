@@ -1,0 +1,36 @@
+//! `cargo test -p CRATE` reuses what `cargo test --workspace` has compiled: see lib/features.
+
+use super::crate_dependencies::metadata;
+use std::{collections::BTreeSet, process::Command};
+
+/// Returns each library that the tests of these crates need, with its features.
+fn libraries(selection: &str) -> BTreeSet<String> {
+    let output = Command::new(env!("CARGO"))
+        .args(["tree", "--locked", "--offline", "--prefix=none", "--format={p} with {f}", selection])
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let tree = String::from_utf8(output.stdout).unwrap();
+    tree.lines()
+        .map(|line| line.trim_end_matches(" (*)").to_owned())
+        .filter(|line| !line.is_empty())
+        .collect()
+}
+
+#[test]
+fn each_crate_is_tested_with_the_features_of_the_workspace() {
+    let workspace = libraries("--workspace");
+    let mut missing = BTreeSet::new();
+    for package in metadata().workspace_packages() {
+        for other in libraries(&format!("--package={}", package.name)).difference(&workspace) {
+            let (library, _) = other.split_once(" with").unwrap();
+            missing.extend(workspace.iter().filter(|line| line.starts_with(&format!("{library} with"))));
+        }
+    }
+    assert!(workspace.len() > 100, "{workspace:?}");
+    assert!(
+        missing.is_empty(),
+        "request these in lib/features/Cargo.toml, or those of NetGuard's crates in the dev-dependencies of their users: {missing:#?}"
+    );
+}
