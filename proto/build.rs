@@ -1,28 +1,35 @@
 //! Generates the Rust code of the protocol files.
 
+#[path = "build/operations.rs"]
+mod operations;
+
 use prost::Message;
 use tonic_prost_build::manual;
 
 /// Generates the Rust code. protox compiles the files, so that no protoc has to be installed.
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let files = protox::compile(
-        [
-            "netguard/v1/types.proto",
-            "netguard/v1/alerts.proto",
-            "netguard/v1/content.proto",
-            "netguard/v1/sensor.proto",
-            "netguard/v1/responder.proto",
-            "netguard/v1/enroll.proto",
-            "netguard/v1/relay.proto",
-            "netguard/v1/people.proto",
-            "netguard/v1/session.proto",
-            "netguard/v1/admin.proto",
-            "netguard/peer/v1/peer.proto",
-        ],
-        ["proto"],
-    )?;
+    let mut compiler = protox::Compiler::new(["proto"])?;
+    compiler.include_source_info(true).include_imports(true).open_files([
+        "netguard/v1/types.proto",
+        "netguard/v1/alerts.proto",
+        "netguard/v1/content.proto",
+        "netguard/v1/sensor.proto",
+        "netguard/v1/responder.proto",
+        "netguard/v1/enroll.proto",
+        "netguard/v1/relay.proto",
+        "netguard/v1/people.proto",
+        "netguard/v1/session.proto",
+        "netguard/v1/admin.proto",
+        "netguard/peer/v1/peer.proto",
+    ])?;
+    let files = compiler.file_descriptor_set();
     let out = std::path::PathBuf::from(std::env::var("OUT_DIR")?);
     std::fs::write(out.join("netguard.fds.bin"), files.encode_to_vec())?;
+    let pool = compiler.descriptor_pool();
+    let methods = operations::methods(&pool)?;
+    std::fs::write(out.join("methods.rs"), operations::role_table(&methods))?;
+    std::fs::write(out.join("change.rs"), operations::changes(&pool, &methods)?)?;
+    std::fs::write(out.join("change_metadata.rs"), operations::change_metadata(&methods))?;
     tonic_prost_build::configure()
         .bytes(".netguard.peer.v1.ForwardedEvidence")
         .bytes(".netguard.v1.ContentPart")

@@ -4,10 +4,12 @@
 //!
 //! Invariant: nothing that was received is used before a `TryFrom` in [`convert`] has checked it.
 
+pub mod change;
 pub mod convert;
 pub mod error;
 pub mod ingest;
 pub mod json;
+pub mod methods;
 
 // Generated code refers to other packages by their paths, so the modules have the same structure as the
 // packages.

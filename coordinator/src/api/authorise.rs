@@ -12,8 +12,7 @@ mod call_limits;
 mod console_headers;
 mod layer;
 mod revocable_body;
-mod table;
 
 pub use access_check::{Admitted, Denied, PresentedCertificate, check_access, check_role};
 pub use layer::{Authorise, AuthoriseLayer, ReadPresented};
-pub use table::{Access, MethodRules, ROLE_TABLE, rules_of};
+pub use netguard_proto::methods::{Access, MethodRules, ROLE_TABLE, rules_of};

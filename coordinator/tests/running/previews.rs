@@ -7,6 +7,7 @@ use crate::{
 use netguard_core::identity::Role;
 use netguard_proto::{
     FILE_DESCRIPTOR_SET, REQUEST_ID_METADATA,
+    change::Answer,
     v1::{preview_request::Change, *},
 };
 use prost::Message as _;
@@ -35,70 +36,32 @@ fn alice() -> SetPersonRequest {
     SetPersonRequest { name: "alice".into(), ..SetPersonRequest::default() }
 }
 
-/// Makes changes by their own calls. Returns the outcome in words, or the refusal.
-macro_rules! carry_out {
-    ($admin:ident, $change:ident, $($variant:ident $call:ident,)*) => {
-        match $change {
-            $(Change::$variant(request) => {
-                $admin.$call(request).await.map(|written| written.into_inner().outcome)
-            })*
-            Change::Import(request) => $admin.import(request).await.map(|imported| {
-                let ImportResponse { made, prolonged, unchanged, refused, .. } = imported.into_inner();
-                let refused = refused.len();
-                format!("{made} decisions made, {prolonged} prolonged, {unchanged} unchanged; {refused} entries refused")
-            }),
-            Change::ImportAllowlist(request) => $admin.import_allowlist(request).await.map(|imported| {
-                let ImportAllowlistResponse { added, unchanged, refused, lifted, .. } = imported.into_inner();
-                let refused = refused.len();
-                format!("{added} entries added, {unchanged} unchanged, {refused} refused; {lifted} decisions lifted")
-            }),
-            Change::PruneAgents(request) => $admin.prune_agents(request).await.map(|pruned| {
-                format!("{} agents are removed from the registry", pruned.into_inner().count)
-            }),
-            Change::CreateToken(request) => {
-                $admin.create_token(request).await.map(|_| "a join token is created".to_owned())
-            }
-            Change::AddBouncer(request) => $admin.add_bouncer(request).await.map(|added| {
-                format!("bouncer {} is registered and has an API key", added.into_inner().name)
-            }),
-            Change::CreateApiToken(request) => $admin.create_api_token(request).await.map(|created| {
-                let ApiToken { name, person, role, .. } = created.into_inner().created.unwrap();
-                format!("{person} has an API token {name} with the role {role}")
-            }),
-        }
-    };
-}
-
+/// Makes a change by its own call. Returns the outcome in words, or the refusal.
 async fn carry_out(admin: &mut Admin, change: Change) -> Result<String, String> {
-    let outcome = carry_out!(
-        admin,
-        change,
-        Block block,
-        Unblock unblock,
-        AddAllowlist add_allowlist,
-        RemoveAllowlist remove_allowlist,
-        ApplyPolicy apply_policy,
-        PromoteRollout promote_rollout,
-        RevertRollout revert_rollout,
-        ResetBreaker reset_breaker,
-        AcknowledgeAlert acknowledge_alert,
-        ResolveAlert resolve_alert,
-        SilenceAlerts silence_alerts,
-        EndSilence end_silence,
-        SetPerson set_person,
-        RemovePerson remove_person,
-        EndSessions end_sessions,
-        RevokeApiToken revoke_api_token,
-        RevokeToken revoke_token,
-        RevokeAgent revoke_agent,
-        AcceptNetworks accept_networks,
-        RemoveBouncer remove_bouncer,
-        PromoteContent promote_content,
-        RollBackContent roll_back_content,
-        RemoveContent remove_content,
-        UpgradeCluster upgrade_cluster,
-    );
-    outcome.map_err(|refused| refused.message().to_owned())
+    let answer = change.send(admin.clone(), &[]).await.map_err(|refused| refused.message().to_owned())?;
+    Ok(match answer.into_inner() {
+        Answer::Write(written) => written.outcome,
+        Answer::SetPerson(changed) => changed.outcome,
+        Answer::Import(ImportResponse { made, prolonged, unchanged, refused, .. }) => {
+            let refused = refused.len();
+            format!(
+                "{made} decisions made, {prolonged} prolonged, {unchanged} unchanged; {refused} entries refused"
+            )
+        }
+        Answer::ImportAllowlist(ImportAllowlistResponse { added, unchanged, refused, lifted, .. }) => {
+            let refused = refused.len();
+            format!(
+                "{added} entries added, {unchanged} unchanged, {refused} refused; {lifted} decisions lifted"
+            )
+        }
+        Answer::PruneAgents(pruned) => format!("{} agents are removed from the registry", pruned.count),
+        Answer::CreateToken(_) => "a join token is created".to_owned(),
+        Answer::AddBouncer(added) => format!("bouncer {} is registered and has an API key", added.name),
+        Answer::CreateApiToken(created) => {
+            let ApiToken { name, person, role, .. } = created.created.unwrap();
+            format!("{person} has an API token {name} with the role {role}")
+        }
+    })
 }
 
 /// Removes days and times from a text.

@@ -29,125 +29,14 @@ use netguard_core::{
 use netguard_daemon::telemetry::TRACEPARENT;
 use netguard_ledger::MAX_UNBLOCK;
 use netguard_proto::{
-    REQUEST_ID_METADATA, convert,
+    REQUEST_ID_METADATA,
+    change::ChangeMetadata,
+    convert,
     v1::{self, add_content_request::Of},
 };
 use std::time::Duration;
 use tokio_stream::{Stream, StreamExt as _};
 use tonic::{Request, Status, Streaming, metadata::MetadataValue};
-
-/// What a request for a change may contain besides its metadata.
-pub(super) trait ChangeMetadata {
-    /// Identifies the request, so that a repetition is not applied twice; empty if the client sent no id.
-    fn request_id(&self) -> &[u8] {
-        &[]
-    }
-
-    fn traceparent(&self) -> &str {
-        ""
-    }
-
-    /// Returns whether a repetition is recognised by the id in the metadata. An answer with a new secret cannot be repeated.
-    fn is_repeatable(&self) -> bool {
-        true
-    }
-}
-
-impl ChangeMetadata for v1::BlockRequest {
-    fn request_id(&self) -> &[u8] {
-        &self.request_id
-    }
-
-    fn traceparent(&self) -> &str {
-        &self.traceparent
-    }
-}
-
-impl ChangeMetadata for v1::UnblockRequest {
-    fn request_id(&self) -> &[u8] {
-        &self.request_id
-    }
-}
-
-impl ChangeMetadata for v1::ImportRequest {
-    fn request_id(&self) -> &[u8] {
-        &self.request_id
-    }
-}
-
-impl ChangeMetadata for v1::ImportAllowlistRequest {
-    fn request_id(&self) -> &[u8] {
-        &self.request_id
-    }
-}
-
-impl ChangeMetadata for v1::RemovePersonRequest {
-    fn request_id(&self) -> &[u8] {
-        &self.request_id
-    }
-}
-
-impl ChangeMetadata for v1::EndSessionsRequest {
-    fn request_id(&self) -> &[u8] {
-        &self.request_id
-    }
-}
-
-impl ChangeMetadata for v1::RevokeApiTokenRequest {
-    fn request_id(&self) -> &[u8] {
-        &self.request_id
-    }
-}
-
-impl ChangeMetadata for v1::AddBouncerRequest {
-    fn is_repeatable(&self) -> bool {
-        false
-    }
-}
-
-impl ChangeMetadata for v1::CreateApiTokenRequest {
-    fn is_repeatable(&self) -> bool {
-        false
-    }
-}
-
-impl ChangeMetadata for v1::CreateTokenRequest {
-    fn is_repeatable(&self) -> bool {
-        false
-    }
-}
-
-impl ChangeMetadata for v1::SetPersonRequest {
-    fn is_repeatable(&self) -> bool {
-        !self.link
-    }
-}
-
-impl ChangeMetadata for v1::AcceptNetworksRequest {}
-impl ChangeMetadata for v1::AcknowledgeAlertRequest {}
-impl ChangeMetadata for v1::AddCoordinatorRequest {}
-impl ChangeMetadata for v1::AllowlistEntry {}
-impl ChangeMetadata for v1::ApplyPolicyRequest {}
-impl ChangeMetadata for v1::ChangeAdminsRequest {}
-impl ChangeMetadata for v1::ChangeContentRequest {}
-impl ChangeMetadata for v1::ChangeOutputRequest {}
-impl ChangeMetadata for v1::EndRolloutRequest {}
-impl ChangeMetadata for v1::EndSilenceRequest {}
-impl ChangeMetadata for v1::PruneAgentsRequest {}
-impl ChangeMetadata for v1::RemoveAllowlistRequest {}
-impl ChangeMetadata for v1::RemoveBouncerRequest {}
-impl ChangeMetadata for v1::RemoveCoordinatorRequest {}
-impl ChangeMetadata for v1::ReplaceCoordinatorRequest {}
-impl ChangeMetadata for v1::ResetBreakerRequest {}
-impl ChangeMetadata for v1::ResolveAlertRequest {}
-impl ChangeMetadata for v1::RevokeAgentRequest {}
-impl ChangeMetadata for v1::RevokeTokenRequest {}
-impl ChangeMetadata for v1::SaveSnapshotRequest {}
-impl ChangeMetadata for v1::RotateAuthoritiesRequest {}
-impl ChangeMetadata for v1::SilenceAlertsRequest {}
-impl ChangeMetadata for v1::TestChannelRequest {}
-impl ChangeMetadata for v1::UpgradeClusterRequest {}
-impl ChangeMetadata for Streaming<v1::AddContentRequest> {}
 
 /// Splits an upload of content into its header and its bytes.
 pub(super) async fn split_upload(

@@ -1,6 +1,6 @@
 //! Decides whether a caller may use a method.
 
-use super::{Access, table};
+use super::{Access, rules_of};
 use crate::caller::{Caller, CertificateDetails, EnrolmentStatus, Registry};
 use netguard_core::{
     identity::{IdentityError, Role, SpiffeId},
@@ -42,7 +42,7 @@ pub fn check_access(
     registry: &dyn Registry,
     now: Timestamp,
 ) -> Result<Option<Admitted>, Denied> {
-    let row = table::rules_of(method).ok_or(Denied::UnknownMethod)?;
+    let row = rules_of(method).ok_or(Denied::UnknownMethod)?;
     if row.access == Access::Anyone {
         return Ok(None);
     }
@@ -60,7 +60,7 @@ pub fn check_access(
         None
     } else if identity.role == Role::Console {
         let person = secret.and_then(|secret| registry.signed_in(secret, now)).ok_or(Denied::NotSignedIn)?;
-        if !row.access.includes_person(&person) {
+        if !row.access.includes_person(person.role) {
             return Err(Denied::WrongRoleOfPerson { person });
         }
         Some(person)
@@ -83,9 +83,9 @@ pub fn check_access(
 ///
 /// Errors: its role does not include that.
 pub fn check_role(caller: &Caller, method: &str) -> Result<(), Denied> {
-    let access = table::rules_of(method).ok_or(Denied::UnknownMethod)?.access;
+    let access = rules_of(method).ok_or(Denied::UnknownMethod)?.access;
     match &caller.person {
-        Some(person) if !access.includes_person(person) => {
+        Some(person) if !access.includes_person(person.role) => {
             Err(Denied::WrongRoleOfPerson { person: person.clone() })
         }
         None if !access.includes(caller.spiffe.role) => {

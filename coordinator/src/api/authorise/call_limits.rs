@@ -67,7 +67,7 @@ impl CallLimits {
 
 #[cfg(test)]
 mod tests {
-    use super::{super::table::rules_of, *};
+    use super::{super::rules_of, *};
     use netguard_core::time::Timestamp;
     use netguard_ledger::people::{SecretHash, SignedIn};
     use std::time::Duration;

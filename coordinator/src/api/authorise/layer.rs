@@ -6,7 +6,7 @@ use super::{
     check_access,
     console_headers::ConsoleHeaders,
     revocable_body::{BodyDirection, RevocableBody},
-    table,
+    rules_of,
 };
 use crate::{
     caller::{Caller, Registry, Sessions},
@@ -190,7 +190,7 @@ where
 {
     (shared.on_admitted)(&caller);
     request.extensions_mut().insert(caller.clone());
-    let Some(row) = table::rules_of(request.uri().path()).filter(|row| !row.is_streaming) else {
+    let Some(row) = rules_of(request.uri().path()).filter(|row| !row.is_streaming) else {
         return run_stream(shared, inner, request, caller).await;
     };
     let _permits = shared.calls.acquire(&caller, row).await;

@@ -31,7 +31,7 @@ fn add_protocol(text: &str, surface: &mut Surface) {
             // The fields of a `oneof` belong to the message around it.
             ["oneof", _, "{"] => open_scopes.extend(open_scopes.last().cloned()),
             ["rpc", call, ..] => {
-                let messages: Vec<_> = line.split(['(', ')']).skip(1).step_by(2).collect();
+                let messages: Vec<_> = line.split(['(', ')']).skip(1).step_by(2).take(2).collect();
                 surface
                     .add(format!("call {}/{call}", open_scopes.last().unwrap()), messages.join(" returns "));
             }
