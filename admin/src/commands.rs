@@ -9,6 +9,7 @@ mod api_tokens;
 mod audit;
 mod authorities;
 mod bouncers;
+mod change;
 mod consoles;
 mod content;
 mod coordinators;

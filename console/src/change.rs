@@ -4,7 +4,7 @@ mod carry_out;
 mod request;
 mod words;
 
-pub(crate) use carry_out::{Answer, Done, send, with_id};
+pub(crate) use carry_out::Done;
 
 use crate::parts::link;
 use netguard_daemon::config::parse_duration;

@@ -1,7 +1,8 @@
 //! What pages read from the cluster, each with the rights of the person who looks at them.
 
-use crate::{change::with_id, problem::Problem, session::Visitor};
+use crate::{problem::Problem, session::Visitor};
 use netguard_proto::{
+    change::with_id,
     json::{
         AlertDetails, Alerts, AllowlistEntry, AuditEntry, Blocklist, Explanation, Flows, People,
         PolicyPreview, Rollout, Silence, Status,

@@ -1,6 +1,6 @@
 //! `sensors` and `responders`: lists agents, and revokes them.
 
-use super::preview;
+use super::change;
 use crate::{
     Failure,
     args::AgentCommand,
@@ -9,7 +9,7 @@ use crate::{
     output::{Output, View, table},
 };
 use netguard_proto::{
-    json::{Agent, Responders, Sensors, WriteResult},
+    json::{Agent, Responders, Sensors},
     v1::{ListAgentsRequest, RevokeAgentRequest, preview_request::Change},
 };
 
@@ -165,12 +165,7 @@ pub(super) async fn revoke(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let request = RevokeAgentRequest { role: role.to_owned(), id, reason };
-    if output.is_preview {
-        return preview::show(Change::RevokeAgent(request), cluster, output).await;
-    }
-    let written =
-        cluster.call(Retry::Safe, async |mut client| client.revoke_agent(request.clone()).await).await?;
-    output.show(&WriteResult::from(written))
+    change::make(Retry::Safe, Change::RevokeAgent(request), cluster, output).await
 }
 
 async fn list(role: Role, cluster: &mut Cluster, output: &mut Output<'_>) -> Result<(), Failure> {

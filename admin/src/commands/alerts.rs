@@ -1,6 +1,6 @@
 //! `alerts`: lists and handles the problems that people are notified of.
 
-use super::preview;
+use super::change;
 use crate::{
     Failure,
     args::{AlertCommand, SilenceArgs},
@@ -126,40 +126,34 @@ pub(super) async fn execute(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
-    let written = match command.unwrap_or(AlertCommand::List { all: false, limit: 0 }) {
+    match command.unwrap_or(AlertCommand::List { all: false, limit: 0 }) {
         AlertCommand::List { all, limit } => {
             let request = ListAlertsRequest { id: 0, with_ended: all, limit };
             let listed =
                 cluster.call(Retry::Safe, async |mut client| client.list_alerts(request).await).await?;
-            return output.show(&Alerts::from(listed));
+            output.show(&Alerts::from(listed))
         }
         AlertCommand::Show { id } => {
             let request = ListAlertsRequest { id, with_ended: true, limit: 0 };
             let listed =
                 cluster.call(Retry::Safe, async |mut client| client.list_alerts(request).await).await?;
-            return output.show(&AlertDetails::from(listed));
+            output.show(&AlertDetails::from(listed))
         }
         AlertCommand::Silences => {
             let listed = cluster
                 .call(Retry::Safe, async |mut client| client.list_silences(ListSilencesRequest {}).await)
                 .await?;
-            return output.show(&Silences::from(listed));
+            output.show(&Silences::from(listed))
         }
         // A second acknowledgement only changes the end of the first one.
         AlertCommand::Acknowledge { id, period } => {
             let request = AcknowledgeAlertRequest { id, for_seconds: period.unwrap_or_default() };
-            if output.is_preview {
-                return preview::show(Change::AcknowledgeAlert(request), cluster, output).await;
-            }
-            cluster.call(Retry::Safe, async |mut client| client.acknowledge_alert(request).await).await?
+            change::make(Retry::Safe, Change::AcknowledgeAlert(request), cluster, output).await
         }
         AlertCommand::Resolve { id, verdict } => {
             let verdict = verdict.to_possible_value().map(|value| value.get_name().to_owned());
             let request = ResolveAlertRequest { id, verdict: verdict.unwrap_or_default() };
-            if output.is_preview {
-                return preview::show(Change::ResolveAlert(request), cluster, output).await;
-            }
-            cluster.call(Retry::Never, async |mut client| client.resolve_alert(request.clone()).await).await?
+            change::make(Retry::Never, Change::ResolveAlert(request), cluster, output).await
         }
         AlertCommand::Silence(SilenceArgs { kind, source, host, period, reason }) => {
             let request = SilenceAlertsRequest {
@@ -169,27 +163,18 @@ pub(super) async fn execute(
                 for_seconds: period,
                 reason,
             };
-            if output.is_preview {
-                return preview::show(Change::SilenceAlerts(request), cluster, output).await;
-            }
-            cluster
-                .call(Retry::Never, async |mut client| client.silence_alerts(request.clone()).await)
-                .await?
+            change::make(Retry::Never, Change::SilenceAlerts(request), cluster, output).await
         }
         AlertCommand::Unsilence { id } => {
             let request = EndSilenceRequest { id };
-            if output.is_preview {
-                return preview::show(Change::EndSilence(request), cluster, output).await;
-            }
-            cluster.call(Retry::Never, async |mut client| client.end_silence(request).await).await?
+            change::make(Retry::Never, Change::EndSilence(request), cluster, output).await
         }
         AlertCommand::Test { name } => {
             let request = TestChannelRequest { name };
             let test = async |mut client: Client| client.test_channel(request.clone()).await;
-            cluster.call_within(TEST_TIMEOUT, Retry::Never, test).await?
+            output.show(&WriteResult::from(cluster.call_within(TEST_TIMEOUT, Retry::Never, test).await?))
         }
-    };
-    output.show(&WriteResult::from(written))
+    }
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use super::{
     allowlist_file::{self, AddOptions},
-    preview,
+    change,
     request::parse_prefix,
 };
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
     output::{Output, View, table},
 };
 use netguard_proto::{
-    json::{Allowlist, AllowlistCheck, AllowlistEntry, WriteResult},
+    json::{Allowlist, AllowlistCheck, AllowlistEntry},
     v1::{
         self, CheckAllowlistRequest, ListAllowlistRequest, RemoveAllowlistRequest, preview_request::Change,
     },
@@ -71,24 +71,12 @@ pub(super) async fn execute(
                 None => 0,
             };
             let entry = v1::AllowlistEntry { prefix, reason, expires_at, wide, ..Default::default() };
-            if output.is_preview {
-                return preview::show(Change::AddAllowlist(entry), cluster, output).await;
-            }
-            let written = cluster
-                .call(Retry::Safe, async |mut client| client.add_allowlist(entry.clone()).await)
-                .await?;
-            output.show(&WriteResult::lifting(written))
+            change::make(Retry::Safe, Change::AddAllowlist(entry), cluster, output).await
         }
         AllowlistCommand::Remove { prefix } => {
             parse_prefix(&prefix)?;
             let request = RemoveAllowlistRequest { prefix };
-            if output.is_preview {
-                return preview::show(Change::RemoveAllowlist(request), cluster, output).await;
-            }
-            let written = cluster
-                .call(Retry::Safe, async |mut client| client.remove_allowlist(request.clone()).await)
-                .await?;
-            output.show(&WriteResult::from(written))
+            change::make(Retry::Safe, Change::RemoveAllowlist(request), cluster, output).await
         }
         AllowlistCommand::List => {
             let mut list = Allowlist::default();

@@ -1,6 +1,6 @@
 //! `api-tokens`: manages the tokens with which programs use the REST API.
 
-use super::{preview, request::new_request_id};
+use super::{change, request::new_request_id};
 use crate::{
     Failure,
     args::ApiTokenCommand,
@@ -9,7 +9,7 @@ use crate::{
     output::{Format, Output, View, table},
 };
 use netguard_proto::{
-    json::{ApiTokens, NewApiToken, WriteResult},
+    json::{ApiTokens, NewApiToken},
     v1::{CreateApiTokenRequest, ListApiTokensRequest, RevokeApiTokenRequest, preview_request::Change},
 };
 
@@ -67,13 +67,7 @@ pub(super) async fn execute(
         }
         ApiTokenCommand::Revoke { name, person } => {
             let request = RevokeApiTokenRequest { name, person, request_id: new_request_id()? };
-            if output.is_preview {
-                return preview::show(Change::RevokeApiToken(request), cluster, output).await;
-            }
-            let written = cluster
-                .call(Retry::Safe, async |mut client| client.revoke_api_token(request.clone()).await)
-                .await?;
-            output.show(&WriteResult::from(written))
+            change::make(Retry::Safe, Change::RevokeApiToken(request), cluster, output).await
         }
     }
 }

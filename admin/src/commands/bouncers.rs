@@ -1,6 +1,6 @@
 //! `bouncers`: clients that read decisions with an API key.
 
-use super::preview;
+use super::change;
 use crate::{
     Failure,
     args::BouncerCommand,
@@ -9,7 +9,7 @@ use crate::{
     output::{Format, Output, View, table},
 };
 use netguard_proto::{
-    json::{Bouncers, NewBouncer, WriteResult},
+    json::{Bouncers, NewBouncer},
     v1::{AddBouncerRequest, ListBouncersRequest, RemoveBouncerRequest, preview_request::Change},
 };
 
@@ -61,13 +61,7 @@ pub(super) async fn execute(
         }
         BouncerCommand::Delete { name } => {
             let request = RemoveBouncerRequest { name };
-            if output.is_preview {
-                return preview::show(Change::RemoveBouncer(request), cluster, output).await;
-            }
-            let written = cluster
-                .call(Retry::Safe, async |mut client| client.remove_bouncer(request.clone()).await)
-                .await?;
-            output.show(&WriteResult::from(written))
+            change::make(Retry::Safe, Change::RemoveBouncer(request), cluster, output).await
         }
     }
 }

@@ -4,7 +4,7 @@ mod hub;
 mod source;
 mod view;
 
-use super::preview;
+use super::change;
 use crate::{
     Failure,
     args::ContentCommand,
@@ -32,7 +32,7 @@ pub(super) async fn execute(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let change = |name, reason| ChangeContentRequest { name, reason };
-    let written = match command {
+    match command {
         ContentCommand::Add { source, name, content_type, data } => {
             let name = match name {
                 Some(name) => name,
@@ -47,50 +47,36 @@ pub(super) async fn execute(
             let upload = async |mut client: crate::cluster::Client| {
                 client.add_content(tokio_stream::iter(messages(header.clone(), bytes.clone()))).await
             };
-            cluster.call_within(UPLOAD_TIMEOUT, Retry::Safe, upload).await?
+            output.show(&WriteResult::from(cluster.call_within(UPLOAD_TIMEOUT, Retry::Safe, upload).await?))
         }
         ContentCommand::List => {
             let request = ListContentsRequest::default();
             let listed = cluster
                 .call(Retry::Safe, async |mut client| client.list_contents(request.clone()).await)
                 .await?;
-            return output.show(&ContentList::from(listed));
+            output.show(&ContentList::from(listed))
         }
         ContentCommand::Show { name } => {
             let request = ListContentsRequest { name };
             let listed = cluster
                 .call(Retry::Safe, async |mut client| client.list_contents(request.clone()).await)
                 .await?;
-            return output.show(&ContentDetails::from(listed));
+            output.show(&ContentDetails::from(listed))
         }
         ContentCommand::Promote { name, reason } => {
             let request = change(name, reason);
-            if output.is_preview {
-                return preview::show(Change::PromoteContent(request), cluster, output).await;
-            }
-            cluster
-                .call(Retry::Safe, async |mut client| client.promote_content(request.clone()).await)
-                .await?
+            change::make(Retry::Safe, Change::PromoteContent(request), cluster, output).await
         }
         // A second rollback would go back further.
         ContentCommand::Rollback { name, reason } => {
             let request = change(name, reason);
-            if output.is_preview {
-                return preview::show(Change::RollBackContent(request), cluster, output).await;
-            }
-            cluster
-                .call(Retry::Never, async |mut client| client.roll_back_content(request.clone()).await)
-                .await?
+            change::make(Retry::Never, Change::RollBackContent(request), cluster, output).await
         }
         ContentCommand::Remove { name } => {
             let request = change(name, String::new());
-            if output.is_preview {
-                return preview::show(Change::RemoveContent(request), cluster, output).await;
-            }
-            cluster.call(Retry::Safe, async |mut client| client.remove_content(request.clone()).await).await?
+            change::make(Retry::Safe, Change::RemoveContent(request), cluster, output).await
         }
-    };
-    output.show(&WriteResult::from(written))
+    }
 }
 
 /// Returns the messages of an upload: the header, and the bytes in parts.

@@ -1,8 +1,8 @@
 //! `block`, `unblock` of one target, and `blocklist`.
 
 use super::{
+    change,
     decision_table::decisions_table,
-    preview,
     request::{new_request_id, parse_prefix},
 };
 use crate::{
@@ -49,11 +49,7 @@ pub(super) async fn block(
         request_id: new_request_id()?,
         canary: options.canary,
     };
-    if output.is_preview {
-        return preview::show(Change::Block(request), cluster, output).await;
-    }
-    let written = cluster.call(Retry::Safe, async |mut client| client.block(request.clone()).await).await?;
-    output.show(&WriteResult::from(written))
+    change::make(Retry::Safe, Change::Block(request), cluster, output).await
 }
 
 pub(super) async fn unblock(
@@ -64,11 +60,7 @@ pub(super) async fn unblock(
 ) -> Result<(), Failure> {
     let request =
         UnblockRequest { what: target, reason, request_id: new_request_id()?, ..UnblockRequest::default() };
-    if output.is_preview {
-        return preview::show(Change::Unblock(request), cluster, output).await;
-    }
-    let written = cluster.call(Retry::Safe, async |mut client| client.unblock(request.clone()).await).await?;
-    output.show(&WriteResult::lifting(written))
+    change::make(Retry::Safe, Change::Unblock(request), cluster, output).await
 }
 
 /// Lifts the decision that a request names by its id. It is no error if it has ended already.

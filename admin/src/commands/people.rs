@@ -1,6 +1,6 @@
 //! `people`: manages who may use the console.
 
-use super::{preview, request::new_request_id};
+use super::{change, preview, request::new_request_id};
 use crate::{
     Failure,
     args::PeopleCommand,
@@ -10,7 +10,7 @@ use crate::{
 };
 use netguard_proto::{
     SIGN_IN_LINK_PATH,
-    json::{ChangedPerson, People, WriteResult},
+    json::{ChangedPerson, People},
     v1::{
         EndSessionsRequest, ListPeopleRequest, RemovePersonRequest, SetPersonRequest, preview_request::Change,
     },
@@ -113,20 +113,10 @@ async fn list(cluster: &mut Cluster, output: &mut Output<'_>) -> Result<(), Fail
 
 async fn remove(name: String, cluster: &mut Cluster, output: &mut Output<'_>) -> Result<(), Failure> {
     let request = RemovePersonRequest { name, request_id: new_request_id()? };
-    if output.is_preview {
-        return preview::show(Change::RemovePerson(request), cluster, output).await;
-    }
-    let written =
-        cluster.call(Retry::Safe, async |mut client| client.remove_person(request.clone()).await).await?;
-    output.show(&WriteResult::from(written))
+    change::make(Retry::Safe, Change::RemovePerson(request), cluster, output).await
 }
 
 async fn sign_out(name: String, cluster: &mut Cluster, output: &mut Output<'_>) -> Result<(), Failure> {
     let request = EndSessionsRequest { name, session: String::new(), request_id: new_request_id()? };
-    if output.is_preview {
-        return preview::show(Change::EndSessions(request), cluster, output).await;
-    }
-    let written =
-        cluster.call(Retry::Safe, async |mut client| client.end_sessions(request.clone()).await).await?;
-    output.show(&WriteResult::from(written))
+    change::make(Retry::Safe, Change::EndSessions(request), cluster, output).await
 }

@@ -1,7 +1,7 @@
 //! `rollouts`: large changes that are enforced on a few hosts first; `breaker`: the circuit breaker that protects
 //! known peers.
 
-use super::preview;
+use super::change;
 use crate::{
     Failure,
     args::{BreakerCommand, RolloutCommand},
@@ -10,7 +10,7 @@ use crate::{
     output::{Output, View, table},
 };
 use netguard_proto::{
-    json::{Rollout, Rollouts, WriteResult},
+    json::{Rollout, Rollouts},
     v1::{EndRolloutRequest, ListRolloutsRequest, ResetBreakerRequest, preview_request::Change},
 };
 
@@ -68,23 +68,11 @@ pub(super) async fn execute(
         // Ending a rollout for a second time has no effect.
         RolloutCommand::Promote { id, reason } => {
             let request = EndRolloutRequest { id, reason };
-            if output.is_preview {
-                return preview::show(Change::PromoteRollout(request), cluster, output).await;
-            }
-            let written = cluster
-                .call(Retry::Safe, async |mut client| client.promote_rollout(request.clone()).await)
-                .await?;
-            output.show(&WriteResult::from(written))
+            change::make(Retry::Safe, Change::PromoteRollout(request), cluster, output).await
         }
         RolloutCommand::Revert { id, reason } => {
             let request = EndRolloutRequest { id, reason };
-            if output.is_preview {
-                return preview::show(Change::RevertRollout(request), cluster, output).await;
-            }
-            let written = cluster
-                .call(Retry::Safe, async |mut client| client.revert_rollout(request.clone()).await)
-                .await?;
-            output.show(&WriteResult::from(written))
+            change::make(Retry::Safe, Change::RevertRollout(request), cluster, output).await
         }
     }
 }
@@ -96,10 +84,5 @@ pub(super) async fn breaker(
 ) -> Result<(), Failure> {
     let BreakerCommand::Reset { reason } = command;
     let request = ResetBreakerRequest { reason };
-    if output.is_preview {
-        return preview::show(Change::ResetBreaker(request), cluster, output).await;
-    }
-    let written =
-        cluster.call(Retry::Never, async |mut client| client.reset_breaker(request.clone()).await).await?;
-    output.show(&WriteResult::from(written))
+    change::make(Retry::Never, Change::ResetBreaker(request), cluster, output).await
 }

@@ -1,6 +1,6 @@
 //! `token`: creates, lists and revokes join tokens.
 
-use super::preview;
+use super::change;
 use crate::{
     Failure,
     args::TokenCommand,
@@ -9,7 +9,7 @@ use crate::{
     output::{Format, Output, View, table},
 };
 use netguard_proto::{
-    json::{NewToken, Tokens, WriteResult},
+    json::{NewToken, Tokens},
     v1::{CreateTokenRequest, ListTokensRequest, RevokeTokenRequest, preview_request::Change},
 };
 
@@ -67,13 +67,7 @@ pub(super) async fn execute(
         }
         TokenCommand::Revoke { id } => {
             let request = RevokeTokenRequest { id };
-            if output.is_preview {
-                return preview::show(Change::RevokeToken(request), cluster, output).await;
-            }
-            let written = cluster
-                .call(Retry::Safe, async |mut client| client.revoke_token(request.clone()).await)
-                .await?;
-            output.show(&WriteResult::from(written))
+            change::make(Retry::Safe, Change::RevokeToken(request), cluster, output).await
         }
     }
 }

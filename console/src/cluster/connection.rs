@@ -15,7 +15,7 @@ use netguard_client::{
     cluster::{ClusterClock, parse_http_date},
     coordinators::Coordinators,
 };
-use netguard_proto::{RETRY_AFTER_METADATA, STALE_METADATA};
+use netguard_proto::{RETRY_AFTER_METADATA, STALE_METADATA, methods::rules_of};
 use std::{
     future::Future,
     pin::Pin,
@@ -33,8 +33,6 @@ const MAX_ATTEMPTS: usize = 3;
 const BUSY_RETRY_SECONDS: u64 = 5;
 /// The service whose answers say whether a leader confirmed them.
 const CONFIRMED_SERVICE: &str = "/netguard.v1.AdminService/";
-/// The calls of `AdminService` and `SessionService` that change nothing begin with one of these.
-const READS: [&str; 8] = ["Get", "List", "Explain", "Check", "TestPolicy", "Preview", "Read", "Watch"];
 
 /// A connection to the cluster, for calls that all carry the same metadata. It is cheap to clone.
 #[derive(Debug, Clone)]
@@ -149,8 +147,7 @@ fn busy() -> Status {
 
 /// Returns whether a call changes nothing, so that it can be sent again. `path` is `/package.Service/Call`.
 fn is_read(path: &str) -> bool {
-    let call = path.rsplit('/').next().unwrap_or_default();
-    READS.iter().any(|read| call.starts_with(read))
+    rules_of(path).is_some_and(|rules| rules.is_read_only)
 }
 
 /// Returns whether an answer is a refusal with which another coordinator may be tried. Such an answer has its status in the headers.

@@ -1,16 +1,11 @@
 //! For whom an operation is carried out.
 
 use super::Failure;
-use crate::{
-    change::{Answer, send},
-    cluster::Connection,
-    credential::Credential,
-    parts::Moment,
-    state::Console,
-};
+use crate::{cluster::Connection, credential::Credential, parts::Moment, state::Console};
 use netguard_proto::{
+    change::Answer,
     json::{ChangedPerson, NewApiToken, WriteResult},
-    v1::{admin_service_client::AdminServiceClient, preview_request::Change},
+    v1::{WriteResponse, admin_service_client::AdminServiceClient, preview_request::Change},
 };
 use serde::Serialize;
 
@@ -50,12 +45,12 @@ impl Context {
     }
 
     pub(super) async fn carry_out(&self, change: Change) -> Result<Changed, Failure> {
-        let is_lifting = matches!(change, Change::Unblock(_) | Change::AddAllowlist(_));
-        Ok(match send(self.cluster(), change, &self.request_id).await? {
-            Answer::Written(written) if is_lifting => Changed::Written(WriteResult::lifting(written)),
-            Answer::Written(written) => Changed::Written(written.into()),
-            Answer::Person(changed) => Changed::Person(changed.into()),
-            Answer::Token(created) => Changed::Token(created.into()),
+        let is_lifting = change.lifts_decisions();
+        Ok(match change.send(self.cluster(), &self.request_id).await?.into_inner() {
+            Answer::SetPerson(changed) => Changed::Person(changed.into()),
+            Answer::CreateApiToken(created) => Changed::Token(created.into()),
+            other if is_lifting => Changed::Written(WriteResult::lifting(other.into())),
+            other => Changed::Written(WriteResponse::from(other).into()),
         })
     }
 }

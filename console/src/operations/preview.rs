@@ -1,8 +1,7 @@
 //! Says what another operation would do, without doing it.
 
 use super::{Context, Failure, Input, find, operations};
-use crate::change::with_id;
-use netguard_proto::{json::Preview, v1::PreviewRequest};
+use netguard_proto::{change::with_id, json::Preview, v1::PreviewRequest};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
