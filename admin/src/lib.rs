@@ -23,19 +23,34 @@ use netguard_core::escape;
 use std::{
     ffi::OsString,
     io::{Write, stderr, stdout},
+    pin::Pin,
     process::ExitCode,
 };
 
 /// Runs one command line (its first item is the program's name). Results go to `out`, everything else to `err`; returns
 /// the exit code.
-pub async fn run<Arguments>(
-    arguments: Arguments,
+pub fn run<'a>(
+    arguments: impl IntoIterator<Item: Into<OsString>>,
+    out: &'a mut (dyn Write + Send),
+    err: &'a mut (dyn Write + Send),
+) -> Pin<Box<dyn Future<Output = u8> + 'a>> {
+    run_boxed(arguments.into_iter().map(Into::into).collect(), out, err)
+}
+
+/// Boxes the program without type parameters, so that only this crate compiles it.
+fn run_boxed<'a>(
+    arguments: Vec<OsString>,
+    out: &'a mut (dyn Write + Send),
+    err: &'a mut (dyn Write + Send),
+) -> Pin<Box<dyn Future<Output = u8> + 'a>> {
+    Box::pin(parse_and_execute(arguments, out, err))
+}
+
+async fn parse_and_execute(
+    arguments: Vec<OsString>,
     out: &mut (dyn Write + Send),
     err: &mut (dyn Write + Send),
-) -> u8
-where
-    Arguments: IntoIterator<Item: Into<OsString> + Clone>,
-{
+) -> u8 {
     let cli = match Cli::try_parse_from(arguments) {
         Ok(cli) => cli,
         Err(error) => {

@@ -92,10 +92,10 @@ pub(super) async fn execute(
 }
 
 /// Sends a request that the relay carries out, and shows its answer.
-async fn change(
+async fn change<F: Future<Output = Result<Response<WriteResponse>, Status>> + Send>(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
-    request: impl AsyncFn(Client) -> Result<Response<WriteResponse>, Status>,
+    request: impl Fn(Client) -> F + Sync,
 ) -> Result<(), Failure> {
     // A repeated request is safe, since events that are sent twice have the same id.
     let written = cluster.call_within(ANSWER_TIMEOUT, Retry::Safe, request).await?;

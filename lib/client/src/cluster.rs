@@ -19,8 +19,10 @@ use netguard_proto::{
     v1::{self, GetStatusRequest, admin_service_client::AdminServiceClient},
 };
 use std::{
+    any::Any,
     collections::VecDeque,
     path::PathBuf,
+    pin::Pin,
     sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant, SystemTime},
 };
@@ -46,6 +48,10 @@ pub const CLOCK_TOLERANCE: Duration = Duration::from_secs(3);
 
 /// A client of `AdminService`.
 pub type Client = AdminServiceClient<InterceptedService<Channel, ReadConsistency>>;
+
+type Boxed<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+type AnyAnswer = Box<dyn Any + Send>;
+type AnyCall<'a> = dyn Fn(Client) -> Boxed<'a, Result<Response<AnyAnswer>, Status>> + Sync + 'a;
 
 /// Marks requests that a coordinator may answer from its own data, even if that is out of date.
 #[derive(Debug, Clone, Copy)]
@@ -284,21 +290,46 @@ impl Cluster {
     }
 
     /// Sends a call to the first coordinator that answers.
-    pub async fn call<T>(
+    pub async fn call<T: Send + 'static, F: Future<Output = Result<Response<T>, Status>> + Send>(
         &mut self,
         retry: Retry,
-        call: impl AsyncFn(Client) -> Result<Response<T>, Status>,
+        call: impl Fn(Client) -> F + Sync,
     ) -> Result<T, Failure> {
         self.call_within(ANSWER_TIMEOUT, retry, call).await
     }
 
     /// Sends a call like [`Cluster::call`], and waits up to `time_limit` for the answer.
-    pub async fn call_within<T>(
+    pub async fn call_within<T: Send + 'static, F: Future<Output = Result<Response<T>, Status>> + Send>(
         &mut self,
         time_limit: Duration,
         retry: Retry,
-        call: impl AsyncFn(Client) -> Result<Response<T>, Status>,
+        call: impl Fn(Client) -> F + Sync,
     ) -> Result<T, Failure> {
+        let erased = |client| -> Boxed<'_, Result<Response<AnyAnswer>, Status>> {
+            let answer = call(client);
+            Box::pin(async { Ok(answer.await?.map(|answer| Box::new(answer) as AnyAnswer)) })
+        };
+        let answer = self.call_boxed(time_limit, retry, &erased).await?;
+        Ok(*answer.downcast().expect("the answer is that of `call`"))
+    }
+
+    /// Boxes [`Self::call_each`] in this crate, so that it is compiled once for all calls.
+    fn call_boxed<'a, 'call: 'a>(
+        &'a mut self,
+        time_limit: Duration,
+        retry: Retry,
+        call: &'a AnyCall<'call>,
+    ) -> Boxed<'a, Result<AnyAnswer, Failure>> {
+        Box::pin(self.call_each(time_limit, retry, call))
+    }
+
+    /// Sends a call to one coordinator after the other, until one answers.
+    async fn call_each(
+        &mut self,
+        time_limit: Duration,
+        retry: Retry,
+        call: &AnyCall<'_>,
+    ) -> Result<AnyAnswer, Failure> {
         let mut failures = Vec::new();
         for _ in 0..self.servers.len() {
             let server = self.servers.front().cloned().unwrap_or_default();
