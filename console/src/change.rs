@@ -1,43 +1,75 @@
 //! A change that a person can make: the same in the address of its preview, in the form that confirms it, and in its undo.
 
+mod action;
+mod alerts;
 mod carry_out;
+mod enforcement;
+mod people;
 mod request;
+mod sources;
 mod words;
 
+pub(crate) use action::{Action, Trial, Words};
 pub(crate) use carry_out::Done;
 
 use crate::parts::link;
 use netguard_daemon::config::parse_duration;
 use serde::{Deserialize, Serialize};
 
-/// What a change does.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Act {
-    Block,
-    Throttle,
-    Unblock,
+/// Declares each act with its name in addresses, and its [`Action`].
+macro_rules! acts {
+    ($($(#[$comment:meta])* $act:ident $name:literal = $action:path,)*) => {
+        /// What a change does.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+        pub(crate) enum Act {
+            $($(#[$comment])* #[serde(rename = $name)] $act,)*
+        }
+
+        impl Act {
+            #[cfg(test)]
+            const ALL: &[Self] = &[$(Self::$act,)*];
+
+            /// Returns the name in addresses, as serde reads it.
+            pub(crate) const fn name(self) -> &'static str {
+                match self {
+                    $(Self::$act => $name,)*
+                }
+            }
+
+            pub(crate) const fn action(self) -> &'static Action {
+                match self {
+                    $(Self::$act => &$action,)*
+                }
+            }
+        }
+    };
+}
+
+acts! {
+    Block "block" = sources::BLOCK,
+    Throttle "throttle" = sources::THROTTLE,
+    Unblock "unblock" = sources::UNBLOCK,
     /// Exempts a prefix from all blocks.
-    Allow,
+    Allow "allow" = sources::ALLOW,
     /// Ends such an exemption.
-    Disallow,
-    Acknowledge,
-    Resolve,
-    Silence,
-    Unsilence,
+    Disallow "disallow" = sources::DISALLOW,
+    Acknowledge "acknowledge" = alerts::ACKNOWLEDGE,
+    Resolve "resolve" = alerts::RESOLVE,
+    Silence "silence" = alerts::SILENCE,
+    Unsilence "unsilence" = alerts::UNSILENCE,
     /// Lets all hosts enforce what is limited to canaries.
-    Promote,
+    Promote "promote" = enforcement::PROMOTE,
     /// Takes back what is limited to canaries.
-    Revert,
-    ResetBreaker,
-    AddPerson,
+    Revert "revert" = enforcement::REVERT,
+    ResetBreaker "reset-breaker" = enforcement::RESET_BREAKER,
+    AddPerson "add-person" = people::ADD,
     /// Creates a new sign-in link.
-    LinkPerson,
-    SetRole,
-    DisablePerson,
-    EnablePerson,
-    RemovePerson,
-    SignOutPerson,
+    LinkPerson "link-person" = people::LINK,
+    SetRole "set-role" = people::SET_ROLE,
+    DisablePerson "disable-person" = people::DISABLE,
+    EnablePerson "enable-person" = people::ENABLE,
+    RemovePerson "remove-person" = people::REMOVE,
+    SignOutPerson "sign-out-person" = people::SIGN_OUT,
 }
 
 /// A change with its parameters. Those that it does not need are empty.
@@ -92,33 +124,6 @@ impl Change {
     }
 }
 
-impl Act {
-    /// Returns the name in addresses, as serde reads it.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Block => "block",
-            Self::Throttle => "throttle",
-            Self::Unblock => "unblock",
-            Self::Allow => "allow",
-            Self::Disallow => "disallow",
-            Self::Acknowledge => "acknowledge",
-            Self::Resolve => "resolve",
-            Self::Silence => "silence",
-            Self::Unsilence => "unsilence",
-            Self::Promote => "promote",
-            Self::Revert => "revert",
-            Self::ResetBreaker => "reset-breaker",
-            Self::AddPerson => "add-person",
-            Self::LinkPerson => "link-person",
-            Self::SetRole => "set-role",
-            Self::DisablePerson => "disable-person",
-            Self::EnablePerson => "enable-person",
-            Self::RemovePerson => "remove-person",
-            Self::SignOutPerson => "sign-out-person",
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -126,28 +131,7 @@ mod tests {
 
     #[test]
     fn a_change_is_read_from_the_address_of_its_preview() {
-        let acts = [
-            Act::Block,
-            Act::Throttle,
-            Act::Unblock,
-            Act::Allow,
-            Act::Disallow,
-            Act::Acknowledge,
-            Act::Resolve,
-            Act::Silence,
-            Act::Unsilence,
-            Act::Promote,
-            Act::Revert,
-            Act::ResetBreaker,
-            Act::AddPerson,
-            Act::LinkPerson,
-            Act::SetRole,
-            Act::DisablePerson,
-            Act::EnablePerson,
-            Act::RemovePerson,
-            Act::SignOutPerson,
-        ];
-        for act in acts {
+        for &act in Act::ALL {
             let change =
                 Change { ttl: "4h".into(), choice: "a&b".into(), ..Change::new(act, "198.51.100.0/24") };
             let address = change.preview_link().parse().unwrap();

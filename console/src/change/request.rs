@@ -1,12 +1,8 @@
 //! The request by which a change is made. Its preview gets the same one.
 
-use super::{Act, Change};
+use super::{Act, Change, action::Input};
 use crate::{parts::Moment, problem::Problem};
-use netguard_proto::v1::{
-    AcknowledgeAlertRequest, AllowlistEntry, BlockRequest, EndRolloutRequest, EndSessionsRequest,
-    EndSilenceRequest, RemoveAllowlistRequest, RemovePersonRequest, ResetBreakerRequest, ResolveAlertRequest,
-    SetPersonRequest, SilenceAlertsRequest, UnblockRequest, Verb, preview_request::Change as Request,
-};
+use netguard_proto::v1::{SetPersonRequest, Verb, preview_request::Change as Request};
 
 impl Change {
     /// Returns the request for the cluster. Durations count from `now`.
@@ -15,71 +11,7 @@ impl Change {
     pub(crate) fn request(&self, now: Moment) -> Result<Request, Problem> {
         let (what, reason) = (self.what.trim().to_owned(), self.reason.clone());
         let seconds = self.seconds().map_err(Problem::Refused)?;
-        Ok(match self.act {
-            Act::Block | Act::Throttle => {
-                let verb = if self.act == Act::Throttle { Verb::Throttle } else { Verb::Block };
-                Request::Block(BlockRequest {
-                    prefix: what,
-                    ttl_seconds: seconds,
-                    reason,
-                    verb: verb.into(),
-                    ..BlockRequest::default()
-                })
-            }
-            Act::Unblock => Request::Unblock(UnblockRequest { what, reason, ..UnblockRequest::default() }),
-            Act::Allow => {
-                let until = now.0.saturating_add(seconds.saturating_mul(1_000_000));
-                let expires_at = if seconds == 0 { 0 } else { until };
-                Request::AddAllowlist(AllowlistEntry {
-                    prefix: what,
-                    reason,
-                    expires_at,
-                    ..AllowlistEntry::default()
-                })
-            }
-            Act::Disallow => Request::RemoveAllowlist(RemoveAllowlistRequest { prefix: what }),
-            Act::Acknowledge => Request::AcknowledgeAlert(AcknowledgeAlertRequest {
-                id: self.number()?,
-                for_seconds: seconds,
-            }),
-            Act::Resolve => Request::ResolveAlert(ResolveAlertRequest {
-                id: self.number()?,
-                verdict: self.choice.clone(),
-            }),
-            Act::Silence => Request::SilenceAlerts(SilenceAlertsRequest {
-                kind: what,
-                source: self.source.clone(),
-                host: self.host.clone(),
-                for_seconds: seconds,
-                reason,
-            }),
-            Act::Unsilence => Request::EndSilence(EndSilenceRequest { id: self.number()? }),
-            Act::Promote => Request::PromoteRollout(EndRolloutRequest { id: self.number()?, reason }),
-            Act::Revert => Request::RevertRollout(EndRolloutRequest { id: self.number()?, reason }),
-            Act::ResetBreaker => Request::ResetBreaker(ResetBreakerRequest { reason }),
-            Act::RemovePerson => {
-                Request::RemovePerson(RemovePersonRequest { name: what, ..RemovePersonRequest::default() })
-            }
-            Act::SignOutPerson => {
-                Request::EndSessions(EndSessionsRequest { name: what, ..EndSessionsRequest::default() })
-            }
-            Act::AddPerson | Act::LinkPerson | Act::SetRole | Act::DisablePerson | Act::EnablePerson => {
-                Request::SetPerson(self.account_request(what))
-            }
-        })
-    }
-
-    /// Returns the request that adds a person or changes the account.
-    fn account_request(&self, name: String) -> SetPersonRequest {
-        let unchanged = SetPersonRequest { name, ..SetPersonRequest::default() };
-        let role = self.choice.clone();
-        match self.act {
-            Act::AddPerson => SetPersonRequest { add: true, link: true, role, ..unchanged },
-            Act::LinkPerson => SetPersonRequest { link: true, ..unchanged },
-            Act::DisablePerson => SetPersonRequest { disabled: Some(true), ..unchanged },
-            Act::EnablePerson => SetPersonRequest { disabled: Some(false), ..unchanged },
-            _ => SetPersonRequest { role, ..unchanged },
-        }
+        (self.act.action().request)(Input { change: self, what, reason, seconds, now })
     }
 
     /// Returns the change that a request makes, for the undo that the cluster offers. `None`: pages do not have it.
@@ -108,7 +40,7 @@ impl Change {
     }
 
     /// Returns the number of an alert, a silence or a rollout.
-    fn number(&self) -> Result<u64, Problem> {
+    pub(super) fn number(&self) -> Result<u64, Problem> {
         self.what.trim().parse().map_err(|_| Problem::Refused(format!("`{}` is not a number", self.what)))
     }
 }

@@ -1,68 +1,17 @@
 //! What a change is called, and which choices it has.
 
-use super::{Act, Change};
+use super::{Act, Change, action::Choices};
 use crate::{parts::format_length, untrusted::text};
 use maud::{Markup, html};
 use std::time::Duration;
-
-/// The choices of a duration: the value, and the words.
-type Durations = &'static [(&'static str, &'static str)];
-
-const BLOCK_DURATIONS: Durations = &[
-    ("", "as long as the policy says"),
-    ("1h", "1 hour"),
-    ("4h", "4 hours"),
-    ("1d", "1 day"),
-    ("7d", "7 days"),
-    ("30d", "30 days"),
-];
-const ALLOW_DURATIONS: Durations =
-    &[("", "until somebody removes it"), ("1d", "1 day"), ("7d", "7 days"), ("30d", "30 days")];
-const TAKE_DURATIONS: Durations =
-    &[("", "until it is over"), ("1h", "1 hour"), ("4h", "4 hours"), ("1d", "1 day")];
-const SILENCE_DURATIONS: Durations =
-    &[("1h", "1 hour"), ("4h", "4 hours"), ("1d", "1 day"), ("3d", "3 days")];
-
-/// The choices of a verdict and of a role.
-const VERDICTS: &[(&str, &str)] = &[
-    ("real", "a real attack or problem"),
-    ("false-alarm", "a false alarm"),
-    ("harmless", "real, but harmless"),
-];
-const ROLES: &[(&str, &str)] = &[
-    ("admin:viewer", "viewer: sees everything"),
-    ("admin:operator", "operator: also blocks and allows"),
-    ("admin:owner", "owner: also changes the policy and people"),
-];
 
 impl Change {
     /// Returns the change as an instruction, such as "Block 198.51.100.0/24 for 4 hours". `name` is what people call its subject.
     pub(crate) fn title(&self, name: &str) -> Markup {
         let name = if name.is_empty() { self.what.as_str() } else { name };
-        let choice = self.choice.trim_start_matches("admin:").replace('-', " ");
+        let choice = self.choice_in_words();
         html! {
-            @match self.act {
-                Act::Block => { "Block " (text(name)) }
-                Act::Throttle => { "Throttle " (text(name)) }
-                Act::Unblock => { "Unblock " (text(name)) }
-                Act::Allow => { "Never block " (text(name)) }
-                Act::Disallow => { "Let " (text(name)) " be blocked again" }
-                Act::Acknowledge => { "Take care of: " (text(name)) }
-                Act::Resolve => { "Resolve: " (text(name)) }
-                Act::Silence => { "Notify nobody of " (self.silenced()) }
-                Act::Unsilence => { "Notify people again" }
-                Act::Promote => { "Put in force on all hosts: " (text(name)) }
-                Act::Revert => { "Take back: " (text(name)) }
-                Act::ResetBreaker => { "Reset the circuit breaker" }
-                Act::AddPerson => { "Add " (text(name)) }
-                Act::LinkPerson => { "Send " (text(name)) " a new sign-in link" }
-                Act::SetRole if choice.is_empty() => { "Change what " (text(name)) " may do" }
-                Act::SetRole => { "Make " (text(name)) " " (text(&choice)) }
-                Act::DisablePerson => { "Disable the account of " (text(name)) }
-                Act::EnablePerson => { "Enable the account of " (text(name)) " again" }
-                Act::RemovePerson => { "Remove " (text(name)) }
-                Act::SignOutPerson => { "Sign " (text(name)) " out everywhere" }
-            }
+            ((self.act.action().title)(text(name), self))
             @if let Some((_, words)) = self.durations().iter().find(|(value, _)| *value == self.ttl).filter(|(value, _)| !value.is_empty()) {
                 " for " (words)
             } @else if !self.ttl.is_empty() {
@@ -72,16 +21,13 @@ impl Change {
         }
     }
 
-    /// Returns the label of the button that makes the change. That of an alert or a rollout leaves out the long name.
+    /// Returns the label of the button that makes the change.
     pub(crate) fn button(&self, name: &str) -> Markup {
-        let label = match self.act {
-            Act::Acknowledge => "Take care of it",
-            Act::Resolve => "Resolve it",
-            Act::Promote => "Put it in force on all hosts",
-            Act::Revert => "Take it back",
-            _ => return self.title(name),
-        };
-        html! { (label) }
+        self.act.action().form.button.map_or_else(|| self.title(name), |label| html! { (label) })
+    }
+
+    pub(super) fn choice_in_words(&self) -> String {
+        self.choice.trim_start_matches("admin:").replace('-', " ")
     }
 
     /// Returns a duration that is not among the choices, such as what is left of a block.
@@ -92,54 +38,19 @@ impl Change {
         }
     }
 
-    /// Says which alerts a silence hides.
-    fn silenced(&self) -> Markup {
-        html! {
-            @if self.what.is_empty() { "any alert" } @else { "alerts of the kind " (text(&self.what)) }
-            @if !self.host.is_empty() { " on " (text(&self.host)) }
-            @if !self.source.is_empty() { " from " (text(&self.source)) }
-        }
-    }
-
     /// Returns the durations to choose from.
-    pub(crate) fn durations(&self) -> Durations {
-        match self.act {
-            Act::Block | Act::Throttle => BLOCK_DURATIONS,
-            Act::Allow => ALLOW_DURATIONS,
-            Act::Acknowledge => TAKE_DURATIONS,
-            Act::Silence => SILENCE_DURATIONS,
-            _ => &[],
-        }
+    pub(crate) fn durations(&self) -> Choices {
+        self.act.action().form.durations
     }
 
     /// Returns the verdicts or roles to choose from.
-    pub(crate) fn choices(&self) -> &'static [(&'static str, &'static str)] {
-        match self.act {
-            Act::Resolve => VERDICTS,
-            Act::AddPerson | Act::SetRole => ROLES,
-            _ => &[],
-        }
-    }
-
-    /// Returns whether the cluster stores a reason.
-    pub(crate) fn takes_reason(&self) -> bool {
-        matches!(
-            self.act,
-            Act::Block
-                | Act::Throttle
-                | Act::Unblock
-                | Act::Allow
-                | Act::Silence
-                | Act::Promote
-                | Act::Revert
-                | Act::ResetBreaker
-        )
+    pub(crate) fn choices(&self) -> Choices {
+        self.act.action().form.choices
     }
 
     /// Returns what a person has to choose or write before the change can be previewed.
     pub(crate) fn missing(&self) -> Option<&'static str> {
-        let needs_subject = !matches!(self.act, Act::Silence | Act::ResetBreaker);
-        if needs_subject && self.what.trim().is_empty() {
+        if self.act.action().form.needs_subject && self.what.trim().is_empty() {
             return Some("Say what this is about.");
         }
         if !self.choices().is_empty() && self.choice.is_empty() {

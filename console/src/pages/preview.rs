@@ -60,7 +60,7 @@ async fn preview(visitor: &Visitor, change: Change, notice: Option<&str>) -> Res
             p.note { (missing) }
             (options(&change, true))
         };
-        return Ok(page(visitor, place(change.act), "Preview", "", &main).into_response());
+        return Ok(page(visitor, change.act.action().place, "Preview", "", &main).into_response());
     }
     let request: [u8; 16] = rand::random();
     let outcome = Outcome::of(visitor, &change, &request).await?;
@@ -72,7 +72,7 @@ async fn preview(visitor: &Visitor, change: Change, notice: Option<&str>) -> Res
         (options(&change, !outcome.has_effect()))
     };
     let status = if outcome.is_refused() { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
-    Ok((status, page(visitor, place(change.act), "Preview", "", &main)).into_response())
+    Ok((status, page(visitor, change.act.action().place, "Preview", "", &main)).into_response())
 }
 
 /// Returns the form that carries the change out.
@@ -90,7 +90,7 @@ fn confirmation(
     Ok(html! {
         form.fields method="post" action="/ui/preview" {
             (sealed.fields())
-            @if change.takes_reason() {
+            @if change.act.action().form.takes_reason {
                 label for="reason" { "Reason, for those who ask later" }
                 input #reason name="reason" value=(change.reason) maxlength="200";
             }
@@ -183,22 +183,12 @@ fn result(visitor: &Visitor, change: &Change, name: &str, done: &Done, undo: Opt
             a.button.primary href=(back(change)) { "Go on" }
         }
     };
-    page(visitor, place(change.act), "Done", "", &main)
-}
-
-/// Returns the entry of the menu to which a change belongs.
-fn place(act: Act) -> Place {
-    match act {
-        Act::Block | Act::Throttle | Act::Unblock | Act::Allow | Act::Disallow => Place::Decisions,
-        Act::Acknowledge | Act::Resolve | Act::Silence | Act::Unsilence => Place::Alerts,
-        Act::Promote | Act::Revert | Act::ResetBreaker => Place::Hosts,
-        _ => Place::People,
-    }
+    page(visitor, change.act.action().place, "Done", "", &main)
 }
 
 /// Returns the page from which people come to a change.
 fn back(change: &Change) -> String {
-    match place(change.act) {
+    match change.act.action().place {
         Place::Decisions => link("/ui/explain", &[("what", &change.what)]),
         Place::Alerts => "/ui/alerts".to_owned(),
         Place::Hosts => "/ui/hosts".to_owned(),

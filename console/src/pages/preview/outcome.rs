@@ -1,12 +1,7 @@
 //! What a change would do, as the cluster finds out without doing it.
 
-mod alerts;
-mod enforcement;
-mod people;
-mod sources;
-
 use crate::{
-    change::{Act, Change},
+    change::{Act, Change, Trial, Words},
     parts::{Enforcement, Moment, affected_peers, counted, decisions_table},
     problem::Problem,
     session::Visitor,
@@ -23,17 +18,6 @@ pub(super) struct Outcome {
     enforcement: Enforcement,
     /// The change that takes this one back.
     pub(super) undo: Option<Change>,
-}
-
-/// An outcome in the words of this page.
-#[derive(Default)]
-struct Words {
-    /// What people call the subject of the change.
-    name: String,
-    /// What happens, a sentence each.
-    effects: Vec<Markup>,
-    /// What else the person should think of.
-    warnings: Vec<Markup>,
 }
 
 impl Outcome {
@@ -57,18 +41,7 @@ impl Outcome {
         if preview.refused.is_some() || preview.repeated {
             return Ok(Self { preview, ..Self::default() });
         }
-        let words = async {
-            match change.act {
-                Act::Block | Act::Throttle => Ok(sources::block(visitor, change, &preview)),
-                Act::Unblock => Ok(sources::unblock(change, &preview)),
-                Act::Allow | Act::Disallow => Ok(sources::change_allowlist(change, &preview)),
-                Act::Acknowledge | Act::Resolve | Act::Silence | Act::Unsilence => {
-                    alerts::change(visitor, change).await
-                }
-                Act::Promote | Act::Revert | Act::ResetBreaker => enforcement::change(visitor, change).await,
-                _ => people::change(visitor, change).await,
-            }
-        };
+        let words = (change.act.action().preview)(Trial { visitor, change, preview: &preview });
         let (words, agents) = match tokio::try_join!(words, visitor.agents()) {
             // Its subject has disappeared meanwhile.
             Err(Problem::Refused(why)) => return Ok(Self::refused(why)),
