@@ -167,10 +167,11 @@ async fn control_characters_in_names_are_escaped() {
 #[tokio::test]
 async fn an_answer_that_no_leader_confirmed_has_a_warning() {
     let fake = FakeCoordinator::start().await;
+    assert_eq!(run(&[&fake.address], &["blocklist"]).await.2, "");
+    fake.server.add_metadata(netguard_proto::STALE_METADATA, "3");
     let (code, _, err) = run(&[&fake.address], &["allowlist", "list"]).await;
     assert_eq!(code, 0);
     assert!(err.starts_with("no leader confirmed this answer of coordinator 3"), "{err}");
-    assert_eq!(run(&[&fake.address], &["blocklist"]).await.2, "");
 }
 
 #[tokio::test]

@@ -2,6 +2,9 @@
 //! the tests of other crates enable it by the feature `testing`.
 #![allow(clippy::unwrap_used, reason = "a panic is the report of a test")]
 
+#[cfg(feature = "testing")]
+pub mod coordinator;
+
 use crate::identity::Identity;
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateSigningRequestParams, DistinguishedName,

@@ -1,0 +1,198 @@
+//! A coordinator on loopback whose answers a test makes.
+
+use super::Ca;
+use prost::{
+    Message,
+    bytes::{Buf as _, BufMut as _, Bytes},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    convert::Infallible,
+    fmt,
+    net::SocketAddr,
+    sync::{Arc, Mutex, MutexGuard},
+};
+use tokio_stream::StreamExt as _;
+use tonic::{
+    Request, Response, Status, Streaming,
+    body::Body,
+    codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder},
+    codegen::{BoxStream, http},
+    metadata::{MetadataMap, MetadataValue},
+    server::Grpc,
+    transport::{Certificate, Identity, Server, ServerTlsConfig, server::TcpIncoming},
+};
+use tower::service_fn;
+
+/// Returns the messages of an answer for the first message of a request.
+type Handler = Box<dyn FnMut(Bytes) -> Result<Vec<Result<Bytes, Status>>, Status> + Send>;
+
+#[derive(Default)]
+struct State {
+    handlers: BTreeMap<String, Handler>,
+    /// The metadata and the messages of each call that arrived, by its name.
+    calls: BTreeMap<String, Vec<Request<Vec<Bytes>>>>,
+    /// Calls whose stream stays open after its messages.
+    held: BTreeSet<String>,
+    /// The metadata of all answers.
+    metadata: MetadataMap,
+}
+
+/// A coordinator that answers the calls of any service by their names. Calls without an answer are unimplemented.
+pub struct FakeCoordinator {
+    pub address: SocketAddr,
+    state: Arc<Mutex<State>>,
+}
+
+impl fmt::Debug for FakeCoordinator {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("FakeCoordinator").field("address", &self.address).finish_non_exhaustive()
+    }
+}
+
+impl FakeCoordinator {
+    /// Starts it in the current runtime, with mutual TLS if there is an authority.
+    pub fn start(ca: Option<&Ca>) -> Self {
+        let mut server = Server::builder();
+        if let Some(ca) = ca {
+            let own = ca.server();
+            let tls = ServerTlsConfig::new()
+                .identity(Identity::from_pem(own.cert_chain_pem + &ca.pem, own.key_pem))
+                .client_ca_root(Certificate::from_pem(&ca.pem))
+                // A program that enrols has no certificate yet.
+                .client_auth_optional(true);
+            server = server.tls_config(tls).unwrap();
+        }
+        let incoming = TcpIncoming::bind(([127, 0, 0, 1], 0).into()).unwrap().with_nodelay(Some(true));
+        let fake = Self { address: incoming.local_addr().unwrap(), state: Arc::default() };
+        let state = fake.state.clone();
+        let service = service_fn(move |request: http::Request<Body>| {
+            let (state, call) = (state.clone(), request.uri().path().rsplit('/').next().unwrap().to_owned());
+            let handler = service_fn(move |request| respond(state.clone(), call.clone(), request));
+            async move { Ok::<_, Infallible>(Grpc::new(Encoded).streaming(handler, request).await) }
+        });
+        tokio::spawn(server.serve_with_incoming(service, incoming));
+        fake
+    }
+
+    /// Sets the answer to all further calls with this name. `()` stands for any request, and for an empty answer.
+    pub fn answer<Req: Message + Default, Res: Message>(
+        &self,
+        call: &str,
+        mut answer: impl FnMut(Req) -> Result<Res, Status> + Send + 'static,
+    ) {
+        self.stream(call, move |request| Ok(vec![Ok(answer(request)?)]));
+    }
+
+    /// Sets the messages of the stream that answers all further calls with this name.
+    pub fn stream<Req: Message + Default, Res: Message>(
+        &self,
+        call: &str,
+        mut answer: impl FnMut(Req) -> Result<Vec<Result<Res, Status>>, Status> + Send + 'static,
+    ) {
+        let encode = |message: Result<Res, Status>| Ok(message?.encode_to_vec().into());
+        let handler =
+            move |request| Ok(answer(Req::decode(request).unwrap())?.into_iter().map(encode).collect());
+        self.state().handlers.insert(call.to_owned(), Box::new(handler));
+    }
+
+    /// From now on, the streams of this call stay open after their messages.
+    pub fn hold(&self, call: &str) {
+        self.state().held.insert(call.to_owned());
+    }
+
+    /// From now on, all answers have this metadata.
+    pub fn add_metadata(&self, name: &'static str, value: &'static str) {
+        self.state().metadata.insert(name, MetadataValue::from_static(value));
+    }
+
+    /// Returns the number of calls with this name.
+    pub fn calls(&self, call: &str) -> usize {
+        self.state().calls.get(call).map_or(0, Vec::len)
+    }
+
+    /// Returns the names of all calls that arrived.
+    pub fn called(&self) -> Vec<String> {
+        self.state().calls.keys().cloned().collect()
+    }
+
+    /// Returns the messages of all calls with this name.
+    pub fn requests<Req: Message + Default>(&self, call: &str) -> Vec<Req> {
+        let state = self.state();
+        let messages = state.calls.get(call).into_iter().flatten().flat_map(Request::get_ref);
+        messages.map(|message| Req::decode(message.clone()).unwrap()).collect()
+    }
+
+    /// Returns metadata of the last call with this name, or an empty text.
+    pub fn metadata(&self, call: &str, name: &str) -> String {
+        let state = self.state();
+        let last = state.calls.get(call).and_then(|calls| calls.last());
+        // As a header, so that binary metadata is found too, in base64.
+        let value = last.and_then(|request| request.metadata().as_ref().get(name));
+        value.map_or("", |value| value.to_str().unwrap()).to_owned()
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap()
+    }
+}
+
+/// Records a call when all of its messages have arrived, and answers it.
+async fn respond(
+    state: Arc<Mutex<State>>,
+    call: String,
+    request: Request<Streaming<Bytes>>,
+) -> Result<Response<BoxStream<Bytes>>, Status> {
+    let (metadata, extensions, messages) = request.into_parts();
+    let messages: Vec<Bytes> = messages.collect::<Result<_, _>>().await?;
+    let first = messages.first().cloned().unwrap_or_default();
+    let mut state = state.lock().unwrap();
+    state.calls.entry(call.clone()).or_default().push(Request::from_parts(metadata, extensions, messages));
+    let handler = state.handlers.get_mut(&call).ok_or_else(|| Status::unimplemented(""));
+    let answer = handler.and_then(|handler| handler(first)).map_err(|mut refusal| {
+        refusal.metadata_mut().as_mut().extend(state.metadata.clone().into_headers());
+        refusal
+    });
+    let mut stream: BoxStream<Bytes> = Box::pin(tokio_stream::iter(answer?));
+    if state.held.contains(&call) {
+        stream = Box::pin(stream.chain(tokio_stream::pending()));
+    }
+    Ok(Response::from_parts(state.metadata.clone(), stream, Default::default()))
+}
+
+/// The codec that leaves messages encoded.
+struct Encoded;
+
+impl Codec for Encoded {
+    type Encode = Bytes;
+    type Decode = Bytes;
+    type Encoder = Self;
+    type Decoder = Self;
+
+    fn encoder(&mut self) -> Self {
+        Self
+    }
+
+    fn decoder(&mut self) -> Self {
+        Self
+    }
+}
+
+impl Encoder for Encoded {
+    type Item = Bytes;
+    type Error = Status;
+
+    fn encode(&mut self, message: Bytes, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
+        buffer.put(message);
+        Ok(())
+    }
+}
+
+impl Decoder for Encoded {
+    type Item = Bytes;
+    type Error = Status;
+
+    fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
+        Ok(Some(buffer.copy_to_bytes(buffer.remaining())))
+    }
+}
