@@ -4,6 +4,7 @@
 //! prevents this; every call has a time limit.
 
 use crate::{
+    BoxFuture,
     connection::{self, ClientError},
     endpoints::Endpoints,
     enrolment::request_renewal,
@@ -22,7 +23,6 @@ use std::{
     any::Any,
     collections::VecDeque,
     path::PathBuf,
-    pin::Pin,
     sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant, SystemTime},
 };
@@ -49,9 +49,8 @@ pub const CLOCK_TOLERANCE: Duration = Duration::from_secs(3);
 /// A client of `AdminService`.
 pub type Client = AdminServiceClient<InterceptedService<Channel, ReadConsistency>>;
 
-type Boxed<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 type AnyAnswer = Box<dyn Any + Send>;
-type AnyCall<'a> = dyn Fn(Client) -> Boxed<'a, Result<Response<AnyAnswer>, Status>> + Sync + 'a;
+type AnyCall<'a> = dyn Fn(Client) -> BoxFuture<'a, Result<Response<AnyAnswer>, Status>> + Sync + 'a;
 
 /// Marks requests that a coordinator may answer from its own data, even if that is out of date.
 #[derive(Debug, Clone, Copy)]
@@ -305,7 +304,7 @@ impl Cluster {
         retry: Retry,
         call: impl Fn(Client) -> F + Sync,
     ) -> Result<T, Failure> {
-        let erased = |client| -> Boxed<'_, Result<Response<AnyAnswer>, Status>> {
+        let erased = |client| -> BoxFuture<'_, Result<Response<AnyAnswer>, Status>> {
             let answer = call(client);
             Box::pin(async { Ok(answer.await?.map(|answer| Box::new(answer) as AnyAnswer)) })
         };
@@ -319,7 +318,7 @@ impl Cluster {
         time_limit: Duration,
         retry: Retry,
         call: &'a AnyCall<'call>,
-    ) -> Boxed<'a, Result<AnyAnswer, Failure>> {
+    ) -> BoxFuture<'a, Result<AnyAnswer, Failure>> {
         Box::pin(self.call_each(time_limit, retry, call))
     }
 

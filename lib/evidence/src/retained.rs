@@ -6,7 +6,7 @@ use prost::Message as _;
 use std::{collections::VecDeque, time::Duration};
 
 /// How long batches are kept. A take-over never needs older ones, and judges rely on it that none are sent again
-/// (`core/src/judge/dedup.rs`).
+/// (`lib/judge/src/dedup.rs`).
 pub(crate) const MAX_AGE: Duration = Duration::from_secs(300);
 
 /// The last batches in the order of their sequence numbers, acknowledged or not.

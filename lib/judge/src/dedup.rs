@@ -24,7 +24,7 @@ const MAX_RUNS_OF_ALL: usize = 108;
 /// longest is removed. If its evidence is sent again, it counts a second time, except for its distinct ports and
 /// hosts.
 const MAX_SENSORS_PER_SUBJECT: usize = 512;
-/// For how long batches may be sent again. A sensor keeps them for five minutes (`evidence/src/retained.rs`),
+/// For how long batches may be sent again. A sensor keeps them for five minutes (`lib/evidence/src/retained.rs`),
 /// plus half a minute for the transport. After that time, a gap can no longer be filled.
 pub(super) const RETRANSMISSION_TIME: Duration = Duration::from_secs(330);
 /// Value of [`SequenceRun::earlier`] for a run that covers all earlier batches. Also used for longer runs, because no

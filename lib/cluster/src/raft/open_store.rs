@@ -6,6 +6,7 @@ use anyhow::Context as _;
 use std::sync::Arc;
 
 /// The store of a node that is about to start.
+#[expect(missing_debug_implementations, reason = "it holds open files only")]
 pub struct OpenStore {
     pub(super) store: Log,
     pub(super) log: RaftLog,

@@ -50,6 +50,7 @@ pub struct TestNetwork {
 
 impl TestNetwork {
     /// Creates a network without faults. Must be called in a runtime that lasts as long as the test.
+    #[expect(clippy::new_without_default, reason = "it needs a runtime")]
     pub fn new() -> Self {
         Self { faults: watch::Sender::default(), nodes: Arc::default(), runtime: Handle::current() }
     }

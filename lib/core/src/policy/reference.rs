@@ -80,7 +80,7 @@ pub fn policy_schema() -> schemars::Schema {
 const INTRODUCTION: &str = "\
 # Detection
 
-Rendered from the tables in `core/src/policy/table/`: change them there, then run
+Rendered from the tables in `lib/core/src/policy/table/`: change them there, then run
 `NETGUARD_BLESS=1 cargo test -p netguard-core --test reference`.
 
 You can set `threshold`, `window_seconds`, `weight`, `half_life_seconds`, `verb`, `ttl_seconds` and `mode` (`off`, `observe`,

@@ -10,6 +10,7 @@
 
 mod message;
 
+use crate::BoxFuture;
 pub use message::{
     discard_body, read_body, read_counted_body, single_header, streamed_body, text_response, typed_response,
     with_connection_close,
@@ -80,6 +81,8 @@ impl fmt::Debug for TrustedProxies {
 pub type Body = UnsyncBoxBody<Bytes, BoxError>;
 /// The reason why a body ended early.
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+type Handler = Arc<dyn Fn(Request<Incoming>, Peer) -> BoxFuture<'static, Response<Body>> + Send + Sync>;
 
 /// A TCP port that is open and will serve HTTP.
 #[derive(Debug)]
@@ -157,11 +160,21 @@ impl HttpListener {
     }
 
     /// Answers every request with the response of `handler`, until `drain` starts.
-    pub async fn serve<H, F>(self, handler: H, drain: Drain)
+    pub fn serve<H, F>(self, handler: H, drain: Drain) -> BoxFuture<'static, ()>
     where
-        H: Fn(Request<Incoming>, Peer) -> F + Clone + Send + Sync + 'static,
+        H: Fn(Request<Incoming>, Peer) -> F + Send + Sync + 'static,
         F: Future<Output = Response<Body>> + Send + 'static,
     {
+        self.serve_boxed(Arc::new(move |request, peer| Box::pin(handler(request, peer))), drain)
+    }
+
+    /// Is not generic, so that HTTP/1 and HTTP/2 are compiled once, here.
+    #[inline(never)]
+    fn serve_boxed(self, handler: Handler, drain: Drain) -> BoxFuture<'static, ()> {
+        Box::pin(self.accept(handler, drain))
+    }
+
+    async fn accept(self, handler: Handler, drain: Drain) {
         let Self { tcp, tls, limits, both, proxies, stage, dropped } = self;
         let mut connections = Acceptor::new(tcp, limits, stage, dropped.clone());
         loop {
@@ -202,17 +215,13 @@ struct ConnectionHandler {
 
 impl ConnectionHandler {
     /// Serves a connection from its first byte to its last. The error is the reason for the drop counter.
-    async fn serve_connection<H, F>(
+    async fn serve_connection(
         self,
         stream: TcpStream,
         remote: SocketAddr,
         slot: ConnectionSlot,
-        handler: H,
-    ) -> Result<(), &'static str>
-    where
-        H: Fn(Request<Incoming>, Peer) -> F + Clone + Send + Sync + 'static,
-        F: Future<Output = Response<Body>> + Send + 'static,
-    {
+        handler: Handler,
+    ) -> Result<(), &'static str> {
         stream.set_nodelay(true).map_err(|_| "accept_error")?;
         let spoke = tokio::time::timeout(HEAD_TIMEOUT, stream.readable()).await;
         spoke.map_err(|_| "head_timeout")?.map_err(|_| "broken")?;
@@ -247,18 +256,16 @@ impl ConnectionHandler {
         Box::pin(self.serve_http(stream, http2, Peer { remote, cert }, slot, handler)).await
     }
 
-    async fn serve_http<S, H, F>(
+    async fn serve_http<S>(
         self,
         stream: S,
         http2: bool,
         peer: Peer,
         slot: ConnectionSlot,
-        handler: H,
+        handler: Handler,
     ) -> Result<(), &'static str>
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-        H: Fn(Request<Incoming>, Peer) -> F + Clone + Send + Sync + 'static,
-        F: Future<Output = Response<Body>> + Send + 'static,
     {
         let (max_bytes, max_headers) = match &self.proxies {
             Some(TrustedProxies(is_trusted)) if is_trusted(peer.remote.ip()) => {

@@ -175,8 +175,8 @@ impl Disk {
             2 => Loss::From(one),
             3 => Loss::Only(one),
             4 => Loss::AllBut(one),
-            5 | 6 => Loss::Pages(dice.next()),
-            _ => Loss::Sectors(dice.next()),
+            5 | 6 => Loss::Pages(dice.number()),
+            _ => Loss::Sectors(dice.number()),
         }
     }
 

@@ -146,7 +146,7 @@ impl PowerCutTest {
                 self.work.step();
                 self.states.push(self.work.state.clone());
             }
-            let seeds = [dice.next(), dice.next()];
+            let seeds = [dice.number(), dice.number()];
             let [first, second, third] = &mut disks;
             let (trial, operations) = (&*self, operations.as_slice());
             let each = CUTS_IN_A_ROUND / 2;

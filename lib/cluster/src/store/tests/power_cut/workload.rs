@@ -107,6 +107,6 @@ pub(super) fn content(seed: u64) -> Vec<u8> {
     let mut dice = SeededRandom::new(seed);
     let longest = if dice.below(12) == 0 { 60_000 } else { 1_500 };
     let length = 16 + dice.below(longest);
-    let numbers = std::iter::repeat_with(|| dice.next().to_le_bytes());
+    let numbers = std::iter::repeat_with(|| dice.number().to_le_bytes());
     numbers.take(length / 8 + 1).flatten().take(length).collect()
 }
