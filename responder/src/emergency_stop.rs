@@ -143,7 +143,13 @@ impl EmergencyStop {
     /// Cleans all firewalls except nftables, one after the other, since they share the kernel's lock.
     async fn clean_other_firewalls(&self, done: &mut StopResult) {
         for mut firewall in Firewall::all_except_nftables(&self.data_dir) {
-            match firewall.flush().await {
+            let mut flushed = firewall.flush().await;
+            // A running responder sees the mark and removes its rules too. `iptables-save` fails if a set disappears
+            // while it lists them.
+            if flushed.as_ref().is_err_and(|error| !is_not_installed(error)) {
+                flushed = firewall.flush().await;
+            }
+            match flushed {
                 Ok(()) => done.cleaned_firewalls.push(firewall.name()),
                 Err(error) if is_not_installed(&error) => {}
                 // Several firewalls may report the same sets.
