@@ -1,5 +1,5 @@
 //! Turns packet headers into flows: bidirectional five-tuples with TCP state. Emits an event for everything that may
-//! be evidence, and a summary in Zeek's terms ([`ConnState`], [`History`]) when a flow ends.
+//! be evidence, and a summary in Zeek's terms (`ConnState`, [`History`]) when a flow ends.
 //!
 //! Invariants: time is taken from the packets and never goes back. A handshake counts only if the sequence numbers of
 //! both directions are right, and never in a flow that was picked up in its middle. Half-open and one-way flows have

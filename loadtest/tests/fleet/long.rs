@@ -1,5 +1,10 @@
 //! The tests of `make test-long`: they take long, or need programs that Debian does not have.
 
+mod canary;
 mod console_lab;
+mod relay_lab;
+mod responders;
+mod schedules;
 mod shop;
+mod simulate;
 mod traces;

@@ -1,6 +1,5 @@
 //! Tests of real programs, most of them on hosts in network namespaces.
 
-mod canary;
 mod clocks;
 mod commands;
 mod connections;
@@ -21,9 +20,5 @@ mod missing_resources;
 mod privileges;
 mod real_tools;
 mod recovery;
-mod relay_lab;
-mod responders;
-mod schedules;
 mod sensors;
-mod simulate;
 mod world;

@@ -1,5 +1,7 @@
 //! `cargo test -p CRATE` reuses what `cargo test --workspace` has compiled: see lib/features.
 
+#![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
+
 use super::crate_dependencies::metadata;
 use std::{collections::BTreeSet, process::Command};
 
@@ -7,6 +9,8 @@ use std::{collections::BTreeSet, process::Command};
 fn libraries(selection: &str) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
         .args(["tree", "--locked", "--offline", "--prefix=none", "--format={p} with {f}", selection])
+        // With a target, the libraries of build scripts are listed apart from those of the programs.
+        .arg("--target=x86_64-unknown-linux-gnu")
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .output()
         .unwrap();

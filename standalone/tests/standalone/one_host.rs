@@ -121,7 +121,9 @@ fn make_run_finds_the_interface_prints_a_link_and_shows_a_scan() -> anyhow::Resu
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(in_world(async |world| {
         let (host, attacker) = (&world.hosts[0], &world.attackers[0]);
-        let _service = host.within(|| TcpListener::bind(("0.0.0.0", 80)))??;
+        let _services: Vec<TcpListener> = host.within(|| {
+            OPEN.iter().map(|port| TcpListener::bind(("0.0.0.0", *port))).collect::<Result<_, _>>()
+        })??;
         // The program of this test stands in for the one that `make run` builds.
         let program = env!("CARGO_BIN_EXE_netguard");
         let programs = format!("DEMO_PROGRAMS={}", program.trim_end_matches("/netguard"));

@@ -82,7 +82,7 @@ facts! {
     /// For a monitored host: fragments after the first one of datagrams that were never completed.
     HostLaterFragment = "host_part",
     /// For an address of the link: claims by another MAC address than that of its owner, see
-    /// [`super::Accumulator::observe_arp`].
+    /// `Accumulator::observe_arp`.
     HostClaim = "host_claim",
     /// IP protocols that failed, each counted once, except those with ports and ICMP.
     ProtocolProbe = "protocol_probe",

@@ -30,7 +30,7 @@ use std::net::{IpAddr, SocketAddr};
 const MIN_PEERS_OF_MONITOR: usize = 3;
 
 /// Number of other hosts that call a service from which on it counts as common. With this host they are three, as
-/// in the judge's check for the whole fleet (`lib/core/src/judge/prevalence.rs`).
+/// in the judge's check for the whole fleet (`lib/judge/src/prevalence.rs`).
 const MIN_OTHER_CALLERS: usize = 2;
 
 /// Slots for the last call of each host, by the hash of its address. Few are enough, since a call that leads to a

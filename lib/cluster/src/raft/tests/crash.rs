@@ -68,7 +68,7 @@ async fn child_that_stops() {
 /// Runs a process until it stops at this step, and kills it there. Returns the number of acknowledged blocks.
 fn crash(kind: StoreKind, during: &str, step: &str, dir: &Path) -> u16 {
     let mut child = Command::new(env::current_exe().unwrap())
-        .args(["cluster::raft::tests::crash::child_that_stops", "--exact", "--ignored", "--nocapture"])
+        .args(["raft::tests::crash::child_that_stops", "--exact", "--ignored", "--nocapture"])
         .env(DIR, dir)
         .env(KIND, kind.to_string())
         .env(ACTIVITY, during)

@@ -76,7 +76,7 @@ fn a_full_disk_stops_the_node_and_space_lets_it_start_again() {
         let disk = tempfile::tempdir().unwrap();
         let run = "mount -t tmpfs -o size=16m netguard-test \"$NETGUARD_TEST_SMALL_DISK\" || exit 77
             for step in child_that_fills_the_disk child_that_starts_with_free_space; do
-                \"$0\" cluster::raft::tests::full_disk::$step --exact --ignored --nocapture || exit 1
+                \"$0\" raft::tests::full_disk::$step --exact --ignored --nocapture || exit 1
             done";
         let output = process::Command::new("unshare")
             .args(["--mount", "sh", "-c", run])

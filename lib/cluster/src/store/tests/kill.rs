@@ -35,7 +35,7 @@ async fn child_that_appends() {
 
 fn append(kind: StoreKind, dir: &std::path::Path) -> Child {
     Command::new(env::current_exe().unwrap())
-        .args(["cluster::store::tests::kill::child_that_appends", "--exact", "--ignored", "--nocapture"])
+        .args(["store::tests::kill::child_that_appends", "--exact", "--ignored", "--nocapture"])
         .env(DIR, dir)
         .env(KIND, kind.to_string())
         .stdout(Stdio::piped())

@@ -175,12 +175,7 @@ impl PowerCutTest {
     fn record(&self, recorder: &Recorder, dir: &Path, first: usize, last: usize) -> Vec<Operation> {
         let mut child = Command::new(env::current_exe().unwrap());
         child
-            .args([
-                "cluster::store::tests::power_cut::child_that_works",
-                "--exact",
-                "--ignored",
-                "--nocapture",
-            ])
+            .args(["store::tests::power_cut::child_that_works", "--exact", "--ignored", "--nocapture"])
             .env(DIR, dir)
             .env(KIND, self.kind.to_string())
             .env(STEPS, format!("{} {first} {last}", self.seed));

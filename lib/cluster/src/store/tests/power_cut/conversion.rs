@@ -64,11 +64,7 @@ async fn a_power_cut_during_a_conversion_leaves_a_complete_log() {
         let mut disk = Disk::read(&base);
         let mut child = Command::new(env::current_exe().unwrap());
         child
-            .args([
-                "cluster::store::tests::power_cut::conversion::child_that_converts",
-                "--exact",
-                "--ignored",
-            ])
+            .args(["store::tests::power_cut::conversion::child_that_converts", "--exact", "--ignored"])
             .env(DIR, &base)
             .env(KIND, to.to_string());
         let operations = Recorder::build(place.path()).record(&base, &mut child);

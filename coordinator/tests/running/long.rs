@@ -1,0 +1,4 @@
+//! The tests of `make test-long`, each of which takes about a minute or more.
+
+mod long_allowlist;
+mod rotation;

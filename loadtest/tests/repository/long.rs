@@ -1,0 +1,3 @@
+//! The tests of `make test-long`, each of which takes about a minute or more.
+
+mod generated_traffic;
