@@ -33,6 +33,8 @@ use std::{
 };
 use tokio_stream::StreamExt as _;
 
+pub(crate) const DATA_DIR: &str = "/var/lib/netguard/standalone";
+pub(crate) const DEFAULT_AGENTS: &str = "127.0.0.1:7443";
 /// Name of the cluster, which has only this host.
 const CLUSTER: &str = "standalone";
 /// The id of this host's sensor and responder.
@@ -254,12 +256,12 @@ impl Running {
     /// since nothing can be decided any more. The service manager starts it again.
     pub(crate) async fn print_events(self, interfaces: &str, link: Option<String>) -> anyhow::Result<()> {
         let program = std::env::current_exe().unwrap_or_else(|_| "netguard".into());
-        let admin = format!(
-            "{} admin --server {} --identity {}",
-            program.display(),
-            self.coordinator.agents,
-            self.admin_dir.display()
-        );
+        let (server, identity) = (self.coordinator.agents.to_string(), self.admin_dir.display());
+        let mut admin = format!("{} admin", program.display());
+        // The command finds the default places by itself.
+        if server != DEFAULT_AGENTS || self.admin_dir.parent() != Some(Path::new(DATA_DIR)) {
+            admin = format!("{admin} --server {server} --identity {identity}");
+        }
         let mode = if self.enforces {
             "enforces its decisions"
         } else {

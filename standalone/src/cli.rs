@@ -1,7 +1,7 @@
 //! The command line of `netguard`.
 
 use crate::{
-    app::{self, Options},
+    app::{self, DATA_DIR, DEFAULT_AGENTS, Options},
     config::{ConsoleOptions, DEFAULT_FILE, StandaloneConfig},
     pages::{self, PagesArgs},
     privileges, sign_in,
@@ -24,7 +24,6 @@ use netguard_sensor::{capture::InterfaceSelection, config::SensorConfig};
 use std::{ffi::OsString, net::SocketAddr, path::PathBuf, process::ExitCode};
 use tokio::runtime::Builder;
 
-const DATA_DIR: &str = "/var/lib/netguard/standalone";
 /// The default log filter. Decisions are printed anyway, so the log contains only problems.
 const DEFAULT_LOG: &str = "warn,openraft=error";
 const OTHER_PROGRAMS: &str = "The commands of the other programs work too: `netguard admin status` is `netguard-admin status`, \
@@ -70,7 +69,7 @@ struct Run {
     #[arg(long, env = "NETGUARD_DATA_DIR")]
     data_dir: Option<PathBuf>,
     /// Address on which netguard-admin can connect
-    #[arg(long, default_value = "127.0.0.1:7443", value_name = "ADDR:PORT")]
+    #[arg(long, default_value = DEFAULT_AGENTS, value_name = "ADDR:PORT")]
     listen_agents: SocketAddr,
     /// Address for other coordinators, which is not used on a single host
     #[arg(long, default_value = "127.0.0.1:7444", value_name = "ADDR:PORT")]
