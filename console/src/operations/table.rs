@@ -11,7 +11,7 @@ use http::Method;
 use netguard_core::identity::Role;
 use netguard_proto::methods::{Access, named};
 
-/// Returns the lowest role of a person for whom a console may make a call.
+/// Returns the lowest role that a person needs for a call through a console.
 fn lowest_role(access: Access) -> Role {
     let mut below_owner = [Role::AdminViewer, Role::AdminOperator].into_iter();
     below_owner.find(|role| access.includes_person(*role)).unwrap_or(Role::AdminOwner)
