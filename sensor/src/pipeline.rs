@@ -382,6 +382,7 @@ impl Pipeline {
                 .finish(&mut |transaction| detectors.on_forwarded_transaction(&transaction, evidence));
         }
         self.table.finish(&mut self.collector);
+        self.collector.evidence.end_waiting(Timestamp::MAX_SANE);
         let now = self.table.now();
         self.collector.flush(now)
     }
@@ -439,6 +440,11 @@ impl Pipeline {
     #[must_use]
     pub fn next_deadline(&self) -> Option<Timestamp> {
         let baselines = self.collector.baselines.as_ref().and_then(Baselines::window_end);
-        self.table.next_deadline().into_iter().chain(baselines).min()
+        self.table
+            .next_deadline()
+            .into_iter()
+            .chain(baselines)
+            .chain(self.collector.evidence.next_deadline())
+            .min()
     }
 }

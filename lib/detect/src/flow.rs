@@ -16,6 +16,7 @@ mod key;
 mod limits;
 mod lookup;
 mod observation;
+mod opening;
 mod ssh_attempts;
 mod table;
 mod turns;
@@ -29,6 +30,7 @@ pub use observation::{
     ApplicationActivity, FlowEndReason, FlowEvent, FlowStart, FlowState, FlowSummary, IcmpErrors,
     LoginCounts, Observation, Resumption, Session, Sink, Traffic,
 };
+pub use opening::Opening;
 pub use ssh_attempts::SshAttempts;
 pub use table::FlowTable;
 pub(crate) use table::UNANSWERED_BATCH;

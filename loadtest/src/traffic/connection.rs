@@ -206,6 +206,19 @@ impl Connection {
         self.send_segment(traffic, side, RST | ACK, &[]);
     }
 
+    /// Ends the connection by a FIN or RST of either side. The client may also ignore the server's FIN.
+    pub(crate) fn end_in_any_way(mut self, traffic: &mut Traffic) {
+        let side = if traffic.one_in(2) { Side::Client } else { Side::Server };
+        match traffic.dice.below(3) {
+            0 => self.close(traffic, side),
+            1 => self.reset(traffic, side),
+            _ => {
+                self.send_segment(traffic, Side::Server, FIN | ACK, &[]);
+                self.send_segment(traffic, Side::Client, ACK, &[]);
+            }
+        }
+    }
+
     /// Sends a segment from a new address of the client, as if the connection still existed. The server
     /// refuses it, because it does not know this address.
     pub(crate) fn send_from_new_address(&mut self, traffic: &mut Traffic, client: Endpoint, flags: u8) {

@@ -89,6 +89,25 @@ impl SshSession {
     }
 }
 
+/// The steps of a session, each with the bytes of some requests and of their answers.
+pub(crate) type Steps = &'static [&'static [(usize, usize)]];
+
+/// The negotiation and the TLS handshake of RDP and of SQL Server, and a login to PostgreSQL up to the proof of the password.
+pub(crate) const RDP_HANDSHAKE: [(usize, usize); 3] = [(47, 19), (121, 859), (326, 59)];
+pub(crate) const SQL_SERVER_HANDSHAKE: [(usize, usize); 3] = [(94, 43), (180, 900), (174, 59)];
+pub(crate) const POSTGRESQL_SCRAM: [(usize, usize); 2] = [(58, 24), (55, 93)];
+
+/// Runs a session of which only the sizes can be seen.
+pub(crate) fn run_steps(traffic: &mut Traffic, from: IpAddr, to: Endpoint, steps: Steps) {
+    let client = traffic.client_endpoint(from);
+    let mut connection = Connection::open(traffic, client, to);
+    for (request, answer) in steps.iter().copied().flatten() {
+        connection.send_noise(traffic, Side::Client, *request);
+        connection.send_noise(traffic, Side::Server, *answer);
+    }
+    connection.end_in_any_way(traffic);
+}
+
 /// MySQL's greeting and one login. If the password is correct, a query follows, otherwise error 1045 and the
 /// end.
 pub(crate) fn mysql_login(traffic: &mut Traffic, mut connection: Connection, is_accepted: bool) {

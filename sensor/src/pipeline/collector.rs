@@ -93,7 +93,12 @@ impl Sink for Collector {
                     FlowEvent::Ended(Session { activity: with_application(session.activity), ..session })
                 }
                 FlowEvent::Ongoing(pattern, activity) => {
-                    FlowEvent::Ongoing(pattern, with_application(activity))
+                    let is_request_incomplete =
+                        activity.flow.and_then(|flow| applications.is_request_incomplete(flow));
+                    FlowEvent::Ongoing(
+                        pattern,
+                        ApplicationActivity { is_request_incomplete, ..with_application(activity) },
+                    )
                 }
                 _ => return self.evidence.observe(observation),
             };

@@ -34,8 +34,8 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
              which all clients together send less than ten times the usual number of requests."
         }
         Kind::SlowHttp => {
-            "Over HTTPS, slow clients are distinguished from idle ones only by their number, and only on \
-             the usual ports."
+            "Connections in which nothing is sent. Over HTTPS, half a request looks like a long poll: it counts \
+             only on the usual ports, and after a short late piece or three of any size."
         }
         Kind::DhcpFlood => {
             "Network segments without a sensor. Switches with DHCP snooping stop such floods before they \
@@ -52,7 +52,8 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
              an hour, or whose source has as many successful connections. Sources that know which hosts \
              answer, since their connections do not fail: see `service_probe`. Bare ACKs without an answer \
              look like the end of older connections unless many hosts get them from one port, and are \
-             reported a minute later. Sweeps over UDP where a sensor sees only one direction."
+             reported a minute later. Sweeps over UDP where a sensor sees only one direction. Outgoing \
+             sweeps of the Internet on the ports of peer-to-peer programs, or on another user port for each host."
         }
         Kind::HostSweep => {
             "Networks where every address answers, or where a router answers for the missing ones. Where a \
@@ -69,7 +70,9 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
         Kind::BruteForce => {
             "Encrypted logins are recognised by the size of their sessions. Where refused and accepted \
              logins have the same size (POP3, LDAP, SMTP over TLS), only the service's own log shows the \
-             difference. Databases with less than six guesses a minute. One guess an hour from each of many \
+             difference. That also holds for MySQL and PostgreSQL over TLS, and for SSH passwords of the size \
+             of a key if the server refuses them without delay. Logins to SIP and MQTT. Databases with less \
+             than six guesses a minute. One guess an hour from each of many \
              addresses."
         }
         Kind::PasswordSpray => "User names are known only from unencrypted logins.",

@@ -161,6 +161,14 @@ impl Dissection {
         own.stream.skip_unwanted(tcp.sequence, tcp.payload_length)
     }
 
+    /// Whether the initiator has sent only a part of an HTTP request; `None` if that is not known.
+    pub(super) fn is_request_incomplete(&self) -> Option<bool> {
+        let Parser::Http(parser) = &self.parser else { return None };
+        let Direction { stream, pending } = &self.client;
+        let is_within = parser.is_within_request().filter(|_| !stream.has_out_of_order())?;
+        Some(is_within || !pending.bytes.is_empty() || stream.is_skipping())
+    }
+
     /// Returns whether an acknowledgement alone can have an effect.
     pub(super) fn has_missing_segments(&self) -> bool {
         self.client.stream.has_out_of_order() || self.server.stream.has_out_of_order()

@@ -233,6 +233,11 @@ impl HttpParser {
         }
     }
 
+    /// Whether the parser is in the middle of a request; `None` if it has lost the framing.
+    pub(super) fn is_within_request(&self) -> Option<bool> {
+        (self.requests.state != State::Unsynchronised).then_some(self.requests.state != State::Start)
+    }
+
     /// Adds the parsed request to those that wait for a response.
     fn queue_request(&mut self) {
         let mut http = std::mem::take(&mut self.requests.head).http;

@@ -77,6 +77,11 @@ impl Stream {
         self.skip == u64::MAX
     }
 
+    /// Whether bytes that no parser needs are still to come.
+    pub(super) fn is_skipping(&self) -> bool {
+        self.skip > 0 && !self.is_ignored()
+    }
+
     pub(super) fn has_out_of_order(&self) -> bool {
         !self.out_of_order.is_empty()
     }

@@ -131,6 +131,13 @@ impl ApplicationTracker {
         self.record(flow).map(|known| &known.application)
     }
 
+    /// Whether the initiator has sent only a part of an HTTP request; `None` if that is not known.
+    #[must_use]
+    pub fn is_request_incomplete(&self, flow: FlowId) -> Option<bool> {
+        let ReadingState::Dissected(slot) = self.record(flow)?.reading else { return None };
+        self.dissections.get(slot)?.is_request_incomplete()
+    }
+
     /// Prefetches the state of a flow by its slot in the flow table.
     #[inline]
     pub fn prefetch(&self, flow: Slot) {

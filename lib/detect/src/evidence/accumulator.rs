@@ -2,11 +2,7 @@
 
 use super::{
     Distinct, EvidenceCounts, EvidenceLimits, EvidenceRecord, Fact, LoggedLogins, LoginShape,
-    MonitoredNetworks,
-    arp_claims::ArpClaims,
-    known_clients::KnownClients,
-    login::{includes_password, login_port, refused_logins},
-    monitored::MonitoredIndex,
+    MonitoredNetworks, arp_claims::ArpClaims, known_clients::KnownClients, monitored::MonitoredIndex,
 };
 use crate::{
     flow::{FlowEvent, FlowStart, Observation, Session},
@@ -32,7 +28,10 @@ mod multicast_queries;
 mod pending;
 mod portless;
 mod protocols;
+mod remote_hosts;
 mod services;
+mod sessions;
+mod spare_connections;
 mod standalone;
 mod web_load;
 
@@ -43,7 +42,9 @@ use lone_acks::LoneAcks;
 use multicast_queries::MulticastQueries;
 use pending::{Failure, RecordPool, ReportCandidate, SourceState, priority, recycle, stamped};
 use portless::PortlessFlows;
+use remote_hosts::RemoteHosts;
 use services::{ConnectionStep, ServiceKey, Services};
+use spare_connections::SpareConnections;
 pub use standalone::RuleMatch;
 use web_load::WebLoad;
 
@@ -86,6 +87,8 @@ pub struct Accumulator {
     sources: LaneTable<u128, SourceState, 2>,
     /// Working clients that are not among the sources.
     known_clients: KnownClients,
+    spare_connections: SpareConnections,
+    remote_hosts: RemoteHosts,
     services: Services,
     hosts: Hosts,
     portless: PortlessFlows,
@@ -116,6 +119,8 @@ impl Accumulator {
             limits,
             sources: LaneTable::new(seed),
             known_clients: KnownClients::new(seed),
+            spare_connections: SpareConnections::new(seed),
+            remote_hosts: RemoteHosts::new(seed),
             services: Services::new(seed),
             hosts: Hosts::new(seed),
             portless: PortlessFlows::new(seed),
@@ -204,8 +209,9 @@ impl Accumulator {
             FlowEvent::Syn | FlowEvent::UdpAttempt => {
                 self.observe_start(&FlowStart::from_observation(observation))
             }
-            FlowEvent::SynAck => self.observe_service(flow, ConnectionStep::SynAck, *at, *bytes),
-            FlowEvent::OneSided => self.observe_service(flow, ConnectionStep::OneSided, *at, *bytes),
+            FlowEvent::SynAck => self.observe_accepted(observation, ConnectionStep::SynAck),
+            FlowEvent::OneSided => self.observe_accepted(observation, ConnectionStep::OneSided),
+            FlowEvent::InUse if self.is_evidence(flow) => self.spare_connections.add_used(flow.source),
             FlowEvent::Handshake => {
                 self.sample_handshake(observation);
                 self.observe_service(flow, ConnectionStep::Handshake, *at, *bytes);
@@ -234,7 +240,7 @@ impl Accumulator {
             }
             FlowEvent::UnsolicitedRetracted => self.credit_connection(flow.source),
             // Regular connections of monitored hosts are handled in `outbound`.
-            FlowEvent::Resumed(_) => {}
+            FlowEvent::Resumed(_) | FlowEvent::InUse => {}
             FlowEvent::StraySegment => self.observe_host_packet(observation, PacketKind::StraySegment),
             FlowEvent::HalfOpen => self.record_failure(observation, Fact::HalfOpen),
             FlowEvent::Refused => {
@@ -260,11 +266,14 @@ impl Accumulator {
                 self.observe_host_packet(observation, PacketKind::StraySegment);
                 self.record_failure(observation, Fact::StealthProbe);
             }
-            FlowEvent::Ongoing(pattern, activity) => {
-                self.observe_pattern(observation, pattern, activity.service)
-            }
+            FlowEvent::Ongoing(pattern, activity) => self.observe_pattern(observation, pattern, activity),
             FlowEvent::Ended(session) => self.record_session(observation, &session),
         }
+    }
+
+    fn observe_accepted(&mut self, observation: &Observation, step: ConnectionStep) {
+        self.remote_hosts.on_answer(&observation.flow);
+        self.observe_service(&observation.flow, step, observation.at, observation.bytes);
     }
 
     fn is_evidence(&self, flow: &FiveTuple) -> bool {
@@ -308,9 +317,15 @@ impl Accumulator {
             || !matches!(flow.protocol, Protocol::TCP | Protocol::UDP)
             || is_traceroute(&flow)
             || is_stream(observation, fact)
+            || self.is_excused_by_remote_host(observation, fact)
         {
             return;
         }
+        self.count_failure(observation, fact);
+    }
+
+    fn count_failure(&mut self, observation: &Observation, fact: Fact) {
+        let flow = observation.flow;
         let repeated = self.sources.find(&address_to_number(flow.source)).is_some();
         let start = self.window_start;
         let retention = self.limits.retention;
@@ -321,94 +336,6 @@ impl Accumulator {
         source.record_failure(Failure::new(observation, fact), working_sessions, start, &mut self.pool);
         let failed_ports = source.failed_ports.add(flow.destination_port);
         if failed_ports.is_some_and(|count| HOT_FAILED_PORTS.contains(&count)) {
-            self.make_hot(flow.source);
-        }
-    }
-
-    fn record_session(&mut self, observation: &Observation, session: &Session) {
-        let flow = observation.flow;
-        if !self.is_evidence(&flow) {
-            return;
-        }
-        self.record_exchanges_of(observation, session);
-        let login = login_port(flow.destination_port, session);
-        let refused = refused_logins(flow.destination_port, session);
-        let refused_logins = match &self.logged_logins {
-            Some(logged) if refused > 0 => logged.count_session(&flow, refused),
-            _ => refused,
-        };
-        if refused > 0 && refused_logins == 0 {
-            // The log of the service has shown them. The session is no working one either.
-            return;
-        }
-        let short = refused_logins > 0;
-        let empty = session.source_closed_first
-            && session.source_bytes == 0
-            && session.service_bytes <= MAX_BANNER_BYTES;
-        let known = self.sources.find(&address_to_number(flow.source)).is_some();
-        // Only suspicious sessions make a source known. For known sources everything is counted.
-        if !known && !short && !empty {
-            if session.source_bytes > 0 && session.service_bytes > 0 {
-                self.known_clients.add(flow.source, 1, observation.at);
-            }
-            return;
-        }
-        let start = self.window_start;
-        let retention = self.limits.retention;
-        let slot = self.source_slot(flow.source, true, observation.at);
-        let Some(source) = self.sources.get_mut(slot) else { return };
-        source.forget_if_old(observation.at, retention);
-        let mut hot = short;
-        let mut proof = if short { Proof::Handshake } else { Proof::None };
-        if empty {
-            let endpoint = (flow.destination, flow.destination_port);
-            if source.opened_endpoints.len() < PROVING_ENDPOINTS
-                && !source.opened_endpoints.contains(&endpoint)
-            {
-                source.opened_endpoints.push(endpoint);
-                hot |= source.opened_endpoints.len() == PROVING_ENDPOINTS;
-            }
-            if source.opened_endpoints.len() >= PROVING_ENDPOINTS || source.is_flooding(observation.at) {
-                proof = Proof::Handshake;
-            }
-        }
-        let record = source.record(observation, start, &mut self.pool);
-        if !known {
-            record.counters.add(Fact::Attempt, 1);
-            record.counters.add(Fact::Handshake, 1);
-        }
-        record.proof = record.proof.max(proof);
-        if session.reset {
-            record.counters.add(Fact::Reset, 1);
-        }
-        if empty {
-            record.counters.add(Fact::EmptySession, 1);
-            record.touched.insert_endpoint(flow.destination, flow.destination_port);
-        } else if session.source_bytes > 0 && session.service_bytes > 0 {
-            record.counters.add(Fact::PayloadSession, 1);
-        }
-        if short || empty {
-            record.counters.add(Fact::Packet, observation.packets);
-            record.counters.add(Fact::Byte, observation.bytes);
-        }
-        if refused_logins > 0 && includes_password(session) {
-            record.objects_mut(Fact::RefusedLogin).insert_endpoint(flow.destination, flow.destination_port);
-            record.counters.add(Fact::RefusedLogin, refused_logins);
-        }
-        if let Some(port) = login {
-            let long = !short && session.source_bytes > 0 && session.service_bytes > 0;
-            record.add_shape(LoginShape {
-                port,
-                sessions: refused_logins.max(1),
-                short_sessions: refused_logins,
-                long_sessions: u64::from(long),
-            });
-        }
-        if short || empty {
-            source.is_reportable = true;
-            source.add_sample(&flow);
-        }
-        if hot {
             self.make_hot(flow.source);
         }
     }

@@ -5,11 +5,13 @@
 //! logs are better evidence.
 //!
 //! Where the payload itself was parsed, the logins found there count instead of the shape, on any port and for any
-//! service. SSH is judged by its shape on any port.
+//! service. SSH and RDP are judged by their shapes on any port.
+
+mod answers;
 
 use crate::{
     application::ApplicationProtocol,
-    flow::{LoginCounts, Session},
+    flow::{LoginCounts, Opening, Session, SshAttempts},
 };
 use std::time::Duration;
 
@@ -29,12 +31,12 @@ struct LoginService {
 }
 
 /// What distinguishes a refused login from a successful one, besides the sizes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy)]
 enum RefusalCriterion {
     /// The sizes of the answers, see [`crate::flow::SshAttempts`].
     Ssh,
-    /// The service closes the connection after a refusal; a client that was let in closes it first.
-    ServiceCloses,
+    /// The sizes of the answers, see [`answers`].
+    Answers(fn(&Opening, usize) -> bool),
     /// Nothing else.
     SizesOnly,
 }
@@ -59,7 +61,17 @@ const fn service(
     }
 }
 
+/// A service whose answers show a refusal, whatever the source sends and however long it stays.
+const fn by_answers(
+    port: u16,
+    max_service_bytes: u64,
+    is_refused: fn(&Opening, usize) -> bool,
+) -> LoginService {
+    service(port, (1, u64::MAX), max_service_bytes, u32::MAX, u64::MAX, RefusalCriterion::Answers(is_refused))
+}
+
 const SSH_PORT: u16 = 22;
+const RDP_PORT: u16 = 3389;
 
 const LOGIN_SERVICES: &[LoginService] = &[
     // FTP: a banner, then USER and PASS with a three-digit answer each (RFC 959), four times, and QUIT. A session
@@ -75,22 +87,21 @@ const LOGIN_SERVICES: &[LoginService] = &[
     // IMAP: greeting, capabilities, up to three times NO, LOGOUT. The answer to a SELECT alone is 300 bytes longer.
     // `a001 LOGOUT` alone is no login.
     service(143, (18, 300), 700, 6, 60, RefusalCriterion::SizesOnly),
-    // SQL Server: prelogin and login, both inside TLS, then an error, and the server closes.
-    service(1433, (1, 2_000), 3_000, 8, 30, RefusalCriterion::ServiceCloses),
-    // MySQL: greeting, one login, perhaps one more exchange of the authentication plugin, error 1045, and the server
-    // closes.
-    service(3306, (1, 600), 600, 4, 30, RefusalCriterion::ServiceCloses),
-    // RDP: negotiation, TLS, CredSSP and a refusal. A desktop session is far longer.
-    service(3389, (1, 4_000), 5_000, 12, 60, RefusalCriterion::ServiceCloses),
-    // PostgreSQL: perhaps "no TLS", start-up, SCRAM in two exchanges, FATAL, and the server closes.
-    service(5432, (1, 500), 500, 5, 30, RefusalCriterion::ServiceCloses),
+    by_answers(1433, 6_000, answers::is_refused_by_sql_server),
+    by_answers(3306, 600, answers::is_refused_by_mysql),
+    by_answers(RDP_PORT, 8_000, answers::is_refused_by_rdp),
+    by_answers(5432, 500, answers::is_refused_by_postgresql),
     // VNC: version, type, challenge, result (RFC 6143 section 7.1). A desktop session is far longer, and a check that
     // only sends its version is shorter.
     service(5900, (28, 80), 200, 4, 60, RefusalCriterion::SizesOnly),
 ];
 
 fn login_service(port: u16, session: &Session) -> Option<&'static LoginService> {
-    let port = if session.activity.service == Some(ApplicationProtocol::Ssh) { SSH_PORT } else { port };
+    let port = match session.activity.service {
+        Some(ApplicationProtocol::Ssh) => SSH_PORT,
+        Some(ApplicationProtocol::Rdp) => RDP_PORT,
+        _ => port,
+    };
     LOGIN_SERVICES.iter().find(|service| service.port == port)
 }
 
@@ -113,12 +124,6 @@ pub(super) fn refused_logins(port: u16, session: &Session) -> u64 {
     }
 }
 
-/// Whether a refused login included a password. Refused keys do not count, because clients offer all their keys to
-/// every host.
-pub(super) fn includes_password(session: &Session) -> bool {
-    session.ssh_attempts.refusals == 0 || session.ssh_attempts.refused_passwords > 0
-}
-
 /// Passwords that a person may mistype in one session; each further one counts like another session. OpenSSH asks
 /// three times. This way a tool that tries many passwords in each session is detected as fast as one that opens many
 /// sessions.
@@ -137,26 +142,25 @@ impl LoginService {
             && session.service_bytes <= self.max_service_bytes
             && session.source_segments <= self.max_source_segments
             && session.duration <= self.max_duration;
-        let refused = match self.criterion {
-            RefusalCriterion::SizesOnly => true,
-            RefusalCriterion::ServiceCloses => !session.source_closed_first,
-            // A client that only reads the host keys was refused nothing.
-            RefusalCriterion::Ssh => {
-                !session.ssh_attempts.succeeded && (1..=MAX_ATTEMPTS).contains(&session.ssh_attempts.refusals)
+        let SshAttempts { refusals, refused_passwords, succeeded } = session.ssh_attempts;
+        match self.criterion {
+            _ if !within => 0,
+            RefusalCriterion::SizesOnly => 1,
+            RefusalCriterion::Answers(is_refused) => {
+                let answers = usize::try_from(session.activity.exchanges).unwrap_or(usize::MAX);
+                is_refused(&session.opening, answers).into()
             }
-        };
-        if !within || !refused {
-            return 0;
+            // A client that reads the host keys or offers its own guesses nothing.
+            RefusalCriterion::Ssh if succeeded || refused_passwords == 0 || refusals > MAX_ATTEMPTS => 0,
+            RefusalCriterion::Ssh => 1 + u64::from(refused_passwords.saturating_sub(FORGIVEN_PASSWORDS)),
         }
-        1 + u64::from(session.ssh_attempts.refused_passwords.saturating_sub(FORGIVEN_PASSWORDS))
-            * u64::from(self.criterion == RefusalCriterion::Ssh)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::flow::{ApplicationActivity, SshAttempts};
+    use crate::flow::ApplicationActivity;
 
     fn session(source: (u64, u32), service: (u64, u32), source_closed_first: bool) -> Session {
         Session {
@@ -168,6 +172,7 @@ mod tests {
             service_segments: service.1,
             duration: Duration::from_secs(3),
             ssh_attempts: SshAttempts::default(),
+            opening: Opening::default(),
             activity: ApplicationActivity::default(),
         }
     }
@@ -205,12 +210,6 @@ mod tests {
 
     #[test]
     fn a_working_client_is_not_taken_for_one_that_guesses() {
-        // MySQL: a refused login, then a login with a query.
-        assert_eq!(refused(3306, &session((190, 1), (170, 2), false)), 1);
-        assert_eq!(refused(3306, &session((260, 3), (340, 3), true)), 0);
-        // PostgreSQL: a wrong password, then the check of a connection pool.
-        assert_eq!(refused(5432, &session((150, 3), (280, 4), false)), 1);
-        assert_eq!(refused(5432, &session((170, 4), (420, 4), true)), 0);
         // FTP: four refused logins, then a directory listing.
         assert_eq!(refused(21, &session((120, 8), (600, 9), true)), 1);
         assert_eq!(refused(21, &session((186, 20), (900, 22), true)), 0);
@@ -231,7 +230,7 @@ mod tests {
         assert_eq!(refused(22, &refusals(1, 0, true)), 0, "ssh host true");
         assert_eq!(refused(22, &refusals(4, 3, false)), 1, "a person");
         assert_eq!(refused(22, &refusals(7, 6, false)), 4, "hydra");
-        assert_eq!(refused(22, &refusals(7, 0, false)), 1, "an agent with many keys");
+        assert_eq!(refused(22, &refusals(7, 0, false)), 0, "an agent with many keys");
         assert_eq!(refused(22, &refusals(60, 50, false)), 0, "no server allows 60 attempts");
     }
 
@@ -250,13 +249,15 @@ mod tests {
 
     #[test]
     fn a_guessed_desktop_password_is_distinguished_from_a_desktop_session() {
-        // Negotiation, TLS, CredSSP, and the server closes after the wrong password.
-        assert_eq!(refused(3389, &session((1_300, 6), (2_000, 5), false)), 1);
+        let guess = |is_source_first, service_bytes| Session {
+            opening: Opening::of(&[(47, 19), (121, 859), (326, 59), (85, 341), (933, 53)]),
+            activity: ApplicationActivity { exchanges: 5, ..ApplicationActivity::default() },
+            ..session((1_500, 5), (service_bytes, 5), is_source_first)
+        };
         assert_eq!(
-            refused(3389, &session((350, 3), (1_500, 2), true)),
-            0,
-            "a client that only reads the certificate"
+            [true, false].map(|is_source_first| refused(3389, &guess(is_source_first, 1_400))),
+            [1, 1]
         );
-        assert_eq!(refused(3389, &session((60_000, 900), (2_000_000, 2_500), false)), 0, "a desktop session");
+        assert_eq!(refused(3389, &guess(false, 2_000_000)), 0, "a desktop session");
     }
 }

@@ -1,6 +1,6 @@
 use super::*;
 use crate::{
-    flow::{ApplicationActivity, FlowEvent, Observation, Session, SshAttempts},
+    flow::{ApplicationActivity, FlowEvent, Observation, Opening, Session, SshAttempts},
     packet::FiveTuple,
 };
 use netguard_core::{
@@ -50,6 +50,7 @@ fn session(source_bytes: u64, service_bytes: u64, seconds: u64) -> Session {
         service_segments: 1,
         duration: Duration::from_secs(seconds),
         ssh_attempts: SshAttempts::default(),
+        opening: Opening::default(),
         activity: ApplicationActivity::default(),
     }
 }
@@ -305,6 +306,7 @@ fn a_scanner_is_reported_despite_a_flood_of_sources() {
             accumulator.observe(&observation(0, address(1), 2, port, FlowEvent::Unanswered));
         }
     }
+    accumulator.end_waiting(Timestamp::MAX_SANE);
     // The urgent steps were evicted, and the regular flush returns what is pending.
     let records = accumulator.flush(ms(100));
     assert_eq!(records.len(), 50);

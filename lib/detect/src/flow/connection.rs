@@ -4,6 +4,7 @@ use super::{
     conn_state::{SideState, SideStates},
     history::History,
     observation::{ApplicationActivity, Session, Traffic},
+    opening::{Opening, TurnSizes},
     ssh_attempts::SshAttemptTracker,
     turns::{TrafficPattern, Turns},
 };
@@ -12,6 +13,7 @@ use netguard_core::{conversations::ConnState, time::Timestamp};
 use std::time::Duration;
 
 mod fast_path;
+mod slow_request;
 mod trace;
 
 /// How far ahead of the expected sequence number a segment may be and still belong to the connection. Allows for
@@ -48,7 +50,9 @@ pub(super) struct ConnectionSide {
     /// Payload bytes that were skipped and not seen since.
     missing: u32,
     /// The last S, H, F or R in the history, and its sequence number.
-    control: (u8, u32),
+    control: u8,
+    control_number: u32,
+    opening: TurnSizes,
     /// Number of gaps, retransmissions and closed windows seen.
     gaps: u16,
     retransmissions: u16,
@@ -383,11 +387,11 @@ impl Connection {
             side.traffic.payload = side.traffic.payload.saturating_add(u64::from(ahead));
             side.segments = side.segments.saturating_add(1);
             side.next = end;
-            self.turns.on_payload(from_client, now);
+            side.opening.add(self.turns.on_payload(from_client, now), tcp.payload_length);
             if from_client {
-                self.ssh.on_client_segment(tcp.payload_length);
+                self.ssh.on_client_segment(tcp.payload_length, now);
             } else {
-                self.ssh.on_server_segment(tcp.payload_length);
+                self.ssh.on_server_segment(tcp.payload_length, now);
             }
         }
         if tcp.flags.has(TcpFlags::FIN) && !side.fin && end == side.next {
@@ -407,7 +411,8 @@ impl Connection {
             self.phase = ConnectionPhase::Closed;
             return self.end(false, now);
         }
-        SegmentEffect::Nothing
+        // Nothing is answered after the service's FIN, and the source could keep its own FIN back for ever.
+        if self.server.fin && !self.is_end_reported { self.end(false, now) } else { SegmentEffect::Nothing }
     }
 
     fn end(&mut self, reset: bool, now: Timestamp) -> SegmentEffect {
@@ -422,7 +427,8 @@ impl Connection {
             source_segments: self.client.segments,
             service_segments: self.server.segments,
             duration: now.since(self.established_at),
-            ssh_attempts: self.ssh.attempts,
+            ssh_attempts: self.ssh.attempts(),
+            opening: Opening { requests: self.client.opening, answers: self.server.opening },
             activity: ApplicationActivity {
                 exchanges: self.turns.exchanges(),
                 ..ApplicationActivity::default()
@@ -441,8 +447,12 @@ impl Connection {
         if self.phase != ConnectionPhase::Established {
             return None;
         }
-        let payload = (client.traffic.payload, server.traffic.payload);
-        turns.traffic_pattern(now, now.since(self.established_at), payload, client.closed_windows)
+        turns.traffic_pattern(
+            now,
+            now.since(self.established_at),
+            server.traffic.payload,
+            client.closed_windows,
+        )
     }
 
     fn on_picked_up_segment(&mut self, from_client: bool, tcp: &Tcp) -> SegmentEffect {

@@ -1,6 +1,6 @@
 //! The events that a flow table reports.
 
-use super::{FlowId, History, SshAttempts, TrafficPattern};
+use super::{FlowId, History, Opening, SshAttempts, TrafficPattern};
 use crate::{
     application::{ApplicationProtocol, ApplicationSummary},
     packet::{FiveTuple, TcpFlags, Tunnel},
@@ -33,6 +33,8 @@ pub enum FlowEvent {
     SynAck,
     /// A TCP handshake with the right sequence numbers in both directions.
     Handshake,
+    /// Both sides of such a connection have now sent payload.
+    InUse,
     /// A client acknowledges the answer to its SYN, though no answer was seen: only one direction is captured, or the
     /// client cheats. Reported once for each connection.
     OneSided,
@@ -67,10 +69,10 @@ pub enum FlowEvent {
     IcmpEcho,
     /// A bare acknowledgement, the only segment ever seen of its connection.
     LoneAck,
-    /// A conspicuous traffic pattern in an established connection that continues. Checked with the first packet after
-    /// 15 s, and then about once a minute.
+    /// A conspicuous traffic pattern in an established connection that continues. Slow requests are checked
+    /// whenever they may change, the others with the first packet after 15 s and then about once a minute.
     Ongoing(TrafficPattern, ApplicationActivity),
-    /// A completed connection that ended by FIN or RST.
+    /// A completed connection that was reset, or in which the service has sent its FIN.
     Ended(Session),
 }
 
@@ -103,6 +105,7 @@ pub struct Session {
     pub duration: Duration,
     /// The login attempts, if the connection was SSH.
     pub ssh_attempts: SshAttempts,
+    pub opening: Opening,
     pub activity: ApplicationActivity,
 }
 
@@ -116,6 +119,8 @@ pub struct ApplicationActivity {
     /// both empty.
     pub service: Option<ApplicationProtocol>,
     pub logins: Option<LoginCounts>,
+    /// Whether the initiator has sent only a part of a request, if the connection is read as HTTP.
+    pub is_request_incomplete: Option<bool>,
 }
 
 /// Number of failed and successful logins in a connection.

@@ -5,6 +5,11 @@
 //! byte and is always shorter (RFC 4252 sections 5.1 and 6, RFC 4253 section 6). Zeek's SSH analyser uses the same
 //! fact. A client that forces tiny segments with a small window can hide from this, but not from the service's own
 //! log.
+//!
+//! Only passwords can be guessed, so requests that offer a key are distinguished from them: by their size, and by the
+//! delay with which the server refuses a password.
+
+use netguard_core::time::Timestamp;
 
 /// Server segments of the key exchange are at least this long: they carry a host key and a signature.
 const SMALLEST_KEY_EXCHANGE: u32 = 120;
@@ -15,56 +20,110 @@ const NEW_KEYS: u32 = 16;
 const SHORTEST_CONFIRMATION: u32 = 32;
 /// A refusal lists a few methods and is shorter than this; longer segments are a banner or session data.
 const LARGEST_REFUSAL: u32 = 200;
-/// A shorter request carries no public key (the shortest, Ed25519, makes some 130 bytes), so it contains a password
-/// or queries the methods. Refused keys are not counted as attempts: an agent that offers many keys guesses nothing.
-const SHORTEST_KEY_OFFER: u32 = 112;
+/// A first request that exceeds the confirmation by this number of bytes has space for a password. A shorter one
+/// queries the methods, with a user name of up to 12 letters.
+const PASSWORD_OVER_CONFIRMATION: u8 = 32;
+/// A request that exceeds the confirmation by this number of bytes carries a key of any type but Ed25519, or a signature.
+const KEY_OVER_CONFIRMATION: u8 = 128;
+/// The offer of an Ed25519 key is 77 bytes longer than the query of the methods, give or take the padding. OpenSSH pads
+/// some passwords to the same size.
+const ED25519_OVER_QUERY: std::ops::RangeInclusive<u8> = 64..=80;
+/// Times are kept in units of 2^17 µs, in a number that wraps every 33 s.
+const UNIT_SHIFT: u32 = 17;
+/// Units from which a refusal is that of a password, whatever the size of the request: a second. PAM delays it by two
+/// seconds, give or take a half. A key is refused at once.
+const PASSWORD_DELAY: u8 = 8;
 
 /// The server's answers to the login attempts of an SSH session.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct SshAttempts {
     /// Refusals.
     pub refusals: u8,
-    /// Refused requests without a public key, except the first, which queries the methods.
+    /// Refused requests that neither offered a key nor queried the methods.
     pub refused_passwords: u8,
     /// Whether an attempt succeeded.
     pub succeeded: bool,
 }
 
-/// Follows an SSH session segment by segment.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Stage {
+    #[default]
+    Opening,
+    KeysExchanged,
+    KeyOffered,
+    /// The session is not SSH 2, so nothing can be read from its sizes.
+    Other,
+}
+
+/// Follows an SSH session segment by segment. Sizes are kept up to 255, and are 0 before the message is seen.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct SshAttemptTracker {
-    saw_key_exchange: bool,
-    /// The session is not SSH 2, so nothing can be read from its sizes.
-    is_other: bool,
-    /// Size of the server's confirmation; 0 before it is seen.
-    confirmation: u16,
-    last_request: u16,
-    pub(super) attempts: SshAttempts,
+    stage: Stage,
+    /// Size of the server's confirmation.
+    confirmation: u8,
+    /// Size of the first request after it, which mostly queries the methods.
+    query: u8,
+    /// Size and time of a later request that is not answered yet.
+    request: u8,
+    requested_at: u8,
+    attempts: SshAttempts,
+}
+
+#[inline]
+#[expect(clippy::cast_possible_truncation, reason = "the number wraps, and only differences count")]
+fn units(at: Timestamp) -> u8 {
+    (at.as_micros() >> UNIT_SHIFT) as u8
 }
 
 impl SshAttemptTracker {
-    pub(super) fn on_client_segment(&mut self, size: u32) {
-        self.last_request = u16::try_from(size).unwrap_or(u16::MAX);
+    #[inline]
+    pub(super) fn on_client_segment(&mut self, size: u32, at: Timestamp) {
+        let size = u8::try_from(size).unwrap_or(u8::MAX);
+        if self.query > 0 {
+            (self.request, self.requested_at) = (size, units(at));
+        } else if self.confirmation > 0 {
+            self.query = size;
+        }
     }
 
-    pub(super) fn on_server_segment(&mut self, size: u32) {
-        let Self { confirmation, attempts, .. } = self;
-        match (*confirmation, size) {
-            _ if attempts.succeeded || self.is_other => {}
-            (0, SMALLEST_KEY_EXCHANGE..) => self.saw_key_exchange = true,
+    pub(super) fn on_server_segment(&mut self, size: u32, at: Timestamp) {
+        match (self.confirmation, size) {
+            _ if self.attempts.succeeded || self.stage == Stage::Other => {}
+            (0, SMALLEST_KEY_EXCHANGE..) => self.stage = Stage::KeysExchanged,
             (0, NEW_KEYS) => {}
-            (0, _) if !self.saw_key_exchange => {}
-            (0, ..SHORTEST_CONFIRMATION) => self.is_other = true,
-            (0, _) => *confirmation = u16::try_from(size).unwrap_or(u16::MAX),
-            (confirmation, _) if size < u32::from(confirmation) => attempts.succeeded = true,
-            (_, ..LARGEST_REFUSAL) => {
-                if attempts.refusals > 0 && u32::from(self.last_request) < SHORTEST_KEY_OFFER {
-                    attempts.refused_passwords = attempts.refused_passwords.saturating_add(1);
-                }
-                attempts.refusals = attempts.refusals.saturating_add(1);
-            }
+            (0, _) if self.stage == Stage::Opening => {}
+            (0, ..SHORTEST_CONFIRMATION) => self.stage = Stage::Other,
+            (0, _) => self.confirmation = u8::try_from(size).unwrap_or(u8::MAX),
+            (confirmation, _) if size < u32::from(confirmation) => self.attempts.succeeded = true,
+            (_, ..LARGEST_REFUSAL) => self.on_refusal(at),
             _ => {}
         }
+    }
+
+    fn on_refusal(&mut self, at: Timestamp) {
+        self.attempts.refusals = self.attempts.refusals.saturating_add(1);
+        let request = std::mem::take(&mut self.request);
+        // Some clients request the service again before each attempt.
+        if request <= self.confirmation {
+            return;
+        }
+        let has_size_of_key = request - self.confirmation >= KEY_OVER_CONFIRMATION
+            || ED25519_OVER_QUERY.contains(&request.saturating_sub(self.query));
+        if has_size_of_key && units(at).wrapping_sub(self.requested_at) < PASSWORD_DELAY {
+            self.stage = Stage::KeyOffered;
+        } else {
+            self.attempts.refused_passwords = self.attempts.refused_passwords.saturating_add(1);
+        }
+    }
+
+    pub(super) fn attempts(self) -> SshAttempts {
+        // Many tools send a password without a query before it.
+        let began_with_password = self.attempts.refusals > 0
+            && self.stage != Stage::KeyOffered
+            && (PASSWORD_OVER_CONFIRMATION..KEY_OVER_CONFIRMATION)
+                .contains(&self.query.saturating_sub(self.confirmation));
+        let refused_passwords = self.attempts.refused_passwords.max(began_with_password.into());
+        SshAttempts { refused_passwords, ..self.attempts }
     }
 }
 
@@ -72,18 +131,34 @@ impl SshAttemptTracker {
 mod tests {
     use super::*;
 
-    /// Positive sizes are the client's segments, negative ones the server's.
+    /// Positive sizes are the client's segments, negative ones the server's. At a 0, two seconds pass.
     fn run(sizes: &[i32]) -> (u8, u8, bool) {
-        let mut tracker = SshAttemptTracker::default();
+        let (mut tracker, mut second) = (SshAttemptTracker::default(), 1_800_000_000);
         for size in sizes {
-            if *size > 0 {
-                tracker.on_client_segment(size.unsigned_abs());
-            } else {
-                tracker.on_server_segment(size.unsigned_abs());
+            match size.signum() {
+                0 => second += 2,
+                1 => tracker.on_client_segment(size.unsigned_abs(), Timestamp::from_secs(second)),
+                _ => tracker.on_server_segment(size.unsigned_abs(), Timestamp::from_secs(second)),
             }
         }
-        let attempts = tracker.attempts;
+        let attempts = tracker.attempts();
         (attempts.refusals, attempts.refused_passwords, attempts.succeeded)
+    }
+
+    #[test]
+    fn keys_are_no_passwords_and_a_password_cannot_be_padded_to_pass_for_one() {
+        let passwords =
+            |attempts: &[i32]| run(&[&[41, -41, 1288, -1088, 48, -524, 16, 44, -44], attempts].concat()).1;
+        assert_eq!(passwords(&[60, -76]), 0, "no key is loaded");
+        assert_eq!(passwords(&[60, -76, 140, -76, 500, -76, 196, -76]), 0, "Ed25519, RSA and ECDSA");
+        assert_eq!(passwords(&[76, -76, 156, -76]), 0, "a long user name");
+        assert_eq!(passwords(&[60, -100, -76, 140, -76]), 0, "a banner before the first refusal");
+        assert_eq!(passwords(&[60, -332, 140, -76]), 0, "extensions in the segment of the first refusal");
+        assert_eq!(passwords(&[60, 0, -76, 140, -76]), 0, "the server looks up the client's name");
+        assert_eq!(passwords(&[700, -76, 44, -44, 700, -76]), 0, "a library that signs at once");
+        assert_eq!(passwords(&[60, -76, 140, -76, 84, -76, 148, -76]), 2, "passwords that OpenSSH pads");
+        assert_eq!(passwords(&[76, -76]), 1, "a password without a query");
+        assert_eq!(passwords(&[60, -76, 140, 0, -76, 500, 0, -76]), 2, "passwords of the size of keys");
     }
 
     #[test]
@@ -94,8 +169,8 @@ mod tests {
         assert_eq!(run(&six), (7, 6, false));
         // OpenSSH 5 guessing with its own client: first a key, then three passwords of padded length.
         let sizes = [21, -32, 1448, 144, -952, 24, -280, 272, -848, 16, 56, -56, 72, -56, 376, -56];
-        let three: Vec<i32> = sizes.into_iter().chain([152, -56].repeat(3)).collect();
-        assert_eq!(run(&three), (5, 0, false));
+        let three: Vec<i32> = sizes.into_iter().chain([152, 0, -56].repeat(3)).collect();
+        assert_eq!(run(&three), (5, 3, false));
         // `ssh host true` with a key, with chacha20-poly1305 and with AES-CTR.
         let key = [41, -41, 1560, -1088, 1208, -1564, 16, 44, -44, 60, -76, 140, -100, 308, -28, 112, -256];
         assert!(run(&key).2);

@@ -16,7 +16,7 @@ use netguard_core::{
     net::{Prefix, Protocol},
     time::Timestamp,
 };
-use std::time::Duration;
+use std::{collections::VecDeque, time::Duration};
 
 mod admission;
 mod datagrams;
@@ -25,7 +25,7 @@ mod fast_path;
 mod flow;
 mod quota;
 mod segments;
-
+mod slow_requests;
 mod store;
 mod summary;
 mod syn_cache;
@@ -96,6 +96,8 @@ pub struct FlowTable {
     flows: Store,
     /// First SYNs that wait for a second packet. They count as flows in [`lane::OPENING`].
     syns: SynCache,
+    /// Connections whose request is checked at these times, in ascending order.
+    request_checks: VecDeque<(Timestamp, FlowId)>,
     quota: Quota,
     emergency: Emergency,
     timeouts: Timeouts,
@@ -120,6 +122,7 @@ impl FlowTable {
         Self {
             flows: Store::with_capacity(seed, capacity),
             syns: SynCache::new(),
+            request_checks: VecDeque::new(),
             quota: Quota::new(),
             emergency: Emergency::default(),
             timeouts: Timeouts::new(&limits, false),
@@ -193,6 +196,7 @@ impl FlowTable {
             .filter_map(|lane| self.lane_deadline(lane))
             .chain(self.syn_deadline())
             .chain(self.settled_syn_deadline())
+            .chain(self.request_checks.front().map(|(due, _)| *due))
             .min()
     }
 
@@ -288,6 +292,7 @@ impl FlowTable {
     pub fn finish(&mut self, sink: &mut impl Sink) {
         let wait = self.limits.answer_timeout.max(self.limits.handshake_timeout);
         self.advance(self.now.saturating_add(wait), sink);
+        self.request_checks.clear();
         while self.drop_oldest_syn(FlowEndReason::Shutdown, sink) {}
         while self.forget_settled_syn(FlowEndReason::Shutdown, sink) {}
         for lane in 0..lane::COUNT {
@@ -443,15 +448,9 @@ impl FlowTable {
         flow.next_check = next.min(flow.last_report().saturating_add_micros(active));
         if lane == lane::CONNECTED
             && let Some((_, connection)) = self.flows.with_connection_mut(slot)
-            && let Some(pattern) = connection.traffic_pattern(now)
         {
-            let flow = self.flows.get(slot).map(|flow| id_of(slot, flow));
-            self.observe(
-                slot,
-                FlowEvent::Ongoing(pattern, ApplicationActivity { flow, ..ApplicationActivity::default() }),
-                now,
-                sink,
-            );
+            let pattern = connection.traffic_pattern(now);
+            self.report_pattern(slot, pattern, sink);
         }
         if let (true, true, Some(key), Some(whole)) =
             (is_due, sink.wants_flows(), self.flows.key(slot), self.flows.with_connection(slot))

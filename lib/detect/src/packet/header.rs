@@ -87,7 +87,7 @@ pub struct Fragment {
 }
 
 /// Addresses, protocol and ports of the packet that an ICMP error quotes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct FiveTuple {
     pub source: IpAddr,
     pub destination: IpAddr,

@@ -9,7 +9,7 @@ use crate::traffic::{
     Traffic,
     connection::{Connection, Side},
     frame::Endpoint,
-    logins::SshSession,
+    logins::{self, SshSession},
 };
 use netguard_core::{
     evidence::Fact,
@@ -26,6 +26,27 @@ pub(super) const ATTACKS: &[Attack] = &[
         &[BruteForce, PasswordSpray],
         Measure::ShortLoginSessions,
         |traffic, attempt| ftp(traffic, attempt, "anna"),
+    )
+    .both_ways(),
+    Attack::new(
+        "RDP guesses, ended by either side",
+        &[BruteForce],
+        Measure::ShortLoginSessions,
+        |traffic, attempt| guess(traffic, attempt, 3_389, &[&logins::RDP_HANDSHAKE, &[(85, 341), (620, 53)]]),
+    )
+    .both_ways(),
+    Attack::new(
+        "SQL Server guesses, ended by either side",
+        &[BruteForce],
+        Measure::ShortLoginSessions,
+        |traffic, attempt| guess(traffic, attempt, 1_433, &[&logins::SQL_SERVER_HANDSHAKE, &[(330, 130)]]),
+    )
+    .both_ways(),
+    Attack::new(
+        "PostgreSQL guesses, ended by either side",
+        &[BruteForce],
+        Measure::ShortLoginSessions,
+        |traffic, attempt| guess(traffic, attempt, 5_432, &[&logins::POSTGRESQL_SCRAM, &[(109, 100)]]),
     )
     .both_ways(),
     Attack::new("hydra http-get", &[BruteForce], Measure::FactCount(Fact::WebLogin), basic).both_ways(),
@@ -59,7 +80,7 @@ const SSH_GUESS: SshSession = SshSession {
 };
 
 /// Lets every attacker perform the action, at the rate of the attempt.
-fn repeat_for_attackers(
+pub(super) fn repeat_for_attackers(
     traffic: &mut Traffic,
     attempt: Attempt,
     act: impl Fn(&mut Traffic, IpAddr, u64) + 'static,
@@ -75,6 +96,12 @@ fn repeat_for_attackers(
 fn ssh(traffic: &mut Traffic, attempt: Attempt) -> Sources {
     repeat_for_attackers(traffic, attempt, move |traffic, attacker, _| {
         SSH_GUESS.run(traffic, attacker, attempt.target(0).address);
+    })
+}
+
+fn guess(traffic: &mut Traffic, attempt: Attempt, port: u16, steps: logins::Steps) -> Sources {
+    repeat_for_attackers(traffic, attempt, move |traffic, attacker, _| {
+        logins::run_steps(traffic, attacker, attempt.target(port), steps);
     })
 }
 

@@ -4,6 +4,7 @@ mod datagrams;
 mod lookups;
 mod neighbours;
 mod people;
+mod programs;
 mod sessions;
 mod transfers;
 mod watching;
@@ -18,11 +19,12 @@ use crate::traffic::{
 use netguard_core::kind::Kind;
 use std::{net::IpAddr, time::Duration};
 
-pub(super) static ALL: [&[OrdinaryScenario]; 7] = [
+pub(super) static ALL: [&[OrdinaryScenario]; 8] = [
     datagrams::ORDINARY,
     lookups::ORDINARY,
     neighbours::ORDINARY,
     people::ORDINARY,
+    programs::ORDINARY,
     sessions::ORDINARY,
     transfers::ORDINARY,
     watching::ORDINARY,

@@ -41,6 +41,7 @@ pub(super) const ATTACKS: &[Attack] = &[
     slow("slowhttptest -H at port 8081", |traffic, attempt| {
         repeat_for_attackers(traffic, attempt, IncompletePart::Header, 8_081)
     }),
+    slow("slowloris at any pace, ended by either side", vary_pace),
     Attack::new(
         "slowloris of a botnet",
         &[SlowHttp],
@@ -65,6 +66,24 @@ fn repeat_for_attackers(
             .for_each(|attacker| keep_connection_open(traffic, *attacker, attempt.target(port), incomplete));
     });
     sources
+}
+
+/// Each connection has another pace, and ends when the server's time for a request is over or the client reconnects.
+fn vary_pace(traffic: &mut Traffic, attempt: Attempt) -> Sources {
+    /// Seconds between two pieces, and until the end: Apache waits for 20 s, nginx for 60 s.
+    const PACES: [(u64, u64); 7] = [(15, 20), (100, 20), (100, 60), (1, 20), (45, 200), (100, 250), (100, 5)];
+    super::logins::repeat_for_attackers(traffic, attempt, move |traffic, attacker, _| {
+        let (pace, end) = traffic.pick(&PACES).unwrap_or_default();
+        let client = traffic.client_endpoint(attacker);
+        let mut connection = Connection::open(traffic, client, attempt.target(80));
+        connection.send_message(traffic, Side::Client, b"GET /?7 HTTP/1.1\r\nUser-Agent: Mozilla/5.0\r\n");
+        for _ in 0..end / pace {
+            connection.wait(traffic, Duration::from_secs(pace));
+            connection.send_message(traffic, Side::Client, b"X-a: 4711\r\n");
+        }
+        connection.wait(traffic, Duration::from_secs(end % pace));
+        connection.end_in_any_way(traffic);
+    })
 }
 
 fn botnet(traffic: &mut Traffic, attempt: Attempt) -> Sources {

@@ -1,6 +1,7 @@
 //! Floods whose sources cannot be identified.
 
 use crate::judged::{
+    connection::run_connection,
     packets::*,
     scene::{HOST, HOST6, Scene, only},
 };
@@ -193,4 +194,28 @@ fn fragments_without_a_first_one_are_counted_and_large_requested_answers_are_not
         fragments.iter().for_each(|fragment| scene.send(fragment, Duration::from_micros(200)));
     }
     assert_eq!(scene.decisions(), []);
+}
+
+#[test]
+fn a_few_requests_do_not_excuse_a_flood_of_unused_connections() {
+    let kinds = |one_used_in: u16| {
+        let mut scene = Scene::new();
+        for port in 40_000..40_400 {
+            let client = (address("198.51.100.7"), port);
+            if port % one_used_in == 0 {
+                run_connection(
+                    &mut scene,
+                    client,
+                    (HOST, 443),
+                    &[(true, vec![7; 300]), (false, vec![7; 900])],
+                );
+                continue;
+            }
+            scene.send(&tcp(client, (HOST, 443), SYN, (9, 0), &[]), Duration::ZERO);
+            scene.send(&tcp((HOST, 443), client, SYN | ACK, (500, 10), &[]), Duration::ZERO);
+            scene.send(&tcp(client, (HOST, 443), ACK | FIN, (10, 501), &[]), Duration::from_millis(2));
+        }
+        scene.kinds()
+    };
+    assert_eq!((kinds(20), kinds(5)), (vec![Kind::SynFlood], vec![]));
 }

@@ -1,7 +1,7 @@
 //! Requests that arrive very slowly, on any port of a web server.
 
 use crate::judged::{
-    connection::run_connection,
+    connection::{Connection, run_connection},
     packets::*,
     scene::{HOST, Scene, only, scanner},
 };
@@ -46,6 +46,36 @@ fn slow_requests_are_detected_on_every_port() {
             assert!(
                 decided.contains(&only(Verb::Block, Kind::SlowHttp, "198.51.100.7")[0]),
                 "{name} {port} {decided:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn half_a_request_is_detected_without_another_packet_and_after_a_complete_one() {
+    for half in
+        ["GET /?1 HT", "GET / HTTP/1.1\r\nHost: a\r\n", "PUT / HTTP/1.1\r\nContent-Length: 90\r\n\r\nab"]
+    {
+        for is_second in [false, true] {
+            let mut scene = Scene::new();
+            let open = |port| {
+                let mut connection = Connection::open(&mut scene, (scanner().0, port), (HOST, 80));
+                if is_second {
+                    connection.send(&mut scene, true, b"HEAD / HTTP/1.1\r\n\r\n");
+                    connection.send(&mut scene, false, b"HTTP/1.1 200 OK\r\n\r\n");
+                }
+                connection.send(&mut scene, true, half.as_bytes());
+                connection
+            };
+            let connections: Vec<_> = (50_000..50_030).map(open).collect();
+            scene.advance(Duration::from_secs(21));
+            if is_second {
+                connections.into_iter().for_each(|connection| connection.close(&mut scene));
+            }
+            assert_eq!(
+                scene.decisions(),
+                only(Verb::Block, Kind::SlowHttp, "198.51.100.7"),
+                "{half} {is_second}"
             );
         }
     }

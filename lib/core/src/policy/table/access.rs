@@ -24,7 +24,9 @@ pub(super) const ROWS: &[KindRow] = &[
         report_only_by_default: false,
         technique: "T1110",
         description: "One source is refused many logins, counted over the whole fleet. Refused logins are \
-                recognised by the size and duration of their sessions. The fast threshold follows \
+                read in sshd's log, and in FTP, Telnet, IMAP, POP3, SMTP and MySQL without TLS. Those of SSH, \
+                RDP, VNC, SQL Server and PostgreSQL are recognised by the sizes of the service's answers, \
+                whichever side closes. Refused SSH keys do not count. The fast threshold follows \
                 CrowdSec's ssh-bf (5, one leaking each 10 s), the slow one Zeek's SSH guessing (30 in 30 \
                 min).",
     },

@@ -46,7 +46,9 @@ pub(super) const ROWS: &[KindRow] = &[
         technique: "T1499.001",
         description: "One source completes connection after connection to an endpoint and sends nothing over \
                 them, which SYN cookies do not prevent. The handshakes themselves prove the source. The \
-                threshold is 10 a second; frequent health checks open a connection every 2 s (HAProxy).",
+                threshold is 10 a second; frequent health checks open a connection every 2 s (HAProxy). \
+                Each connection of the source that carries data excuses four unused ones, and of those that \
+                stayed open for 2 s one in ten counts.",
     },
     KindRow {
         kind: Kind::SynFlood,
@@ -363,7 +365,8 @@ pub(super) const ROWS: &[KindRow] = &[
         report_only_by_default: false,
         technique: "T1499.001",
         description: "One client keeps connections to web servers busy, on every port with unencrypted HTTP: by \
-                a first request that arrives in small pieces for 15 s (slowloris, R.U.D.Y.), or by reading \
+                a request that is incomplete after 15 s, at any pace, or when either side gives it up after \
+                2 s or more (slowloris, R.U.D.Y.), or by reading \
                 a response a few bytes at a time (slow read), below 500 bytes a second as in Apache's \
                 RequestReadTimeout (20 s, MinRate=500), or by requests for more than 200 ranges of a page \
                 (Apache's MaxRanges). Half of slowhttptest's default of 50 connections; \

@@ -38,6 +38,7 @@ impl Accumulator {
     /// Returns all evidence worth sending since the previous flush, only the most important records if there are too
     /// many.
     pub fn flush(&mut self, now: Timestamp) -> Vec<EvidenceRecord> {
+        self.end_waiting(now);
         let mut records = self.flush_hot(now);
         let dirty = std::mem::take(&mut self.dirty);
         // About as many sources may have evidence at the next flush.

@@ -20,7 +20,7 @@ pub(super) struct SourceState {
     protocols: Option<Box<[u128; 2]>>,
     /// Distinct endpoints that the source recently opened and left without payload, up to [`PROVING_ENDPOINTS`].
     pub(super) opened_endpoints: Vec<(IpAddr, u16)>,
-    /// Number of recent connections without payload, up to [`PROVING_EMPTY_SESSIONS`], and when counting began.
+    /// Number of recent connections without payload, and when counting began.
     empty: (u32, Timestamp),
     pub(super) last: Timestamp,
 }
@@ -220,14 +220,14 @@ impl SourceState {
         })
     }
 
-    /// Counts one more connection without payload. Returns whether their number proves the source.
-    pub(super) fn is_flooding(&mut self, now: Timestamp) -> bool {
+    /// Counts one more connection without payload. Returns their number within [`EMPTY_SESSIONS_WITHIN`].
+    pub(super) fn count_empty_session(&mut self, now: Timestamp) -> u32 {
         let (count, since) = &mut self.empty;
         if now.since(*since) >= EMPTY_SESSIONS_WITHIN {
             (*count, *since) = (0, now);
         }
-        *count = (*count + 1).min(PROVING_EMPTY_SESSIONS);
-        *count >= PROVING_EMPTY_SESSIONS
+        *count = count.saturating_add(1);
+        *count
     }
 
     pub(super) fn forget_if_old(&mut self, now: Timestamp, retention: Duration) {

@@ -5,7 +5,11 @@
 //! too many for a new service, so its first minutes are used for learning.
 
 use super::*;
-use crate::{application::ApplicationProtocol as Spoken, flow::TrafficPattern, lanes::LaneTable};
+use crate::{
+    application::ApplicationProtocol as Spoken,
+    flow::{ApplicationActivity, TrafficPattern},
+    lanes::LaneTable,
+};
 use netguard_core::{decision::Proof, subject::Service};
 
 /// Ports on which web servers usually listen, and whether they use TLS, where the request is the client's third
@@ -221,22 +225,31 @@ impl Accumulator {
         &mut self,
         observation: &Observation,
         pattern: TrafficPattern,
-        spoken: Option<Spoken>,
+        activity: ApplicationActivity,
     ) {
         let flow = observation.flow;
-        let is_tls = if spoken == Some(Spoken::Http) { Some(false) } else { is_tls(flow.destination_port) };
+        let is_tls =
+            if activity.service == Some(Spoken::Http) { Some(false) } else { is_tls(flow.destination_port) };
         let Some(is_tls) = is_tls.filter(|_| self.is_evidence(&flow)) else { return };
-        match pattern {
-            TrafficPattern::Busy { exchanges } if is_web_port(flow.destination_port) => {
-                self.record_exchanges(&flow, exchanges, observation.at);
+        let is_slow = match pattern {
+            TrafficPattern::Busy { exchanges } => {
+                if is_web_port(flow.destination_port) {
+                    self.record_exchanges(&flow, exchanges, observation.at);
+                }
+                false
             }
-            TrafficPattern::Busy { .. } => {}
-            // After the first answer, a connection may carry data in one direction only, as WebSockets do.
-            TrafficPattern::SlowRequest { turns } if turns > if is_tls { 5 } else { 1 } => {}
-            TrafficPattern::SlowRequest { .. } | TrafficPattern::SlowRead => {
-                self.web_load.record_slow_connection(&flow, observation.at);
-                self.add_fact(&flow, Fact::SlowConnection, observation.at);
+            TrafficPattern::SlowRequest { turns, is_first_report, is_in_pieces } => {
+                match activity.is_request_incomplete {
+                    Some(is_incomplete) => is_incomplete && is_first_report,
+                    // After the first answer, a connection may carry data in one direction only, as WebSockets do.
+                    None => is_in_pieces && turns <= if is_tls { 5 } else { 1 },
+                }
             }
+            TrafficPattern::SlowRead => true,
+        };
+        if is_slow {
+            self.web_load.record_slow_connection(&flow, observation.at);
+            self.add_fact(&flow, Fact::SlowConnection, observation.at);
         }
     }
 

@@ -14,14 +14,20 @@ impl Connection {
         ip_length: u32,
         at: Timestamp,
     ) -> bool {
+        let is_waiting = tcp.payload_length > 0 && self.is_waiting(at);
         let Self { client, server, history, ssh: listener, turns, .. } = self;
+        let has_service_closed = server.fin;
         let (own, peer) = if from_client { (client, server) } else { (server, client) };
         let is_expected = self.phase == ConnectionPhase::Established
             && tcp.flags.is_plain_ack()
             && tcp.sequence == own.next
             && tcp.window > 0
             && !own.fin
+            && !has_service_closed
+            && !is_waiting
             && peer.missing == 0
+            // The first answer is an event.
+            && (tcp.payload_length == 0 || own.traffic.payload > 0 || peer.traffic.payload == 0)
             && (tcp.payload_length == 0 || !from_client || turns.silence(at).is_none());
         if !is_expected {
             return false;
@@ -36,11 +42,11 @@ impl Connection {
         own.traffic.payload = own.traffic.payload.saturating_add(u64::from(tcp.payload_length));
         own.segments = own.segments.saturating_add(1);
         own.next = tcp.sequence.wrapping_add(tcp.payload_length);
-        turns.on_payload(from_client, at);
+        own.opening.add(turns.on_payload(from_client, at), tcp.payload_length);
         if from_client {
-            listener.on_client_segment(tcp.payload_length);
+            listener.on_client_segment(tcp.payload_length, at);
         } else {
-            listener.on_server_segment(tcp.payload_length);
+            listener.on_server_segment(tcp.payload_length, at);
         }
         history.add_once(b'D', from_client);
         true

@@ -70,10 +70,10 @@ impl Connection {
             (true, ..) => return history.add_once(b'Q', from_client),
         };
         // A retransmission adds nothing.
-        if !history.has(letter, from_client) || side.control.0 == letter && side.control.1 != number {
+        if !history.has(letter, from_client) || side.control == letter && side.control_number != number {
             history.add(letter, from_client);
         }
-        side.control = (letter, number);
+        (side.control, side.control_number) = (letter, number);
     }
 
     pub(in crate::flow) fn history(&self) -> History {

@@ -1,11 +1,8 @@
 //! TCP segments: applies their effect on a connection to the flow table.
 
-use super::{syn_cache::SynFields, *};
+use super::{slow_requests::REQUEST_TIME, syn_cache::SynFields, *};
 use crate::flow::{FlowStart, Resumption, Session, connection::Connection};
 use netguard_core::net::{FIRST_USER_PORT, address_to_number};
-
-/// When a connection is checked for the first time: the time that a request may take, see [`super::super::turns`].
-const FIRST_CHECK: Duration = Duration::from_secs(15);
 
 impl FlowTable {
     #[inline]
@@ -27,6 +24,9 @@ impl FlowTable {
             self.stealth_in_flow(slot, place.from_initiator, tcp, now, sink);
             return Some(place);
         }
+        if self.flows.with_connection(slot)?.1.is_waiting(now) {
+            self.check_request(slot, place.from_initiator, tcp, sink);
+        }
         let (flow, connection) = self.flows.with_connection_mut(slot)?;
         let silence = connection.silence(now).filter(|_| place.from_initiator && tcp.payload_length > 0);
         let payload_before = (connection.client.traffic.payload, connection.server.traffic.payload);
@@ -34,10 +34,16 @@ impl FlowTable {
         let phase = connection.phase;
         let sent_payload =
             connection.client.traffic.payload > payload_before.0 && flow.lane() == lane::CONNECTED;
+        let is_first_answer = payload_before.0.min(payload_before.1) == 0
+            && connection.client.traffic.payload.min(connection.server.traffic.payload) > 0
+            && connection.is_proven();
         if effect != SegmentEffect::Nothing
             || phase == ConnectionPhase::PickedUp && flow.lane() != lane::CONNECTED
         {
             self.apply_effect(slot, effect, phase, now, sink);
+        }
+        if is_first_answer {
+            self.observe(slot, FlowEvent::InUse, now, sink);
         }
         if let Some(silence) = silence.filter(|_| sent_payload) {
             let (flow, payload, (sent, received)) = (place.flow, tcp.payload_length, payload_before);
@@ -206,6 +212,7 @@ impl FlowTable {
             SegmentEffect::Handshake => {
                 self.observe(slot, FlowEvent::Handshake, now, sink);
                 self.make_two_way(slot, lane::CONNECTED, sink);
+                self.check_request_later(slot);
             }
             SegmentEffect::HandshakeAndEnd(session) => {
                 self.observe(slot, FlowEvent::Handshake, now, sink);
@@ -265,7 +272,7 @@ impl FlowTable {
         if to == lane::CONNECTED
             && let Some(flow) = self.flows.get_mut(slot)
         {
-            flow.next_check = flow.next_check.min(self.now.saturating_add(FIRST_CHECK));
+            flow.next_check = flow.next_check.min(self.now.saturating_add(REQUEST_TIME));
         }
     }
 }

@@ -50,6 +50,7 @@ impl Timeouts {
 impl FlowTable {
     pub(super) fn expire_due(&mut self, sink: &mut impl Sink) {
         self.expire_syns(sink);
+        self.check_due_requests(sink);
         for lane in 0..lane::COUNT {
             while let Some(due) = self.lane_deadline(lane).filter(|due| *due <= self.now) {
                 let Some(slot) = self.flows.oldest(lane) else { break };

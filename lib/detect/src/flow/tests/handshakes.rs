@@ -29,6 +29,7 @@ fn a_session_is_measured_from_handshake_to_end() {
             service_segments: 1,
             duration: Duration::from_secs(1),
             ssh_attempts: SshAttempts::default(),
+            opening: Opening::of(&[(0, 20), (30, 0)]),
             activity: ApplicationActivity { exchanges: 1, ..seen.session().activity },
         }
     );
