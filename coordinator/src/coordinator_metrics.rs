@@ -123,7 +123,7 @@ impl Collector for ClusterCollector {
             ),
             (
                 "new_decisions_last_minute",
-                "Automatic decisions that began to act within the last minute",
+                "Automatic decisions that began to act within the last minute: about proven sources, about sources that may be forged, or shields, whichever are most",
                 ledger.count_new_decisions(wall_clock::now()),
             ),
             (

@@ -236,7 +236,8 @@ impl ClusterService for ClusterServer {
     ) -> Result<Response<v1::TestPolicyResponse>, Status> {
         self.consensus.check_peer(request.extensions())?;
         let v1::TestPolicyRequest { yaml, since_seconds, .. } = request.into_inner();
-        let request = PreviewRequest { policy: parse_policy(&yaml)?, period_seconds: since_seconds };
+        let policy = self.consensus.ledger().complete_policy(parse_policy(&yaml)?);
+        let request = PreviewRequest { policy, period_seconds: since_seconds };
         let preview = policy_preview::preview_local_evidence(&self.judge, request).await;
         Ok(Response::new(preview.map_err(ServiceError::from)?.into()))
     }

@@ -31,7 +31,11 @@ pub(super) fn events_of(entry: &AppliedEvent) -> Vec<EventRecord> {
     let events = match &applied.outcome {
         Err(refusal) => vec![decisions::refused(&request.command, refusal)],
         Ok(Outcome::Unchanged) => Vec::new(),
-        Ok(outcome) => events_of_command(&request.command, outcome, changes),
+        Ok(outcome) => {
+            let mut events = events_of_command(&request.command, outcome, changes);
+            events.extend(decisions::evicted(&request.command, changes));
+            events
+        }
     };
     events.into_iter().map(|event| EventRecord::new(*at, context.clone(), event)).collect()
 }

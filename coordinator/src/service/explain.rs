@@ -237,6 +237,9 @@ fn describe_ended_decision(ended: &EndedDecision) -> String {
         EndReason::NeverBlock { owner } => format!("its target is on the never-block list of {owner}"),
         EndReason::Reverted { rollout, why } => format!("rollout {rollout} was reverted: {why}"),
         EndReason::Replaced { by } => format!("decision {by} replaced it"),
+        EndReason::Evicted => {
+            "the list of decisions was full, and a more important one needed the room".to_owned()
+        }
     };
     format!("decision {} ended at {}: {why}", ended.decision.id, text::format_time(ended.ended_at))
 }
@@ -262,6 +265,7 @@ fn reasons_for_inaction(ledger: &Ledger, target: &ExplainTarget, live: &[Decisio
     } else if live.is_empty() && !matches!(target, ExplainTarget::Decision(_)) {
         notes.push(reason::effect_of_mode(ledger.policy().mode).to_owned());
     }
+    notes.extend(reason::lack_of_room(ledger.decision_room(), ledger.decision_count()));
     if ledger.breaker().open_since.is_some() {
         let trips = rollouts::circuit_breaker_trips(ledger).join("; ");
         notes.push(format!(

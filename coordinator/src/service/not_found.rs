@@ -37,6 +37,7 @@ pub(super) fn name_ended_decision(error: ServiceError, ledger: &Ledger, id: Deci
         EndReason::NeverBlock { .. } => "its target must never be blocked",
         EndReason::Replaced { .. } => "another decision replaced it",
         EndReason::Reverted { .. } => "its rollout was reverted",
+        EndReason::Evicted => "a more important decision needed its room",
     };
     let current = ledger.decisions().find(|decision| decision.target == target && !decision.is_simulated());
     let current_note = current.map_or_else(String::new, |current| {

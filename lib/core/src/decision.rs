@@ -1,10 +1,12 @@
 //! Decisions: what responders enforce, why, and until when.
 
+mod budget;
 mod claim;
 mod detection;
 mod reason_text;
 mod simulation;
 
+pub use budget::Budget;
 pub use claim::{Claim, MAX_CLAIMS, MERGED_CLAIMS};
 pub use detection::{Detection, MAX_DETECTION_SOURCES};
 pub use reason_text::split_reason_text;

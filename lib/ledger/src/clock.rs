@@ -96,6 +96,8 @@ impl Ledger {
         self.relay.shift(step);
         self.people.shift(step);
         step.shift_seconds(&mut self.decisions.new_by_second);
+        step.shift_seconds(&mut self.decisions.forgeable_by_second);
+        step.shift_seconds(&mut self.decisions.shields_by_second);
         self.shift_tokens(step);
         self.shift_allowlist(step);
         self.derive_expiries();

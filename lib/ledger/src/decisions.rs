@@ -2,7 +2,8 @@
 
 use super::{
     Change, Claim, Entry, Ledger, LedgerError, Outcome, Refusal, SetDigest, apply::Context,
-    import::RequestedDecision, propose::is_report_only, request_cache::MAX_CACHED_DECISIONS, state::Expiry,
+    import::RequestedDecision, propose::is_report_only, request_cache::MAX_CACHED_DECISIONS, room::Evictable,
+    state::Expiry,
 };
 use netguard_core::{
     decision::{Decision, DecisionId, Origin, Target, Verb},
@@ -14,8 +15,6 @@ use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, time::Duration};
 
-/// Maximum number of live decisions: twice the 100,000 addresses with which the kernel's sets were measured.
-pub const MAX_DECISIONS: usize = 200_000;
 /// Maximum number of ended decisions that are kept for `explain`.
 pub const MAX_ENDED: usize = 1_000;
 /// Maximum number of decisions that one [`super::Command::UnblockDecisions`] lifts: the outcome contains all
@@ -55,6 +54,22 @@ pub enum EndReason {
         rollout: RolloutId,
         why: String,
     },
+    /// The list of decisions was full, and a more important one needed the room. Since version 5.
+    Evicted,
+}
+
+impl EndReason {
+    /// Returns whether the decision was taken back, so that the evidence which led to it no longer counts.
+    #[must_use]
+    pub const fn is_lifted(&self) -> bool {
+        matches!(
+            self,
+            Self::Unblocked { .. }
+                | Self::Allowlisted { .. }
+                | Self::NeverBlock { .. }
+                | Self::Reverted { .. }
+        )
+    }
 }
 
 /// A key that sorts decisions from oldest to newest: by time of creation, then revision, then id.
@@ -78,8 +93,17 @@ pub(crate) struct Decisions {
     pub(crate) ended: RedBlackTreeMapSync<u64, EndedDecision>,
     pub(crate) ended_so_far: u64,
     pub(crate) digest: SetDigest,
-    /// Number of newly enforced automatic decisions in each second of the last minute.
+    /// Number of newly enforced automatic decisions in each second of the last minute. Since version 5, only of
+    /// those about proven sources.
     pub(crate) new_by_second: Vec<(u64, u32)>,
+    /// The same for sources that may be forged. Stored since version 5.
+    #[serde(skip)]
+    pub(crate) forgeable_by_second: Vec<(u64, u32)>,
+    /// The same for shields. Stored since version 5.
+    #[serde(skip)]
+    pub(crate) shields_by_second: Vec<(u64, u32)>,
+    #[serde(skip)]
+    pub(crate) evictable: Evictable,
     #[serde(skip)]
     pub(crate) by_target: RedBlackTreeMapSync<(Target, Verb), DecisionId>,
     /// Prefix lengths of the sources in `by_target`, counted once for each verb.
@@ -97,6 +121,7 @@ impl Decisions {
     pub(super) fn index(&mut self) -> Result<(), LedgerError> {
         self.by_target = RedBlackTreeMapSync::new_sync();
         self.lengths = PrefixLengths::default();
+        self.evictable = Evictable::of(self.live.values());
         self.by_recency = self.live.values().map(Recency::from).collect();
         for (id, target, verb) in self.live.values().map(|d| (d.id, d.target, d.verb)).collect::<Vec<_>>() {
             self.add_to_index(target, verb, id);
@@ -108,8 +133,8 @@ impl Decisions {
         }
     }
 
-    /// Stores a live decision and updates `by_recency`, but not `by_target`. A decision that it replaces must have the same
-    /// target and verb.
+    /// Stores a live decision and updates the indexes except `by_target`. A decision that it replaces must have the
+    /// same target and verb.
     pub(super) fn put(&mut self, decision: Decision) {
         let (replaced, recency) = (self.live.get(&decision.id).map(Recency::from), Recency::from(&decision));
         if replaced != Some(recency) {
@@ -118,11 +143,16 @@ impl Decisions {
             }
             self.by_recency.insert_mut(recency);
         }
+        if let Some(replaced) = self.live.get(&decision.id) {
+            self.evictable.remove(replaced);
+        }
+        self.evictable.insert(&decision);
         self.live.insert_mut(decision.id, decision);
     }
 
     fn remove(&mut self, decision: &Decision) {
         self.live.remove_mut(&decision.id);
+        self.evictable.remove(decision);
         self.by_recency.remove_mut(&Recency::from(decision));
         self.remove_from_index(decision.target, decision.verb);
     }
@@ -410,16 +440,6 @@ impl Ledger {
             return Err(Refusal::BadValue {
                 what: "a decision's id".to_owned(),
                 takes: "a new one: this id is in use, try again".to_owned(),
-            });
-        }
-        Ok(())
-    }
-
-    pub(super) fn check_capacity(&self) -> Result<(), Refusal> {
-        if self.decisions.live.size() >= MAX_DECISIONS {
-            return Err(Refusal::Full {
-                what: "the list of decisions".to_owned(),
-                limit: MAX_DECISIONS as u64,
             });
         }
         Ok(())

@@ -1,6 +1,6 @@
 //! Blocklists from other systems.
 
-use super::{Claim, EndReason, Ledger, Outcome, Refusal, apply::Context};
+use super::{Claim, EndReason, Ledger, Outcome, Refusal, apply::Context, room::Rank};
 use netguard_core::{
     decision::{Decision, DecisionId, Origin, Proof, Score, Target, Verb},
     kind::Kind,
@@ -159,9 +159,11 @@ impl Ledger {
         requested: &RequestedDecision<'_>,
         simulated: Option<&Decision>,
     ) -> Result<Decision, Refusal> {
-        self.check_capacity()?;
+        let rank = if requested.origin == Origin::Admin { Rank::Admin } else { Rank::Import };
+        let evicted = self.find_room(rank, simulated.is_some())?;
         self.check_share(&requested.prefix)?;
         let rollout = self.join_rollout(context, requested.verb, &requested.prefix, requested.canary)?;
+        self.evict(context, evicted);
         if let Some(simulated) = simulated {
             self.end_decisions(context, &[simulated.id], &EndReason::Replaced { by: requested.id });
         }

@@ -40,6 +40,7 @@ mod relay;
 mod removals;
 mod request_cache;
 mod rollouts;
+mod room;
 mod share;
 mod state;
 pub mod stored;
@@ -80,9 +81,7 @@ pub use bouncers::{Bouncer, MAX_BOUNCERS};
 pub use breaker::{Breaker, Trip};
 pub use command::{Actor, AgentRole, Applied, Command, Outcome, Refusal, Request};
 pub use content::{ContentCommand, MAX_CONTENT_VERSIONS};
-pub use decisions::{
-    EndReason, EndedDecision, MAX_DECISIONS, MAX_DECISIONS_IN_OUTCOME, MAX_ENDED, MAX_UNBLOCK, Recency,
-};
+pub use decisions::{EndReason, EndedDecision, MAX_DECISIONS_IN_OUTCOME, MAX_ENDED, MAX_UNBLOCK, Recency};
 pub use detections::MAX_DETECTIONS;
 pub use import::{Import, ImportEntry, Imported, MAX_IMPORT};
 pub use netguard_core::{
@@ -110,5 +109,6 @@ pub use relay::{
 pub use removals::{MAX_REMOVALS, Removal};
 pub use request_cache::MAX_CACHED_REQUESTS;
 pub use rollouts::MAX_PAST_ROLLOUTS;
+pub use room::{DecisionRoom, MAX_DECISIONS};
 pub use state::{Ledger, LedgerError};
 pub use version::{NEWEST_VERSION, OLDEST_VERSION};

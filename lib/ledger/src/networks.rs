@@ -137,6 +137,12 @@ impl LocationIndex {
 }
 
 impl Ledger {
+    /// Iterates over the addresses within `prefix` that belong to hosts with a sensor, with the sensors' names.
+    pub fn hosts_within(&self, prefix: Prefix) -> impl Iterator<Item = (IpAddr, &str)> {
+        let all = (prefix.address(), String::new())..(prefix.last_address(), "\u{7f}".to_owned());
+        self.registry.places.owners.range(all).map(|(address, id)| (*address, id.as_str()))
+    }
+
     /// Returns where a sensor is after it connected from `from` and reported `named` as its own.
     #[must_use]
     pub fn locate_sensor(&self, sensor: &str, from: IpAddr, named: ReportedNetworks) -> SensorLocation {

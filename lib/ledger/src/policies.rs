@@ -44,6 +44,16 @@ impl Policies {
 }
 
 impl Ledger {
+    /// Returns a policy as it would be in force here: with the defaults that depend on when the installation began.
+    #[must_use]
+    pub fn complete_policy(&self, policy: Policy) -> Policy {
+        Policy { reports_web_scanners: self.first_version.is_none(), ..policy }
+    }
+
+    pub(super) fn derive_policy(&mut self) {
+        self.derived.policy = Arc::new(self.complete_policy(self.policies.current().1));
+    }
+
     pub(super) fn apply_policy(
         &mut self,
         context: &mut Context<'_>,
@@ -56,7 +66,7 @@ impl Ledger {
         }
         let valid = if self.version() >= 4 { policy.validate() } else { policy.validate_built_in() };
         valid.map_err(|error| Refusal::Policy(error.to_string()))?;
-        if *policy == *self.derived.policy {
+        if self.complete_policy(policy.clone()) == *self.derived.policy {
             return Ok(Outcome::Unchanged);
         }
         if policy.throttle_per_minute != self.derived.policy.throttle_per_minute {
@@ -65,7 +75,8 @@ impl Ledger {
         let version = current + 1;
         let applied = PolicyVersion {
             version,
-            policy: policy.clone(),
+            // The log does not carry this field, so it may differ between replicas.
+            policy: Policy { reports_web_scanners: false, ..policy.clone() },
             applied_by: context.actor.to_string(),
             applied_at: context.now,
         };
@@ -74,7 +85,7 @@ impl Ledger {
             let Some(oldest) = self.policies.versions.first().map(|(version, _)| *version) else { break };
             self.policies.versions.remove_mut(&oldest);
         }
-        self.derived.policy = Arc::new(policy.clone());
+        self.derive_policy();
         Ok(Outcome::PolicyVersion(version))
     }
 }

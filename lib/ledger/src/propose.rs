@@ -1,10 +1,10 @@
 //! Decides whether a decision of the judge is made, and whether it is enforced.
 
-use super::{Claim, EndReason, Ledger, Outcome, Refusal, apply::Context};
+use super::{Claim, EndReason, Ledger, Outcome, Refusal, apply::Context, room::Rank};
 use netguard_core::{
     decision::{
-        Decision, MAX_KINDS, MAX_SAMPLE_FLOWS, MAX_SENSORS, Origin, Proof, SimulationCause, Target, Verb,
-        split_reason_text,
+        Budget, Decision, MAX_KINDS, MAX_SAMPLE_FLOWS, MAX_SENSORS, Origin, Proof, SimulationCause, Target,
+        Verb, split_reason_text,
     },
     escape::beginning,
     kind::Kind,
@@ -57,9 +57,11 @@ impl Ledger {
                 if live.as_ref().is_none_or(|live| live.id != decision.id) {
                     self.check_new_id(decision.id)?;
                 }
-                self.check_capacity()?;
+                let rank = Rank::of(&decision, decision.is_simulated() || temporary.is_some());
+                let evicted = self.find_room(rank, live.is_some())?;
+                self.evict(context, evicted);
                 if !decision.is_simulated() && temporary != Some(SimulationCause::CircuitBreaker) {
-                    self.count_new_decision(context.now, temporary.is_none());
+                    self.count_new_decision(self.budget_of(&decision), context.now, temporary.is_none());
                 }
                 if let Some(cause) = temporary {
                     context.audit_note = Some(format!("simulated: {cause}"));
@@ -138,7 +140,7 @@ impl Ledger {
             return Some(SimulationCause::CircuitBreaker);
         }
         let per_minute = self.policy().max_new_decisions_per_minute;
-        (self.count_new_decisions(now) >= u64::from(per_minute))
+        (self.count_in_budget(self.budget_of(proposed), now) >= u64::from(per_minute))
             .then_some(SimulationCause::DecisionLimit { per_minute })
     }
 
@@ -240,19 +242,37 @@ impl Ledger {
         self.with_claim(live, Claim { origin, reason: reason.clone(), kind: None, until })
     }
 
-    /// Returns the number of automatic decisions that were newly enforced within the minute before `now`.
+    /// Returns the number of automatic decisions that were newly enforced within the minute before `now`, in the
+    /// budget that has most.
     #[must_use]
     pub fn count_new_decisions(&self, now: Timestamp) -> u64 {
-        let recent =
-            self.decisions.new_by_second.iter().filter(|(at, _)| at + RATE_WINDOW_SECONDS > now.as_secs());
+        Budget::ALL.into_iter().map(|budget| self.count_in_budget(budget, now)).max().unwrap_or_default()
+    }
+
+    /// Returns the budget that a proposal counts towards. Before version 5 all share one.
+    fn budget_of(&self, proposed: &Decision) -> Budget {
+        if self.version() >= 5 { Budget::of(proposed.verb, proposed.proof) } else { Budget::Proven }
+    }
+
+    fn count_in_budget(&self, budget: Budget, now: Timestamp) -> u64 {
+        let counts = match budget {
+            Budget::Proven => &self.decisions.new_by_second,
+            Budget::Forgeable => &self.decisions.forgeable_by_second,
+            Budget::Shields => &self.decisions.shields_by_second,
+        };
+        let recent = counts.iter().filter(|(at, _)| at + RATE_WINDOW_SECONDS > now.as_secs());
         recent.map(|(_, count)| u64::from(*count)).sum()
     }
 
     /// Forgets decisions that were newly enforced more than a minute ago, and counts one at `now` if there is
     /// one.
-    fn count_new_decision(&mut self, now: Timestamp, is_enforced: bool) {
+    fn count_new_decision(&mut self, budget: Budget, now: Timestamp, is_enforced: bool) {
         let second = now.as_secs();
-        let counts = &mut self.decisions.new_by_second;
+        let counts = match budget {
+            Budget::Proven => &mut self.decisions.new_by_second,
+            Budget::Forgeable => &mut self.decisions.forgeable_by_second,
+            Budget::Shields => &mut self.decisions.shields_by_second,
+        };
         counts.retain(|(at, _)| at + RATE_WINDOW_SECONDS > second);
         if !is_enforced {
             return;

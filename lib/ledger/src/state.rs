@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     people::People,
-    stored::{NeedsUpgrade, Stored, v3, v4},
+    stored::{NeedsUpgrade, Stored, v3, v4, v5},
 };
 use netguard_core::{
     audit_chain::AuditChain,
@@ -87,6 +87,10 @@ pub struct Ledger {
     /// Stored since version 4.
     #[serde(skip)]
     pub(crate) authorities: AuthorityState,
+    /// The version with which the installation began, on which defaults depend. `None`: one before 5. Stored since
+    /// version 5.
+    #[serde(skip)]
+    pub(crate) first_version: Option<u16>,
     #[serde(skip)]
     pub(crate) derived: Derived,
 }
@@ -109,7 +113,7 @@ impl Default for Derived {
     fn default() -> Self {
         let builtin = Arc::new(NeverBlock::with_builtin([]));
         Self {
-            policy: Arc::new(Policy::default()),
+            policy: Arc::new(Policy { reports_web_scanners: true, ..Policy::default() }),
             never_block: builtin.entries().iter().cloned().collect(),
             computed: builtin,
             expiries: RedBlackTreeSetSync::new_sync(),
@@ -365,10 +369,10 @@ impl Ledger {
     /// Errors: those of the encoder, which do not occur in practice.
     pub fn to_bytes(&self) -> Result<Vec<u8>, LedgerError> {
         let version = self.version();
-        Ok(if version == OLDEST_VERSION {
-            postcard::to_stdvec(&(version, v3::Ledger::store(self)?))?
-        } else {
-            postcard::to_stdvec(&(version, v4::Ledger::store(self)?))?
+        Ok(match version {
+            OLDEST_VERSION => postcard::to_stdvec(&(version, v3::Ledger::store(self)?))?,
+            4 => postcard::to_stdvec(&(version, v4::Ledger::store(self)?))?,
+            _ => postcard::to_stdvec(&(version, v5::Ledger::store(self)?))?,
         })
     }
 
@@ -381,8 +385,11 @@ impl Ledger {
         if !(OLDEST_VERSION..=NEWEST_VERSION).contains(&version) {
             return Err(LedgerError::Version { found: version });
         }
-        let (mut ledger, rest) =
-            if version == OLDEST_VERSION { read::<v3::Ledger>(rest)? } else { read::<v4::Ledger>(rest)? };
+        let (mut ledger, rest) = match version {
+            OLDEST_VERSION => read::<v3::Ledger>(rest)?,
+            4 => read::<v4::Ledger>(rest)?,
+            _ => read::<v5::Ledger>(rest)?,
+        };
         ledger.version = Version(version);
         if !rest.is_empty() {
             return Err(LedgerError::Damaged("unexpected bytes follow it"));
@@ -406,7 +413,7 @@ impl Ledger {
             return Err(LedgerError::Damaged("several versions of the same content are in use"));
         }
         self.derived.share = AddressShare::from_decisions(self.decisions.live.values());
-        self.derived.policy = Arc::new(self.policies.current().1);
+        self.derive_policy();
         self.registry.index();
         self.removals.index();
         self.derive_computed();

@@ -15,6 +15,7 @@ mod people;
 mod properties;
 mod relay;
 mod rollouts;
+mod room;
 mod sessions;
 
 use super::*;
@@ -293,6 +294,27 @@ fn the_version_only_rises_and_not_beyond_what_the_program_knows() {
     let new = test.ledger.to_bytes().unwrap();
     let version = |bytes: &[u8]| Ledger::from_bytes(bytes).unwrap().version();
     assert_eq!((version(&old), version(&new)), (OLDEST_VERSION, NEWEST_VERSION));
+}
+
+#[test]
+fn only_an_installation_that_began_with_version_5_stops_web_scanners_by_default() {
+    let initialise = || Command::Initialise { cluster: "prod".into(), never_block: vec![] };
+    let raise = |to| Command::RaiseVersion { to };
+    for (begin, is_new) in [
+        (vec![initialise(), raise(5)], true),
+        (vec![initialise(), raise(4), raise(5)], false),
+        (vec![initialise(), never_block("1", &["10.0.0.1"]), raise(5)], false),
+    ] {
+        let mut test = TestLedger { ledger: Ledger::new(), now: 1_000_000, next: 1 };
+        for command in begin {
+            test.accepted(command);
+        }
+        let policy = Policy { mode: Mode::Enforce, reports_web_scanners: is_new, ..Policy::default() };
+        test.accepted(Command::PolicyApply { policy: Box::new(policy), base_version: 0 });
+        test.ledger = Ledger::from_bytes(&test.ledger.to_bytes().unwrap()).unwrap();
+        let scanner = Decision { kinds: vec![Kind::WebScan], ..proposal(1, "192.0.2.1") };
+        assert_eq!(test.decided(propose(scanner)).is_simulated(), !is_new);
+    }
 }
 
 #[test]

@@ -9,7 +9,7 @@ use super::{Ledger, Outcome, Refusal};
 /// The oldest version that this program can read and use: that of NetGuard 0.1.0.
 pub const OLDEST_VERSION: u16 = 3;
 /// The newest version that this program can use.
-pub const NEWEST_VERSION: u16 = 4;
+pub const NEWEST_VERSION: u16 = 5;
 
 /// The version of a ledger. A new ledger has the oldest one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,6 +38,11 @@ impl Ledger {
         }
         if to <= self.version.0 {
             return Ok(Outcome::Unchanged);
+        }
+        // A new cluster raises its version right after the command that initialises it.
+        if to >= 5 && self.version.0 == OLDEST_VERSION && self.audit_last() <= 1 {
+            self.first_version = Some(to);
+            self.derive_policy();
         }
         self.version = Version(to);
         if self.decisions().next().is_none() && self.tokens().next().is_none() {

@@ -63,6 +63,16 @@ pub(super) fn removed(changes: &[Change]) -> impl Iterator<Item = EventDecision>
     })
 }
 
+/// Returns the events of enforced decisions that gave way to new ones in a full list.
+pub(super) fn evicted(command: &Command, changes: &[Change]) -> Vec<Event> {
+    if !matches!(command, Command::Propose { .. } | Command::AdminBlock { .. } | Command::Import(_)) {
+        return Vec::new();
+    }
+    let why = "the list of decisions was full, and a more important decision needed the room";
+    let event = |decision| Event::Unblock(UnblockEvent { decision, lifted_because: Some(why.to_owned()) });
+    removed(changes).map(event).collect()
+}
+
 pub(super) fn expired(outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
     let Outcome::Expired { decisions, allowlist, tokens } = *outcome else { return Vec::new() };
     let mut events: Vec<_> = removed(changes).map(ExpireEvent::Decision).map(Event::Expire).collect();

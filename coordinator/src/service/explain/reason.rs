@@ -5,7 +5,7 @@ use netguard_core::{
     kind::Kind,
     policy::{self, Mode, Policy},
 };
-use netguard_ledger::Ledger;
+use netguard_ledger::{DecisionRoom, Ledger};
 
 /// Explains an active decision.
 pub(super) fn enforcement_reason(ledger: &Ledger, decision: &Decision) -> String {
@@ -63,8 +63,7 @@ fn why_enforced(policy: &Policy, decision: &Decision, kind: Kind) -> String {
 fn why_simulated_by_policy(ledger: &Ledger, decision: &Decision, kind: Kind) -> String {
     let policy = ledger.policy();
     let mode = policy.mode_of(kind, decision.verb);
-    let is_report_only =
-        policy::row_for_verb(kind, decision.verb).is_some_and(|row| row.report_only_by_default);
+    let is_report_only = policy.needs_enforcing_by_name(kind, decision.verb);
     match (mode, &decision.target) {
         (_, Target::Source(source)) if ledger.never_block().find_overlap(source).is_some() => {
             format!("{source} is never blocked, so this is only reported")
@@ -120,6 +119,21 @@ fn reason_from_mode(mode: Mode, simulated: bool) -> String {
     format!("the policy's mode is `{}`; {other_mode}", mode.name())
 }
 
+/// Says which proposals are held back because the list has `count` decisions, if any are.
+pub(super) fn lack_of_room(room: DecisionRoom, count: usize) -> Option<String> {
+    let held_back = if room.is_full() {
+        "proposed decisions are held back"
+    } else {
+        "proposed decisions are held back unless a less important one can give way, as it does for a proven attacker"
+    };
+    (count >= room.limit).then(|| {
+        format!(
+            "the list of decisions is full ({count}), so {held_back}: `netguard-admin blocklist` shows what fills it, and \
+             `netguard-admin unblock` makes room"
+        )
+    })
+}
+
 /// Says what would happen to an automatic decision, for a subject that has none.
 pub(super) fn effect_of_mode(mode: Mode) -> &'static str {
     match mode {
@@ -162,6 +176,14 @@ pub(super) mod tests {
             ledger.apply(index, &request).0.outcome.unwrap();
         }
         ledger
+    }
+
+    #[test]
+    fn a_full_list_is_named() {
+        let note = |used, count| lack_of_room(DecisionRoom { used, limit: 10 }, count);
+        assert_eq!(note(9, 9), None);
+        assert!(note(9, 10).unwrap().contains("unless a less important one can give way"));
+        assert!(note(10, 10).unwrap().contains("is full (10), so proposed decisions are held back:"));
     }
 
     fn enforcing(kind: Option<(Kind, Mode)>, cap: u32) -> Command {

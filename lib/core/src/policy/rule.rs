@@ -75,7 +75,7 @@ impl Policy {
         let of_group = group.and_then(|group| group.mode).unwrap_or(Mode::Enforce);
         let is_report_only = match row.kind {
             Kind::Rule(_) => row.report_only_by_default,
-            kind => super::is_report_only_by_default(kind, row.verb_proven),
+            kind => self.needs_enforcing_by_name(kind, row.verb_proven),
         };
         let mode = self
             .mode_with(row.kind, is_report_only)
@@ -94,8 +94,13 @@ impl Policy {
         let half_life = settings.half_life_seconds.unwrap_or(self.half_life_seconds);
         let first_step = self.ttl_ladder_seconds.first().copied().unwrap_or(1);
         let ttl = Duration::from_secs(settings.ttl_seconds.or(row.ttl_seconds).unwrap_or(first_step));
+        let mut traits = RuleTraits::from(row);
+        if row.kind == Kind::WebScan && !row.measure.is_report_only() {
+            // Otherwise a stronger kind that only reports would keep the scanner from being blocked.
+            traits.report_only_by_default = is_report_only && mode != Mode::Enforce;
+        }
         Some(Rule {
-            row: row.into(),
+            row: traits,
             mode,
             threshold: threshold(row.threshold),
             window: window(row.window_seconds),
@@ -209,6 +214,23 @@ mod tests {
         assert_eq!(scan(&policy, Some(&group)), Some((100, Mode::Enforce)));
         let quiet = HostGroup { mode: Some(Mode::Off), ..group };
         assert_eq!(scan(&policy, Some(&quiet)), None);
+    }
+
+    #[test]
+    fn only_a_new_installation_stops_web_scanners_without_naming_them() {
+        let modes = |policy: &Policy| -> Vec<_> {
+            let rules = policy.rules(None).filter(|rule| rule.row.kind == Kind::WebScan);
+            rules.map(|rule| (rule.mode, rule.row.report_only_by_default)).collect()
+        };
+        let unproven = (Mode::Simulate, true);
+        let mut new = Policy { mode: Mode::Enforce, ..Policy::default() };
+        let mut upgraded = Policy { reports_web_scanners: true, ..new.clone() };
+        assert_eq!(modes(&new), [(Mode::Enforce, false), unproven]);
+        assert_eq!(modes(&upgraded), [(Mode::Simulate, true), unproven]);
+        let with_mode = |mode| KindSettings { mode: Some(mode), ..KindSettings::default() };
+        kind(with_mode(Mode::Simulate), &mut new, Kind::WebScan);
+        kind(with_mode(Mode::Enforce), &mut upgraded, Kind::WebScan);
+        assert_eq!((modes(&new)[0].0, modes(&upgraded)[0].0), (Mode::Simulate, Mode::Enforce));
     }
 
     #[test]

@@ -60,7 +60,8 @@ pub struct Policy {
     /// so on. The last step is used from then on. A source starts at the first step again once it has been
     /// quiet for as long as the last step. A kind's own `ttl_seconds` takes precedence.
     pub ttl_ladder_seconds: Vec<u64>,
-    /// Most new automatic blocks and throttles a minute in the whole fleet. Further ones are only simulated.
+    /// Most new automatic decisions a minute in the whole fleet. Further ones are only simulated. Proven sources,
+    /// sources that may be forged, and shields each have this number for themselves.
     pub max_new_decisions_per_minute: u32,
     /// Widest IPv4 prefix that an admin may block. Automatic decisions are about a /32, /64 or /128, never a
     /// wider prefix.
@@ -86,6 +87,10 @@ pub struct Policy {
     pub trusted: Trusted,
     /// Evidence that the operator wants to be ignored.
     pub suppressions: Vec<Suppression>,
+    /// Whether `web_scan` is only reported until it is enforced by name, as in installations that began with
+    /// NetGuard 0.1.0 or 0.2.0. This is no setting: the ledger fills it in, whatever policy is applied.
+    #[serde(skip)]
+    pub reports_web_scanners: bool,
 }
 
 /// Canary rollouts: large changes are enforced on a few hosts before they are enforced on all.
@@ -168,6 +173,7 @@ impl Default for Policy {
             groups: BTreeMap::new(),
             trusted: Trusted::default(),
             suppressions: Vec::new(),
+            reports_web_scanners: false,
         }
     }
 }
@@ -256,7 +262,17 @@ impl Policy {
     /// default are enforced only if the operator enables them by name.
     #[must_use]
     pub fn mode_of(&self, kind: Kind, verb: Verb) -> Mode {
-        self.mode_with(kind, super::is_report_only_by_default(kind, verb))
+        self.mode_with(kind, self.needs_enforcing_by_name(kind, verb))
+    }
+
+    /// Returns whether this installation only reports decisions of a built-in kind with this verb, until the operator
+    /// enforces the kind by name.
+    #[must_use]
+    pub fn needs_enforcing_by_name(&self, kind: Kind, verb: Verb) -> bool {
+        if kind == Kind::WebScan {
+            return self.reports_web_scanners;
+        }
+        super::is_report_only_by_default(kind, verb)
     }
 
     /// Returns the mode of automatic decisions of `kind`, which may be one that is only reported by default.

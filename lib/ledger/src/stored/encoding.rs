@@ -28,7 +28,8 @@ pub enum EncodingError {
 }
 
 /// Encodes a value in the format of `version`, or in the next one if that cannot represent it. The latter
-/// happens only to the command that raises the version and to what follows it in the log.
+/// happens only to the command that raises the version and to what follows it in the log. Version 5 writes the
+/// types of version 4.
 ///
 /// Errors: none in practice. Those of the encoder are passed on.
 pub fn encode<V3, V4>(value: &V3::Domain, version: u16) -> Result<Vec<u8>, EncodingError>

@@ -200,3 +200,17 @@ fn agents_leave_the_registry_when_their_certificates_can_no_longer_be_renewed() 
     let again = Ledger::from_bytes(&test.ledger.to_bytes().unwrap()).unwrap();
     assert_eq!(format!("{:?}", again.registry), format!("{:?}", test.ledger.registry));
 }
+
+#[test]
+fn hosts_are_found_by_their_addresses() {
+    let test = TestLedger::with_sensors(&[
+        ("web-1", &["10.50.0.0/24"], &["10.50.0.21"]),
+        ("web-2", &["10.50.0.0/24"], &["10.50.0.22"]),
+    ]);
+    let within = |prefix: &str| -> Vec<String> {
+        test.ledger.hosts_within(prefix.parse().unwrap()).map(|(_, name)| name.to_owned()).collect()
+    };
+    assert_eq!(within("10.50.0.22"), ["web-2"]);
+    assert_eq!(within("10.50.0.0/24"), ["web-1", "web-2"]);
+    assert!(within("10.50.0.23").is_empty());
+}

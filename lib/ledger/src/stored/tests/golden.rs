@@ -1,7 +1,7 @@
 use super::{Numbers, Sample};
 use crate::{
     NEWEST_VERSION,
-    stored::{Stored, v3, v4},
+    stored::{Stored, v3, v4, v5},
 };
 use sha2::{Digest, Sha256};
 
@@ -72,5 +72,12 @@ fn the_stored_format_of_version_4_is_unchanged() {
         ),
     ];
     check_order(&names, "697a6ad0c2176ae226513eb5685f221e0017e9e5cd8b23865f24e20038850674");
-    assert_eq!(NEWEST_VERSION, 4, "add such a test for the newest version");
+}
+
+/// Not released yet: these digests follow the declarations. Requests and outcomes are those of version 4.
+#[test]
+fn the_stored_format_of_version_5_is_unchanged() {
+    let names = [check::<v5::Ledger>("a version 5 ledger", "PLACEHOLDER_V5_LEDGER")];
+    check_order(&names, "PLACEHOLDER_V5_ORDER");
+    assert_eq!(NEWEST_VERSION, 5, "add such a test for the newest version");
 }

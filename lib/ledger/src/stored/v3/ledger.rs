@@ -43,6 +43,7 @@ stored! {
         people = people::People::default(),
         admins = parts::Admins::default(),
         authorities = parts::AuthorityState::default(),
+        first_version = None::<u16>,
     }
     derived { version, derived }
 }
@@ -55,7 +56,8 @@ stored! {
         digest: SetDigest,
         new_by_second: Vec<(u64, u32)>,
     }
-    derived { by_target, lengths, by_recency }
+    without { forgeable_by_second = Vec::<(u64, u32)>::new(), shields_by_second = Vec::<(u64, u32)>::new() }
+    derived { by_target, lengths, by_recency, evictable }
 }
 
 stored! {
@@ -79,6 +81,7 @@ stored! {
         Replaced { by: DecisionId },
         Reverted { rollout: RolloutId, why: String },
     }
+    without { Evicted }
 }
 
 stored! {

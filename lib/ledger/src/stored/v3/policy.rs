@@ -27,6 +27,7 @@ stored! {
         trusted: Trusted,
         suppressions: Vec<Suppression>,
     }
+    derived { reports_web_scanners }
 }
 
 stored! {

@@ -48,6 +48,7 @@ stored! {
         admins: Admins,
         authorities: AuthorityState,
     }
+    without { first_version = None::<u16> }
     derived { version, derived }
 }
 
@@ -59,7 +60,8 @@ stored! {
         digest: SetDigest,
         new_by_second: Vec<(u64, u32)>,
     }
-    derived { by_target, lengths, by_recency }
+    without { forgeable_by_second = Vec::<(u64, u32)>::new(), shields_by_second = Vec::<(u64, u32)>::new() }
+    derived { by_target, lengths, by_recency, evictable }
 }
 
 stored! {

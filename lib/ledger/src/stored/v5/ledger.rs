@@ -1,0 +1,83 @@
+//! The ledger as version 5 stores it.
+
+use crate as ledger;
+use crate::{
+    parts,
+    stored::{
+        ByPrefix, Map,
+        v3::{
+            AllowlistEntry, Bouncer, Breaker, DecisionId, NeverBlockEntry, Offences, Policies, Prefix,
+            Removals, RolloutId, Rollouts, SetDigest, Timestamp,
+        },
+        v4::{
+            Admins, AlertState, Audit, AuthorityState, Claims, Clock, Contents, Decision, Detections, People,
+            Registry, Relay, RequestCache,
+        },
+    },
+};
+
+stored! {
+    pub(crate) struct Ledger for ledger::Ledger {
+        id: String,
+        cluster: String,
+        revision: u64,
+        log_index: u64,
+        now: Timestamp,
+        decisions: Decisions,
+        allowlist: ByPrefix<AllowlistEntry>,
+        computed_never_block: Map<String, Vec<NeverBlockEntry>>,
+        policies: Policies,
+        registry: Registry,
+        audit: Audit,
+        request_cache: RequestCache,
+        bouncers: Map<String, Bouncer>,
+        removals: Removals,
+        offences: Offences,
+        rollouts: Rollouts,
+        breaker: Breaker,
+        clock: Clock,
+        claims: Claims,
+        detections: Detections,
+        contents: Contents,
+        alerts: AlertState,
+        relay: Relay,
+        people: People,
+        admins: Admins,
+        authorities: AuthorityState,
+        first_version: Option<u16>,
+    }
+    derived { version, derived }
+}
+
+stored! {
+    pub(crate) struct Decisions for parts::Decisions {
+        live: Map<DecisionId, Decision>,
+        ended: Map<u64, EndedDecision>,
+        ended_so_far: u64,
+        digest: SetDigest,
+        new_by_second: Vec<(u64, u32)>,
+        forgeable_by_second: Vec<(u64, u32)>,
+        shields_by_second: Vec<(u64, u32)>,
+    }
+    derived { by_target, lengths, by_recency, evictable }
+}
+
+stored! {
+    pub(crate) struct EndedDecision for ledger::EndedDecision {
+        decision: Decision,
+        ended_at: Timestamp,
+        why: EndReason,
+    }
+}
+
+stored! {
+    pub(crate) enum EndReason for ledger::EndReason {
+        Expired,
+        Unblocked { by: String, reason: String },
+        Allowlisted { prefix: Prefix },
+        NeverBlock { owner: String },
+        Replaced { by: DecisionId },
+        Reverted { rollout: RolloutId, why: String },
+        Evicted,
+    }
+}
