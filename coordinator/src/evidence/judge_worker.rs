@@ -6,6 +6,7 @@
 
 mod evidence_task;
 mod fair_queue;
+mod lifted;
 mod proposals;
 mod single_sensor_limit;
 mod worker;

@@ -52,7 +52,9 @@ pub(super) fn evaluate(
         }
         _ => Signature::default(),
     };
-    if state.is_already_proposed((severest, signature), false, is_enforced, now) {
+    // What a web scanner tries next is still reported.
+    let is_web_scanner = state.rare().proposed.iter().any(|proposed| proposed.kind == Kind::WebScan);
+    if !is_web_scanner && state.is_already_proposed((severest, signature), false, is_enforced, now) {
         return JudgeOutput::default();
     }
     let ignored_kinds = rulebook.ignored_kinds(key).union(case.ignored_kinds.clone());
@@ -183,11 +185,19 @@ pub(super) fn propose(
     let leading = assessment.measurements.first()?;
     let target = key.target_with(signature)?;
     let is_enforceable = assessment.is_enforced() && !target.is_whole_host();
+    // A throttle is proven too if nobody can cause any of its evidence in another's name.
+    let is_proven = match assessment.verb {
+        Verb::Block => true,
+        Verb::Throttle => {
+            assessment.measurements.iter().all(|it| it.is_proven && !it.rule.row.report_only_by_default)
+        }
+        Verb::Shield => false,
+    };
     Some(Proposal {
         verb: assessment.verb,
         target,
         kinds: assessment.kinds(),
-        proof: if assessment.verb == Verb::Block { Proof::Handshake } else { Proof::None },
+        proof: if is_proven { Proof::Handshake } else { Proof::None },
         sensors: state.reporters.names(sensors, &assessment.reporters()),
         sample_flows: state.sample_flows(),
         reason: reason_of(key, state, assessment),

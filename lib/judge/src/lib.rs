@@ -20,6 +20,7 @@ mod eviction;
 mod explanation;
 mod floods;
 mod last_peers;
+mod lifts;
 mod load;
 mod log_notes;
 mod measure;
@@ -125,6 +126,7 @@ pub struct Judge {
     limits: eviction::JudgeLimits,
     rulebook: Rulebook,
     prevalence: PeerPrevalence,
+    lifts: lifts::Lifts,
     /// Sorted by when they are due.
     deferred_calls: VecDeque<DeferredCall>,
     warnings: Vec<Warning>,
@@ -179,6 +181,7 @@ impl Judge {
             limits: eviction::JudgeLimits::default(),
             rulebook: Rulebook::default(),
             prevalence: PeerPrevalence::default(),
+            lifts: lifts::Lifts::default(),
             deferred_calls: VecDeque::new(),
             warnings: Vec::new(),
             detections: Vec::new(),
@@ -205,6 +208,9 @@ impl Judge {
         }
         let scope = self.rulebook.scope(record);
         let key = SubjectKey::of(&record.subject);
+        if self.lifts.outdates(&key, record) {
+            return Vec::new();
+        }
         let is_load = matches!(record.subject, Subject::Service(Service { protocol: Protocol::ANY, .. }));
         if is_load && self.rulebook.rules(scope, &key).is_empty() {
             // Sensors report every host with much load, but it matters only where a limit is set.
@@ -373,6 +379,7 @@ impl Judge {
         let bytes = &mut self.weight;
         self.subjects.age(AGED_PER_TICK, |entry| entry.age(now, reach, bytes));
         self.sensors.forget_silent(now, reach.everything);
+        self.lifts.age(now.saturating_sub(reach.everything.max(lifts::MIN_KEPT_FOR)));
         self.evict_if_full(now);
     }
 

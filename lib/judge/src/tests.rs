@@ -16,6 +16,7 @@ mod clients;
 mod distributed_scan;
 mod explaining;
 mod floods;
+mod lifts;
 mod load;
 mod logs;
 mod long_term;

@@ -114,6 +114,50 @@ fn a_scan_is_shown_and_blocked_with_enforce_until_its_timeout() -> anyhow::Resul
 }
 
 #[test]
+fn an_unblocked_scanner_is_free_until_it_scans_again() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(in_world(async |world| {
+        let (host, first, second) = (&world.hosts[0], &world.attackers[0], &world.attackers[1]);
+        let _services: Vec<TcpListener> = host.within(|| {
+            OPEN.iter().map(|port| TcpListener::bind(("0.0.0.0", *port))).collect::<Result<_, _>>()
+        })??;
+        let running = netguard(world, host, "enforcing", &["--enforce"])?;
+        wait_for_output(&running, "enforces its decisions").await?;
+        let is_stopped = |attacker: &Namespace| {
+            let listed = run_admin(world, host, &["blocklist", "-o", "json"]).unwrap();
+            listed.contains(&format!("\"{}\"", attacker.address()))
+        };
+        let address = first.address().to_string();
+        let blocks = || running.output().matches(&format!("block {address}")).count();
+
+        scan(first, host)?;
+        eventually("the first block", &running, || (blocks() > 0).then_some(())).await?;
+        run_admin(world, host, &["unblock", &address])?;
+        // The judge has seen the rest of the first scan when it decides about a later one.
+        scan(second, host)?;
+        eventually("the other block", &running, || is_stopped(second).then_some(())).await?;
+        assert!(!is_stopped(first), "{}", running.output());
+
+        eventually("the second block", &running, || {
+            scan(first, host).unwrap();
+            is_stopped(first).then_some(())
+        })
+        .await?;
+
+        let shown = run_admin(world, host, &["policy", "show"])?;
+        assert!(shown.contains("#   web_sqli") && !shown.contains("web_scan"), "{shown}");
+        let changed = run_admin(world, host, &["policy", "apply", "--mode", "simulate"])?;
+        assert!(changed.contains("will stay in force"), "{changed}");
+        let changed = run_admin(world, host, &["policy", "apply", "--mode", "enforce"])?;
+        assert!(changed.contains("still only report") && !changed.contains("web_scan"), "{changed}");
+        Ok(())
+    }))
+}
+
+#[test]
 fn make_run_finds_the_interface_prints_a_link_and_shows_a_scan() -> anyhow::Result<()> {
     if !has_root() {
         return Ok(());

@@ -99,6 +99,7 @@ impl JudgeThread {
             tracing::error!(subject = %record.subject, sensor = %sub_batch.sensor, "judging a record failed; the judge starts again without its state");
             self.metrics.count_dropped("judging", "panic", 1);
             self.judge = Judge::new(rand::random());
+            self.followed = None;
             self.rules.mark_changed();
             Vec::new()
         })

@@ -7,7 +7,7 @@ use netguard_cluster::{
     wall_clock::now,
 };
 use netguard_core::{
-    decision::{Decision, DecisionId, Target, Verb},
+    decision::{Budget, Decision, DecisionId, Target, Verb},
     shard::NodeId,
     trace::TraceParent,
 };
@@ -26,7 +26,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 
-/// The most proposals that wait. The policy's default cap allows 600 a minute.
+/// The most proposals that wait in each of the two queues. The policy's default cap allows 600 a minute.
 const MAX_QUEUED: usize = 1_024;
 /// The most proposals in progress. Raft commits them in a few batches.
 const MAX_IN_PROGRESS: usize = 64;
@@ -45,6 +45,9 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The queue of the judge's proposals and detections.
 #[derive(Debug)]
 pub(super) struct ProposalQueue {
+    /// Proposals that stop proven attackers. They are sent first.
+    proven: mpsc::Sender<Finding>,
+    /// Everything else.
     queue: mpsc::Sender<Finding>,
 }
 
@@ -74,14 +77,20 @@ impl ProposalQueue {
         judge: mpsc::WeakSender<JudgeCommand>,
         stop: CancellationToken,
     ) -> Self {
-        let (queue, mut proposals) = mpsc::channel(MAX_QUEUED);
+        let (proven, mut first) = mpsc::channel(MAX_QUEUED);
+        let (queue, mut others) = mpsc::channel(MAX_QUEUED);
         let sender = ProposalSender { consensus, node, events, metrics, judge, refused: Arc::default() };
         tokio::spawn(stop.clone().run_until_cancelled_owned(sender.clone().release_refused()));
         let at_once = Arc::new(Semaphore::new(MAX_IN_PROGRESS));
         let stopped = stop.clone();
         tokio::spawn(stop.run_until_cancelled_owned(async move {
-            while let Some(finding) = proposals.recv().await {
-                let Ok(permit) = at_once.clone().acquire_owned().await else { return };
+            while let Ok(permit) = at_once.clone().acquire_owned().await {
+                let finding = tokio::select! {
+                    biased;
+                    Some(finding) = first.recv() => finding,
+                    Some(finding) = others.recv() => finding,
+                    else => return,
+                };
                 let sender = sender.clone();
                 tokio::spawn(stopped.clone().run_until_cancelled_owned(async move {
                     match finding {
@@ -92,13 +101,24 @@ impl ProposalQueue {
                 }));
             }
         }));
-        Self { queue }
+        Self { proven, queue }
     }
 
     /// Queues a proposal. Never waits, because it is called on the judge's thread.
     #[allow(clippy::result_large_err, reason = "the proposal is returned to the caller")]
     pub(super) fn submit(&self, proposal: Proposal) -> Result<(), Proposal> {
-        match self.queue.try_reserve() {
+        // Each class leaves a part of the queue to the more important ones.
+        let (queue, left) = match Budget::of(proposal.verb, proposal.proof) {
+            Budget::Forgeable if proposal.is_simulated() => (&self.queue, MAX_QUEUED / 8 * 3),
+            _ if proposal.is_simulated() => (&self.queue, MAX_QUEUED / 4),
+            Budget::Forgeable => (&self.queue, MAX_QUEUED / 8),
+            Budget::Shields => (&self.queue, 0),
+            Budget::Proven => (&self.proven, 0),
+        };
+        if queue.capacity() <= left {
+            return Err(proposal);
+        }
+        match queue.try_reserve() {
             Ok(permit) => {
                 permit.send(Finding::Proposal(proposal));
                 Ok(())
@@ -139,7 +159,18 @@ impl ProposalSender {
     async fn commit(&self, decision: &Decision, trace: &TraceParent) -> &'static str {
         let (id, actor) = (RequestId(rand::random()), Actor::Judge(self.node));
         let deadline = Instant::now() + GIVE_UP_AFTER;
+        let ended_before = self.consensus.ledger().ended_count();
+        let is_lifted = || {
+            let ledger = self.consensus.ledger();
+            ledger
+                .ended_after(ended_before)
+                .any(|it| it.decision.target == decision.target && it.why.is_lifted())
+        };
         loop {
+            // Its evidence is from before the lift.
+            if is_lifted() {
+                return "unchanged";
+            }
             let command = Command::Propose { decision: Box::new(decision.clone()) };
             let result = self.consensus.propose(id, actor.clone(), trace.clone(), command).await;
             match result.map(|applied| applied.outcome) {
@@ -220,12 +251,32 @@ impl ProposalSender {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::{decision::Score, time::Timestamp};
+    use crate::evidence::judge_worker::single_sensor_limit::tests::proposal;
+    use netguard_core::{
+        decision::{Proof, Score, SimulationCause},
+        time::Timestamp,
+    };
+
+    #[test]
+    fn forged_and_simulated_proposals_leave_room_for_more_important_ones() {
+        let ((proven, _first), (queue, _others)) = (mpsc::channel(MAX_QUEUED), mpsc::channel(MAX_QUEUED));
+        let queue = ProposalQueue { proven, queue };
+        let queued = |verb: Verb, proof: Proof, is_simulated: bool| {
+            let simulated_because = is_simulated.then_some(SimulationCause::Policy);
+            let proposal = Proposal { verb, proof, simulated_because, ..proposal(1, &["a"]) };
+            (0..2 * MAX_QUEUED).filter(|_| queue.submit(proposal.clone()).is_ok()).count()
+        };
+        assert_eq!(queued(Verb::Throttle, Proof::None, true), 640);
+        assert_eq!(queued(Verb::Block, Proof::Handshake, true), 128);
+        assert_eq!(queued(Verb::Throttle, Proof::None, false), 128);
+        assert_eq!(queued(Verb::Shield, Proof::None, false), 128);
+        assert_eq!(queued(Verb::Block, Proof::Handshake, false), MAX_QUEUED);
+    }
 
     #[test]
     fn detections_leave_half_of_the_queue_to_proposals() {
         let (queue, _findings) = mpsc::channel(MAX_QUEUED);
-        let queue = ProposalQueue { queue };
+        let queue = ProposalQueue { proven: mpsc::channel(1).0, queue };
         let detection = Detection {
             subject: "account:alice".parse().unwrap(),
             kinds: Vec::new(),

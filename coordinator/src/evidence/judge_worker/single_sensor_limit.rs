@@ -2,10 +2,10 @@
 //!
 //! A compromised sensor could use up the cluster's cap of new decisions, which would leave all others unprotected.
 //! Invariant: decisions based on a single sensor use at most half of the cap, so that the other half remains for all
-//! others.
+//! others. Each [`Budget`] is counted by itself.
 
 use netguard_core::{
-    decision::{SimulationCause, Target},
+    decision::{Budget, SimulationCause, Target},
     policy::Policy,
     time::Timestamp,
 };
@@ -18,8 +18,8 @@ const MINUTE_SECONDS: u64 = 60;
 #[derive(Debug, Default)]
 pub(super) struct SingleSensorLimit {
     minute: u64,
-    /// By sensor. There are no more entries than sensors with evidence in this minute.
-    counts: HashMap<String, u32>,
+    /// There are at most two entries for each sensor with evidence in this minute.
+    counts: HashMap<(String, Budget), u32>,
 }
 
 impl SingleSensorLimit {
@@ -47,7 +47,8 @@ impl SingleSensorLimit {
         }
         let judges = u32::try_from(judges).unwrap_or(u32::MAX).max(1);
         let limit = (policy.max_new_decisions_per_minute / 2 / judges).max(1);
-        let count = self.counts.entry(sensor.clone()).or_default();
+        let count =
+            self.counts.entry((sensor.clone(), Budget::of(proposal.verb, proposal.proof))).or_default();
         if *count >= limit {
             return Some(SimulationCause::SingleSensor { sensor: sensor.clone(), limit });
         }
@@ -57,7 +58,7 @@ impl SingleSensorLimit {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
     use netguard_core::{
         decision::{Proof, Verb},
@@ -69,7 +70,7 @@ mod tests {
 
     const NOW: Timestamp = Timestamp::from_secs(1_800_000_000);
 
-    fn proposal(source: u32, sensors: &[&str]) -> Proposal {
+    pub(in super::super) fn proposal(source: u32, sensors: &[&str]) -> Proposal {
         Proposal {
             verb: Verb::Block,
             target: Target::Source(Prefix::host(std::net::Ipv4Addr::from(source).into())),
@@ -113,6 +114,16 @@ mod tests {
         assert_eq!(enforced_count(&mut limit, &["a", "b"], (9, 3), NOW), 1_000, "two sensors agree");
         assert_eq!(enforced_count(&mut limit, &["a"], (9, 3), later), 100);
         assert_eq!(enforced_count(&mut limit, &["a"], (1, 1), later), 1_000, "there is no other sensor");
+    }
+
+    #[test]
+    fn forged_packets_leave_a_sensor_its_limit_for_proven_sources() {
+        let mut limit = SingleSensorLimit::default();
+        for source in 0..1_000 {
+            let forged = Proposal { verb: Verb::Throttle, proof: Proof::None, ..proposal(source, &["a"]) };
+            limit.check(&forged, &Policy::default(), (2, 1), NOW);
+        }
+        assert_eq!(enforced_count(&mut limit, &["a"], (2, 1), NOW), 300);
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! The thread that owns the judge.
 
 use super::{
-    JudgeCommand, JudgeQuery, evidence_task::EvidenceTask, fair_queue::FairQueue, proposals::ProposalQueue,
-    single_sensor_limit::SingleSensorLimit,
+    JudgeCommand, JudgeQuery, evidence_task::EvidenceTask, fair_queue::FairQueue, lifted,
+    proposals::ProposalQueue, single_sensor_limit::SingleSensorLimit,
 };
 use crate::{
     coalesce::wait_for_more,
@@ -37,6 +37,8 @@ pub(super) const JUDGE_SPAN: &str = "coordinator.judge";
 
 pub(super) struct JudgeThread {
     pub(super) judge: Judge,
+    /// The state of the ledger whose lifts the judge knows.
+    pub(super) followed: Option<Arc<Ledger>>,
     consensus: Consensus,
     sensor_count: SensorCount,
     /// The rules of all packs in force.
@@ -75,6 +77,7 @@ impl JudgeThread {
     ) -> Self {
         Self {
             judge: Judge::new(rand::random()),
+            followed: None,
             consensus,
             sensor_count,
             rules,
@@ -96,6 +99,7 @@ impl JudgeThread {
                 return;
             }
             let (refreshed, context) = (Instant::now(), self.current_context());
+            self.follow_lifts(&context);
             if self.rules.has_changed().unwrap_or(false) {
                 self.judge.set_rules(self.rules.borrow_and_update().clone());
             }
@@ -156,6 +160,13 @@ impl JudgeThread {
             judges: self.consensus.cluster().borrow().live.len(),
         };
         JudgeContext { ledger: self.consensus.ledger(), now: now(), fleet }
+    }
+
+    fn follow_lifts(&mut self, JudgeContext { ledger, now, .. }: &JudgeContext) {
+        if self.followed.as_ref().is_none_or(|followed| !Arc::ptr_eq(followed, ledger)) {
+            self.judge.lift(&lifted::since(self.followed.as_deref(), ledger, *now));
+            self.followed = Some(Arc::clone(ledger));
+        }
     }
 
     fn acknowledge(&mut self) {
