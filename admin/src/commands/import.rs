@@ -134,13 +134,21 @@ pub(super) async fn import(
     }
     let imported = import_all(&list, &options, options.dry_run, cluster).await?;
     output.show(&imported)?;
+    if imported.without_room > 0 {
+        return Err(Failure::Refused(format!(
+            "the list {} cut: there is no room for {} of its entries; import a shorter list, or lift other decisions \
+             with `netguard-admin unblock`",
+            if imported.dry_run { "would be" } else { "was" },
+            imported.without_room
+        )));
+    }
     if imported.refused > 0 && imported.made + imported.prolonged + imported.unchanged == 0 {
         return Err(Failure::Refused("no entry of the list could be imported".to_owned()));
     }
     Ok(())
 }
 
-/// Sends the whole list in batches. A dry run checks each batch as if it were the only one.
+/// Sends the whole list in batches. A dry run checks each batch by itself, and adds up the room that they need.
 async fn import_all(
     list: &List,
     options: &ImportOptions,

@@ -326,6 +326,8 @@ pub(super) fn imported() -> ImportResponse {
         last_end: at(2),
         shortened: 53,
         max_ttl_seconds: 2_592_000,
+        room: Some(54),
+        without_room: 0,
     }
 }
 

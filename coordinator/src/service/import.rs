@@ -78,6 +78,10 @@ pub(crate) struct ImportResult {
     /// Number of entries whose duration the policy limited.
     pub(crate) shortened: u32,
     pub(crate) max_ttl_seconds: u64,
+    /// Number of decisions that imports could still add before this one.
+    pub(crate) room: usize,
+    /// Number of refused entries for which there was no room.
+    pub(crate) without_room: u32,
 }
 
 /// What all entries of a request have in common.
@@ -117,6 +121,7 @@ impl Service {
         let mut result = ImportResult {
             revision: ledger.revision(),
             max_ttl_seconds: common.max_ttl_seconds,
+            room: ledger.import_room(),
             ..ImportResult::default()
         };
         let mut shortened = entries_to_shorten(&list.entries, &common);
@@ -158,6 +163,8 @@ impl ImportResult {
         self.made += imported.made;
         self.prolonged += imported.prolonged;
         self.unchanged += imported.unchanged;
+        self.without_room +=
+            imported.refused.iter().map(|(_, why)| u32::from(why.is_lack_of_room())).sum::<u32>();
         self.refused.extend(imported.refused.into_iter().filter_map(|(place, why)| {
             Some(RefusedEntry { place: chunk.position_of(place)?, why: why.to_string() })
         }));

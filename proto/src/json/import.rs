@@ -13,6 +13,8 @@ pub struct ImportResult {
     pub prolonged: u64,
     pub unchanged: u64,
     pub refused: u64,
+    /// The refused entries for which the list of decisions has no room.
+    pub without_room: u64,
     /// The first refused lines.
     pub refusals: Vec<RefusedEntry>,
     pub revision: u64,
@@ -47,6 +49,14 @@ impl ImportResult {
     /// Adds up the results of one request, except for its refused entries.
     pub fn add_counts(&mut self, response: &v1::ImportResponse) {
         self.made += u64::from(response.made);
+        self.without_room += u64::from(response.without_room);
+        if let Some(room) = response.room.filter(|_| self.dry_run) {
+            // Each request of a dry run finds the room that the real ones before it would have used.
+            let beyond = self.made.saturating_sub(room);
+            self.made -= beyond;
+            self.refused += beyond;
+            self.without_room += beyond;
+        }
         self.prolonged += u64::from(response.prolonged);
         self.unchanged += u64::from(response.unchanged);
         self.shortened += u64::from(response.shortened);
@@ -56,5 +66,18 @@ impl ImportResult {
         }
         self.last_end_us = self.last_end_us.max(response.last_end);
         (self.first_end, self.last_end) = (format_iso(self.first_end_us), format_iso(self.last_end_us));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_requests_of_a_dry_run_share_the_room() {
+        let response = v1::ImportResponse { made: 2_000, room: Some(3_000), ..v1::ImportResponse::default() };
+        let mut result = ImportResult { dry_run: true, ..ImportResult::default() };
+        (0..3).for_each(|_| result.add_counts(&response));
+        assert_eq!((result.made, result.refused, result.without_room), (3_000, 3_000, 3_000));
     }
 }

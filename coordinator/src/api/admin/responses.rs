@@ -158,6 +158,8 @@ impl From<ImportResult> for v1::ImportResponse {
             last_end: wire_time(last_end),
             shortened: result.shortened,
             max_ttl_seconds: result.max_ttl_seconds,
+            room: Some(result.room as u64),
+            without_room: result.without_room,
         }
     }
 }
