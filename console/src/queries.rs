@@ -80,9 +80,8 @@ impl Visitor {
         Ok(self.cluster().get_policy(GetPolicyRequest { version }).await?.into_inner())
     }
 
-    pub(crate) async fn apply_policy(&self, request: ApplyPolicyRequest) -> Result<(), Problem> {
-        self.cluster().apply_policy(request).await?;
-        Ok(())
+    pub(crate) async fn apply_policy(&self, request: ApplyPolicyRequest) -> Result<Vec<String>, Problem> {
+        Ok(self.cluster().apply_policy(request).await?.into_inner().notes)
     }
 
     pub(crate) async fn test_policy(

@@ -42,6 +42,7 @@ pub(crate) mod host_logs;
 pub(crate) mod import;
 mod ledger_copy;
 pub(crate) mod members;
+mod mode_notes;
 mod not_found;
 pub(crate) mod outputs;
 pub(crate) mod past_events;

@@ -164,6 +164,8 @@ fn actions(visitor: &Visitor, target: &str, explanation: &Explanation) -> Markup
     let preview = |act: &str, what: &str| link("/ui/preview", &[("act", act), ("what", what)]);
     let is_source = target.parse::<Prefix>().is_ok();
     let leading = leading(target, explanation);
+    // The address of a shield is that of the attacked host.
+    let is_shielded = leading.is_some_and(|explained| explained.decision.verb == "shield");
     html! {
         @if visitor.may_operate() && (is_source || leading.is_some()) {
             p.actions {
@@ -172,7 +174,7 @@ fn actions(visitor: &Visitor, target: &str, explanation: &Explanation) -> Markup
                 } @else if active(explanation).next().is_some() {
                     a.button href=(preview("unblock", target)) { "Unblock all within it …" }
                 }
-                @if is_source {
+                @if is_source && !is_shielded {
                     a.button href=(preview("allow", target)) { "Allow …" }
                     @if leading.is_some() {
                         a.button href=(preview("block", target)) { "Block longer …" }

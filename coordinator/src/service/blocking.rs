@@ -15,6 +15,9 @@ use netguard_ledger::{Command, Ledger, Outcome};
 use netguard_proto::convert;
 use std::time::Duration;
 
+/// The most hosts that are named in the answer to a block.
+const MAX_NAMED_HOSTS: usize = 5;
+
 /// A source to block or throttle.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Block {
@@ -48,7 +51,7 @@ impl Service {
         let id = writer.decision_id();
         let reason = convert::text("reason", reason)?;
         let command = Command::AdminBlock { id, verb, prefix, ttl_seconds, reason, canary };
-        writer
+        let mut written = writer
             .commit_and_describe(command, |outcome| match outcome {
                 Outcome::Decisions(decisions) => match decisions.as_slice() {
                     [decision] => describe_block(&self.ledger(), decision, id, ttl_seconds),
@@ -56,7 +59,9 @@ impl Service {
                 },
                 _ => format!("{verb} {prefix} was already in force"),
             })
-            .await
+            .await?;
+        written.notes.extend(name_own_hosts(&self.ledger(), prefix));
+        Ok(written)
     }
 
     pub(crate) async fn unblock(
@@ -103,6 +108,19 @@ impl Service {
         })?;
         Ok(if is_partial { Written { total: None, ..written } } else { written })
     }
+}
+
+/// Returns a warning for each enrolled host with an address in the prefix.
+fn name_own_hosts(ledger: &Ledger, prefix: Prefix) -> Vec<String> {
+    let mut hosts = ledger.hosts_within(prefix);
+    let named = hosts.by_ref().take(MAX_NAMED_HOSTS).map(|(address, name)| {
+        let within = if prefix.is_host() { String::new() } else { format!("{prefix} contains ") };
+        format!("{within}{address}: this is your host {name}, and the decision stops its traffic to your other hosts")
+    });
+    let mut notes: Vec<String> = named.collect();
+    let more = hosts.count();
+    notes.extend((more > 0).then(|| format!("{prefix} contains further addresses of your hosts: {more}")));
+    notes
 }
 
 /// Describes the result of a block. `id` is the id that a new decision would have, `ttl_seconds` the requested

@@ -3,11 +3,12 @@
 use super::{
     Service,
     error::ServiceError,
+    mode_notes,
     policy_file::parse_policy,
     writer::{ChangeContext, Written},
 };
 use crate::evidence::policy_preview::{PolicyPreview, PreviewRequest, Recording};
-use netguard_core::{policy::Policy, time::Timestamp};
+use netguard_core::{policy::Policy, rules::RuleSet, time::Timestamp};
 use netguard_ledger::{Command, Ledger, Outcome, Refusal};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -25,7 +26,7 @@ pub(crate) struct PolicyDocument {
 impl Service {
     /// Returns a stored version of the policy; 0 stands for the current one.
     pub(crate) fn policy(&self, version: u64) -> Result<PolicyDocument, ServiceError> {
-        document(&self.ledger(), version)
+        document(&self.ledger(), &self.shared.pipeline.rules(), version)
     }
 
     /// Replaces the policy, if `base_version` is the current one or 0. A dry run only checks it and lists the changes.
@@ -40,21 +41,26 @@ impl Service {
         let ledger = self.ledger();
         let changes = changes(ledger.policy(), &policy);
         let summary = if changes.is_empty() { "nothing changes".to_owned() } else { changes.join("\n") };
+        let completed = ledger.complete_policy(policy.clone());
+        let notes = mode_notes::of_change(&ledger, &completed, &self.shared.pipeline.rules());
         if dry_run {
             let current = ledger.policy_version();
             if base_version != 0 && base_version != current {
                 return Err(Refusal::PolicyVersion { current, base: base_version }.into());
             }
             let outcome = format!("checked, not applied:\n{summary}");
-            return Ok(Written::without_decisions(ledger.revision(), ledger.log_index(), outcome));
+            let written = Written::without_decisions(ledger.revision(), ledger.log_index(), outcome);
+            return Ok(Written { notes, ..written });
         }
         let command = Command::PolicyApply { policy: Box::new(policy), base_version };
-        self.writer("policy.apply", by)
+        let written = self
+            .writer("policy.apply", by)
             .commit_and_describe(command, |outcome| match outcome {
                 Outcome::PolicyVersion(version) => format!("policy version {version}:\n{summary}"),
                 _ => summary,
             })
-            .await
+            .await?;
+        Ok(Written { notes, ..written })
     }
 
     /// Returns what another policy would decide on the evidence of the last `period_seconds`, or on what judges
@@ -64,7 +70,8 @@ impl Service {
         yaml: String,
         period_seconds: u64,
     ) -> Result<PolicyPreview, ServiceError> {
-        let request = PreviewRequest { policy: parse_policy(&yaml)?, period_seconds };
+        let policy = self.ledger().complete_policy(parse_policy(&yaml)?);
+        let request = PreviewRequest { policy, period_seconds };
         Ok(self.shared.pipeline.preview_policy(yaml, request).await?)
     }
 
@@ -74,11 +81,12 @@ impl Service {
         yaml: &str,
         recording: Recording,
     ) -> Result<PolicyPreview, ServiceError> {
-        Ok(self.shared.pipeline.preview_policy_on(parse_policy(yaml)?, recording).await?)
+        let policy = self.ledger().complete_policy(parse_policy(yaml)?);
+        Ok(self.shared.pipeline.preview_policy_on(policy, recording).await?)
     }
 }
 
-fn document(ledger: &Ledger, version: u64) -> Result<PolicyDocument, ServiceError> {
+fn document(ledger: &Ledger, rules: &RuleSet, version: u64) -> Result<PolicyDocument, ServiceError> {
     let wanted = if version == 0 { ledger.policy_version() } else { version };
     let applied = ledger.policy_versions().find(|known| known.version == wanted).ok_or_else(|| {
         let kept: Vec<u64> = ledger.policy_versions().map(|known| known.version).collect();
@@ -88,8 +96,9 @@ fn document(ledger: &Ledger, version: u64) -> Result<PolicyDocument, ServiceErro
             kept.last().copied().unwrap_or_default()
         ))
     })?;
+    let comment = mode_notes::comment(&ledger.complete_policy(applied.policy.clone()), rules);
     Ok(PolicyDocument {
-        yaml: write_policy(&applied.policy)?,
+        yaml: write_policy(&applied.policy)? + comment.as_str(),
         version: applied.version,
         applied_by: applied.applied_by.clone(),
         applied_at: applied.applied_at,
@@ -147,11 +156,12 @@ mod tests {
     #[test]
     fn a_shown_policy_can_be_applied_again() {
         let ledger = Ledger::default();
-        let shown = document(&ledger, 0).unwrap();
+        let shown = document(&ledger, &RuleSet::default(), 0).unwrap();
         assert_eq!(shown.version, 1);
-        assert_eq!(&parse_policy(&shown.yaml).unwrap(), ledger.policy());
+        assert!(shown.yaml.contains("\n#   web_scan\n"), "{}", shown.yaml);
+        assert_eq!(&ledger.complete_policy(parse_policy(&shown.yaml).unwrap()), ledger.policy());
         assert_eq!(
-            document(&ledger, 9).unwrap_err().to_string(),
+            document(&ledger, &RuleSet::default(), 9).unwrap_err().to_string(),
             "policy version 9 is not stored: versions 1 to 1 are"
         );
     }

@@ -54,6 +54,16 @@ async fn a_block_is_explained_in_one_sentence_with_its_undo() {
 }
 
 #[tokio::test]
+async fn a_shielded_host_is_not_offered_to_be_blocked() {
+    let fake = FakeCoordinator::start().await;
+    fake.answer("Explain", |_: v1::ExplainRequest| {
+        Ok(decision(|explained| explained.decision.as_mut().unwrap().verb = v1::Verb::Shield.into()))
+    });
+    let page = explain(&fake, "203.0.113.7").await;
+    assert!(page.body.contains("act=unblock") && !page.body.contains("act=block"), "{}", page.body);
+}
+
+#[tokio::test]
 async fn a_prefix_is_not_blocked_because_one_of_its_addresses_is() {
     let fake = FakeCoordinator::start().await;
     fake.answer("Explain", |_: v1::ExplainRequest| Ok(decision(|_| ())));

@@ -57,6 +57,7 @@ async fn show_preview(
     let dry_run = ApplyPolicyRequest { yaml: yaml.to_owned(), base_version: base, dry_run: true };
     let (current, checked) = tokio::join!(visitor.policy(0), visitor.apply_policy(dry_run));
     let current = current?;
+    let notes = checked.as_ref().ok().cloned().unwrap_or_default();
     if let Err(problem) = checked {
         let Problem::Refused(why) = problem else { return Err(problem) };
         let main = html! {
@@ -83,6 +84,7 @@ async fn show_preview(
         h1 { "What would change. Nothing has been changed yet." }
         @if let Some(notice) = notice { p.note role="alert" { (notice) } }
         (changes(&settings_changed(&current.yaml, yaml)))
+        @for note in &notes { p.note { (sentence(note)) "." } }
         h2 { "Whom it would stop" }
         @match &tested {
             Ok(tested) => (decisions(tested)),
@@ -147,7 +149,7 @@ pub(in crate::pages) async fn apply(
     let applied = visitor.apply_policy(request).await;
     let current = visitor.policy(0).await?;
     match applied {
-        Ok(()) => Ok(done(current.version)),
+        Ok(_) => Ok(done(current.version)),
         // The form was sent twice, and the first time it was applied.
         Err(Problem::Refused(_)) if settings_changed(&current.yaml, yaml).is_empty() => {
             Ok(done(current.version))
