@@ -88,7 +88,15 @@ impl Flusher {
     }
 
     pub(super) fn fail(&self, error: &StoreError) {
-        let _ = self.failure.set(error.to_string());
+        let _ = self.failure.set(cause(error));
+    }
+}
+
+/// Returns the text of an error without the sentence that [`StoreError::Write`] puts around it again.
+fn cause(error: &StoreError) -> String {
+    match error {
+        StoreError::Write(why) => why.clone(),
+        other => other.to_string(),
     }
 }
 
@@ -99,7 +107,7 @@ fn sync(db: &dyn LogDb, failure: &OnceLock<String>) {
     }
     if let Err(error) = db.sync() {
         tracing::error!(%error, "cannot make the log durable, so this node stops");
-        let _ = failure.set(error.to_string());
+        let _ = failure.set(cause(&error));
     }
 }
 
