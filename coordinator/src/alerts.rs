@@ -5,8 +5,10 @@
 
 mod comparison;
 mod current;
+mod standing;
 
 use crate::{
+    content::ContentHub,
     enforcement::agents::Agents,
     events::{EventHub, EventStream, HISTORY_SINCE},
     history::Cursor,
@@ -36,7 +38,7 @@ const FIRST_EVENTS: Duration = Duration::from_secs(60);
 const MAX_CHANGES: usize = 60;
 
 /// Records alerts while this coordinator is the leader.
-pub(crate) async fn record(consensus: Consensus, agents: Agents, events: EventHub) {
+pub(crate) async fn record(consensus: Consensus, agents: Agents, events: EventHub, content: ContentHub) {
     let (mut applied, mut cluster) = (consensus.applied(), consensus.cluster());
     loop {
         applied.mark_unchanged();
@@ -44,7 +46,7 @@ pub(crate) async fn record(consensus: Consensus, agents: Agents, events: EventHu
         if is_leader(&consensus) && consensus.ledger().version() >= HISTORY_SINCE {
             // The position has to include the events that an earlier leader recorded.
             if consensus.ensure_linearizable().await.is_ok() {
-                let (recorder, stream) = Recorder::start(&consensus, &agents, &events);
+                let (recorder, stream) = Recorder::start(&consensus, &agents, &events, &content);
                 recorder.run(stream).await;
             }
             sleep(RETRY_PAUSE).await;
@@ -79,13 +81,18 @@ struct Recorder {
 struct Interrupted;
 
 impl Recorder {
-    fn start(consensus: &Consensus, agents: &Agents, events: &EventHub) -> (Self, EventStream) {
+    fn start(
+        consensus: &Consensus,
+        agents: &Agents,
+        events: &EventHub,
+        content: &ContentHub,
+    ) -> (Self, EventStream) {
         let stored = consensus.ledger().alerts_read_to().to_owned();
         let stream = match stored.parse() {
             Ok(position) => events.subscribe(Some(position)),
             Err(_) => events.subscribe_since(wall_clock::now().saturating_sub(FIRST_EVENTS)),
         };
-        let current = CurrentState::new(consensus.clone(), agents.clone(), events.clone());
+        let current = CurrentState::new(consensus.clone(), agents.clone(), events.clone(), content.clone());
         let recorder = Self {
             consensus: consensus.clone(),
             stored,

@@ -48,7 +48,7 @@ use netguard_proto::convert::Condition;
 use recent::{MAX_RECENT, MAX_UNWRITTEN, Recent};
 use segments::Segments;
 use std::{
-    path::Path,
+    path::{Path, PathBuf},
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -71,6 +71,8 @@ pub struct History {
     disk: Option<Disk>,
     /// Whether the last write to the disk failed.
     is_failing: Arc<AtomicBool>,
+    /// The coordinator's data directory, if it has one.
+    data_dir: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone)]
@@ -89,15 +91,17 @@ impl History {
     /// without stored events.
     pub async fn open(config: HistoryConfig, data_dir: &Path, node: NodeId, metrics: &mut Metrics) -> Self {
         let metrics = HistoryMetrics::register(metrics);
+        let place = Some(data_dir.to_owned());
         if config.max_size.0 == 0 {
-            return Self::in_memory();
+            return Self { data_dir: place, ..Self::in_memory() };
         }
         let (dir, limits) = (data_dir.join("history"), Limits { config, volume: Volume::of });
-        Self::open_dir(&dir, limits, node, metrics).await.unwrap_or_else(|error| {
+        let history = Self::open_dir(&dir, limits, node, metrics).await.unwrap_or_else(|error| {
             let dir = dir.display();
             tracing::warn!(%dir, error = format!("{error:#}"), "cannot store the history of events: check the directory and restart");
             Self { is_failing: Arc::new(true.into()), ..Self::in_memory() }
-        })
+        });
+        Self { data_dir: place, ..history }
     }
 
     /// Returns a history that has only the newest events.
@@ -105,7 +109,7 @@ impl History {
     pub fn in_memory() -> Self {
         let start = Place { next: 1, ..Place::default() };
         let recent = Arc::new(Recent::new(start, Vec::new(), MAX_RECENT));
-        Self { recent, disk: None, is_failing: Arc::default() }
+        Self { recent, disk: None, is_failing: Arc::default(), data_dir: None }
     }
 
     async fn open_dir(
@@ -134,7 +138,7 @@ impl History {
             .name("history".to_owned())
             .spawn(move || writer.run(&woken))
             .context("no thread for the history: check the limit of processes (ulimit -u)")?;
-        Ok(Self { recent, disk: Some(Disk { segments, keep, wake, durable }), is_failing })
+        Ok(Self { recent, disk: Some(Disk { segments, keep, wake, durable }), is_failing, data_dir: None })
     }
 
     /// Returns whether events are stored on the disk.
@@ -147,6 +151,18 @@ impl History {
         let what = "events are not stored: check the disk of the coordinator, and its log for the reason";
         let condition = || Condition { name: "history.failing".to_owned(), what: what.to_owned() };
         self.is_failing.load(Ordering::Relaxed).then(condition)
+    }
+
+    /// Returns the condition that an operator has to resolve, if the disk of the coordinator is nearly full.
+    pub(crate) fn short_disk(&self) -> Option<Condition> {
+        let data_dir = self.data_dir.as_ref()?;
+        let volume = Volume::of(data_dir).ok().filter(|volume| volume.is_short())?;
+        let what = format!(
+            "only {} MiB are free for {}, and nothing is decided on a full disk: make space",
+            volume.available >> 20,
+            data_dir.display()
+        );
+        Some(Condition { name: "disk.short".to_owned(), what })
     }
 
     /// Adds the record that `make` returns for the current positions in all streams. Returns whether there was one.

@@ -3,7 +3,7 @@
 //! * [`status`], [`explain`], [`detections`], [`flows`], [`watch`], [`past_events`], [`audit`] show the cluster, and
 //!   [`freshness`] whether that is current
 //! * [`decisions`], [`blocking`], [`import`], [`allowlist`], [`policy`], [`rollouts`] are about what is enforced
-//! * [`alerts`] is about the problems of which people are notified
+//! * [`alerts`] is about the problems of which people are notified, and [`conditions`] finds those of NetGuard itself
 //! * [`content`] is about the rule packs, indicator sets and models of sensors
 //! * [`agents`], [`registry`], [`tokens`], [`bouncers`], [`members`], [`snapshot`] manage coordinators, agents and
 //!   bouncers
@@ -30,6 +30,7 @@ pub(crate) mod blocking;
 pub(crate) mod bouncers;
 pub(crate) mod changes;
 mod chunks;
+pub(crate) mod conditions;
 pub(crate) mod content;
 pub(crate) mod decisions;
 pub(crate) mod detections;

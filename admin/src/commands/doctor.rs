@@ -29,6 +29,7 @@ const MAX_NAMED: usize = 5;
 #[serde(rename_all = "lowercase")]
 enum Grade {
     Ok,
+    Notice,
     Warning,
     Fault,
 }
@@ -69,6 +70,7 @@ impl View for Findings {
         let lines = self.findings.iter().map(|finding| {
             let grade = match finding.grade {
                 Grade::Ok => "ok   ",
+                Grade::Notice => "note ",
                 Grade::Warning => "warn ",
                 Grade::Fault => "FAULT",
             };
@@ -134,15 +136,16 @@ async fn check_cluster(mut cluster: Cluster, found: &mut Findings) {
             }
         }
     }
-    match super::status::fetch(&mut cluster).await {
-        Ok(status) if status.attention.is_empty() => found.ok("cluster", "no problems"),
-        Ok(status) => {
-            for problem in status.attention {
-                found.add(Grade::Fault, "cluster", problem, "");
-            }
-        }
-        // The same error was reported for each coordinator above.
-        Err(_) => return,
+    // An error was reported for each coordinator above.
+    let Ok(status) = super::status::fetch(&mut cluster).await else { return };
+    if status.attention.is_empty() {
+        found.ok("cluster", "no problems");
+    }
+    for problem in status.attention {
+        found.add(Grade::Fault, "cluster", problem, "");
+    }
+    for notice in status.notices {
+        found.add(Grade::Notice, "cluster", notice, "");
     }
     for role in ["sensor", "responder"] {
         let request = || ListAgentsRequest { role: role.to_owned() };
@@ -150,7 +153,16 @@ async fn check_cluster(mut cluster: Cluster, found: &mut Findings) {
             .call(crate::cluster::Retry::Safe, async |mut client| client.list_agents(request()).await)
             .await;
         match listed {
-            Ok(listed) => check_agents(role, &listed.agents, moment::by(&cluster.clock()), found),
+            Ok(mut listed) => {
+                // Older coordinators leave some conditions out of the status. The others are named above.
+                for agent in &mut listed.agents {
+                    agent.conditions.retain(|name| !status.alert_kinds.contains(name));
+                    if status.alert_kinds.contains("evidence.ignored") {
+                        agent.quarantined_for.clear();
+                    }
+                }
+                check_agents(role, &listed.agents, moment::by(&cluster.clock()), found);
+            }
             Err(failure) => found.add(Grade::Fault, &format!("{role}s"), failure.to_string(), ""),
         }
     }

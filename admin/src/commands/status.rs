@@ -62,6 +62,7 @@ impl View for Status {
             .cloned()
             .chain(describe_trips(self))
             .map(|line| format!("\n  ! {}", crate::escape::one_line(&line)))
+            .chain(self.notices.iter().map(|notice| format!("\n  - {notice}")))
             .collect();
         let mode = if self.mode == "simulate" {
             "simulate: automatic decisions are shown, not enforced (to enforce them: netguard-admin policy apply --mode enforce)".to_owned()

@@ -15,12 +15,14 @@ use std::{
 use tokio::{
     sync::mpsc,
     task::spawn_blocking,
-    time::{MissedTickBehavior, interval},
+    time::{Instant, sleep_until},
 };
 use tokio_util::task::AbortOnDropHandle;
 
 /// Interval at which alerts are compared with the current state.
 const INTERVAL: Duration = Duration::from_secs(15);
+/// The interval for the only coordinator of a cluster, which has to query no other one.
+const INTERVAL_ALONE: Duration = Duration::from_secs(3);
 
 /// A comparison that runs until this is dropped.
 #[derive(Debug)]
@@ -62,10 +64,9 @@ async fn compare(
     has_lifted: Arc<AtomicBool>,
     sender: mpsc::Sender<Vec<AlertChange>>,
 ) {
-    let mut ticks = interval(INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
-        ticks.tick().await;
+        let is_alone = consensus.cluster().borrow().addresses.len() <= 1;
+        let next_at = Instant::now() + if is_alone { INTERVAL_ALONE } else { INTERVAL };
         let mut changes = current.changes().await;
         if has_lifted.swap(false, Relaxed) {
             let (ledger, now) = (consensus.ledger(), wall_clock::now());
@@ -76,5 +77,6 @@ async fn compare(
         if sender.send(changes).await.is_err() {
             return;
         }
+        sleep_until(next_at).await;
     }
 }

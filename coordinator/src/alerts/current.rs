@@ -1,9 +1,15 @@
 //! The current state of agents and coordinators: whether they are connected, and which problems they report.
 
-use crate::{enforcement::agents::Agents, events::EventHub};
+use super::standing;
+use crate::{
+    content::ContentHub,
+    enforcement::agents::{Agents, ClusterAgents},
+    events::EventHub,
+    service::{conditions::UNCONFIRMED_NETWORKS, content::incomplete_packs},
+};
 use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::{
-    alert::{AgentState, AlertChange, compare, expiring},
+    alert::{AgentState, AlertChange, Concern, StandingCondition, StandingConditions, compare, expiring},
     identity::Role,
     shard::NodeId,
     time::Timestamp,
@@ -11,9 +17,6 @@ use netguard_core::{
 use netguard_ledger::{Agent, OutputActivity, OutputState};
 use netguard_proto::convert::AgentStatus;
 use std::{collections::BTreeMap, time::Duration};
-
-/// The condition of a sensor that reports networks which no admin has accepted yet.
-const UNCONFIRMED_NETWORKS: &str = "networks.unconfirmed";
 
 /// An output without a fault that no relay has reported for this time was probably removed intentionally.
 const REMOVED_AFTER: Duration = Duration::from_secs(7 * 86_400);
@@ -23,6 +26,8 @@ pub(super) struct CurrentState {
     consensus: Consensus,
     agents: Agents,
     events: EventHub,
+    content: ContentHub,
+    standing: StandingConditions,
     /// The time since which this coordinator has observed the others.
     since: Timestamp,
     /// When each coordinator was last reachable.
@@ -30,11 +35,14 @@ pub(super) struct CurrentState {
 }
 
 impl CurrentState {
-    pub(super) fn new(consensus: Consensus, agents: Agents, events: EventHub) -> Self {
-        Self { consensus, agents, events, since: wall_clock::now(), coordinators: BTreeMap::new() }
+    pub(super) fn new(consensus: Consensus, agents: Agents, events: EventHub, content: ContentHub) -> Self {
+        let since = wall_clock::now();
+        let standing = StandingConditions::new(since);
+        Self { consensus, agents, events, content, standing, since, coordinators: BTreeMap::new() }
     }
 
-    /// Returns changes for agents and coordinators that were away for too long, and for problems that ended.
+    /// Returns changes for agents and coordinators that were away for too long, for conditions without an event, and for
+    /// problems that ended.
     pub(super) async fn changes(&mut self) -> Vec<AlertChange> {
         let live = self.agents.query_agents(&self.consensus).await;
         let (ledger, now) = (self.consensus.ledger(), wall_clock::now());
@@ -53,9 +61,31 @@ impl CurrentState {
             })
             .collect();
         states.extend(coordinators);
+        let found = self.standing_conditions(&live, now);
+        let mut kinds: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for condition in &found {
+            if let Concern::Host(host) = &condition.concern {
+                kinds.entry(host.as_str()).or_default().push(condition.kind.clone());
+            }
+        }
+        for state in &mut states {
+            state.conditions.extend(kinds.remove(state.host.as_str()).unwrap_or_default());
+        }
         let mut changes = compare(ledger.alerts(), &states, self.since, now);
+        changes.extend(self.standing.changes(ledger.alerts(), &found, now));
         changes.extend(self.expiring_events(now).await);
         changes
+    }
+
+    /// Returns the conditions that no event reports.
+    fn standing_conditions(&self, live: &ClusterAgents, now: Timestamp) -> Vec<StandingCondition> {
+        let ledger = self.consensus.ledger();
+        let voters = self.consensus.cluster().borrow().voters.len();
+        let mut found = standing::of_cluster(&ledger, live, self.agents.components().may_have_relay(), now);
+        found.extend(live.agents.values().filter(|agent| agent.connected).flat_map(standing::of_host));
+        found.extend(incomplete_packs(&ledger, &self.content).iter().map(standing::of_pack));
+        found.extend(standing::of_clocks(&self.consensus.clock_differences(), voters));
+        found
     }
 
     /// Returns a change if events that an output has not sent are deleted soon, or if that is no longer the case.

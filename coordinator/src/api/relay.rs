@@ -2,6 +2,7 @@
 
 use crate::{
     caller::Caller,
+    enforcement::agents::ComponentCondition,
     events::{EventStream, StreamStart, WatchedEvent},
     history::Cursor,
     service::{
@@ -10,10 +11,10 @@ use crate::{
     },
 };
 use netguard_cluster::wall_clock::now;
-use netguard_core::{escape::beginning, time::Timestamp};
+use netguard_core::{escape::beginning, identity::is_name, time::Timestamp};
 use netguard_ledger::{OutputActivity, OutputProgress, OutputState, RefusedEvent, RelayAction, RelayRequest};
 use netguard_proto::{
-    convert::{ConvertError, request_id},
+    convert::{Condition, ConvertError, request_id},
     v1::{self, output_activity::State, relay_request::Action, relay_service_server},
 };
 use std::{pin::Pin, time::Duration};
@@ -130,6 +131,7 @@ fn read_report(report: v1::RelayReport) -> Result<Report, ConvertError> {
     Ok(Report {
         request_id: request_id("request_id", &report.request_id)?,
         ends: report.ends,
+        conditions: report.conditions.into_iter().filter_map(read_condition).collect(),
         outputs: report.outputs.into_iter().map(read_output).collect(),
         answers: report
             .answers
@@ -137,6 +139,14 @@ fn read_report(report: v1::RelayReport) -> Result<Report, ConvertError> {
             .map(|answer| (answer.id, beginning(&answer.text, MAX_TEXT).to_owned(), answer.has_failed))
             .collect(),
     })
+}
+
+/// Returns `None` unless the name is `stage.reason`, so that a relay cannot raise the alert of an attack.
+fn read_condition(wire: v1::RelayCondition) -> Option<ComponentCondition> {
+    let v1::RelayCondition { component, name, what } = wire;
+    let shorten = |text: &str| beginning(&netguard_core::escape::one_line(text), MAX_TEXT).to_owned();
+    (is_name(&name) && name.contains('.'))
+        .then(|| (shorten(&component), Condition { name, what: shorten(&what) }))
 }
 
 fn read_output(report: v1::OutputReport) -> OutputProgress {

@@ -4,6 +4,7 @@
 //! Invariants: an agent has at most one stream of a kind here, and a newer one replaces the older; the table is
 //! bounded; it is not replicated, so that a question about the whole cluster is sent to every live coordinator.
 
+mod components;
 mod connection;
 mod fan_out;
 mod history;
@@ -12,6 +13,8 @@ mod reputation;
 mod state;
 mod stopped;
 
+pub(crate) use components::COMPONENT_ROLE;
+pub use components::{ComponentCondition, Components};
 pub use connection::{ConnectingAgent, Connection};
 pub use fan_out::{ClusterAgents, DecisionEffect};
 pub(crate) use fan_out::{query_peers, query_peers_within};
@@ -49,6 +52,7 @@ pub struct Agents {
     node: NodeId,
     metrics: PipelineMetrics,
     bouncers: LastRequests,
+    components: Components,
     history: History,
 }
 
@@ -62,7 +66,7 @@ impl Agents {
     #[must_use]
     pub fn new(node: NodeId, metrics: PipelineMetrics) -> Self {
         let (table, bouncers, history) = (Arc::default(), LastRequests::default(), History::in_memory());
-        Self { table, node, metrics, bouncers, history }
+        Self { table, node, metrics, bouncers, components: Components::default(), history }
     }
 
     /// Reports the history of this coordinator's events with its agents, while it needs attention.
@@ -91,24 +95,34 @@ impl Agents {
         &self.bouncers
     }
 
+    /// Returns the conditions that relays and other programs have reported to this coordinator.
+    #[must_use]
+    pub fn components(&self) -> &Components {
+        &self.components
+    }
+
     /// Describes the agents and bouncers that were in contact with this coordinator.
     fn describe_all(&self) -> Vec<AgentStatus> {
         let mut agents = self.bouncers.describe_all(self.node);
         agents.extend(self.table().agents.iter().map(|(key, agent)| agent.describe(key, self.node)));
-        agents.extend(self.history.condition().map(|condition| self.describe_self(condition)));
+        agents.extend(self.components.describe_all());
+        let own: Vec<_> = self.history.condition().into_iter().chain(self.history.short_disk()).collect();
+        if !own.is_empty() {
+            agents.push(self.describe_self(own));
+        }
         agents
     }
 
-    /// Describes this coordinator like an agent that has a condition.
-    fn describe_self(&self, condition: Condition) -> AgentStatus {
+    /// Describes this coordinator like an agent that has conditions.
+    fn describe_self(&self, explained: Vec<Condition>) -> AgentStatus {
         AgentStatus {
             id: format!("coordinator-{}", self.node),
             role: Role::Coordinator.name().to_owned(),
             connected: true,
             last_seen: now(),
             coordinator: self.node,
-            conditions: vec![condition.name.clone()],
-            explained: vec![condition],
+            conditions: explained.iter().map(|condition| condition.name.clone()).collect(),
+            explained,
             ..AgentStatus::default()
         }
     }

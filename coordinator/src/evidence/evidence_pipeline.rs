@@ -121,7 +121,7 @@ impl EvidencePipeline {
         let rollout_task = rollouts::drive_rollouts(pipeline.consensus.clone(), pipeline.agents.clone());
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(rollout_task));
         let (consensus, agents) = (pipeline.consensus.clone(), pipeline.agents.clone());
-        let alert_task = alerts::record(consensus, agents, pipeline.events.clone());
+        let alert_task = alerts::record(consensus, agents, pipeline.events.clone(), pipeline.content.clone());
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(alert_task));
         Ok(pipeline)
     }

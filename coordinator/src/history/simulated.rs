@@ -39,7 +39,7 @@ impl History {
         // The task notices new records itself, and all of them stay in memory.
         let (wake, _) = sync_channel(1);
         let disk = Disk { segments: Arc::default(), keep: HistoryConfig::default().keep.0, wake, durable };
-        Self { recent, disk: Some(disk), is_failing: Arc::default() }
+        Self { recent, disk: Some(disk), is_failing: Arc::default(), data_dir: None }
     }
 }
 

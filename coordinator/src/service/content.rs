@@ -6,7 +6,7 @@ use super::{
     rollouts::reason_with_author,
     writer::{ChangeContext, Written},
 };
-use crate::content::{CheckedPack, PackType, UnusablePack, check_pack};
+use crate::content::{CheckedPack, ContentHub, PackType, UnusablePack, check_pack};
 use bytes::Bytes;
 use netguard_cluster::raft::ProposeError;
 use netguard_core::{
@@ -14,7 +14,7 @@ use netguard_core::{
     identity::Role,
 };
 use netguard_daemon::blobs::{BlobError, BlobId};
-use netguard_ledger::{Command, ContentCommand, ContentItem, Outcome, Refusal, stored::NeedsUpgrade};
+use netguard_ledger::{Command, ContentCommand, ContentItem, Ledger, Outcome, Refusal, stored::NeedsUpgrade};
 use netguard_proto::{convert::AgentStatus, error::ErrorKind};
 use netguard_rules::logs::Problem;
 use std::{collections::BTreeMap, sync::Arc};
@@ -66,6 +66,39 @@ pub(crate) struct ContentList {
     pub(crate) contents: Vec<ListedContent>,
     /// The bytes that all versions take on each coordinator.
     pub(crate) bytes: u64,
+}
+
+/// Returns the packs with disabled parsers or rules.
+pub(crate) fn incomplete_packs(ledger: &Ledger, content: &ContentHub) -> Vec<IncompletePack> {
+    let incomplete = ledger.contents().filter_map(|item| {
+        let problems = problems_of(ledger, content, item);
+        let mut off = problems.iter().filter(|problem| problem.is_off);
+        let example = off.next()?.to_string().chars().take(MAX_PROBLEM).collect();
+        Some(IncompletePack { name: item.name.clone(), off: 1 + off.count(), example })
+    });
+    incomplete.collect()
+}
+
+/// Returns the disabled parts of the newest version in use, as far as this coordinator has read it.
+fn problems_of(ledger: &Ledger, content: &ContentHub, item: &ContentItem) -> Vec<Problem> {
+    let version = item.canary().or_else(|| item.active());
+    let known = version.and_then(|version| content.problems().get(version.digest));
+    known.map(|checked| problems_beside_others(ledger, content, &item.name, &checked)).unwrap_or_default()
+}
+
+/// Returns the disabled parts of a pack. Some depend on the newest versions of all other packs in use.
+fn problems_beside_others(
+    ledger: &Ledger,
+    content: &ContentHub,
+    name: &str,
+    checked: &CheckedPack,
+) -> Vec<Problem> {
+    let known = content.problems();
+    let others = ledger.contents().filter(|item| item.name != name);
+    let versions = others.filter_map(|item| item.canary().or_else(|| item.active()));
+    // Right after its start, this coordinator has not read all of them.
+    let others: Option<Vec<Arc<CheckedPack>>> = versions.map(|version| known.get(version.digest)).collect();
+    checked.problems_beside(others.as_deref())
 }
 
 impl Service {
@@ -134,7 +167,7 @@ impl Service {
         match checked.await.map_err(|error| ServiceError::internal(error.to_string()))? {
             Ok(checked) => {
                 let checked = content.problems().insert(digest, checked);
-                Ok(self.problems_beside_others(&new.name, &checked))
+                Ok(problems_beside_others(&self.ledger(), content, &new.name, &checked))
             }
             Err(UnusablePack::Bytes(error)) => Err(ServiceError::internal(error.to_string())),
             Err(UnusablePack::Content(what)) => Err(ServiceError::invalid(what)),
@@ -154,39 +187,10 @@ impl Service {
         let contents = items.into_iter().map(|item| with_sensors(item, &sensors, name.is_some()));
         let mut contents: Vec<ListedContent> = contents.collect();
         if let ([listed], Some(_)) = (contents.as_mut_slice(), name) {
-            listed.problems = describe_problems(&self.problems_of(&listed.item));
+            listed.problems =
+                describe_problems(&problems_of(&ledger, self.shared.pipeline.content(), &listed.item));
         }
         Ok(ContentList { contents, bytes: ledger.content_digests().values().sum() })
-    }
-
-    /// Returns the disabled parts of the newest version in use, as far as this coordinator has read it.
-    fn problems_of(&self, item: &ContentItem) -> Vec<Problem> {
-        let version = item.canary().or_else(|| item.active());
-        let known = version.and_then(|version| self.shared.pipeline.content().problems().get(version.digest));
-        known.map(|checked| self.problems_beside_others(&item.name, &checked)).unwrap_or_default()
-    }
-
-    /// Returns the disabled parts of a pack. Some depend on the newest versions of all other packs in use.
-    fn problems_beside_others(&self, name: &str, checked: &CheckedPack) -> Vec<Problem> {
-        let (ledger, known) = (self.ledger(), self.shared.pipeline.content().problems());
-        let others = ledger.contents().filter(|item| item.name != name);
-        let versions = others.filter_map(|item| item.canary().or_else(|| item.active()));
-        // Right after its start, this coordinator has not read all of them.
-        let others: Option<Vec<Arc<CheckedPack>>> =
-            versions.map(|version| known.get(version.digest)).collect();
-        checked.problems_beside(others.as_deref())
-    }
-
-    /// Returns the packs with disabled parsers or rules.
-    pub(super) fn incomplete_packs(&self) -> Vec<IncompletePack> {
-        let ledger = self.ledger();
-        let incomplete = ledger.contents().filter_map(|item| {
-            let problems = self.problems_of(item);
-            let mut off = problems.iter().filter(|problem| problem.is_off);
-            let example = off.next()?.to_string().chars().take(MAX_PROBLEM).collect();
-            Some(IncompletePack { name: item.name.clone(), off: 1 + off.count(), example })
-        });
-        incomplete.collect()
     }
 
     /// Lets all sensors use the version that canaries try.

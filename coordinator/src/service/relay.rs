@@ -6,6 +6,7 @@
 use super::{Service, error::ServiceError, relay_progress::divide, writer::scoped_to_caller};
 use crate::{
     caller::Caller,
+    enforcement::agents::ComponentCondition,
     events::{EventStream, StreamStart},
     history::EmittedEvent,
 };
@@ -32,6 +33,8 @@ pub(crate) struct Report {
     pub(crate) outputs: Vec<OutputProgress>,
     /// The number of a request, the answer, and whether it failed.
     pub(crate) answers: Vec<(u64, String, bool)>,
+    /// All that does not work in the relay now.
+    pub(crate) conditions: Vec<ComponentCondition>,
 }
 
 /// Instructions for a relay.
@@ -57,12 +60,13 @@ pub(crate) struct UnfilteredEvents {
 
 impl Service {
     /// Renews the lease of the caller or takes it if it is free, and records what the caller reports. Without the
-    /// lease nothing is recorded.
+    /// lease only its conditions are recorded.
     ///
     /// Errors: no majority was reached, the cluster's version does not support relays yet, or the report is invalid.
     pub(crate) async fn report(&self, caller: &Caller, report: Report) -> Result<Instructions, ServiceError> {
         let holder = caller.spiffe.id.clone();
-        let Report { request_id, ends, outputs, answers } = report;
+        let Report { request_id, ends, outputs, answers, conditions } = report;
+        self.shared.pipeline.agents().components().report(&holder, conditions);
         if !self.renew_lease(caller, &holder, ends).await? {
             return Ok(self.instructions(&holder));
         }

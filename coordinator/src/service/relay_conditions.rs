@@ -3,6 +3,7 @@
 use super::status::HostCondition;
 use netguard_core::{
     alert::{MessageState, SentMessage, SentMessages},
+    identity::Role,
     time::Timestamp,
 };
 use netguard_ledger::{COORDINATOR_OUTPUTS, Ledger, OutputActivity, OutputState};
@@ -48,14 +49,13 @@ pub(super) fn relay_conditions(ledger: &Ledger, now: Timestamp) -> Vec<HostCondi
     paused.chain(failing).collect()
 }
 
-fn condition(named: String, name: &str, what: String) -> HostCondition {
+pub(super) fn condition(named: String, name: &str, what: String) -> HostCondition {
     HostCondition { condition: Condition { name: name.to_owned(), what }, hosts: 1, named: vec![named] }
 }
 
 /// Describes what is not done while no relay is running, or returns `None` if none is needed.
 fn describe_missing(ledger: &Ledger, outputs: usize, now: Timestamp) -> Option<String> {
-    let has_notified =
-        ledger.sent_messages().messages().any(|(_, _, message)| now.since(message.at) < REMIND_FOR);
+    let has_notified = has_channels(ledger, now);
     // A relay that stops normally gives its lease back. One without outputs only sends alerts.
     let has_vanished = ledger.relay().lease(now.saturating_sub(REMIND_FOR)).is_some();
     let missing = match (outputs, has_notified || has_vanished) {
@@ -67,6 +67,16 @@ fn describe_missing(ledger: &Ledger, outputs: usize, now: Timestamp) -> Option<S
         (_, _) => format!("the events for {outputs} outputs wait"),
     };
     Some(format!("no relay is running, so {missing}: start `netguard-relay`"))
+}
+
+/// Returns whether the relay that sends has channels for alerts, or the last one had. Channels count until all relays are
+/// revoked.
+pub(super) fn has_channels(ledger: &Ledger, now: Timestamp) -> bool {
+    let is_registered = !ledger.alert_routes().is_empty()
+        && ledger.agents().any(|agent| agent.role == Role::Relay && agent.revoked.is_none());
+    // A relay registers its channels shortly after it has taken the lease, unless their settings are too long.
+    let recently = if ledger.relay().lease(now).is_some() { REMOVED_AFTER } else { REMIND_FOR };
+    is_registered || ledger.sent_messages().messages().any(|(_, _, message)| now.since(message.at) < recently)
 }
 
 /// Returns the channels that do not accept their last message.

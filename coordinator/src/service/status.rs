@@ -2,12 +2,13 @@
 
 use super::{
     Service,
-    content::IncompletePack,
+    conditions::{explain, of_components, of_ledger},
+    content::{IncompletePack, incomplete_packs},
     host_logs::{HostLog, host_logs},
-    relay_conditions::relay_conditions,
+    relay_conditions::has_channels,
     rollouts,
 };
-use crate::enforcement::agents::ClusterAgents;
+use crate::enforcement::agents::{COMPONENT_ROLE, ClusterAgents};
 use netguard_cluster::{
     raft::{ClockDifferences, ClusterView},
     wall_clock,
@@ -52,6 +53,8 @@ pub(crate) struct ClusterStatus {
     pub(crate) breaker_open: bool,
     /// Conditions that an operator has to resolve.
     pub(crate) conditions: Vec<HostCondition>,
+    /// Whether no channel for alerts is set up.
+    pub(crate) no_alert_channel: bool,
     /// Packs for sensors with disabled parsers or rules.
     pub(crate) incomplete_packs: Vec<IncompletePack>,
     /// The logs that connected sensors read, or cannot read.
@@ -101,8 +104,13 @@ pub(crate) struct HostCondition {
 impl Service {
     pub(crate) async fn status(&self) -> ClusterStatus {
         let shared = &self.shared;
-        let fleet = shared.pipeline.agents().query_agents(&shared.consensus).await;
+        let mut fleet = shared.pipeline.agents().query_agents(&shared.consensus).await;
         let ledger = shared.consensus.ledger();
+        fleet.agents.values_mut().for_each(|agent| explain(agent, &ledger));
+        let may_have_relay = shared.pipeline.agents().components().may_have_relay();
+        let reported = of_components(&fleet);
+        let derived = of_ledger(&ledger, &reported, may_have_relay, wall_clock::now());
+        let hosts = fleet.agents.values().filter(|agent| agent.connected && agent.role != COMPONENT_ROLE);
         let view = shared.consensus.cluster().borrow().clone();
         let clocks = shared.consensus.clock_differences();
         let simulated = ledger.simulated_count();
@@ -130,11 +138,9 @@ impl Service {
             rollouts: ledger.pending_rollouts().count(),
             breaker_trips: rollouts::circuit_breaker_trips(&ledger),
             breaker_open: ledger.breaker().open_since.is_some(),
-            conditions: conditions(fleet.agents.values().filter(|agent| agent.connected))
-                .into_iter()
-                .chain(relay_conditions(&ledger, wall_clock::now()))
-                .collect(),
-            incomplete_packs: self.incomplete_packs(),
+            conditions: conditions(hosts).into_iter().chain(reported).chain(derived).collect(),
+            no_alert_channel: !(may_have_relay && has_channels(&ledger, wall_clock::now())),
+            incomplete_packs: incomplete_packs(&ledger, shared.pipeline.content()),
             logs: host_logs(fleet.agents.values().filter(|agent| agent.connected)),
             cluster_version: ledger.version(),
         }

@@ -2,6 +2,7 @@
 //!
 //! * [`Collector`] turns events into changes of alerts, and [`Alerts`] applies them
 //! * [`compare`] finds problems that began or ended without an event
+//! * [`StandingConditions`] raises the alerts of conditions that no event reports
 //! * [`Problem`] says what an alert that is not about an attack means, and what to do
 //! * [`Silences`] select the alerts of which people are not notified
 //! * [`due`] computes the messages for each channel; [`SentMessages`] records those that were sent
@@ -20,6 +21,7 @@ mod problem;
 mod route;
 mod sent;
 mod silence;
+mod standing;
 #[cfg(test)]
 mod tests;
 
@@ -36,6 +38,7 @@ pub use sent::{
     MessageState, SentMessage, SentMessages,
 };
 pub use silence::{MAX_SILENCE, MAX_SILENCES, Silence, SilenceId, SilenceMatch, Silences};
+pub use standing::{StandingCondition, StandingConditions};
 
 use crate::{event::Severity, time::Timestamp};
 use serde::{Deserialize, Serialize};

@@ -4,6 +4,7 @@ use crate::v1;
 use netguard_core::logs::{LogState, LogStatus};
 use schemars::JsonSchema;
 use serde::Serialize;
+use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Status {
@@ -38,6 +39,11 @@ pub struct Status {
     /// Those of them that are not about missing sensors and responders, for readers who list these by name.
     #[serde(skip)]
     pub attention_besides_agents: Vec<String>,
+    /// The kinds of the alerts that are about problems in `attention_besides_agents`, for readers who list both.
+    #[serde(skip)]
+    pub alert_kinds: BTreeSet<String>,
+    /// What is worth knowing although it is no problem, each with what to do.
+    pub notices: Vec<String>,
 }
 
 /// A log, and the hosts on which it is in the same state.
@@ -87,6 +93,8 @@ impl From<v1::Status> for Status {
         Self {
             attention: [coordinators.clone(), find_agent_problems(&status), others.clone()].concat(),
             attention_besides_agents: [coordinators, others].concat(),
+            alert_kinds: find_alert_kinds(&status),
+            notices: find_notices(&status),
             logs: status.logs.iter().filter_map(HostLog::read).collect(),
             // NetGuard 0.1.0 does not send its version, which is 3.
             cluster_version: if status.cluster_version == 0 { 3 } else { status.cluster_version },
@@ -117,6 +125,27 @@ impl From<v1::Status> for Status {
 
 /// The name of the cluster that `netguard run` creates on a single host. It enrols the agents by itself.
 const SINGLE_HOST: &str = "standalone";
+
+/// Lists what is worth knowing although it is no problem.
+fn find_notices(status: &v1::Status) -> Vec<String> {
+    let remedy = if status.cluster == SINGLE_HOST {
+        "add one to `alerts` in /etc/netguard/standalone.yaml, and restart netguard"
+    } else {
+        "add one to `alerts` in /etc/netguard/relay.yaml, and start netguard-relay"
+    };
+    let notice = || format!("No alert channel is set up, so nobody is notified: {remedy}");
+    status.no_alert_channel.then(notice).into_iter().collect()
+}
+
+/// Returns the kinds of the alerts that are about the problems of [`find_other_problems`].
+fn find_alert_kinds(status: &v1::Status) -> BTreeSet<String> {
+    let conditions =
+        status.conditions.iter().filter_map(|found| Some(found.condition.as_ref()?.name.clone()));
+    let logs = status.logs.iter().filter_map(|log| LogStatus::try_from(log.status.clone()?).ok());
+    let packs = (!status.incomplete_packs.is_empty()).then(|| "pack.incomplete".to_owned());
+    let breaker = (status.breaker_open || !status.breaker.is_empty()).then(|| "breaker".to_owned());
+    conditions.chain(logs.filter_map(|log| log.condition())).chain(packs).chain(breaker).collect()
+}
 
 /// Lists the problems of the coordinators.
 fn find_coordinator_problems(status: &v1::Status) -> Vec<String> {
@@ -282,6 +311,17 @@ impl From<Status> for Coordinators {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_missing_channel_is_a_notice_and_no_problem() {
+        for (cluster, file) in [("prod", "relay.yaml"), (SINGLE_HOST, "standalone.yaml")] {
+            let with = v1::Status { cluster: cluster.to_owned(), ..v1::Status::default() };
+            let without = Status::from(v1::Status { no_alert_channel: true, ..with.clone() });
+            let with = Status::from(with);
+            assert!(with.notices.is_empty() && without.notices[0].contains(file), "{:?}", without.notices);
+            assert_eq!(with.attention, without.attention);
+        }
+    }
 
     #[test]
     fn only_a_fleet_is_advised_to_create_tokens() {

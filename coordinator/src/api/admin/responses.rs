@@ -403,6 +403,7 @@ impl From<ClusterStatus> for v1::Status {
             breaker_open: status.breaker_open,
             clocks_differ: status.clocks_differ,
             conditions: status.conditions.into_iter().map(Into::into).collect(),
+            no_alert_channel: status.no_alert_channel,
             incomplete_packs: status.incomplete_packs.into_iter().map(Into::into).collect(),
             logs: status.logs.into_iter().map(Into::into).collect(),
             cluster_version: status.cluster_version.into(),

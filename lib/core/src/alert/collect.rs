@@ -29,7 +29,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// Maximum number of changes in a command. Each has less than 1 KiB, and a log entry may have up to 64 KiB.
 const MAX_CHANGES: usize = 60;
 /// Longest summary and kind, in bytes.
-const MAX_SUMMARY: usize = 300;
+pub(super) const MAX_SUMMARY: usize = 300;
 const MAX_KIND: usize = 64;
 
 /// The changes that result from some events.

@@ -15,7 +15,7 @@ use std::{
 /// Time after which people are notified of an absent agent. A restart of its host takes less.
 pub const ABSENCE: Duration = Duration::from_secs(5 * 60);
 /// Time for which a problem that an event has just reported is not compared.
-const SETTLING_TIME: Duration = Duration::from_secs(10);
+pub(super) const SETTLING_TIME: Duration = Duration::from_secs(10);
 /// Most outputs that an alert about expiring events names.
 const MAX_NAMED_OUTPUTS: usize = 3;
 
@@ -158,6 +158,6 @@ pub fn lifted<'a>(
     without.into_values().map(over).collect()
 }
 
-fn over(alert: &Alert) -> AlertChange {
+pub(super) fn over(alert: &Alert) -> AlertChange {
     AlertChange { kind: alert.kind.clone(), concern: alert.concern.clone(), news: AlertNews::Over }
 }

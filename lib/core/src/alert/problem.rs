@@ -39,14 +39,44 @@ impl Problem {
             remedy: "in `sensor.yaml`, increase `capture.workers`, or exclude bulk traffic with `capture.filter`",
         },
         Self {
+            kind: "capture.no_interface",
+            meaning: "the sensor captures on no interface, so it sees no packets",
+            remedy: "check `ip link`, and `interfaces` in its settings",
+        },
+        Self {
+            kind: "channel.failing",
+            meaning: "a channel for alerts cannot be used, or does not accept messages",
+            remedy: "`netguard-admin alerts test CHANNEL` gives the reason",
+        },
+        Self {
             kind: "clock.off",
             meaning: "the clock of the host is wrong",
             remedy: "check its time synchronisation: `timedatectl set-ntp true`",
         },
         Self {
+            kind: "console.failing",
+            meaning: "the web console of a single host, or its assistant, cannot be started",
+            remedy: "correct the address or file that `netguard-admin status` names; after a change of `console` in the settings, restart",
+        },
+        Self {
             kind: CONTENT_WITHDRAWN,
             meaning: "a new rule pack, indicator set or model was taken back from the sensors",
             remedy: "`netguard-admin content show NAME` gives the reason; correct the file, and add it again",
+        },
+        Self {
+            kind: "decisions.full",
+            meaning: "the list of decisions is full, so new attackers are not stopped",
+            remedy: "lift imported decisions with `netguard-admin unblock --origin import`",
+        },
+        Self {
+            kind: "decisions.nearly_full",
+            meaning: "the list of decisions is nearly full",
+            remedy: "lift imported decisions with `netguard-admin unblock --origin import`, or import shorter lists",
+        },
+        Self {
+            kind: "disk.short",
+            meaning: "the disk of a coordinator is nearly full; the coordinator stops when it is full",
+            remedy: "make space on the file system of its data directory",
         },
         Self {
             kind: ENROLMENT_REFUSED,
@@ -59,6 +89,11 @@ impl Problem {
             remedy: "`netguard-admin outputs` says why it does not send",
         },
         Self {
+            kind: "evidence.ignored",
+            meaning: "the evidence of a sensor is ignored, since it was malformed or about other networks",
+            remedy: "`netguard-admin sensors` gives the reason",
+        },
+        Self {
             kind: FIREWALL_CHANGED,
             meaning: "another program changed the firewall, and the responder has not restored it",
             remedy: "check `netguard-admin responders`, and the log of the responder",
@@ -67,6 +102,46 @@ impl Problem {
             kind: "flow.emergency",
             meaning: "connections arrive faster than the sensor has memory for",
             remedy: "if there is no attack, double `memory_limit` in `sensor.yaml`",
+        },
+        Self {
+            kind: "geoip.unreadable",
+            meaning: "the sensor cannot read a database of countries and networks",
+            remedy: "check the files of `logs.geoip` in its settings",
+        },
+        Self {
+            kind: "heartbeat.failing",
+            meaning: "the address of `heartbeat` cannot be called",
+            remedy: "`netguard-admin status` gives the reason",
+        },
+        Self {
+            kind: "history.failing",
+            meaning: "a coordinator cannot store events",
+            remedy: "check its disk, and its log for the reason",
+        },
+        Self {
+            kind: "log.hides_clients",
+            meaning: "a log names a proxy instead of its clients, so their attacks are not stopped",
+            remedy: "`netguard-admin status` names the log and the setting",
+        },
+        Self {
+            kind: "log.not_read",
+            meaning: "a service or a pack has no log that is read, so its attacks are not detected",
+            remedy: "`netguard-admin status` names it and what to change",
+        },
+        Self {
+            kind: "log.not_understood",
+            meaning: "the lines of a log are not understood, so attacks in it are not detected",
+            remedy: "`netguard-admin status` names the log and what to change",
+        },
+        Self {
+            kind: "log.unreadable",
+            meaning: "a log cannot be read, so attacks in it are not detected",
+            remedy: "`netguard-admin status` names the log and what to change",
+        },
+        Self {
+            kind: "metrics.failing",
+            meaning: "a port for metrics and health checks cannot be opened",
+            remedy: "stop the program that has the port, or choose another one",
         },
         Self {
             kind: "networks.unconfirmed",
@@ -79,9 +154,29 @@ impl Problem {
             remedy: "`netguard-admin responders` gives the reason",
         },
         Self {
+            kind: "output.paused",
+            meaning: "an output cannot send until a file, a credential or a setting is corrected",
+            remedy: "`netguard-admin status` gives the reason; its events wait",
+        },
+        Self {
+            kind: "output.waiting",
+            meaning: "the target of an output has accepted no events for 30 seconds",
+            remedy: "check the target; `netguard-admin outputs` gives the reason, and its events wait",
+        },
+        Self {
+            kind: "pack.incomplete",
+            meaning: "parsers or rules of a pack are off",
+            remedy: "`netguard-admin content show NAME` lists them; correct the pack, and add it again",
+        },
+        Self {
             kind: "records.failing",
             meaning: "the sensor cannot write its records, such as `eve.json`",
             remedy: "its log names the file or socket; check the free space and the permissions",
+        },
+        Self {
+            kind: "relay.missing",
+            meaning: "no relay is running, so events wait and nobody is notified",
+            remedy: "start `netguard-relay`",
         },
         Self {
             kind: ROLLOUT_REVERTED,
@@ -97,6 +192,11 @@ impl Problem {
             kind: "ssh.sessions_unseen",
             meaning: "SSH sessions are not recognised, so the address of a logged-in user can be blocked",
             remedy: "`netguard-admin status` gives the reason; or exempt such addresses with `netguard-admin allowlist add`",
+        },
+        Self {
+            kind: "store_failed",
+            meaning: "a single host has stopped, since it cannot write to its disk; nothing is detected, and blocks stay until they end",
+            remedy: "make space on the disk, or replace it; then start `netguard` again",
         },
         Self {
             kind: "version.old",

@@ -49,3 +49,11 @@ pub struct LogStatus {
     /// The command or setting that repairs it. Empty if there is none.
     pub remedy: String,
 }
+
+impl LogStatus {
+    /// Returns the name of its condition, such as `log.unreadable`, if an operator has to act.
+    #[must_use]
+    pub fn condition(&self) -> Option<String> {
+        self.state.is_problem().then(|| format!("log.{}", self.state.name()))
+    }
+}

@@ -1,0 +1,91 @@
+//! The conditions of components that have no stream to a coordinator: outputs, channels, and the console of a single host.
+//!
+//! Invariant: a condition ends unless it is reported again, so that a relay that has stopped leaves none behind.
+
+use netguard_proto::convert::{AgentStatus, Condition};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+use tokio::time::Instant;
+
+/// The role under which coordinators describe these components to each other.
+pub(crate) const COMPONENT_ROLE: &str = "component";
+/// Time for which a report counts. It is repeated every 5 s at least.
+const VALID_FOR: Duration = Duration::from_secs(15);
+/// The most programs whose reports are kept. A cluster has two or three relays.
+const MAX_REPORTERS: usize = 16;
+/// The most conditions of one program: one for each output and channel of a relay, and a few more.
+const MAX_CONDITIONS: usize = 128;
+
+/// The name of a component, such as `channel slack`, and its condition.
+pub type ComponentCondition = (String, Condition);
+
+/// What programs have reported to this coordinator. Clones share the same state.
+#[derive(Debug, Clone, Default)]
+pub struct Components(Arc<Mutex<Reports>>);
+
+#[derive(Debug, Default)]
+struct Reports {
+    by_reporter: BTreeMap<String, (Instant, Vec<ComponentCondition>)>,
+    is_without_relay: bool,
+}
+
+impl Components {
+    /// Replaces the conditions that a program has reported.
+    pub fn report(&self, reporter: &str, mut conditions: Vec<ComponentCondition>) {
+        let mut reports = self.reports();
+        reports.by_reporter.retain(|name, (at, _)| name != reporter && at.elapsed() < VALID_FOR);
+        if !conditions.is_empty() && reports.by_reporter.len() < MAX_REPORTERS {
+            conditions.truncate(MAX_CONDITIONS);
+            reports.by_reporter.insert(reporter.to_owned(), (Instant::now(), conditions));
+        }
+    }
+
+    /// Records that the settings of a single host need no relay, whatever earlier ones have left in the ledger.
+    pub fn expect_no_relay(&self) {
+        self.reports().is_without_relay = true;
+    }
+
+    pub(crate) fn may_have_relay(&self) -> bool {
+        !self.reports().is_without_relay
+    }
+
+    /// Describes each component with a condition like an agent.
+    pub(super) fn describe_all(&self) -> Vec<AgentStatus> {
+        let reports = self.reports();
+        let valid = reports.by_reporter.values().filter(|(at, _)| at.elapsed() < VALID_FOR);
+        let describe = |(component, condition): &ComponentCondition| AgentStatus {
+            id: component.clone(),
+            role: COMPONENT_ROLE.to_owned(),
+            connected: true,
+            conditions: vec![condition.name.clone()],
+            explained: vec![condition.clone()],
+            ..AgentStatus::default()
+        };
+        valid.flat_map(|(_, conditions)| conditions).map(describe).collect()
+    }
+
+    fn reports(&self) -> MutexGuard<'_, Reports> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_condition_ends_with_the_next_report_or_without_any() {
+        let components = Components::default();
+        let condition = Condition { name: "channel.failing".to_owned(), what: "why".to_owned() };
+        components.report("relay-1", vec![("channel mail".to_owned(), condition.clone())]);
+        components.report("relay-2", vec![("channel slack".to_owned(), condition)]);
+        components.report("relay-1", Vec::new());
+        let names: Vec<_> = components.describe_all().into_iter().map(|component| component.id).collect();
+        assert_eq!(names, ["channel slack"]);
+        tokio::time::advance(VALID_FOR).await;
+        assert!(components.describe_all().is_empty());
+    }
+}

@@ -1,0 +1,90 @@
+//! Finds the conditions that keep NetGuard from detecting, enforcing or notifying. The status and the alerts both take them
+//! from here.
+
+use super::{
+    relay_conditions::{condition, relay_conditions},
+    status::HostCondition,
+};
+use crate::enforcement::agents::{COMPONENT_ROLE, ClusterAgents};
+use netguard_core::{alert::Problem, identity::Role, time::Timestamp};
+use netguard_ledger::Ledger;
+use netguard_proto::convert::{AgentStatus, Condition};
+
+pub(crate) const DECISIONS_FULL: &str = "decisions.full";
+pub(crate) const EVIDENCE_IGNORED: &str = "evidence.ignored";
+/// The condition of a sensor that reports networks which no admin has accepted yet.
+pub(crate) const UNCONFIRMED_NETWORKS: &str = "networks.unconfirmed";
+
+/// Returns the conditions that components such as outputs and channels report themselves.
+pub(crate) fn of_components(fleet: &ClusterAgents) -> Vec<HostCondition> {
+    let mut found = Vec::new();
+    for component in fleet.agents.values().filter(|agent| agent.role == COMPONENT_ROLE) {
+        let explained = component.explained.iter();
+        found.extend(explained.map(|it| condition(component.id.clone(), &it.name, it.what.clone())));
+    }
+    found
+}
+
+/// Returns the conditions that the ledger shows, except those of components that have `reported` one themselves.
+pub(crate) fn of_ledger(
+    ledger: &Ledger,
+    reported: &[HostCondition],
+    may_have_relay: bool,
+    now: Timestamp,
+) -> Vec<HostCondition> {
+    let mut found = if may_have_relay { relay_conditions(ledger, now) } else { Vec::new() };
+    found.retain(|derived| reported.iter().all(|own| own.named != derived.named));
+    let room = ledger.decision_room();
+    if room.is_full() || room.is_nearly_full() {
+        let name = if room.is_full() { DECISIONS_FULL } else { "decisions.nearly_full" };
+        found.push(condition(format!("{} of {} decisions", room.used, room.limit), name, describe(name)));
+    }
+    found
+}
+
+/// Explains all conditions of an agent. A sensor reports only the names of its own, and does not know the others.
+pub(crate) fn explain(agent: &mut AgentStatus, ledger: &Ledger) {
+    let mut names = agent.conditions.clone();
+    if agent.role == Role::Sensor.name() {
+        let place = ledger.agent(Role::Sensor, &agent.id).and_then(|row| row.place.as_ref());
+        if place.is_some_and(|place| !place.unconfirmed.is_empty()) {
+            names.push(UNCONFIRMED_NETWORKS.to_owned());
+        }
+        if !agent.quarantined_for.is_empty() {
+            names.push(EVIDENCE_IGNORED.to_owned());
+        }
+    }
+    for name in names {
+        if agent.explained.iter().all(|known| known.name != name) {
+            agent.explained.push(Condition { what: describe(&name), name });
+        }
+    }
+}
+
+/// Returns the meaning and the remedy of a condition.
+pub(crate) fn describe(name: &str) -> String {
+    match Problem::of_kind(name) {
+        Some(Problem { meaning, remedy, .. }) => format!("{meaning}: {remedy}"),
+        None => format!("it reports {name}: see its log"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_condition_of_a_sensor_is_explained_once() {
+        let mut sensor = AgentStatus {
+            role: Role::Sensor.name().to_owned(),
+            conditions: vec!["capture.blind".to_owned(), "clock.off".to_owned(), "later.one".to_owned()],
+            explained: vec![Condition { name: "clock.off".to_owned(), what: "15m ahead".to_owned() }],
+            quarantined_for: "malformed".to_owned(),
+            ..AgentStatus::default()
+        };
+        explain(&mut sensor, &Ledger::new());
+        let names: Vec<_> = sensor.explained.iter().map(|condition| condition.name.as_str()).collect();
+        assert_eq!(names, ["clock.off", "capture.blind", "later.one", EVIDENCE_IGNORED]);
+        assert!(sensor.explained[1].what.contains("capture.workers"), "{:?}", sensor.explained);
+    }
+}
