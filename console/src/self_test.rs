@@ -5,6 +5,24 @@ use anyhow::Context as _;
 use netguard_daemon::{drain::Drain, identity::Identity, ownership, self_test::SelfTestReport};
 use std::time::SystemTime;
 
+/// Checks the settings and the certificate as the start of a console does. It has to be called in a runtime.
+///
+/// Errors: why the console would not start.
+pub fn check_start(config: &ConsoleConfig) -> anyhow::Result<()> {
+    config.check()?;
+    let drain = Drain::new();
+    let encrypted = tls::listener_config(config, config.listen, &drain);
+    drain.start();
+    encrypted.map(drop)
+}
+
+/// Checks the assistant, if there is one. The console runs without it.
+///
+/// Errors: its address is invalid, or its key cannot be read.
+pub fn check_assistant(config: &ConsoleConfig) -> anyhow::Result<()> {
+    config.assistant.as_ref().map_or(Ok(()), |assistant| assistant.test().map(drop))
+}
+
 /// Checks everything that `run` needs. It has to be called in a runtime.
 #[must_use]
 pub fn run(config: &ConsoleConfig) -> SelfTestReport {
@@ -20,7 +38,10 @@ pub fn run(config: &ConsoleConfig) -> SelfTestReport {
         .context("this host is not enrolled: run `netguard-console enroll --server HOST:7443 --token TOKEN`");
     findings.add_identity("identity", identity, SystemTime::now());
     if let Some(assistant) = &config.assistant {
-        findings.add("assistant", assistant.test());
+        match assistant.test() {
+            Ok(text) => findings.add("assistant", Ok(text)),
+            Err(error) => findings.warn("assistant", &format!("{error:#}")),
+        }
     }
     findings.add(
         "data directory",

@@ -1,7 +1,7 @@
 //! `/ui/alerts`: what waits for a person, who took it, and what nobody is notified of.
 
 use crate::{
-    parts::{Moment, Place, count, counted, explain_link, host_link, link, page},
+    parts::{Moment, Place, count, counted, explain_link, host_link, link, notices, page},
     problem::Problem,
     session::Visitor,
     untrusted::text,
@@ -36,10 +36,13 @@ pub(super) async fn show(
     }
     let request = ListAlertsRequest { with_ended: all, limit: MAX_ALERTS, ..ListAlertsRequest::default() };
     let (found, silences) = tokio::try_join!(visitor.alerts(request), visitor.silences())?;
+    // The alerts are worth showing without the notices.
+    let standing = visitor.status().await.map(|status| status.notices).unwrap_or_default();
     let (waiting, others): (Vec<&Alert>, Vec<&Alert>) =
         found.alerts.iter().partition(|alert| alert.state == "open" && alert.silenced_by.is_none());
     let main = html! {
         h1 { "Alerts" }
+        (notices(&standing))
         section #waiting data-part {
             @if waiting.is_empty() {
                 p { "Nothing waits for a person." }
@@ -191,7 +194,7 @@ fn silence_list(visitor: &Visitor, silences: &[Silence]) -> Markup {
     html! {
         section #silences data-part {
             h2 { "Silences" }
-            @if silences.is_empty() { p.quiet { "There are none: people are notified of every alert." } }
+            @if silences.is_empty() { p.quiet { "No alert is silenced." } }
             ul.lines {
                 @for silence in silences {
                     li {

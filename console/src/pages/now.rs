@@ -4,8 +4,8 @@ mod situation;
 
 use crate::{
     parts::{
-        Enforcement, Moment, Place, action, actor, counted, decisions_table, describe_gap, find_gaps,
-        host_link, link, page,
+        Enforcement, Gap, Moment, Place, action, actor, counted, decisions_table, describe_gap, find_gaps,
+        host_link, link, notices, page,
     },
     problem::Problem,
     session::Visitor,
@@ -41,6 +41,7 @@ pub(super) async fn show(visitor: Visitor) -> Result<Markup, Problem> {
     let main = html! {
         h1.hidden { "Now" }
         (situation(&status, &decisions, visitor.now))
+        (notices(&status.notices))
         div.columns {
             (needs_you(&status, &alerts.alerts, visitor.now))
             (not_seen(&status, &agents, visitor.now))
@@ -57,6 +58,8 @@ fn needs_you(status: &Status, alerts: &[Alert], now: Moment) -> Markup {
     let waits = |alert: &&Alert| {
         alert.state == "open"
             && alert.silenced_by.is_none()
+            // The problem names all its hosts, and its remedy.
+            && !status.alert_kinds.contains(&alert.kind)
             && !matches!(alert.severity.as_str(), "notice" | "informational")
     };
     let waiting: Vec<_> = alerts.iter().filter(waits).collect();
@@ -84,7 +87,10 @@ fn needs_you(status: &Status, alerts: &[Alert], now: Moment) -> Markup {
 
 /// Lists the hosts that are not seen or not protected, so that their silence does not look like peace.
 fn not_seen(status: &Status, agents: &[Agent], now: Moment) -> Markup {
-    let gaps = find_gaps(agents);
+    let mut gaps = find_gaps(agents);
+    // A host that only has problems which `needs_you` lists is seen.
+    let is_listed = |agent: &Agent| agent.conditions.iter().all(|name| status.alert_kinds.contains(name));
+    gaps.retain(|(agent, gap)| *gap != Gap::Impaired || !is_listed(agent));
     html! {
         section #unseen data-part {
             h2 { "Not seen (" (gaps.len()) ")" }

@@ -77,6 +77,15 @@ pub(crate) fn find_gaps(agents: &[Agent]) -> Vec<(&Agent, Gap)> {
     gaps
 }
 
+/// Shows what is worth knowing although it is no problem, such as that nobody is notified.
+pub(crate) fn notices(notices: &[String]) -> Markup {
+    html! {
+        section #notices data-part {
+            @for notice in notices { p.warning { (text(notice)) } }
+        }
+    }
+}
+
 /// Returns the address of the page about a host.
 pub(crate) fn host_link(id: &str) -> String {
     link("/ui/hosts", &[("name", id)])

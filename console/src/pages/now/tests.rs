@@ -91,6 +91,45 @@ async fn the_first_page_separates_handled_needs_you_and_not_seen() {
 }
 
 #[tokio::test]
+async fn a_condition_is_shown_once_and_a_missing_channel_is_a_notice() {
+    const WHAT: &str = "logind does not run";
+    let fake = FakeCoordinator::start().await;
+    cluster(&fake);
+    let condition = || v1::Condition { name: "ssh.sessions_unseen".into(), what: WHAT.into() };
+    fake.answer("GetStatus", move |_: v1::GetStatusRequest| {
+        let found = v1::HostCondition { condition: Some(condition()), hosts: 1, named: vec!["web-1".into()] };
+        Ok(v1::Status { leader: 1, conditions: vec![found], no_alert_channel: true, ..v1::Status::default() })
+    });
+    fake.answer("ListAlerts", move |_: v1::ListAlertsRequest| {
+        let alert = v1::Alert {
+            state: "open".into(),
+            severity: v1::Severity::Warning.into(),
+            kind: condition().name,
+            summary: WHAT.into(),
+            ..v1::Alert::default()
+        };
+        Ok(v1::ListAlertsResponse { alerts: vec![alert], count: 1 })
+    });
+    fake.answer("ListAgents", move |_: v1::ListAgentsRequest| {
+        let agent = v1::Agent {
+            id: "web-1".into(),
+            role: "responder".into(),
+            connected: true,
+            conditions: vec![condition().name],
+            explained: vec![condition()],
+            ..v1::Agent::default()
+        };
+        Ok(v1::ListAgentsResponse { agents: vec![agent], revision: 5 })
+    });
+    let page = Browser::open(&fake).await.get("/ui/").await;
+    let text = page.text();
+    assert_eq!(text.matches(WHAT).count(), 1, "{text}");
+    for expected in ["Needs you (1)", "Not seen (0)", "No alert channel is set up"] {
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+}
+
+#[tokio::test]
 async fn without_a_leader_the_page_says_since_when() {
     let fake = FakeCoordinator::start().await;
     cluster(&fake);
