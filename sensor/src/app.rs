@@ -4,6 +4,7 @@ use crate::{
     capture::{
         Capture, CaptureMetrics, CaptureOptions, PacketSockets, RecordingOptions, monitored_addresses,
     },
+    conditions,
     config::{SensorConfig, Switch},
     content::{LoadedContent, SensorContent},
     host_kernel,
@@ -142,6 +143,11 @@ pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Res
             witness.clone(),
         )
         .await?;
+        drain.spawn_until_drain(conditions::report(
+            capture.watched(),
+            config.logs.geoip.clone(),
+            updates.clone(),
+        ));
         let surroundings = witness.map(|witness| Surroundings {
             queue: EvidenceQueue::beside(updates, dropped.clone()),
             witness,

@@ -8,6 +8,7 @@
 pub mod app;
 pub mod capture;
 pub mod cli;
+mod conditions;
 pub mod config;
 pub mod content;
 pub mod frame;

@@ -7,13 +7,45 @@ use std::{
     io::Read as _,
     path::{Path, PathBuf},
     sync::Arc,
+    time::{Duration, Instant},
 };
 
 /// Largest database that is loaded. Those with all cities take some 60 MB.
 const MAX_BYTES: u64 = 256 << 20;
+/// Interval at which databases that could not be opened are tried again.
+const RETRY_EVERY: Duration = Duration::from_secs(5);
+
+/// The configured databases.
+#[derive(Debug)]
+pub(super) struct Databases {
+    files: Vec<PathBuf>,
+    /// Those that could not be opened when all were read.
+    missing: Vec<PathBuf>,
+    tried_at: Instant,
+}
+
+impl Databases {
+    pub(super) fn new(files: Vec<PathBuf>) -> Self {
+        Self { files, missing: Vec::new(), tried_at: Instant::now() }
+    }
+
+    pub(super) fn read(&mut self) -> Arc<Places> {
+        self.missing = self.files.iter().filter(|file| File::open(file).is_err()).cloned().collect();
+        read(&self.files)
+    }
+
+    /// Returns whether a database that was missing can be read now.
+    pub(super) fn has_returned(&mut self) -> bool {
+        if self.missing.is_empty() || self.tried_at.elapsed() < RETRY_EVERY {
+            return false;
+        }
+        self.tried_at = Instant::now();
+        self.missing.iter().any(|file| File::open(file).is_ok())
+    }
+}
 
 /// Reads databases. A database that cannot be read is logged and left out.
-pub(super) fn read(files: &[PathBuf]) -> Arc<Places> {
+fn read(files: &[PathBuf]) -> Arc<Places> {
     let mut places = Places::default();
     for file in files {
         if let Err(error) = add(&mut places, file) {

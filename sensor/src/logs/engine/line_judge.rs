@@ -32,7 +32,7 @@ use netguard_daemon::metrics::DropCounters;
 use netguard_detect::logs::{LineContext, LogFact, LogFacts, LogFinding, Standing};
 use netguard_evidence::{MAX_LOG_HOSTS, now};
 use netguard_rules::logs::{LineInput, LogMatch, LogRuleEngine};
-use std::{collections::BTreeMap, net::IpAddr, path::PathBuf, sync::Arc, time::Instant};
+use std::{collections::BTreeMap, net::IpAddr, sync::Arc, time::Instant};
 use tokio::sync::watch;
 
 /// Judges lines, and collects the evidence in them.
@@ -42,7 +42,7 @@ pub(super) struct LineJudge {
     witness: Arc<Witness>,
     services: AttackedServices,
     proxies: Proxies,
-    geoip: Vec<PathBuf>,
+    geoip: geoip::Databases,
     kept: KeptLines,
     /// The states by log, and by the host that sent the lines if it is another one.
     states: BTreeMap<(LogId, Option<IpAddr>), LogState>,
@@ -96,7 +96,7 @@ impl LineJudge {
             services: AttackedServices::new(witness.clone(), watched),
             witness,
             proxies: Proxies::new(proxies),
-            geoip,
+            geoip: geoip::Databases::new(geoip),
             kept: KeptLines::in_directory(&data_dir),
             states: BTreeMap::new(),
             facts: LogFacts::new(rand::random()),
@@ -120,14 +120,18 @@ impl LineJudge {
             return self.dropped.count_many("logs", "too_many_hosts", lines.len() as u64);
         }
         if self.content.has_changed().unwrap_or(false) {
-            let (content, files) = (self.content.borrow_and_update().clone(), &self.geoip);
+            let (content, files) = (self.content.borrow_and_update().clone(), &mut self.geoip);
             // The engine keeps its counters if only other content has changed.
             let known = self.rules.take();
             self.rules = content.log_rules.as_ref().map(|rules| match known {
                 Some(engine) if engine.runs(rules) => engine,
-                _ => rules.engine(rand::random()).with_places(geoip::read(files)),
+                _ => rules.engine(rand::random()).with_places(files.read()),
             });
             self.facts.set_added_patterns(content.web_patterns);
+        }
+        if self.geoip.has_returned() {
+            let places = self.geoip.read();
+            self.rules = self.rules.take().map(|engine| engine.with_places(places));
         }
         let (mut understood, mut not_understood) = (0, Vec::new());
         let mut state = self.states.remove(&(log.id(), host)).unwrap_or_default();
