@@ -24,8 +24,9 @@ mod unreachable;
 
 pub use channel::{AlertmanagerConfig, EmailConfig, PagerDutyConfig, SlackConfig, TeamsConfig};
 pub use config::{ChannelConfig, HeartbeatConfig, Target, validate};
+pub use unreachable::LastMessage;
 
-use crate::{coordinators::Coordinators, metrics::RelayMetrics};
+use crate::{conditions::Conditions, coordinators::Coordinators, metrics::RelayMetrics};
 use channel::Sent;
 use contact::Contact;
 use netguard_core::time::Timestamp;
@@ -51,6 +52,7 @@ pub(crate) struct Relay {
     /// Whether it has the lease, so that it may send.
     pub(crate) may_send: watch::Receiver<bool>,
     pub(crate) metrics: RelayMetrics,
+    pub(crate) conditions: Conditions,
 }
 
 /// Sends alerts until the drain starts.
@@ -72,7 +74,7 @@ pub(crate) async fn run(
     tokio::select! {
         () = notifier.run(received, &drain) => {}
         () = contact::follow(&coordinators, request, updates, state, contact::PATIENCE) => {}
-        () = heartbeat::run(heartbeat, contact.clone()) => {}
+        () = heartbeat::run(heartbeat, contact.clone(), relay.conditions) => {}
         () = unreachable::run(channels, (relay.cluster, relay.name), contact.clone()) => {}
     }
 }

@@ -20,6 +20,7 @@ pub struct Running {
     /// Address of the listener for metrics and health checks.
     pub metrics: SocketAddr,
     pub ready: Readiness,
+    pub last_message: alert::LastMessage,
 }
 
 /// Starts the relay. Without outputs it does nothing.
@@ -30,7 +31,7 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
         for error in config.check_settings()? {
             tracing::warn!(
                 why = format!("{error:#}"),
-                "a secret cannot be read: its output or channel waits until it can"
+                "a secret or certificate cannot be read: its output or channel waits until it can"
             );
         }
         let directory = config.data_dir.join("identity");
@@ -47,14 +48,17 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
         shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
 
         let (ready, coordinators) = (Readiness::new(), Coordinators::new(endpoints, identity));
+        let last_message = alert::LastMessage::new(config.alerts.clone(), (cluster.clone(), name.clone()));
         if config.outputs.is_empty() && config.alerts.is_empty() && config.heartbeat.is_none() {
             tracing::warn!("there are no `outputs` and no `alerts` in the configuration, so nothing is sent");
         } else {
             let starting = ready.block("coordinator");
-            let configured = (config.outputs, config.alerts.clone());
+            let configured = (config.outputs.clone(), config.alerts.clone());
             let metrics = relay_metrics.clone();
             let keeper = LeaseKeeper::new(coordinators.clone(), configured, relay_metrics, starting);
-            let relay = alert::Relay { cluster, name, may_send: keeper.sends(), metrics };
+            let conditions = keeper.conditions();
+            drain.spawn_until_drain(conditions.clone().check_files(config.outputs, config.alerts.clone()));
+            let relay = alert::Relay { cluster, name, may_send: keeper.sends(), metrics, conditions };
             // Alerts stop first, while the relay still has the lease to record what it sent.
             let first = drain.child();
             let alerts = alert::run(config.alerts, config.heartbeat, coordinators, relay, first.clone());
@@ -71,7 +75,7 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
                 .await
                 .with_context(|| format!("metrics on {}", config.metrics))?;
         tracing::info!(%metrics, "the relay is running");
-        Ok(Running { metrics, ready })
+        Ok(Running { metrics, ready, last_message })
     })
 }
 

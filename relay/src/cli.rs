@@ -9,7 +9,7 @@ use netguard_daemon::{
     config,
     drain::Drain,
     joining::{JoinOptions, PodOptions, Waiting},
-    metrics::Metrics,
+    metrics::{self, Metrics},
     privileges::{Needs, Restrictions, restrict},
     program, remark,
     self_test::SelfTestOptions,
@@ -145,6 +145,7 @@ impl Run {
             enrolled = until_enrolled(&config, &pod) => enrolled?,
             () = drain.started() => return Ok(()),
         }
+        metrics::wait_for_ports();
         let running = app::run(config, drain.clone()).await?;
         service_manager::report_state(&running.ready, &drain);
         drain.started().await;

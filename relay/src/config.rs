@@ -302,7 +302,7 @@ mod tests {
         assert_eq!(unreadable.len(), 2, "{unreadable:?}");
         assert!(unreadable[0].starts_with("the output webhook: "), "{unreadable:?}");
         assert!(unreadable[1].starts_with("the channel slack: "), "{unreadable:?}");
-        assert!(config.check().is_err(), "`run --test` reports it");
+        assert!(config.check().is_err(), "the strict check reports it");
     }
 
     #[test]

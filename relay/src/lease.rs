@@ -5,9 +5,11 @@
 //! most once a second.
 
 mod report;
+mod stalls;
 
 use crate::{
     alert::{self, ChannelConfig},
+    conditions::Conditions,
     config::OutputConfig,
     coordinators::Coordinators,
     engine::Progress,
@@ -23,6 +25,7 @@ use netguard_proto::v1::{
     relay_service_client::RelayServiceClient,
 };
 use report::{OutputReports, Reported};
+use stalls::Stalls;
 use std::{collections::BTreeMap, time::Duration};
 use tokio::{
     sync::watch,
@@ -49,6 +52,8 @@ pub(crate) struct LeaseKeeper {
     running: BTreeMap<String, RunningOutput>,
     reports: OutputReports,
     requests: Requests,
+    conditions: Conditions,
+    stalls: Stalls,
     /// Whether this relay sends now.
     sends: watch::Sender<bool>,
     /// The time until which this relay may send, in microseconds of [`clock::steady`].
@@ -74,6 +79,8 @@ impl LeaseKeeper {
             metrics,
             running: BTreeMap::new(),
             reports: OutputReports::default(),
+            conditions: Conditions::default(),
+            stalls: Stalls::default(),
             sends: watch::Sender::new(false),
             until: 0,
             unconfirmed: None,
@@ -84,6 +91,11 @@ impl LeaseKeeper {
     /// Returns whether this relay has the lease, for other tasks that only one relay may perform.
     pub(crate) fn sends(&self) -> watch::Receiver<bool> {
         self.sends.subscribe()
+    }
+
+    /// Returns the conditions that are reported to the cluster, for other tasks to add theirs.
+    pub(crate) fn conditions(&self) -> Conditions {
+        self.conditions.clone()
     }
 
     /// Runs until the drain starts, and then gives the lease back.
@@ -135,7 +147,10 @@ impl LeaseKeeper {
         self.unconfirmed.take().unwrap_or_else(|| {
             let (outputs, reported) = self.reports.changes(&self.running);
             let (request_id, answers) = (rand::random::<[u8; 16]>().to_vec(), self.requests.answers());
-            (RelayReport { request_id, ends: false, outputs, answers }, reported)
+            let reports = self.running.iter().map(|(name, output)| (name.clone(), output.progress.report()));
+            let mut conditions = self.conditions.current();
+            conditions.extend(self.stalls.update(reports.collect()));
+            (RelayReport { request_id, ends: false, outputs, answers, conditions }, reported)
         })
     }
 
@@ -281,7 +296,10 @@ impl LeaseKeeper {
             self.reports.confirm(&reported, &self.running);
         }
         let (message, _) = self.next_report();
-        if let Err(why) = send_report(&self.coordinators, RelayReport { ends: true, ..message }).await {
+        if let Err(why) =
+            send_report(&self.coordinators, RelayReport { ends: true, conditions: Vec::new(), ..message })
+                .await
+        {
             tracing::warn!(why, "the last report did not arrive; another relay continues in 15 s");
         }
     }

@@ -9,6 +9,7 @@ mod address;
 pub mod alert;
 pub mod app;
 pub mod cli;
+pub mod conditions;
 pub mod config;
 mod engine;
 pub mod event;

@@ -49,9 +49,9 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// A secret cannot be read now, for example because its file is not mounted yet. Contains the reason.
+/// A secret or a certificate cannot be read now, for example because its file is not mounted yet. Contains the reason.
 #[derive(Debug)]
-pub(crate) struct UnreadableSecret(String);
+pub(crate) struct UnreadableSecret(pub(crate) String);
 
 impl fmt::Display for UnreadableSecret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -61,12 +61,12 @@ impl fmt::Display for UnreadableSecret {
 
 impl std::error::Error for UnreadableSecret {}
 
-/// Returns the error of a check if only a secret cannot be read.
+/// Returns the error of a check if only a secret or another file cannot be read.
 ///
 /// Errors: every other error of the check.
 pub(crate) fn unreadable_secret(checked: anyhow::Result<()>) -> anyhow::Result<Option<anyhow::Error>> {
     match checked {
-        Err(error) if error.is::<UnreadableSecret>() => Ok(Some(error)),
+        Err(error) if error.is::<UnreadableSecret>() || error.is::<io::Error>() => Ok(Some(error)),
         checked => checked.map(|()| None),
     }
 }

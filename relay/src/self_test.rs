@@ -1,8 +1,9 @@
 //! Implements `netguard-relay run --test`, which checks the settings, the secrets and the targets. Sends no event.
 
 use crate::{
-    alert::{self, ChannelConfig},
-    config::{OutputConfig, RelayConfig},
+    alert::{self, ChannelConfig, HeartbeatConfig},
+    conditions::{check_channel, check_output},
+    config::{OutputConfig, RelayConfig, check_targets},
 };
 use anyhow::Context as _;
 use netguard_daemon::{identity::Identity, ownership, self_test::SelfTestReport};
@@ -16,7 +17,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 pub async fn run(config: &RelayConfig) -> SelfTestReport {
     let mut findings = SelfTestReport::default();
     let (outputs, channels) = (config.outputs.len(), config.alerts.len());
-    let settings = config.check().map(|()| format!("{outputs} outputs, {channels} channels for alerts"));
+    let settings =
+        config.check_settings().map(|_| format!("{outputs} outputs, {channels} channels for alerts"));
     findings.add("configuration", settings);
     let identity = Identity::load(&config.data_dir.join("identity"))
         .context("this host is not enrolled: run `netguard-relay enroll --server HOST:7443 --token TOKEN`");
@@ -26,11 +28,20 @@ pub async fn run(config: &RelayConfig) -> SelfTestReport {
         ownership::check_access(&config.data_dir).map(|()| config.data_dir.display().to_string()),
     );
     targets(&config.outputs, &config.alerts, &mut findings).await;
+    heartbeat(config.heartbeat.as_ref(), &mut findings);
     findings
 }
 
-/// Checks whether the targets of events and alerts answer. One that does not is a warning, since events and alerts wait
-/// for it.
+/// Checks whether the address of the heartbeat can be read. It is not called, since that would report a relay that runs.
+pub fn heartbeat(config: Option<&HeartbeatConfig>, findings: &mut SelfTestReport) {
+    // A mistake in the settings is a fault of the configuration.
+    for error in check_targets(&[], &[], config).unwrap_or_default() {
+        findings.warn("heartbeat", &error.root_cause().to_string());
+    }
+}
+
+/// Checks whether the targets of events and alerts answer. One that does not, or whose files cannot be read, is a
+/// warning, since events and alerts wait for it.
 pub async fn targets(outputs: &[OutputConfig], channels: &[ChannelConfig], findings: &mut SelfTestReport) {
     let mut checks = JoinSet::new();
     for (index, output) in outputs.iter().cloned().enumerate() {
@@ -45,7 +56,7 @@ pub async fn targets(outputs: &[OutputConfig], channels: &[ChannelConfig], findi
         for kind in channel.unknown_kinds() {
             findings.warn(&part, &format!("there are no alerts of the kind `{kind}`: correct `kinds`"));
         }
-        checks.spawn(async move { (index, part, in_time(alert::reach(&channel)).await) });
+        checks.spawn(async move { (index, part, in_time(reach(&channel)).await) });
     }
     let mut checked = checks.join_all().await;
     checked.sort_unstable_by_key(|(index, ..)| *index);
@@ -57,7 +68,13 @@ pub async fn targets(outputs: &[OutputConfig], channels: &[ChannelConfig], findi
     }
 }
 
+async fn reach(channel: &ChannelConfig) -> Result<(), String> {
+    check_channel(channel)?;
+    alert::reach(channel).await
+}
+
 async fn check(output: &OutputConfig) -> Result<(), String> {
+    check_output(output)?;
     let mut sink = output.target.output().connect().map_err(|error| format!("{error:#}"))?;
     sink.check().await
 }

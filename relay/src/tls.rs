@@ -1,5 +1,6 @@
 //! TLS to foreign servers: the host's certificate authorities, or those that a setting names.
 
+use crate::secret::UnreadableSecret;
 use anyhow::Context as _;
 use netguard_client::identity::certificates;
 use netguard_daemon::config;
@@ -32,6 +33,14 @@ impl TlsConfig {
     ///
     /// Errors: one of them is missing or unusable.
     pub fn load(&self) -> anyhow::Result<ClientConfig> {
+        // Files can be corrected while the relay runs, and settings cannot.
+        let are_settings_valid = self.certificate_file.is_some() == self.key_file.is_some();
+        self.read_files().map_err(|error| {
+            if are_settings_valid { UnreadableSecret(format!("{error:#}")).into() } else { error }
+        })
+    }
+
+    fn read_files(&self) -> anyhow::Result<ClientConfig> {
         let mut roots = RootCertStore::empty();
         match &self.ca_file {
             Some(path) => {

@@ -3,9 +3,11 @@
 //! Invariant: names start with `netguard_`, units are base units, and everything that is dropped is counted in
 //! `netguard_dropped_total{stage,reason}`.
 
+mod closed_ports;
 mod on_scrape;
 mod serve;
 
+pub use closed_ports::{unserved, wait_for_ports};
 pub use on_scrape::{CertificateTimeLeft, DataDirectory};
 pub use prometheus_client;
 pub use serve::{serve, serve_during, serve_until};

@@ -1,7 +1,7 @@
 //! Calls a web address every minute, so that an external service detects an outage of the whole cluster.
 
 use super::{config::HeartbeatConfig, contact::Contact};
-use crate::{http::HttpClient, output::reason, tls::TlsConfig};
+use crate::{conditions::Conditions, http::HttpClient, output::reason, tls::TlsConfig};
 use std::{future::pending, time::Duration};
 use tokio::{
     sync::watch,
@@ -12,23 +12,25 @@ const INTERVAL: Duration = Duration::from_secs(60);
 const TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Calls the address while the relay reaches the cluster. Never returns.
-pub(super) async fn run(config: Option<HeartbeatConfig>, mut contact: watch::Receiver<Contact>) {
+pub(super) async fn run(
+    config: Option<HeartbeatConfig>,
+    mut contact: watch::Receiver<Contact>,
+    conditions: Conditions,
+) {
     let Some(config) = config else { return pending().await };
     let mut ticks = interval(INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut has_failed = false;
     loop {
         if contact.wait_for(|state| *state == Contact::Reached).await.is_err() {
             return pending().await;
         }
         ticks.tick().await;
-        match call(&config).await {
-            Ok(()) => has_failed = false,
-            Err(why) => {
-                if !std::mem::replace(&mut has_failed, true) {
-                    tracing::warn!(why, "the address of `heartbeat` cannot be called");
-                }
-            }
+        let why = call(&config).await.err();
+        let what = why.as_ref().map(|why| format!("its address cannot be called: {why}"));
+        if conditions.set("heartbeat", "heartbeat.failing", what)
+            && let Some(why) = why
+        {
+            tracing::warn!(why, "the address of `heartbeat` cannot be called");
         }
     }
 }

@@ -230,7 +230,7 @@ impl Notifier {
 
     /// Sends open alerts again if the channel requires it and it is time. Returns the time of the next repetition.
     fn repeat(&mut self, outlet: Arc<Outlet>, now: Instant) -> Instant {
-        let Some(interval) = outlet.channel.repeats() else { return now + LONGEST_PAUSE };
+        let Some(interval) = outlet.repeats() else { return now + LONGEST_PAUSE };
         if let Some(at) = self.repeat_at.get(&outlet.name).filter(|at| **at > now) {
             return *at;
         }
@@ -252,7 +252,7 @@ impl Notifier {
         let used = self.in_use.remove(&id);
         if let Some(channel) = &used {
             let outlet = self.outlets.iter().find(|outlet| outlet.name == *channel);
-            let pause = outlet.map_or(pause, |outlet| pause.max(outlet.channel.pause()));
+            let pause = outlet.map_or(pause, |outlet| pause.max(outlet.pause()));
             self.free_at.insert(channel.clone(), Instant::now() + pause);
         }
         match ended {

@@ -2,7 +2,7 @@
 
 use super::{
     channel::{CORRECTION_PAUSE, Channel, Sent},
-    config::ChannelConfig,
+    config::{ChannelConfig, Target},
     notice::Notice,
     template::Template,
 };
@@ -11,7 +11,10 @@ use netguard_core::alert::{DueMessage, MAX_MESSAGE_ALERTS, MessageAlert, Message
 use netguard_proto::v1::{
     self, BeginMessageRequest, FinishMessageRequest, alert_service_client::AlertServiceClient,
 };
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 use tokio::time::sleep;
 
 /// Time limit for a coordinator's answer.
@@ -29,20 +32,42 @@ pub(super) const MAX_REPETITIONS: u32 = 30;
 /// A channel in use.
 pub(super) struct Outlet {
     pub(super) name: String,
-    pub(super) channel: Arc<dyn Channel>,
+    target: Target,
+    /// Empty until the files that the channel needs could be read.
+    channel: OnceLock<Arc<dyn Channel>>,
     pub(super) template: Template,
     metrics: RelayMetrics,
 }
 
 impl Outlet {
-    /// Errors: the channel cannot be used.
+    /// Errors: the template cannot be used.
     pub(super) fn new(config: &ChannelConfig, metrics: &RelayMetrics) -> anyhow::Result<Self> {
         Ok(Self {
             name: config.name().to_owned(),
-            channel: config.target.channel()?,
+            target: config.target.clone(),
+            channel: config.target.channel().map(OnceLock::from).unwrap_or_default(),
             template: Template::new(config.template.as_deref())?,
             metrics: metrics.clone(),
         })
+    }
+
+    /// Returns the shortest pause between two messages.
+    pub(super) fn pause(&self) -> Duration {
+        self.channel.get().map_or(Duration::ZERO, |channel| channel.pause())
+    }
+
+    /// Returns the interval at which open alerts have to be sent again.
+    pub(super) fn repeats(&self) -> Option<Duration> {
+        self.channel.get()?.repeats()
+    }
+
+    /// Sends a message, after setting the channel up if that has failed so far.
+    async fn deliver(&self, notice: &Notice) -> Sent {
+        let channel = match self.channel.get().cloned().map_or_else(|| self.target.channel(), Ok) {
+            Ok(channel) => self.channel.get_or_init(|| channel),
+            Err(error) => return Sent::Failed { why: format!("{error:#}"), after: None },
+        };
+        channel.send(notice).await
     }
 
     /// Records a message in the cluster, unless it is recorded already, and sends it. Returns `None` if it could not be
@@ -61,7 +86,7 @@ impl Outlet {
             // Deleted alerts need no message.
             return Some(Sent::Delivered);
         }
-        let sent = self.channel.send(notice).await;
+        let sent = self.deliver(notice).await;
         self.metrics.count_message(&self.name, sent == Sent::Delivered);
         Some(sent)
     }
@@ -70,7 +95,7 @@ impl Outlet {
     /// soon.
     pub(super) async fn repeat(&self, notices: Vec<Notice>) {
         for notice in notices {
-            if self.channel.send(&notice).await != Sent::Delivered {
+            if self.deliver(&notice).await != Sent::Delivered {
                 return;
             }
         }

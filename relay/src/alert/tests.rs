@@ -312,7 +312,7 @@ async fn the_heartbeat_calls_its_address_only_while_the_cluster_is_reached() {
     let target = accepting().await;
     let config = HeartbeatConfig { url: Some(target.url("/ping")), ..HeartbeatConfig::default() };
     let (state, contact) = watch::channel(Contact::Lost);
-    let calls = tokio::spawn(heartbeat::run(Some(config), contact));
+    let calls = tokio::spawn(heartbeat::run(Some(config), contact, Conditions::default()));
     tokio::task::yield_now().await;
     assert!(target.received().is_empty());
     state.send_replace(Contact::Reached);

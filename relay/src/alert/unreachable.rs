@@ -1,5 +1,5 @@
 //! Notifies people when this relay cannot reach the cluster, since the cluster cannot create an alert for this
-//! itself.
+//! itself, and when a single host stops for its store.
 
 use super::{
     channel::Sent,
@@ -13,6 +13,7 @@ use netguard_core::{
     event::Severity,
     time::Timestamp,
 };
+use netguard_daemon::BoxFuture;
 use std::{future::pending, time::Duration};
 use tokio::{
     sync::watch,
@@ -27,6 +28,41 @@ const RETRY_PAUSE: Duration = Duration::from_secs(10);
 const ANSWER_WAIT: Duration = Duration::from_secs(2);
 /// Time limit for sending the message that the cluster can be reached again.
 const END_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+const STORE_FAILED: &str = "store_failed";
+/// Time for which a process that has to end waits for its channels: enough for a second attempt.
+const LAST_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Notifies people that the process ends, without the store in which messages are usually recorded.
+#[derive(Debug, Clone)]
+pub struct LastMessage {
+    channels: Vec<ChannelConfig>,
+    cluster: String,
+    host: String,
+}
+
+impl LastMessage {
+    pub(crate) fn new(channels: Vec<ChannelConfig>, (cluster, host): (String, String)) -> Self {
+        Self { channels, cluster, host }
+    }
+
+    /// Sends the reason for which the store failed. Returns when the channels have it, or after a time limit.
+    #[must_use]
+    pub fn store_failed(self, reason: &str) -> BoxFuture<'static, ()> {
+        let Self { channels, cluster, host } = self;
+        let summary = format!("NetGuard has stopped, and detects nothing: {reason}");
+        let alert = Alert { kind: STORE_FAILED.to_owned(), summary, ..alert(&host, now()) };
+        let name = format!("{STORE_FAILED}.{host}.{}", alert.first_at.as_secs());
+        let alerts = vec![NoticeAlert::new(&alert, false)];
+        let notice = Notice::new((&cluster, STORE_FAILED, &name), alert.severity, alerts, 1, now());
+        Box::pin(async move {
+            let attempts: JoinSet<_> =
+                chosen(&channels, &alert).into_iter().map(|channel| send(channel, notice.clone())).collect();
+            if timeout(LAST_TIMEOUT, attempts.join_all()).await.is_err() {
+                tracing::warn!("some channels did not receive the message that the store failed");
+            }
+        })
+    }
+}
 
 /// Sends a message whenever contact is lost. When there is contact again, sends the end to the channels that
 /// received the message. Never returns.

@@ -3,7 +3,7 @@
 //! Invariants: the listener has the same limits as every other one; however many clients read the metrics, they are
 //! formatted at most once in [`FRESH`].
 
-use super::{DropCounters, SharedMetrics};
+use super::{DropCounters, SharedMetrics, closed_ports};
 use crate::{
     drain::Drain,
     readiness::Readiness,
@@ -20,6 +20,8 @@ use tokio::{sync::Mutex, task::JoinHandle, time::Instant};
 const STAGE: &str = "metrics_listener";
 /// How long the formatted metrics are reused.
 const FRESH: Duration = Duration::from_millis(100);
+/// Pause between two attempts to open a port.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
 const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// Serves `/metrics`, `/healthz` and `/readyz` on `addr` until the process ends; returns the address bound.
@@ -31,7 +33,7 @@ pub async fn serve(addr: SocketAddr, metrics: SharedMetrics, ready: Readiness) -
 
 /// Serves the paths of [`serve`] until `stop` completes; returns the address bound.
 ///
-/// Errors: the process cannot listen on the address.
+/// Errors: the process cannot listen on the address, unless it [waits for ports](super::wait_for_ports).
 pub async fn serve_until(
     addr: SocketAddr,
     metrics: SharedMetrics,
@@ -39,8 +41,14 @@ pub async fn serve_until(
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<SocketAddr> {
     let SharedMetrics { registry, dropped } = metrics;
-    let listener = bind(addr, dropped).await?;
-    let bound = listener.local_addr()?;
+    let listener = match bind(addr, dropped.clone()).await {
+        Ok(listener) => Some(listener),
+        Err(error) if closed_ports::add(addr, &error) => {
+            tracing::warn!(%error, "there are no metrics and health checks until the port can be opened");
+            None
+        }
+        Err(error) => return Err(error),
+    };
     // A drain of its own: a process that stops does not wait for clients that are still reading.
     let drain = Drain::new();
     let stopping = drain.clone();
@@ -48,8 +56,29 @@ pub async fn serve_until(
         stop.await;
         stopping.start();
     });
+    let Some(listener) = listener else {
+        tokio::spawn(async move {
+            if let Some(listener) =
+                drain.token().run_until_cancelled_owned(bind_when_free(addr, dropped)).await
+            {
+                answer_until_drain(listener, registry, ready, drain);
+            }
+        });
+        return Ok(addr);
+    };
+    let bound = listener.local_addr()?;
     answer_until_drain(listener, registry, ready, drain);
     Ok(bound)
+}
+
+async fn bind_when_free(addr: SocketAddr, dropped: DropCounters) -> http::HttpListener {
+    loop {
+        tokio::time::sleep(RETRY_PAUSE).await;
+        if let Ok(listener) = bind(addr, dropped.clone()).await {
+            closed_ports::remove(addr);
+            return listener;
+        }
+    }
 }
 
 /// Serves the paths of [`serve`] while `work` runs. The port is free again when this returns the result.
