@@ -1,6 +1,6 @@
 //! Starts all roles in one process: coordinator, responder, relay, web console and sensor.
 
-use crate::{config::ConsoleOptions, event_lines, mode, owner};
+use crate::{config::ConsoleOptions, console, event_lines, mode, owner};
 use anyhow::Context as _;
 use netguard_cluster::{
     node::{Advertise, DataDir, HostPort},
@@ -17,7 +17,7 @@ use netguard_core::{identity::Role, policy::Mode, trace::TraceParent};
 use netguard_daemon::{BoxFuture, drain::Drain, say, telemetry::TelemetryConfig};
 use netguard_ledger::{Actor, Command, NEWEST_VERSION, RequestId};
 use netguard_relay::{
-    alert::{ChannelConfig, HeartbeatConfig},
+    alert::{ChannelConfig, HeartbeatConfig, LastMessage},
     app as relay,
     config::{OutputConfig, RelayConfig},
 };
@@ -27,7 +27,6 @@ use netguard_responder::{
 };
 use netguard_sensor::{app as sensor, config::SensorConfig, logs::LogsConfig};
 use std::{
-    io,
     net::SocketAddr,
     path::{Path, PathBuf},
 };
@@ -63,6 +62,23 @@ pub struct Options {
     pub console_metrics: SocketAddr,
 }
 
+impl Options {
+    /// Returns whether a relay has something to send.
+    pub(crate) fn needs_relay(&self) -> bool {
+        !self.outputs.is_empty() || !self.alerts.is_empty() || self.heartbeat.is_some()
+    }
+
+    /// Returns the settings of the console, for the coordinator at this address.
+    pub(crate) fn console_config(&self, coordinator: SocketAddr) -> ConsoleConfig {
+        ConsoleConfig {
+            coordinators: vec![coordinator.to_string()],
+            data_dir: self.data_dir.join("console"),
+            metrics: self.console_metrics,
+            ..self.console.settings()
+        }
+    }
+}
+
 /// The roles of this process while they run.
 #[derive(Debug)]
 pub struct Running {
@@ -70,8 +86,10 @@ pub struct Running {
     sensor: sensor::Running,
     /// Directory of the owner's identity, for `netguard-admin --identity`.
     pub admin_dir: PathBuf,
-    /// The address of the web console. `None` if another program has its port.
+    /// The address of the web console. `None` if it could not be started yet.
     pub console_url: Option<String>,
+    /// `None` without a relay.
+    last_message: Option<LastMessage>,
     enforces: bool,
     drain: Drain,
 }
@@ -94,7 +112,7 @@ pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<
                 health: options.listen_health,
             },
             advertise: Advertise::default(),
-            events: options.events,
+            events: options.events.clone(),
             history: options.history,
             telemetry: TelemetryConfig::default(),
             ..Config::default()
@@ -125,7 +143,8 @@ pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<
         )
         .await?;
 
-        if !options.outputs.is_empty() || !options.alerts.is_empty() || options.heartbeat.is_some() {
+        let console = options.console_config(coordinator.agents);
+        let last_message = if options.needs_relay() {
             let relay = RelayConfig {
                 coordinators: vec![address.clone()],
                 data_dir: options.data_dir.join("relay"),
@@ -136,16 +155,13 @@ pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<
                 ..RelayConfig::default()
             };
             // The task before a drain belongs to the coordinator.
-            start_relay(&coordinator, relay, drain.child()).await?;
-        }
-
-        let console = ConsoleConfig {
-            coordinators: vec![address.clone()],
-            data_dir: options.data_dir.join("console"),
-            metrics: options.console_metrics,
-            ..options.console.settings()
+            Some(start_relay(&coordinator, relay, drain.child()).await?)
+        } else {
+            coordinator.pipeline.agents().components().expect_no_relay();
+            None
         };
-        let console_url = start_console(&coordinator, console, options.console.is_required(), &drain).await?;
+
+        let console_url = start_console(&coordinator, console, &drain).await?;
 
         let sensor_dir = options.data_dir.join("sensor");
         coordinator.local_identity(Role::Sensor, AGENT_ID).await?.store(&sensor_dir.join("identity"))?;
@@ -161,7 +177,15 @@ pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<
             drain.clone(),
         )
         .await?;
-        Ok(Running { coordinator, sensor, admin_dir, console_url, enforces: mode == Mode::Enforce, drain })
+        Ok(Running {
+            coordinator,
+            sensor,
+            admin_dir,
+            console_url,
+            last_message,
+            enforces: mode == Mode::Enforce,
+            drain,
+        })
     })
 }
 
@@ -208,45 +232,25 @@ async fn start_relay(
     coordinator: &coordinator::Running,
     config: RelayConfig,
     drain: Drain,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<LastMessage> {
     raise_version(coordinator).await?;
     let identity = coordinator.local_identity(Role::Relay, AGENT_ID).await?;
     identity.store(&config.data_dir.join("identity"))?;
-    relay::run(config, drain).await.context("the outputs cannot be started")?;
-    Ok(())
+    Ok(relay::run(config, drain).await.context("the outputs cannot be started")?.last_message)
 }
 
-/// Starts the web console, and returns its address. If another program has its port, this host is protected all the same: that is
-/// only an error if the operator chose the port.
+/// Starts the web console, and returns its address if it runs.
+///
+/// Errors: its identity cannot be issued or stored.
 async fn start_console(
     coordinator: &coordinator::Running,
     config: ConsoleConfig,
-    is_required: bool,
     drain: &Drain,
 ) -> anyhow::Result<Option<String>> {
     raise_version(coordinator).await?;
     let identity = coordinator.local_identity(Role::Console, AGENT_ID).await?;
     identity.store(&config.data_dir.join("identity"))?;
-    // Whatever was started before an error stops with it.
-    let drain = drain.child();
-    match netguard_console::app::run(config, None, drain.clone()).await {
-        Ok(running) => Ok(Some(running.url)),
-        Err(error) if !is_required && is_in_use(&error) => {
-            drain.start();
-            tracing::warn!(
-                error = format!("{error:#}"),
-                "there is no web console: choose another port with --listen-console"
-            );
-            Ok(None)
-        }
-        Err(error) => Err(error.context("the web console cannot be started")),
-    }
-}
-
-/// Returns whether another program has the port.
-fn is_in_use(error: &anyhow::Error) -> bool {
-    let mut causes = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
-    causes.any(|error| error.kind() == io::ErrorKind::AddrInUse)
+    Ok(console::start(config, coordinator.pipeline.agents().components().clone(), drain).await)
 }
 
 impl Running {
@@ -292,6 +296,9 @@ impl Running {
                 },
             }
         };
+        if let (Some(reason), Some(last_message)) = (&failure, self.last_message.clone()) {
+            last_message.store_failed(reason).await;
+        }
         let stopped = self.stop().await;
         match failure {
             Some(reason) => Err(store_failed(&reason)),

@@ -4,23 +4,22 @@ use crate::{
     app::{self, DATA_DIR, DEFAULT_AGENTS, Options},
     config::{ConsoleOptions, DEFAULT_FILE, StandaloneConfig},
     pages::{self, PagesArgs},
-    privileges, sign_in,
+    privileges, self_test, sign_in,
 };
 use anyhow::Context as _;
 use clap::{Args, Parser, Subcommand};
 use netguard_daemon::{
     config,
     drain::Drain,
-    ownership,
+    metrics,
     privileges::{Restrictions, Sandbox},
     program, remark,
-    self_test::{SelfTestOptions, SelfTestReport},
+    self_test::SelfTestOptions,
     service_manager,
     telemetry::{self, TelemetryConfig},
 };
 use netguard_relay::config::check_targets;
 use netguard_responder::config::BackendKind;
-use netguard_sensor::{capture::InterfaceSelection, config::SensorConfig};
 use std::{ffi::OsString, net::SocketAddr, path::PathBuf, process::ExitCode};
 use tokio::runtime::Builder;
 
@@ -138,7 +137,7 @@ impl Run {
         });
         if test.is_requested() {
             let tested = match prepared {
-                Ok((options, _telemetry)) => Ok(self_test(&options).await),
+                Ok((options, _telemetry)) => Ok(self_test::run(&options).await),
                 Err(error) => Err(error),
             };
             return test.print(tested);
@@ -148,6 +147,7 @@ impl Run {
         let drain = Drain::new();
         drain.on_signals().context("cannot listen for signals")?;
         let interfaces = options.interfaces.join(", ");
+        metrics::wait_for_ports();
         let running = app::run(options, drain.clone()).await?;
         // Now all roles run, and the coordinator has a leader.
         service_manager::report_state(&running.coordinator.readiness, &drain);
@@ -177,7 +177,7 @@ impl Run {
             "no interface to watch, since none has an address: use --interface NAME, or set `interfaces:` in the configuration file"
         );
         file.logs.check()?;
-        // This host is protected also if a secret cannot be read. The relay says so in the log.
+        // This host is protected also if a secret or a certificate cannot be read. The relay reports that as a condition.
         check_targets(&file.outputs, &file.alerts, file.heartbeat.as_ref())?;
         let telemetry = TelemetryConfig {
             otlp_endpoint: self.otlp_endpoint.or(file.telemetry.otlp_endpoint),
@@ -207,25 +207,4 @@ impl Run {
         };
         Ok((options, telemetry, file.sandbox))
     }
-}
-
-/// Checks whether the roles would run. There are no identities to check, since this process creates them itself.
-async fn self_test(options: &Options) -> SelfTestReport {
-    let mut report = SelfTestReport::default();
-    let sensor = SensorConfig { interfaces: options.interfaces.clone(), ..SensorConfig::default() };
-    let selection = InterfaceSelection::new(&options.interfaces).map(|_| options.interfaces.join(", "));
-    report.add("interfaces", selection.map_err(Into::into));
-    netguard_sensor::self_test::check_interfaces(&sensor, &mut report);
-    if options.data_dir.exists() {
-        let result =
-            ownership::check_access(&options.data_dir).map(|()| options.data_dir.display().to_string());
-        report.add("data directory", result);
-    }
-    netguard_responder::self_test::firewall(options.backend, &mut report).await;
-    let unreadable = check_targets(&options.outputs, &options.alerts, options.heartbeat.as_ref());
-    for error in unreadable.unwrap_or_else(|error| vec![error]) {
-        report.add("secrets", Err(error));
-    }
-    netguard_relay::self_test::targets(&options.outputs, &options.alerts, &mut report).await;
-    report
 }

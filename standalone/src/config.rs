@@ -66,11 +66,6 @@ pub struct ConsoleOptions {
 }
 
 impl ConsoleOptions {
-    /// Returns whether the operator relies on the console: without its port, the program does not start then.
-    pub(crate) fn is_required(&self) -> bool {
-        *self != Self::default()
-    }
-
     pub(crate) fn settings(&self) -> ConsoleConfig {
         let defaults = ConsoleConfig::default();
         ConsoleConfig {

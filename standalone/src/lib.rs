@@ -7,10 +7,12 @@
 pub mod app;
 pub mod cli;
 pub mod config;
+mod console;
 mod event_lines;
 mod mode;
 mod owner;
 pub mod pages;
 mod privileges;
 pub mod programs;
+mod self_test;
 mod sign_in;

@@ -8,7 +8,7 @@ use rustix::{
 };
 use std::{
     fs::{self, DirBuilder, File},
-    io,
+    io::{self, Write as _},
     os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _, fchown, lchown},
     path::{Path, PathBuf},
 };
@@ -16,6 +16,8 @@ use std::{
 const ROOT: u32 = 0;
 /// Maximum number of entries that are checked. The data directory of a daemon has dozens.
 const MAX_CHECKED: usize = 10_000;
+/// Size of the file that tests a directory: about that of the certificates that a start writes.
+const TEST_BYTES: usize = 64 << 10;
 
 /// Creates an empty file in place of one that was left behind. Never follows a link: the owner of the directory
 /// could have made it, to have root overwrite another file. Others can never read more than `mode` allows.
@@ -100,29 +102,63 @@ pub fn check_access(data_dir: &Path) -> anyhow::Result<()> {
     let mut remaining: Vec<PathBuf> = vec![data_dir.to_owned()];
     let mut checked = 0;
     while let Some(path) = remaining.pop() {
-        let found = fs::metadata(&path)
-            .map_err(|error| anyhow::anyhow!("{} cannot be checked: {error}", path.display()))?;
+        // A daemon that runs replaces and deletes files meanwhile.
+        let is_gone = || {
+            checked > 0 && fs::symlink_metadata(&path).is_err_and(|it| it.kind() == io::ErrorKind::NotFound)
+        };
+        let found = match fs::metadata(&path) {
+            Err(_) if is_gone() => continue,
+            found => {
+                found.map_err(|error| anyhow::anyhow!("{} cannot be checked: {error}", path.display()))?
+            }
+        };
         let wanted = if found.is_dir() {
             Access::READ_OK | Access::WRITE_OK | Access::EXEC_OK
         } else {
             Access::READ_OK | Access::WRITE_OK
         };
-        access(&path, wanted).map_err(|error| {
-            anyhow::anyhow!(
-                "{} belongs to user {} and cannot be used by user {} ({error}): run `chown -R {} {}`",
-                path.display(),
-                found.uid(),
-                me.as_raw(),
-                me.as_raw(),
-                data_dir.display()
-            )
-        })?;
+        access(&path, wanted).or_else(|error| if is_gone() { Ok(()) } else { Err(error) }).map_err(
+            |error| {
+                anyhow::anyhow!(
+                    "{} belongs to user {} and cannot be used by user {} ({error}): run `chown -R {} {}`",
+                    path.display(),
+                    found.uid(),
+                    me.as_raw(),
+                    me.as_raw(),
+                    data_dir.display()
+                )
+            },
+        )?;
         checked += 1;
         if found.is_dir() && checked < MAX_CHECKED {
             remaining.extend(fs::read_dir(&path)?.filter_map(|entry| Some(entry.ok()?.path())));
         }
     }
     Ok(())
+}
+
+/// Writes a file to a data directory, or to the nearest directory above it that exists, and removes it.
+///
+/// Errors: the file cannot be written, with what to do.
+pub fn check_writing(data_dir: &Path) -> anyhow::Result<()> {
+    let directory = data_dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."));
+    let path = directory.join(format!(".write-test-{}", std::process::id()));
+    let written = create_anew(&path, 0o600).and_then(|mut file| {
+        file.write_all(&vec![1; TEST_BYTES])?;
+        file.sync_all()
+    });
+    // An error means that the file was not created.
+    let _ = fs::remove_file(&path);
+    written.map_err(|error| {
+        let remedy = match error.kind() {
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => "make space on its file system",
+            io::ErrorKind::ReadOnlyFilesystem => {
+                "mount its file system for writing, or choose another directory"
+            }
+            _ => "run as root, or choose another directory",
+        };
+        anyhow::anyhow!("cannot write to {}: {error}: {remedy}", directory.display())
+    })
 }
 
 #[cfg(test)]

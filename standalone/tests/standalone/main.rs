@@ -1,4 +1,5 @@
 //! Tests of `netguard` on hosts in network namespaces.
 
+mod conditions;
 mod one_host;
 mod trace;
