@@ -1,4 +1,4 @@
-//! Parses the output of nft, ip, tc and iptables-save.
+//! Parses the output of nft and iptables-save.
 #![cfg_attr(fuzzing, no_main)]
 
 use netguard_fuzz::fuzz_target;

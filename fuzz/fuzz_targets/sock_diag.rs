@@ -1,4 +1,4 @@
-//! Parses the kernel's responses about sockets.
+//! Parses the kernel's responses about sockets, interfaces and filters.
 #![cfg_attr(fuzzing, no_main)]
 
 use netguard_fuzz::fuzz_target;

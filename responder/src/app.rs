@@ -11,6 +11,7 @@ use crate::{
     forward_auth::{self, ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics},
     host::Host,
     metrics::ResponderMetrics,
+    preflight::watch_data_paths,
     service::{CommitConfirm, Inputs, Service, Status, is_recoverable},
     subscription::{FromCluster, PUSH_QUEUE, ResumePoint, Subscription},
 };
@@ -122,9 +123,15 @@ pub async fn run_with<B: Backend + 'static>(
     let subscription = Subscription { endpoints, identity, backend: backend_name, resume, to_enforcer };
     let settings = CommitConfirm::from_config(&config).with_known_coordinators(known_coordinators.clone());
     let inputs = read_host(&config, known_coordinators, from_cluster, &drain).await;
+    let (found_bypass, bypass) = watch::channel(None);
+    // A dry run has no rules that packets could bypass.
+    if backend_name != BackendKind::Memory.name() {
+        drain.spawn_until_drain(watch_data_paths(config.accept_bypass.clone(), found_bypass));
+    }
     let blocker = ready.block("first snapshot");
     let service = Service::new(enforcer, inputs, resume_sender, responder_metrics, dropped, blocker)
         .with_commit_confirm(settings)
+        .with_bypass(bypass)
         .with_cluster_time(!config.beside_coordinator)
         .with_known_peers_file(known_peers_file);
     let status = service.status.subscribe();

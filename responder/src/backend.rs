@@ -8,7 +8,7 @@ pub(crate) mod kernel;
 mod layer;
 mod limits;
 pub mod memory;
-mod nfnetlink;
+pub(crate) mod nfnetlink;
 pub mod nftables;
 mod persistent;
 mod process;

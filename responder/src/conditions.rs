@@ -1,6 +1,7 @@
 //! Conditions on a host that need an operator's attention but do not stop the responder.
 
 use crate::host::SessionsSeen;
+use netguard_core::alert::FIREWALL_BYPASSED;
 use netguard_proto::convert::Condition;
 
 /// SSH sessions cannot be distinguished from connections that only guess passwords.
@@ -14,7 +15,8 @@ const VERSION_OLD: &str = "version.old";
 const RULES_UNLOADABLE: &str = "rules.unloadable";
 
 /// The names of all conditions, as in metrics and events.
-pub(crate) const CONDITIONS: [&str; 4] = [SESSIONS_NOT_RECOGNISED, CLOCK_OFF, VERSION_OLD, RULES_UNLOADABLE];
+pub(crate) const CONDITIONS: [&str; 5] =
+    [SESSIONS_NOT_RECOGNISED, CLOCK_OFF, VERSION_OLD, RULES_UNLOADABLE, FIREWALL_BYPASSED];
 
 fn condition(name: &str, what: String) -> Condition {
     Condition { name: name.to_owned(), what }
@@ -51,4 +53,9 @@ pub(crate) fn sessions_unseen(seen: &SessionsSeen) -> Option<Condition> {
 /// Returns the condition that saved rules will not load at boot.
 pub(crate) fn rules_unloadable(why: String) -> Condition {
     condition(RULES_UNLOADABLE, why)
+}
+
+/// Returns the condition that packets may be delivered or forwarded without the firewall.
+pub(crate) fn firewall_bypassed(why: String) -> Condition {
+    condition(FIREWALL_BYPASSED, why)
 }

@@ -83,6 +83,9 @@ pub struct ResponderConfig {
     pub management: Management,
     /// What happens to packets of blocked sources: whether they are dropped or rejected, and logged.
     pub blocked: Treatment,
+    /// Data paths that may bypass the firewall without being reported as a problem: `cilium`, `calico`, or the name of an
+    /// interface with an XDP program or a filter.
+    pub accept_bypass: Vec<String>,
     /// Directory for the mark of `panic`, which is also stored in the kernel and in `data_dir`.
     pub run_dir: PathBuf,
     /// Rolls back large changes that cut this host off from the coordinators or its gateway.
@@ -149,6 +152,7 @@ impl Default for ResponderConfig {
             never_block: Vec::new(),
             management: Management::default(),
             blocked: Treatment::default(),
+            accept_bypass: Vec::new(),
             run_dir: PathBuf::from(RUN_DIR),
             confirm: Confirm::default(),
             known_peer_after: HumanDuration(MIN_CONNECTION_AGE),

@@ -47,16 +47,17 @@ pub fn host_file(bytes: &[u8]) {
     }
 }
 
-/// Parses the kernel's answer about sockets.
+/// Parses the kernel's answer about sockets, and the same bytes as one about an interface or a filter.
 ///
 /// # Panics
 ///
-/// If it returns more connections than an answer of this size can contain.
+/// If it returns more connections than an answer of this size can contain, or a note has no text.
 pub fn sock_diag(bytes: &[u8]) {
     assert!(diag::parse_connections(bytes).len() <= bytes.len() / 72);
+    assert!(preflight::evaluate_interfaces(bytes).iter().all(|note| !note.text.is_empty()));
 }
 
-/// Evaluates listings of `nft`, `ip`, `tc` and `iptables-save`.
+/// Evaluates listings of `nft` and `iptables-save`.
 ///
 /// # Panics
 ///
@@ -80,8 +81,7 @@ mod tests {
           lease {\n  interface \"eth0\";\n  option dhcp-server-identifier 10.0.0.1;\n}\n",
         b"  sl  local_address rem_address   st\n 0: 0100000A:0016 0700000A:D431 01 0:0 0:0 0 0 0\n",
         b"{\"nftables\":[{\"chain\":{\"family\":\"netdev\",\"table\":\"t\",\"name\":\"c\",\"hook\":\"ingress\",\"prio\":0}}]}",
-        b"[{\"kind\":\"bpf\",\"dev\":\"d\",\"options\":{\"in_hw\":true,\"actions\":[{\"kind\":\"mirred\",\"mirred_action\":\"redirect\",\"to_dev\":\"x\"}]}}]",
-        b"[{\"ifname\":\"eth0\",\"xdp\":{\"mode\":4,\"attached\":[{\"mode\":3}]},\"linkinfo\":{\"info_kind\":\"bridge\"}}]",
+        b"\0\0\0\0\x03\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x08\0\x01\0bpf\0\x0c\0\x02\0\x08\0\x0b\0\x07\0\0\0",
         b"table inet x {\n\tflowtable f {\n\t\tflags offload\n\t}\n}\n:DOCKER-USER - [0:0]\n",
         &[88, 0, 0, 0, 20, 0, 2, 0, 1, 0, 0, 0, 0, 0, 0, 0, 2, 1, 0, 0, 0, 22, 0, 80, 10, 0, 0, 1],
     ];

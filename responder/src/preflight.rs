@@ -2,12 +2,16 @@
 //! programs handle its packets, and which traffic would bypass the rules. Changes nothing.
 
 mod bypass;
+mod data_paths;
 mod filters;
+mod interfaces;
 mod leaks;
 mod saved_rules;
 mod surroundings;
 
+pub(crate) use data_paths::watch_data_paths;
 pub use filters::{Direction, Filter};
+use interfaces::Interfaces;
 pub(crate) use saved_rules::SavedRules;
 pub use surroundings::{BaseChain, Flowtable, Link, Surroundings, Tool, Xdp};
 
@@ -19,10 +23,6 @@ use crate::{
 };
 use serde::Serialize;
 use std::{fs, path::Path};
-
-/// Maximum number of devices whose filters are listed. Each takes two processes; all together take about a
-/// second.
-const MAX_FILTERED: usize = 256;
 
 /// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -86,7 +86,12 @@ pub async fn check_requirements(requested: Option<BackendKind>) -> Requirements 
 /// Runs all checks for the `requested` firewall; `None`: the one that would be selected.
 pub async fn run(requested: Option<BackendKind>) -> Preflight {
     let Requirements { chosen, mut notes } = check_requirements(requested).await;
-    let surroundings = read_surroundings().await;
+    let interfaces = Interfaces::read().unwrap_or_else(|error| {
+        let text = format!("cannot be listed ({error}), so programs and filters on them were not checked");
+        notes.push(note("interfaces", Severity::Partly, text));
+        Interfaces::default()
+    });
+    let surroundings = read_surroundings(interfaces).await;
     notes.extend(leaks::find_leaks(&surroundings, chosen.kind));
     notes.push(check_sessions(&host::sessions_seen()));
     let can_enforce = notes.iter().all(|note| note.severity != Severity::Missing);
@@ -96,17 +101,20 @@ pub async fn run(requested: Option<BackendKind>) -> Preflight {
 /// Evaluates listings of other programs, whatever their content.
 pub(crate) fn evaluate_listings(text: &str) -> Vec<Note> {
     let (chains, chain_names) = surroundings::parse_chains(text);
-    let filters = filters::parse_filters("eth0", Direction::Ingress, text);
     let surroundings = Surroundings {
         chains,
         chain_names: chain_names.into_iter().chain(surroundings::parse_saved_chains(text)).collect(),
         flowtables: surroundings::parse_flowtables(text),
-        links: surroundings::parse_links(text),
         netdev_forwards: surroundings::has_forwarding_rule(text),
-        unlisted_devices: filters::devices_with_filters(text).len().saturating_sub(MAX_FILTERED),
-        filters,
         ..Surroundings::default()
     };
+    leaks::find_leaks(&surroundings, BackendKind::Nftables)
+}
+
+/// Evaluates a message of the kernel about an interface or a filter, whatever its content.
+pub(crate) fn evaluate_interfaces(message: &[u8]) -> Vec<Note> {
+    let Interfaces { links, filters, unlisted_devices } = Interfaces::parse(message);
+    let surroundings = Surroundings { links, filters, unlisted_devices, ..Surroundings::default() };
     leaks::find_leaks(&surroundings, BackendKind::Nftables)
 }
 
@@ -163,11 +171,8 @@ fn check_firewalld(facts: &DetectedFirewalls) -> Vec<Note> {
 }
 
 /// Programs that may be missing on a host, and what each of them shows.
-const TOOLS: &[Tool] = &[
-    Tool { name: "nft", package: "nftables", shows: "other programs' chains and flowtables" },
-    Tool { name: "ip", package: "iproute2", shows: "interfaces and XDP programs" },
-    Tool { name: "tc", package: "iproute2", shows: "traffic control filters" },
-];
+const TOOLS: &[Tool] =
+    &[Tool { name: "nft", package: "nftables", shows: "other programs' chains and flowtables" }];
 
 /// Returns a program's output, or nothing if it fails. Adds the program to `missing` if it is not installed.
 async fn output_of(name: &'static str, arguments: &[&str], missing: &mut Vec<Tool>) -> String {
@@ -180,21 +185,7 @@ async fn output_of(name: &'static str, arguments: &[&str], missing: &mut Vec<Too
     String::from_utf8_lossy(&output.unwrap_or_default()).into_owned()
 }
 
-/// Returns the filters of up to [`MAX_FILTERED`] devices, and the number of further devices with filters.
-async fn read_filters(missing: &mut Vec<Tool>) -> (Vec<Filter>, usize) {
-    let devices = filters::devices_with_filters(&output_of("tc", &["-j", "qdisc", "show"], missing).await);
-    let mut found = Vec::new();
-    for device in devices.iter().take(MAX_FILTERED) {
-        for direction in [Direction::Ingress, Direction::Egress] {
-            let listed =
-                output_of("tc", &["-j", "filter", "show", "dev", device, direction.name()], missing).await;
-            found.extend(filters::parse_filters(device, direction, &listed));
-        }
-    }
-    (found, devices.len().saturating_sub(MAX_FILTERED))
-}
-
-async fn read_surroundings() -> Surroundings {
+async fn read_surroundings(interfaces: Interfaces) -> Surroundings {
     let mut missing = Vec::new();
     let missing_tools = &mut missing;
     let (chains, mut chain_names) =
@@ -211,13 +202,12 @@ async fn read_surroundings() -> Surroundings {
     let on = |path: &str| fs::read_to_string(path).is_ok_and(|value| value.trim() != "0");
     let netdev = output_of("nft", &["list", "ruleset", "netdev"], missing_tools).await;
     let flowtables = output_of("nft", &["list", "flowtables"], missing_tools).await;
-    let links = output_of("ip", &["-d", "-j", "link", "show"], missing_tools).await;
-    let (filters, unlisted_devices) = read_filters(missing_tools).await;
+    let Interfaces { links, filters, unlisted_devices } = interfaces;
     Surroundings {
         chains,
         chain_names,
         flowtables: surroundings::parse_flowtables(&flowtables),
-        links: surroundings::parse_links(&links),
+        links,
         filters,
         unlisted_devices,
         netdev_forwards: surroundings::has_forwarding_rule(&netdev),

@@ -102,6 +102,8 @@ pub(crate) struct Service<B> {
     known_peers_file: Option<KnownPeersFile>,
     save_peers_at: Instant,
     saved_rules: SavedRules,
+    /// The description of the data paths that bypass the firewall, if they are checked.
+    bypass: Option<watch::Receiver<Option<String>>>,
     /// The current conditions on this host that need an operator's attention.
     conditions: Vec<Condition>,
 }
@@ -161,6 +163,7 @@ impl<B: Backend> Service<B> {
             known_peers_file: None,
             save_peers_at: Instant::now() + SAVE_PEERS_EVERY,
             saved_rules: SavedRules::default(),
+            bypass: None,
             conditions: Vec::new(),
         }
     }
@@ -178,6 +181,10 @@ impl<B: Backend> Service<B> {
     /// Stores the known peers in this file.
     pub(crate) fn with_known_peers_file(self, file: KnownPeersFile) -> Self {
         Self { known_peers_file: Some(file), ..self }
+    }
+
+    pub(crate) fn with_bypass(self, found: watch::Receiver<Option<String>>) -> Self {
+        Self { bypass: Some(found), ..self }
     }
 
     /// Runs until the process drains. The rules stay in force until their own timeouts.

@@ -46,6 +46,7 @@ pub struct Options {
     pub interfaces: Vec<String>,
     pub enforce: bool,
     pub backend: BackendKind,
+    pub accept_bypass: Vec<String>,
     pub data_dir: PathBuf,
     pub events: EventsConfig,
     pub history: HistoryConfig,
@@ -116,6 +117,7 @@ pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<
             ResponderConfig {
                 coordinators: vec![address.clone()],
                 backend: options.backend,
+                accept_bypass: options.accept_bypass,
                 data_dir: responder_dir,
                 metrics: options.responder_metrics,
                 beside_coordinator: true,

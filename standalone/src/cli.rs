@@ -189,6 +189,7 @@ impl Run {
             interfaces,
             enforce: self.enforce || file.enforce,
             backend: self.backend.or(file.backend).unwrap_or(BackendKind::Nftables),
+            accept_bypass: file.accept_bypass,
             data_dir: self.data_dir.or(file.data_dir).unwrap_or_else(|| PathBuf::from(DATA_DIR)),
             events: file.events,
             history: file.history,

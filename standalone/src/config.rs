@@ -27,6 +27,9 @@ pub struct StandaloneConfig {
     pub enforce: bool,
     /// The firewall that enforces decisions. The default is `nftables`.
     pub backend: Option<BackendKind>,
+    /// Data paths that may bypass the firewall without being reported as a problem: `cilium`, `calico`, or the name of an
+    /// interface with an XDP program or a filter.
+    pub accept_bypass: Vec<String>,
     /// Directory for all data. The default is `/var/lib/netguard/standalone`.
     pub data_dir: Option<PathBuf>,
     /// Logs of this host, which show what happened inside TLS and behind a refused login.

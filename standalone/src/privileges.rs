@@ -69,6 +69,7 @@ mod tests {
             interfaces: vec!["lo".to_owned()],
             enforce: false,
             backend: BackendKind::Memory,
+            accept_bypass: Vec::new(),
             data_dir: "/srv/netguard".into(),
             events,
             history,

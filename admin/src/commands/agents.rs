@@ -8,6 +8,7 @@ use crate::{
     moment::{ago, time_left},
     output::{Output, View, table},
 };
+use netguard_core::alert::FIREWALL_BYPASSED;
 use netguard_proto::{
     json::{Agent, Responders, Sensors},
     v1::{ListAgentsRequest, RevokeAgentRequest, preview_request::Change},
@@ -93,6 +94,9 @@ impl View for Responders {
                 ),
                 ago(responder.agent.last_seen_us, now),
                 match behind {
+                    0 if responder.conditions.iter().any(|condition| condition.name == FIREWALL_BYPASSED) => {
+                        format!("revision {}, MAY BE BYPASSED", responder.effective_revision)
+                    }
                     0 => format!("revision {}", responder.effective_revision),
                     behind => format!("revision {}, {behind} BEHIND", responder.effective_revision),
                 },

@@ -83,6 +83,7 @@ pub(super) const WORDS: &[&str] = &[
     "capture.blind",
     "capture.uplink_slow",
     "clock.off",
+    "firewall.bypassed",
     "flow.emergency",
     "outbound.untold",
     "records.failing",

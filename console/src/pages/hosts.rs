@@ -11,6 +11,7 @@ use crate::{
 };
 use axum::extract::Query;
 use maud::{Markup, html};
+use netguard_core::alert::FIREWALL_BYPASSED;
 use netguard_proto::v1::Agent;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -124,6 +125,7 @@ fn rules(host: &Host<'_>, revision: u64) -> Markup {
     html! {
         @match host.agents.iter().find(|agent| agent.role == "responder") {
             None => span.quiet { "no responder" },
+            Some(agent) if agent.conditions.iter().any(|name| name == FIREWALL_BYPASSED) => span.warning { "may be bypassed" },
             Some(agent) if agent.effective_revision >= revision => { "all in force, " (text(&agent.backend)) }
             Some(agent) => span.warning { (counted(revision - agent.effective_revision, "revision")) " behind" },
         }

@@ -2,6 +2,7 @@
 
 use super::{
     Note, Severity,
+    data_paths::returns_packets,
     filters::Filter,
     surroundings::{Surroundings, Xdp},
 };
@@ -134,7 +135,10 @@ fn report_filters(surroundings: &Surroundings, note: &mut impl FnMut(&str, Sever
             ),
         );
     }
-    let redirecting = describe(&|filter| !filter.in_hardware && !filter.redirects_to.is_empty());
+    let redirects = |filter: &Filter| {
+        filter.redirects_to.iter().any(|device| !returns_packets(&surroundings.links, device))
+    };
+    let redirecting = describe(&|filter| !filter.in_hardware && redirects(filter));
     if !redirecting.is_empty() {
         note(
             "traffic control",
@@ -142,8 +146,7 @@ fn report_filters(surroundings: &Surroundings, note: &mut impl FnMut(&str, Sever
             format!("filters redirect packets before our hooks: {}", join_names(&redirecting)),
         );
     }
-    let programs =
-        describe(&|filter| !filter.in_hardware && filter.redirects_to.is_empty() && filter.program);
+    let programs = describe(&|filter| !filter.in_hardware && !redirects(filter) && filter.program);
     if !programs.is_empty() {
         note(
             "traffic control",
@@ -154,12 +157,12 @@ fn report_filters(surroundings: &Surroundings, note: &mut impl FnMut(&str, Sever
             ),
         );
     }
-    let others = describe(&|filter| !filter.in_hardware && filter.redirects_to.is_empty() && !filter.program);
+    let others = describe(&|filter| !filter.in_hardware && !redirects(filter) && !filter.program);
     if !others.is_empty() {
         note(
             "traffic control",
             Severity::Fine,
-            format!("filters that only drop, mark or count packets: {}", join_names(&others)),
+            format!("filters that only drop, mark, shape, copy or count packets: {}", join_names(&others)),
         );
     }
     if surroundings.unlisted_devices > 0 {
@@ -172,7 +175,7 @@ fn report_filters(surroundings: &Surroundings, note: &mut impl FnMut(&str, Sever
 }
 
 /// Joins the first names, and appends the number of further ones.
-fn join_names(all: &[String]) -> String {
+pub(super) fn join_names(all: &[String]) -> String {
     let more = all.len().saturating_sub(MAX_NAMES);
     let first = all.iter().take(MAX_NAMES).map(String::as_str).collect::<Vec<_>>().join(", ");
     if more == 0 { first } else { format!("{first} and {more} more") }

@@ -1,6 +1,6 @@
 //! Reports traffic that bypasses our rules, and other programs' rules that only look as if they did.
 
-use super::{Note, Severity, bypass, surroundings::Surroundings};
+use super::{Note, Severity, bypass, data_paths::plugins, surroundings::Surroundings};
 use crate::config::BackendKind;
 
 /// Programs that are recognised by the prefix of their chains' names.
@@ -8,14 +8,13 @@ const PROGRAMS_BY_CHAIN: &[(&str, &str)] = &[
     ("DOCKER", "Docker"),
     ("KUBE-", "Kubernetes (kube-proxy)"),
     ("cali-", "Calico"),
-    ("CILIUM_", "Cilium"),
     ("FLANNEL-", "Flannel"),
     ("ufw-", "ufw"),
     ("f2b-", "fail2ban"),
     ("LIBVIRT_", "libvirt"),
 ];
-/// Prefix of the names of Cilium's interfaces.
-const CILIUM_INTERFACE: &str = "cilium_";
+/// Prefix of the names of Cilium's chains. They see only the packets that its eBPF programs leave to netfilter.
+const CILIUM_CHAINS: &str = "CILIUM_";
 
 /// Returns everything that an operator should know before `kind` enforces decisions on this host.
 pub(super) fn find_leaks(surroundings: &Surroundings, kind: BackendKind) -> Vec<Note> {
@@ -33,8 +32,10 @@ fn other_programs(surroundings: &Surroundings, kind: BackendKind) -> Vec<Note> {
     let mut note = |what: &str, severity, text: String| {
         notes.push(Note { what: what.to_owned(), severity, text });
     };
+    let plugins = plugins(&surroundings.links);
     for (prefix, who) in PROGRAMS_BY_CHAIN {
-        if surroundings.chain_names.iter().any(|name| name.starts_with(prefix)) {
+        let uses_ebpf = plugins.iter().any(|plugin| plugin.name == *who);
+        if !uses_ebpf && surroundings.chain_names.iter().any(|name| name.starts_with(prefix)) {
             let text = match kind {
                 BackendKind::Iptables | BackendKind::Ufw => format!(
                     "{who} has chains here: our jumps come first in INPUT and FORWARD, before its own (including \
@@ -74,12 +75,17 @@ fn uncovered_traffic(surroundings: &Surroundings, kind: BackendKind) -> Vec<Note
     let mut note = |what: &str, severity, text: String| {
         notes.push(Note { what: what.to_owned(), severity, text });
     };
-    if surroundings.links.iter().any(|link| link.name.starts_with(CILIUM_INTERFACE)) {
+    let mut names: Vec<&str> = plugins(&surroundings.links).iter().map(|plugin| plugin.name).collect();
+    if names.is_empty() && surroundings.chain_names.iter().any(|name| name.starts_with(CILIUM_CHAINS)) {
+        names.push("Cilium");
+    }
+    for name in names {
         note(
-            "Cilium",
+            name,
             Severity::Partly,
-            "eBPF may forward the pods' traffic without netfilter (host routing, kube-proxy replacement): set \
-             `bpf.hostLegacyRouting=true`, or also block the addresses in Cilium's own policy"
+            "eBPF may forward the traffic of Services and pods before any firewall, and then blocks do not stop it. \
+             Where it replaces kube-proxy, no mode of host routing prevents that: block such traffic at a reverse proxy \
+             or in front of this host"
                 .to_owned(),
         );
     }
@@ -127,7 +133,9 @@ mod tests {
     #[test]
     fn bypasses_are_distinguished_from_harmless_chains() {
         let surroundings = Surroundings {
-            chain_names: ["DOCKER-USER", "KUBE-FORWARD", "INPUT"].map(String::from).to_vec(),
+            chain_names: ["DOCKER-USER", "KUBE-FORWARD", "CILIUM_FORWARD", "INPUT"]
+                .map(String::from)
+                .to_vec(),
             flowtables: vec![Flowtable { name: "fast".into(), offload: true }],
             links: vec![
                 Link { name: "eth0".into(), xdp: Some(Xdp::Native), ..Link::default() },

@@ -142,41 +142,6 @@ pub(super) fn parse_flowtables(text: &str) -> Vec<Flowtable> {
     found
 }
 
-/// Parses `ip -d -j link show`.
-pub(super) fn parse_links(json: &str) -> Vec<Link> {
-    let Ok(Value::Array(items)) = serde_json::from_str(json) else { return Vec::new() };
-    items
-        .iter()
-        .filter_map(|item| {
-            Some(Link {
-                name: item.get("ifname")?.as_str()?.to_owned(),
-                kind: item
-                    .pointer("/linkinfo/info_kind")
-                    .and_then(Value::as_str)
-                    .unwrap_or_default()
-                    .to_owned(),
-                xdp: item.get("xdp").map(parse_xdp),
-            })
-        })
-        .collect()
-}
-
-/// Parses the kernel's `IFLA_XDP_ATTACHED`: 1 driver, 2 generic, 3 hardware, 4 several of them, of which
-/// hardware takes precedence.
-fn parse_xdp(attached: &Value) -> Xdp {
-    let modes: Vec<u64> = match attached.get("attached").and_then(Value::as_array) {
-        Some(all) => all.iter().filter_map(|one| one.get("mode")?.as_u64()).collect(),
-        None => attached.get("mode").and_then(Value::as_u64).into_iter().collect(),
-    };
-    if modes.contains(&3) {
-        Xdp::Hardware
-    } else if modes.contains(&1) {
-        Xdp::Native
-    } else {
-        Xdp::Generic
-    }
-}
-
 /// Whether any rule sends packets to another interface, from `nft list ruleset netdev`.
 pub(super) fn has_forwarding_rule(text: &str) -> bool {
     text.lines().any(|line| line.split_whitespace().any(|word| word == "fwd"))
@@ -201,17 +166,10 @@ mod tests {
         assert_eq!(names, ["FORWARD", "DOCKER-USER"]);
         for broken in ["", "{", "[]", r#"{"nftables":7}"#] {
             assert_eq!(parse_chains(broken), Default::default());
-            assert_eq!(parse_links(broken), []);
         }
         let text = "table inet x {\n\tflowtable f {\n\t\thook ingress priority filter\n\t\tflags offload\n\t}\n\tflowtable g {\n\t}\n}\n";
         let offload: Vec<_> = parse_flowtables(text).into_iter().map(|one| (one.name, one.offload)).collect();
         assert_eq!(offload, [("f".to_owned(), true), ("g".to_owned(), false)]);
-        let found = parse_links(
-            r#"[{"ifname":"eth0","xdp":{"mode":1}},{"ifname":"br0","linkinfo":{"info_kind":"bridge"}},
-                {"ifname":"eth1","xdp":{"mode":4,"attached":[{"mode":2},{"mode":3}]}}]"#,
-        );
-        assert_eq!((found[0].xdp, found[1].kind.as_str()), (Some(Xdp::Native), "bridge"));
-        assert_eq!(found[2].xdp, Some(Xdp::Hardware));
         assert!(
             has_forwarding_rule("\t\tip saddr 192.0.2.1 fwd to \"d1\"\n")
                 && !has_forwarding_rule("chain fwds { }")

@@ -4,7 +4,7 @@ use super::{Service, cluster_time::off_by};
 use crate::{
     backend::Backend,
     clock::now,
-    conditions::{CLOCK_OFF, clock_off, rules_unloadable, sessions_unseen, version_old},
+    conditions::{CLOCK_OFF, clock_off, firewall_bypassed, rules_unloadable, sessions_unseen, version_old},
 };
 use netguard_daemon::clock;
 use netguard_proto::convert::Condition;
@@ -20,8 +20,9 @@ impl<B: Backend> Service<B> {
         let old = (left_out > 0).then(|| version_old(left_out));
         let unloadable =
             self.saved_rules.unloadable_reason(Path::new("/")).map(|why| rules_unloadable(why.to_owned()));
+        let bypassed = self.bypass.as_ref().and_then(|found| found.borrow().clone()).map(firewall_bypassed);
         let current: Vec<Condition> =
-            sessions.into_iter().chain(clock).chain(old).chain(unloadable).collect();
+            sessions.into_iter().chain(clock).chain(old).chain(unloadable).chain(bypassed).collect();
         if current == self.conditions {
             return;
         }

@@ -207,7 +207,7 @@ fn bypasses_before_our_hooks_are_reported() {
             Some("partly"),
             "{found:#}"
         );
-        assert_eq!(severity_of(&found, "traffic control", "outer egress (bpf)"), Some("partly"), "{found:#}");
+        assert_eq!(severity_of(&found, "traffic control", "outer egress (bpf)"), Some("fine"), "{found:#}");
         assert_eq!(severity_of(&found, "traffic control", "inner ingress (u32)"), Some("fine"), "{found:#}");
         assert_eq!(found["can_enforce"], true);
 
@@ -241,15 +241,14 @@ fn bypasses_before_our_hooks_are_reported() {
         ]);
         assert_eq!(severity_of(&run_preflight(), "netdev chains", "early first"), Some("fine"));
 
-        // Without the tools, the notes name the missing checks and packages.
+        // Without other programs, filters are still found, and a note names the missing check and its package.
         let output = Command::new(PROGRAM)
             .args(["preflight", "-o", "json", "--backend", "memory"])
             .env("PATH", "/nonexistent")
             .output()
             .unwrap();
         let found: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-        for (tool, package) in [("tc", "iproute2"), ("ip", "iproute2"), ("nft", "nftables")] {
-            assert_eq!(severity_of(&found, tool, package), Some("partly"), "{tool} in {found:#}");
-        }
+        assert_eq!(severity_of(&found, "nft", "nftables"), Some("partly"), "{found:#}");
+        assert_eq!(severity_of(&found, "traffic control", "to inner"), Some("partly"), "{found:#}");
     });
 }

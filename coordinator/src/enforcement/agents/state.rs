@@ -3,6 +3,7 @@
 use super::{DecisionEffect, history::EffectiveHistory, reputation::Reputation, stopped::StoppedTotals};
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
+    alert::FIREWALL_BYPASSED,
     content::UsedContent,
     decision::{DecisionId, Target, Verb},
     identity::Role,
@@ -19,6 +20,9 @@ use std::{
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+/// The reason why a decision may not be effective although the firewall has its rule.
+const MAY_BE_BYPASSED: &str =
+    "the firewall has its rule, but packets may bypass it: see `netguard-admin status`";
 /// The reason why a decision is not effective that only a later version supports.
 const UNSUPPORTED: &str = "this responder's version does not support it: upgrade the responder";
 
@@ -117,18 +121,21 @@ impl AgentState {
         });
         let since = self.effective.effective_since(revision);
         let too_old = self.unsupported_decisions.contains(&decision);
+        let may_be_bypassed = self.conditions.contains(FIREWALL_BYPASSED);
+        let is_certain = failed.is_none() && !too_old && !may_be_bypassed;
         let why_not = match (failed, since) {
             _ if too_old => UNSUPPORTED.to_owned(),
             (Some(not), _) => not.why.clone(),
             (None, None) => {
                 format!("at revision {}, but the decision needs {revision}", self.effective.latest())
             }
+            (None, Some(_)) if may_be_bypassed => MAY_BE_BYPASSED.to_owned(),
             (None, Some(_)) => String::new(),
         };
         DecisionEffect {
             responder: id.to_owned(),
-            effective: failed.is_none() && !too_old && since.is_some(),
-            effective_at: if failed.is_none() && !too_old { since.flatten() } else { None },
+            effective: is_certain && since.is_some(),
+            effective_at: if is_certain { since.flatten() } else { None },
             why_not,
             connected: self.connection.is_some(),
             last_seen: self.last_seen,

@@ -7,6 +7,8 @@ pub(super) const BREAKER: &str = "breaker";
 pub(super) const CONTENT_WITHDRAWN: &str = "content_withdrawn";
 pub(super) const ENROLMENT_REFUSED: &str = "enrolment_refused";
 pub(super) const EVENTS_EXPIRING: &str = "events_expiring";
+/// The condition of a responder on whose host packets may be delivered or forwarded without the firewall.
+pub const FIREWALL_BYPASSED: &str = "firewall.bypassed";
 pub(super) const FIREWALL_CHANGED: &str = "firewall_changed";
 pub(super) const NOT_EFFECTIVE: &str = "not_effective";
 pub(super) const ROLLOUT_REVERTED: &str = "rollout_reverted";
@@ -57,6 +59,11 @@ impl Problem {
             kind: EVENTS_EXPIRING,
             meaning: "events are deleted soon that an output has not sent",
             remedy: "`netguard-admin outputs` says why it does not send",
+        },
+        Self {
+            kind: FIREWALL_BYPASSED,
+            meaning: "an eBPF program or a filter handles packets before the firewall, so blocks may not stop them",
+            remedy: "`netguard-admin status` names it; block at a reverse proxy or in front of the host, or list it under `accept_bypass`",
         },
         Self {
             kind: FIREWALL_CHANGED,

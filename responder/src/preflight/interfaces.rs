@@ -1,0 +1,252 @@
+//! Reads the network interfaces, their XDP programs and their traffic control filters from the kernel, by rtnetlink.
+//! That needs neither a capability nor another program. Malformed entries are skipped.
+//!
+//! Formats: linux/rtnetlink.h, linux/if_link.h, linux/pkt_cls.h, linux/tc_act/tc_mirred.h.
+
+use super::{Direction, Filter, Link, Xdp};
+use crate::backend::nfnetlink::message::{Attributes, attribute, split_message, text};
+use rustix::{
+    io::retry_on_intr,
+    net::{
+        AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType,
+        sockopt::{Timeout, set_socket_timeout},
+    },
+};
+use std::{collections::BTreeMap, io, time::Duration};
+
+/// Most devices whose filters are listed. Each takes up to two requests.
+const MAX_FILTERED: usize = 1_024;
+/// Most filters that are kept. A switch in software has thousands.
+const MAX_FILTERS: usize = 1 << 16;
+/// The kernel answers at once or never.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const RECEIVE_BYTES: usize = 64 << 10;
+
+const MESSAGE_ERROR: u16 = 2;
+const MESSAGE_DONE: u16 = 3;
+const FLAGS_REQUEST_DUMP: u16 = 0x301;
+const GET_LINK: u16 = 18;
+const GET_QDISC: u16 = 38;
+const GET_FILTER: u16 = 46;
+/// Sizes of `struct ifinfomsg` and `struct tcmsg`. Both have the index of the interface at offset 4.
+const LINK_HEADER: usize = 16;
+const TC_HEADER: usize = 20;
+const LINK_NAME: u16 = 3;
+const LINK_INFO: u16 = 18;
+const LINK_XDP: u16 = 43;
+const XDP_ATTACHED: u16 = 2;
+const XDP_HARDWARE_PROGRAM: u16 = 7;
+/// The attributes with the kind and the options of a link's type, a qdisc, a filter or an action.
+const KIND: u16 = 1;
+const OPTIONS: u16 = 2;
+/// The parents of filters: `TC_H_CLSACT` with `TC_H_MIN_INGRESS` or `TC_H_MIN_EGRESS`.
+const INGRESS: u32 = 0xffff_fff2;
+const EGRESS: u32 = 0xffff_fff3;
+/// For each kind of filter, its option with the actions, and that with the flags if hardware can run it.
+const CLASSIFIERS: [(&str, u16, Option<u16>); 9] = [
+    ("basic", 3, None),
+    ("bpf", 1, Some(9)),
+    ("cgroup", 1, None),
+    ("flow", 9, None),
+    ("flower", 3, Some(22)),
+    ("fw", 4, None),
+    ("matchall", 2, Some(3)),
+    ("route", 6, None),
+    ("u32", 7, Some(11)),
+];
+const FLAG_IN_HARDWARE: u32 = 1 << 2;
+/// The option of a filter `bpf` with a classic program, which can only classify.
+const BPF_CLASSIC: u16 = 5;
+/// The option of a filter `u32` that is a table for other filters.
+const U32_DIVISOR: u16 = 4;
+/// `struct tc_mirred`, and the offsets of its action and its device.
+const MIRRED_PARAMETERS: u16 = 2;
+const MIRRED_ACTION: usize = 20;
+const MIRRED_DEVICE: usize = 24;
+/// The only action of `mirred` that takes a packet past the firewall. A mirror leaves the packet where it is, and a
+/// redirect to an ingress hands it to the kernel again.
+const EGRESS_REDIRECT: u32 = 1;
+
+/// The interfaces of a network namespace.
+#[derive(Debug, Default)]
+pub(crate) struct Interfaces {
+    pub(crate) links: Vec<Link>,
+    pub(crate) filters: Vec<Filter>,
+    /// Number of further devices whose filters were not listed.
+    pub(crate) unlisted_devices: usize,
+}
+
+impl Interfaces {
+    /// Reads those of the namespace in which this thread is.
+    ///
+    /// Errors: the kernel does not answer.
+    pub(crate) fn read() -> io::Result<Self> {
+        let mut links = BTreeMap::new();
+        dump(GET_LINK, (0, 0), |message| links.extend(parse_link(message)))?;
+        let mut devices = Vec::new();
+        dump(GET_QDISC, (0, 0), |message| devices.extend(parse_qdisc(message)))?;
+        let mut filters = Vec::new();
+        for (index, has_egress) in devices.iter().take(MAX_FILTERED) {
+            let Some(link) = links.get(index) else { continue };
+            let egress = has_egress.then_some((Direction::Egress, EGRESS));
+            for (direction, parent) in [(Direction::Ingress, INGRESS)].into_iter().chain(egress) {
+                dump(GET_FILTER, (*index, parent), |message| {
+                    if filters.len() < MAX_FILTERS {
+                        filters.extend(parse_filter(message, &link.name, direction, &links));
+                    }
+                })?;
+            }
+        }
+        filters.dedup();
+        let unlisted_devices = devices.len().saturating_sub(MAX_FILTERED);
+        Ok(Self { links: links.into_values().collect(), filters, unlisted_devices })
+    }
+
+    /// Parses a message with any content, as an interface and as a filter.
+    pub(crate) fn parse(message: &[u8]) -> Self {
+        let links: BTreeMap<u32, Link> = parse_link(message).into_iter().collect();
+        let filters = parse_filter(message, "eth0", Direction::Ingress, &links).into_iter().collect();
+        let unlisted_devices = usize::from(parse_qdisc(message).is_some());
+        Self { links: links.into_values().collect(), filters, unlisted_devices }
+    }
+}
+
+/// Requests a list, and calls `each` with the payload of each message in the answer.
+fn dump(kind: u16, (index, parent): (u32, u32), mut each: impl FnMut(&[u8])) -> io::Result<()> {
+    let socket =
+        rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, None)?;
+    set_socket_timeout(&socket, Timeout::Recv, Some(ANSWER_TIMEOUT))?;
+    // After the header come the sequence number, the sender, and `struct ifinfomsg` or `struct tcmsg`.
+    let words = [1, 0, 0, index, 0, parent, 0];
+    let (length, count) = if kind == GET_LINK { (32_u32, 6) } else { (36, 7) };
+    let mut request = length.to_ne_bytes().to_vec();
+    request.extend([kind, FLAGS_REQUEST_DUMP].into_iter().flat_map(u16::to_ne_bytes));
+    request.extend(words.into_iter().take(count).flat_map(u32::to_ne_bytes));
+    rustix::net::send(&socket, &request, SendFlags::empty())?;
+    let mut buffer = vec![0_u8; RECEIVE_BYTES];
+    loop {
+        let (length, _) = retry_on_intr(|| rustix::net::recv(&socket, &mut buffer[..], RecvFlags::empty()))?;
+        let mut rest = buffer.get(..length).unwrap_or_default();
+        while let Some((header, payload, next)) = split_message(rest) {
+            rest = next;
+            match header.kind {
+                MESSAGE_DONE => return Ok(()),
+                MESSAGE_ERROR => {
+                    let code = payload.first_chunk().map_or(-22, |bytes| i32::from_ne_bytes(*bytes));
+                    return Err(io::Error::from_raw_os_error(code.saturating_neg()));
+                }
+                _ => each(payload),
+            }
+        }
+    }
+}
+
+fn number(bytes: &[u8], at: usize) -> Option<u32> {
+    Some(u32::from_ne_bytes(*bytes.get(at..)?.first_chunk()?))
+}
+
+/// Parses an interface, and returns it with its index.
+fn parse_link(message: &[u8]) -> Option<(u32, Link)> {
+    let attributes = message.get(LINK_HEADER..)?;
+    let kind = attribute(attributes, LINK_INFO).and_then(|info| text(info, KIND));
+    let link = Link {
+        name: text(attributes, LINK_NAME)?.to_owned(),
+        kind: kind.unwrap_or_default().to_owned(),
+        xdp: attribute(attributes, LINK_XDP).and_then(parse_xdp),
+    };
+    Some((number(message, 4)?, link))
+}
+
+/// Parses where an XDP program is attached: 0 nowhere, 1 driver, 2 generic, 3 hardware, 4 several of them, of which
+/// hardware takes precedence.
+fn parse_xdp(attributes: &[u8]) -> Option<Xdp> {
+    match *attribute(attributes, XDP_ATTACHED)?.first()? {
+        0 => None,
+        2 => Some(Xdp::Generic),
+        3 => Some(Xdp::Hardware),
+        _ if attribute(attributes, XDP_HARDWARE_PROGRAM).is_some() => Some(Xdp::Hardware),
+        _ => Some(Xdp::Native),
+    }
+}
+
+/// Parses a qdisc that can have filters at the ingress. Returns its interface, and whether it has an egress too.
+fn parse_qdisc(message: &[u8]) -> Option<(u32, bool)> {
+    let kind = text(message.get(TC_HEADER..)?, KIND)?;
+    matches!(kind, "ingress" | "clsact").then_some((number(message, 4)?, kind == "clsact"))
+}
+
+/// Parses a filter. Returns `None` for the headings and tables that the kernel lists among the filters.
+fn parse_filter(
+    message: &[u8],
+    device: &str,
+    direction: Direction,
+    links: &BTreeMap<u32, Link>,
+) -> Option<Filter> {
+    let attributes = message.get(TC_HEADER..)?;
+    let (kind, options) = (text(attributes, KIND)?, attribute(attributes, OPTIONS)?);
+    if kind == "u32" && attribute(options, U32_DIVISOR).is_some() {
+        return None;
+    }
+    let classifier = CLASSIFIERS.iter().find(|(name, ..)| *name == kind);
+    let actions = classifier.and_then(|(_, actions, _)| attribute(options, *actions)).unwrap_or_default();
+    let flags = classifier.and_then(|(_, _, flags)| number(attribute(options, (*flags)?)?, 0));
+    let name_of = |index: u32| links.get(&index).map(|link| link.name.clone());
+    Some(Filter {
+        device: device.to_owned(),
+        direction,
+        kind: kind.to_owned(),
+        in_hardware: flags.is_some_and(|flags| flags & FLAG_IN_HARDWARE != 0),
+        redirects_to: Attributes(actions)
+            .filter_map(|(_, action)| name_of(redirect_target(action)?))
+            .collect(),
+        program: (kind == "bpf" && attribute(options, BPF_CLASSIC).is_none())
+            || Attributes(actions).any(|(_, action)| text(action, KIND) == Some("bpf")),
+    })
+}
+
+/// Returns the index of the interface through which an action sends packets out.
+fn redirect_target(action: &[u8]) -> Option<u32> {
+    let parameters = attribute(attribute(action, OPTIONS)?, MIRRED_PARAMETERS)?;
+    let is_redirect =
+        text(action, KIND)? == "mirred" && number(parameters, MIRRED_ACTION)? == EGRESS_REDIRECT;
+    number(parameters, MIRRED_DEVICE).filter(|_| is_redirect)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::backend::nfnetlink::message::{put, put_nested, put_text};
+
+    fn filter(kind: &str, options: impl FnOnce(&mut Vec<u8>)) -> Option<Filter> {
+        let mut message = vec![0; TC_HEADER];
+        put_text(&mut message, KIND, kind);
+        put_nested(&mut message, OPTIONS, options);
+        let links = BTreeMap::from([(6, Link { name: "pod0".into(), ..Link::default() })]);
+        parse_filter(&message, "eth0", Direction::Ingress, &links)
+    }
+
+    #[test]
+    fn a_redirect_is_distinguished_from_a_mirror() {
+        for (action, expected) in [(1_u32, vec!["pod0"]), (2, vec![]), (3, vec![])] {
+            let parameters = [3, 0, 4, 1, 1, action, 6].map(u32::to_ne_bytes).concat();
+            let mirred = |action: &mut Vec<u8>| {
+                put_text(action, KIND, "mirred");
+                put_nested(action, OPTIONS, |options| put(options, MIRRED_PARAMETERS, &parameters));
+            };
+            let found = filter("flower", |options| put_nested(options, 3, |all| put_nested(all, 1, mirred)));
+            assert_eq!(found.unwrap().redirects_to, expected);
+        }
+    }
+
+    #[test]
+    fn only_an_extended_program_can_redirect() {
+        assert!(filter("bpf", |options| put(options, 11, &7_u32.to_ne_bytes())).unwrap().program);
+        assert!(!filter("bpf", |options| put(options, BPF_CLASSIC, &[0; 8])).unwrap().program);
+        assert_eq!(filter("u32", |options| put(options, U32_DIVISOR, &1_u32.to_ne_bytes())), None);
+    }
+
+    #[test]
+    fn the_kernel_lists_loopback() {
+        assert!(Interfaces::read().unwrap().links.iter().any(|link| link.name == "lo"));
+    }
+}
