@@ -55,7 +55,7 @@ fn find(links: &[Link], filters: &[Filter]) -> BTreeSet<(String, String)> {
         }
         // A plugin has programs on most interfaces, and is named in their place.
         for program in programs.into_iter().filter(|_| plugins.is_empty()) {
-            add(format!("{program} on {name} may redirect packets (what it does cannot be seen)"));
+            add(format!("{program} on {name} may redirect packets (its code is unknown)"));
         }
     }
     found

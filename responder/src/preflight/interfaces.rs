@@ -81,11 +81,11 @@ impl Interfaces {
     ///
     /// Errors: the kernel does not answer.
     pub(crate) fn read() -> io::Result<Self> {
-        let mut links = BTreeMap::new();
+        let mut links: BTreeMap<u32, Link> = BTreeMap::new();
         dump(GET_LINK, (0, 0), |message| links.extend(parse_link(message)))?;
-        let mut devices = Vec::new();
+        let mut devices: Vec<(u32, bool)> = Vec::new();
         dump(GET_QDISC, (0, 0), |message| devices.extend(parse_qdisc(message)))?;
-        let mut filters = Vec::new();
+        let mut filters: Vec<Filter> = Vec::new();
         for (index, has_egress) in devices.iter().take(MAX_FILTERED) {
             let Some(link) = links.get(index) else { continue };
             let egress = has_egress.then_some((Direction::Egress, EGRESS));
@@ -184,7 +184,7 @@ fn parse_filter(
 ) -> Option<Filter> {
     let attributes = message.get(TC_HEADER..)?;
     let (kind, options) = (text(attributes, KIND)?, attribute(attributes, OPTIONS)?);
-    if kind == "u32" && attribute(options, U32_DIVISOR).is_some() {
+    if options.is_empty() || (kind == "u32" && attribute(options, U32_DIVISOR).is_some()) {
         return None;
     }
     let classifier = CLASSIFIERS.iter().find(|(name, ..)| *name == kind);
