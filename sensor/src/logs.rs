@@ -5,6 +5,7 @@
 
 pub mod commands;
 mod config;
+mod coverage;
 mod discovery;
 mod engine;
 mod geoip;
@@ -27,6 +28,8 @@ mod understanding;
 mod witness;
 
 pub use config::{LogFileConfig, LogTlsConfig, LogsConfig};
+pub use coverage::ListeningSocket;
+pub use discovery::NamedFiles;
 pub use engine::{EngineSettings, LogEngine, addresses_in};
 pub use kept_lines::{KeptLine, kept_lines};
 pub use line::{Author, Line, LineBatch, LogId, MAX_LINE_BYTES, Symbol};

@@ -157,7 +157,7 @@ pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<
                 interfaces: options.interfaces,
                 data_dir: sensor_dir,
                 metrics: options.sensor_metrics,
-                logs: options.logs,
+                logs: LogsConfig { is_only_sensor: true, ..options.logs },
                 ..SensorConfig::default()
             },
             drain.clone(),

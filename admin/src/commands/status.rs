@@ -146,6 +146,7 @@ mod tests {
                 state: state.into(),
                 why: why.into(),
                 remedy: remedy.into(),
+                not_read: false,
             }),
             hosts: 1,
             named: vec!["web-1".into()],

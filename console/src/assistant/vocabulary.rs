@@ -75,6 +75,7 @@ pub(super) const WORDS: &[&str] = &[
     "unreadable",
     "not_understood",
     "hides_clients",
+    "not_read",
     "gone",
     "canary",
     "all",

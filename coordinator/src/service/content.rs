@@ -12,6 +12,7 @@ use netguard_cluster::raft::ProposeError;
 use netguard_core::{
     content::{LOG_RULES, UsedContent, WEB_PATTERNS, WantedContent},
     identity::Role,
+    logs::LogStatus,
 };
 use netguard_daemon::blobs::{BlobError, BlobId};
 use netguard_ledger::{Command, ContentCommand, ContentItem, Outcome, Refusal, stored::NeedsUpgrade};
@@ -25,6 +26,8 @@ const FIRST_VERSION: u16 = 4;
 
 /// Most problems of a pack that one answer names.
 const MAX_PROBLEMS: usize = 500;
+/// Most sensors that one answer names because a pack gets no lines there.
+const MAX_MISSING_LOGS: usize = 20;
 /// Longest description of a problem, in characters.
 const MAX_PROBLEM: usize = 500;
 
@@ -155,6 +158,7 @@ impl Service {
         let mut contents: Vec<ListedContent> = contents.collect();
         if let ([listed], Some(_)) = (contents.as_mut_slice(), name) {
             listed.problems = describe_problems(&self.problems_of(&listed.item));
+            listed.problems.extend(describe_missing_logs(&listed.item.name, &sensors));
         }
         Ok(ContentList { contents, bytes: ledger.content_digests().values().sum() })
     }
@@ -271,6 +275,16 @@ fn describe_added(outcome: &Outcome) -> String {
         ),
         None => format!("all sensors use version {number} of {name} now"),
     }
+}
+
+/// Returns one line for each of the first sensors on which a pack gets no lines.
+fn describe_missing_logs(pack: &str, sensors: &[&AgentStatus]) -> Vec<String> {
+    let log = LogStatus::name_for_pack(pack);
+    let lines = sensors.iter().filter_map(|sensor| {
+        let status = sensor.logs.iter().find(|status| status.log == log)?;
+        Some(format!("on {}: {} ({})", sensor.id, status.why, status.remedy))
+    });
+    lines.take(MAX_MISSING_LOGS).collect()
 }
 
 /// Returns one line for each problem, and at the end the number of those that are left out.

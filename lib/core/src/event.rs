@@ -147,7 +147,8 @@ events! {
         "A condition of a sensor or responder began (`begins`), ended (`ends`), or existed before the agent connected (`holds`).",
     LogSource(LogSourceEvent) = "log_source"
         "A log of a host can now be read (`read`), cannot be read (`unreadable`), is in another format than the expected one \
-         (`not_understood`), names a proxy instead of its clients (`hides_clients`), or does not exist any more (`gone`). `remedy` says what to do.",
+         (`not_understood`), names a proxy instead of its clients (`hides_clients`), is needed by a service or pack \
+         but not read (`not_read`), or does not exist any more (`gone`). `remedy` says what to do.",
     Lost(LostEvent) = "lost"
         "Some events are missing in this stream, because the reader was too slow or disconnected for too long.",
 }

@@ -25,7 +25,7 @@ mod value_digests;
 
 pub use data::{DataFile, DataFiles};
 pub use document::{Document, decode, documents};
-pub use engine::{ExplainedLine, LogRuleEngine, LogRules};
+pub use engine::{ExplainedLine, LogRuleEngine, LogRules, SourceCounts};
 pub use event::{Alert, Event};
 pub use expression::{Expression, Scope};
 pub use grok::Patterns;

@@ -33,6 +33,7 @@ impl TryFrom<v1::LogStatus> for LogStatus {
         let state = match state {
             v1::LogState::Unspecified => return Err(ConvertError::Missing { field: STATE }),
             v1::LogState::Read => LogState::Read,
+            v1::LogState::Unreadable if wire.not_read => LogState::NotRead,
             v1::LogState::Unreadable => LogState::Unreadable,
             v1::LogState::NotUnderstood => LogState::NotUnderstood,
             v1::LogState::HidesClients => LogState::HidesClients,
@@ -52,17 +53,27 @@ impl From<LogStatus> for v1::LogStatus {
             // Logs that are gone are left out of reports.
             LogState::Gone => v1::LogState::Unspecified,
             LogState::Read => v1::LogState::Read,
-            LogState::Unreadable => v1::LogState::Unreadable,
+            LogState::Unreadable | LogState::NotRead => v1::LogState::Unreadable,
             LogState::NotUnderstood => v1::LogState::NotUnderstood,
             LogState::HidesClients => v1::LogState::HidesClients,
         };
-        Self { log: status.log, state: state.into(), why: status.why, remedy: status.remedy }
+        let not_read = status.state == LogState::NotRead;
+        Self { log: status.log, state: state.into(), why: status.why, remedy: status.remedy, not_read }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_log_that_is_not_read_has_a_state_that_older_coordinators_know() {
+        let (why, remedy) = (String::new(), String::new());
+        let status = LogStatus { state: LogState::NotRead, log: "for dovecot".into(), why, remedy };
+        let wire = v1::LogStatus::from(status.clone());
+        assert_eq!(wire.state(), v1::LogState::Unreadable);
+        assert_eq!(LogStatus::try_from(wire), Ok(status));
+    }
 
     #[test]
     fn a_report_on_logs_is_bounded_and_its_texts_are_escaped() {

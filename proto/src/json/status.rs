@@ -45,7 +45,7 @@ pub struct Status {
 pub struct HostLog {
     /// A path, `journal`, or the address of a listener.
     pub log: String,
-    /// `read`, `unreadable`, `not_understood` or `hides_clients`.
+    /// `read`, `unreadable`, `not_understood`, `hides_clients` or `not_read`.
     pub state: &'static str,
     pub hosts: u32,
     /// The names of the first few hosts.
@@ -224,6 +224,7 @@ fn describe_log(log: &v1::HostLog) -> Option<String> {
     let state = match state {
         LogState::Unreadable => "cannot be read",
         LogState::NotUnderstood => "is not understood",
+        LogState::NotRead => "is not read",
         LogState::HidesClients => "names a proxy instead of its clients",
         LogState::Read | LogState::Gone => return None,
     };

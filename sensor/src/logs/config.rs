@@ -49,6 +49,12 @@ pub struct LogsConfig {
     pub syslog: Vec<SyslogListen>,
     /// Certificate for the listeners with `tls://`.
     pub tls: Option<LogTlsConfig>,
+    /// Services and packs that are not reported if their logs are not read, by the names that `netguard-admin status` gives,
+    /// such as `dovecot` or `https`.
+    pub accept_unprotected: Vec<String>,
+    /// Whether the installation has no other sensor, so that a pack which gets no lines here gets none at all.
+    #[serde(skip)]
+    pub is_only_sensor: bool,
 }
 
 /// Certificate of the listeners on which other hosts send their logs.
@@ -90,6 +96,8 @@ impl Default for LogsConfig {
             forward_key: None,
             syslog: Vec::new(),
             tls: None,
+            accept_unprotected: Vec::new(),
+            is_only_sensor: false,
         }
     }
 }
@@ -101,6 +109,12 @@ impl LogsConfig {
         Self { discover: Switch::Off, ..Self::default() }
     }
 
+    /// Whether any log is searched, listed or received.
+    pub(super) fn reads_logs(&self) -> bool {
+        let is_none_listed = self.files.is_empty() && self.units.is_empty() && self.syslog.is_empty();
+        self.discover == Switch::On || !is_none_listed || self.forward.is_some()
+    }
+
     /// Checks the values.
     ///
     /// Errors: the first wrong one, by its key.
@@ -110,6 +124,7 @@ impl LogsConfig {
             ("units", self.units.len()),
             ("proxies", self.proxies.len()),
             ("geoip", self.geoip.len()),
+            ("accept_unprotected", self.accept_unprotected.len()),
         ] {
             anyhow::ensure!(entries <= MAX_ENTRIES, "logs.{key} takes up to {MAX_ENTRIES} entries");
         }

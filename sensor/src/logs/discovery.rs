@@ -1,11 +1,14 @@
-//! Finds the log files of this host: those of the configuration, and those of sshd, nginx and Apache where
-//! distributions put them.
+//! Finds the log files of this host: those of the configuration, those of sshd, nginx and Apache, and the usual ones of
+//! the programs that packs have parsers for.
 
 mod pattern;
+mod web_settings;
+
+pub use web_settings::NamedFiles;
 
 use super::{
     config::{LogFileConfig, LogsConfig},
-    rotated_name::{is_compressed, is_rotated_path},
+    rotated_name::{is_compressed, is_rotated},
 };
 use crate::switch::Switch;
 use netguard_detect::logs::AccessFormat;
@@ -16,19 +19,29 @@ use std::{
     io::ErrorKind,
     os::unix::ffi::OsStrExt as _,
     path::{Path, PathBuf},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 /// Most log files that are read at the same time. Each one needs an open file.
 const MAX_LOGS: usize = 4_096;
 
-/// Where web servers write their logs on Debian, Red Hat, SUSE and similar distributions: the directory, the pattern
-/// of the names, the usual name, and the program.
-const WEB_LOGS: [(&str, &str, &str, &str); 5] = [
-    ("/var/log/nginx", "*.log", "access.log", "nginx"),
-    ("/var/log/apache2", "*.log", "access.log", "apache2"),
-    ("/var/log/apache2", "*_log", "access.log", "apache2"),
-    ("/var/log/httpd", "*_log", "access_log", "apache2"),
-    ("/var/log/httpd", "*.log", "access_log", "apache2"),
+/// Where web servers write their logs on Debian, Red Hat, SUSE and similar distributions: the directory, the usual name,
+/// and the program.
+const WEB_LOGS: [(&str, &str, &str); 3] = [
+    ("/var/log/nginx", "access.log", "nginx"),
+    ("/var/log/apache2", "access.log", "apache2"),
+    ("/var/log/httpd", "access_log", "apache2"),
+];
+/// The names of their logs.
+const WEB_LOG_NAMES: [&str; 2] = ["*.log", "*_log"];
+/// Levels of directories below these that are searched, as for `CUSTOMER/SITE/logs/access.log`.
+const MAX_DEPTH: usize = 3;
+/// The settings of web servers: the directory in which relative paths begin, the first file, and the program.
+const WEB_SETTINGS: [(&str, &str, &str); 4] = [
+    ("/etc/nginx", "nginx.conf", "nginx"),
+    ("/etc/apache2", "apache2.conf", "apache2"),
+    ("/etc/apache2", "httpd.conf", "apache2"),
+    ("/etc/httpd", "conf/httpd.conf", "apache2"),
 ];
 /// On Red Hat and SUSE, Apache writes the requests of its access log for TLS to this log as well.
 const REPEATED_LOG: &str = "ssl_request_log";
@@ -55,6 +68,16 @@ pub(super) struct Discovery {
     /// The directory that stands for `/` in tests.
     root: PathBuf,
     config: LogsConfig,
+    /// Clones share it.
+    pack_logs: Arc<Mutex<PackLogs>>,
+}
+
+/// The logs that are read because packs have parsers for them.
+#[derive(Debug, Default)]
+struct PackLogs {
+    /// Each path with its program.
+    logs: Vec<(PathBuf, &'static str)>,
+    has_changed: bool,
 }
 
 impl Discovery {
@@ -64,7 +87,24 @@ impl Discovery {
 
     /// Searches below a directory that stands for `/`.
     pub(super) fn below(root: &Path, config: &LogsConfig) -> Self {
-        Self { root: root.to_owned(), config: config.clone() }
+        Self { root: root.to_owned(), config: config.clone(), pack_logs: Arc::default() }
+    }
+
+    /// Replaces the logs that are read because packs have parsers for them.
+    pub(super) fn set_pack_logs(&self, logs: Vec<(PathBuf, &'static str)>) {
+        let mut known = self.pack_logs();
+        if known.logs != logs {
+            *known = PackLogs { logs, has_changed: true };
+        }
+    }
+
+    /// Returns whether the logs of packs have changed since the last call.
+    pub(super) fn take_change(&self) -> bool {
+        std::mem::take(&mut self.pack_logs().has_changed)
+    }
+
+    fn pack_logs(&self) -> MutexGuard<'_, PackLogs> {
+        self.pack_logs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether logs are searched at all.
@@ -75,14 +115,22 @@ impl Discovery {
     /// Returns the logs that exist now, and all configured ones. For a file that is both found and configured, the
     /// configuration applies.
     pub(super) fn find(&self) -> Vec<FoundLog> {
-        let mut found = BTreeMap::new();
+        let mut found: BTreeMap<PathBuf, FoundLog> = BTreeMap::new();
         for file in &self.config.files {
             for path in without_compressed(without_rotated(matching_paths(&file.path))) {
                 found.entry(path.clone()).or_insert_with(|| configured(file, path));
             }
         }
         if self.is_on() {
-            for (path, program) in self.web_logs().into_iter().chain(self.login_logs()) {
+            let of_packs = self.pack_logs().logs.clone();
+            // Links give a file several names. It is read once, and a name of the configuration comes first.
+            let mut files: BTreeSet<PathBuf> = found.keys().map(|path| resolved(path)).collect();
+            for (path, program) in
+                [self.web_logs(), self.named_web_logs(), self.login_logs(), of_packs].concat()
+            {
+                if !files.insert(resolved(&path)) {
+                    continue;
+                }
                 found.entry(path.clone()).or_insert_with(|| FoundLog {
                     path,
                     program: program.to_owned(),
@@ -96,7 +144,8 @@ impl Discovery {
 
     /// Returns the directories in which logs may appear, or the nearest ones above them that exist.
     pub(super) fn directories(&self) -> BTreeSet<PathBuf> {
-        let of_services = WEB_LOGS.iter().map(|(directory, ..)| self.below_root(directory));
+        let of_services =
+            WEB_LOGS.iter().flat_map(|(directory, ..)| with_subdirectories(self.below_root(directory)));
         let of_logins = LOGIN_LOGS.iter().map(|path| self.below_root(path)).filter(|_| !self.has_journal());
         let found = of_services.chain(of_logins.filter_map(|path| path.parent().map(Path::to_owned)));
         let configured = self.config.files.iter().filter_map(|file| file.path.parent().map(Path::to_owned));
@@ -110,20 +159,34 @@ impl Discovery {
 
     fn web_logs(&self) -> Vec<(PathBuf, &'static str)> {
         let mut found = Vec::new();
-        for (directory, names, usual_name, program) in WEB_LOGS {
-            let directory = self.below_root(directory);
-            // If the directory is closed, as on Red Hat, the usual log in it is taken: its reader reports the
-            // missing permission and the remedy.
-            let is_closed =
-                matches!(fs::read_dir(&directory), Err(error) if error.kind() == ErrorKind::PermissionDenied);
-            let paths = if is_closed {
-                vec![directory.join(usual_name)]
-            } else {
-                without_rotated(matching_paths(&directory.join(names)))
-            };
-            found.extend(paths.into_iter().map(|path| (path, program)));
+        for (directory, usual_name, program) in WEB_LOGS {
+            let mut paths: Vec<PathBuf> = Vec::new();
+            for directory in with_subdirectories(self.below_root(directory)) {
+                // If the directory is closed, as on Red Hat, the usual log in it is taken: its reader reports the
+                // missing permission and the remedy.
+                if matches!(fs::read_dir(&directory), Err(error) if error.kind() == ErrorKind::PermissionDenied)
+                {
+                    paths.push(directory.join(usual_name));
+                }
+                paths.extend(WEB_LOG_NAMES.iter().flat_map(|names| matching_paths(&directory.join(names))));
+                paths.truncate(MAX_LOGS);
+            }
+            paths.retain(|path| !path.is_dir() && !path.ends_with(REPEATED_LOG));
+            found.extend(without_rotated(paths).into_iter().map(|path| (path, program)));
         }
-        found.retain(|(path, _)| !path.ends_with(REPEATED_LOG));
+        found
+    }
+
+    /// Returns the access logs that the settings of web servers name.
+    fn named_web_logs(&self) -> Vec<(PathBuf, &'static str)> {
+        let mut found = Vec::new();
+        for (directory, main, program) in WEB_SETTINGS {
+            let mut paths = web_settings::access_logs(&self.root, directory, main);
+            // A file in a closed directory is kept, so that its reader reports the permission.
+            paths.retain(|path| path.is_file() || path.try_exists().is_err());
+            paths.retain(|path| !is_compressed(path) && !path.ends_with(REPEATED_LOG));
+            found.extend(without_rotated(paths).into_iter().map(|path| (path, program)));
+        }
         found
     }
 
@@ -143,6 +206,25 @@ impl Discovery {
     fn below_root(&self, path: &str) -> PathBuf {
         self.root.join(path.trim_start_matches('/'))
     }
+}
+
+/// Returns a directory and those below it. Links are not followed.
+fn with_subdirectories(directory: PathBuf) -> Vec<PathBuf> {
+    let (mut all, mut level) = (Vec::new(), vec![directory]);
+    for _ in 0..MAX_DEPTH {
+        let entries =
+            level.iter().flat_map(|directory| fs::read_dir(directory).into_iter().flatten().flatten());
+        let below = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+        let below: Vec<PathBuf> = below.map(|entry| entry.path()).take(MAX_LOGS).collect();
+        all.extend(std::mem::replace(&mut level, below));
+    }
+    all.extend(level);
+    all
+}
+
+/// Returns a path without links, or as it is if it cannot be followed.
+fn resolved(path: &Path) -> PathBuf {
+    path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 
 /// Returns the log for a file that the configuration names or whose pattern matches.
@@ -176,11 +258,17 @@ fn program_of(path: &Path) -> &'static str {
     }
 }
 
-/// Removes rotated files if their log is among the paths too.
+/// Removes rotated files if their log is among the paths too, in the same directory or, with logrotate's `olddir`, above.
 fn without_rotated(paths: Vec<PathBuf>) -> Vec<PathBuf> {
     let is_earlier = |path: &PathBuf| {
         let has_digit = path.file_name().is_some_and(|name| name.as_bytes().iter().any(u8::is_ascii_digit));
-        has_digit && paths.iter().any(|log| is_rotated_path(path, log))
+        let is_its_log = |log: &PathBuf| {
+            let (name, log_name) =
+                (path.file_name().unwrap_or_default(), log.file_name().unwrap_or_default());
+            is_rotated(name.as_bytes(), log_name.as_bytes())
+                && log.parent().is_some_and(|above| path.starts_with(above))
+        };
+        has_digit && paths.iter().any(is_its_log)
     };
     paths.iter().filter(|path| !is_earlier(path)).cloned().collect()
 }
@@ -240,6 +328,39 @@ mod tests {
         ];
         assert_eq!(found(&files, &LogsConfig::default()), pairs(&expected));
         assert_eq!(found(&files, &LogsConfig::off()), []);
+    }
+
+    #[test]
+    fn logs_in_subdirectories_are_found_without_the_earlier_files_there() {
+        let files = [
+            "var/log/nginx/access.log",
+            "var/log/nginx/old/access-20261224.log",
+            "var/log/nginx/shop/access.log",
+            "var/log/nginx/shop/access.log.1",
+            "var/log/nginx/wiki.example-access_log",
+        ];
+        let expected = [(files[0], "nginx"), (files[2], "nginx"), (files[4], "nginx")];
+        assert_eq!(found(&files, &LogsConfig::default()), pairs(&expected));
+    }
+
+    #[test]
+    fn logs_that_the_settings_name_are_found_once() {
+        let root = tempfile::tempdir().unwrap();
+        let site = "access_log /srv/shop/requests; access_log /srv/link/requests; access_log /srv/none; error_log /srv/errors;";
+        for (file, text) in [
+            ("etc/nginx/nginx.conf", "http { include /etc/nginx/sites/*; include nginx.conf; }"),
+            ("etc/nginx/sites/shop", site),
+            ("srv/shop/requests", ""),
+            ("srv/errors", ""),
+        ] {
+            let path = root.path().join(file);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        }
+        std::os::unix::fs::symlink("shop", root.path().join("srv/link")).unwrap();
+        let found = Discovery::below(root.path(), &LogsConfig::default()).find();
+        let paths: Vec<PathBuf> = found.into_iter().map(|log| log.path).collect();
+        assert_eq!(paths, [root.path().join("srv/shop/requests")]);
     }
 
     #[test]

@@ -61,7 +61,7 @@ impl LogReading {
         metrics: &LogMetrics,
     ) -> io::Result<Self> {
         let Surroundings { queue, witness, watched, content, host } = surroundings;
-        let (sources, mut lines) = LogSources::start(config, data_dir, metrics)?;
+        let (sources, mut lines) = LogSources::start(config, data_dir, content.clone(), metrics)?;
         let positions = sources.positions();
         let settings = EngineSettings {
             logs: sources.logs(),

@@ -1,12 +1,14 @@
 //! The logs of this host: the properties of each, and whether it can be read and understood.
 
 use super::{
-    line::{LogId, Symbol},
+    line::{Line, LogId, Symbol},
     metrics::{LogMetrics, ProgramCounters},
     understanding::{NotUnderstood, Understanding},
 };
 use netguard_detect::logs::AccessFormat;
+use netguard_rules::logs::SourceCounts;
 use std::{
+    collections::BTreeSet,
     net::IpAddr,
     sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock},
     time::{Duration, Instant},
@@ -15,6 +17,8 @@ use std::{
 /// How long an unlisted proxy is reported after the last attack through it. By then the web server may have been
 /// configured to log its clients.
 const PROXY_SHOWN_FOR: Duration = Duration::from_secs(86_400);
+/// Most programs that are remembered for a log. A host has fewer, unless a user invents some.
+const MAX_PROGRAMS: usize = 256;
 
 /// A log to be registered.
 #[derive(Debug, Clone)]
@@ -55,6 +59,8 @@ struct State {
     is_open: bool,
     fault: Option<LogFault>,
     understanding: Understanding,
+    seen_programs: BTreeSet<Symbol>,
+    sourceless_lines: u64,
     /// A proxy that hides its clients, with the time of the last attack through it.
     proxy: Option<(IpAddr, Instant)>,
 }
@@ -71,7 +77,38 @@ pub struct LogReport {
     pub proxy: Option<IpAddr>,
 }
 
+/// Whose lines a log has.
+#[derive(Debug, Clone)]
+pub(super) struct LogContents {
+    pub(super) name: Symbol,
+    /// The program that writes all lines, or an empty text.
+    pub(super) program: Symbol,
+    /// The programs of this host whose lines were read from it.
+    pub(super) seen_programs: Vec<Symbol>,
+    /// Number of the latest lines in a row that scenarios matched without the address of a source.
+    pub(super) sourceless_lines: u64,
+}
+
+impl LogContents {
+    pub(super) fn programs(&self) -> impl Iterator<Item = &str> {
+        self.seen_programs.iter().chain([&self.program]).map(|program| &**program)
+    }
+}
+
 impl Logs {
+    /// Returns whose lines each log has that is read, or that should be.
+    pub(super) fn contents(&self) -> Vec<LogContents> {
+        let logs = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        logs.iter().filter_map(|log| log.contents()).collect()
+    }
+
+    /// Forgets the matches without an address, after the packs have changed.
+    pub(super) fn forget_sourceless_lines(&self) {
+        for log in self.0.read().unwrap_or_else(PoisonError::into_inner).iter() {
+            log.lock().sourceless_lines = 0;
+        }
+    }
+
     /// Adds a log. If there is one with this name, returns it.
     pub(super) fn register(&self, new: NewLog<'_>, metrics: &LogMetrics) -> Arc<Log> {
         let mut logs = self.0.write().unwrap_or_else(PoisonError::into_inner);
@@ -161,6 +198,33 @@ impl Log {
 
     pub(super) fn count_read(&self, lines: usize) {
         self.counters.lines.inc_by(lines as u64);
+    }
+
+    /// Records which programs of this host wrote lines.
+    pub(super) fn add_programs(&self, lines: &[Line]) {
+        let mut state = self.lock();
+        for line in lines.iter().filter(|line| line.author.other_host().is_none()) {
+            if state.seen_programs.len() < MAX_PROGRAMS && !state.seen_programs.contains(&line.program) {
+                state.seen_programs.insert(line.program.clone());
+            }
+        }
+    }
+
+    /// Records whether the lines of a batch had the addresses that scenarios need.
+    pub(super) fn count_sources(&self, counts: SourceCounts) {
+        let mut state = self.lock();
+        let before = if counts.has_source { 0 } else { state.sourceless_lines };
+        state.sourceless_lines = before.saturating_add(counts.sourceless_lines);
+    }
+
+    fn contents(&self) -> Option<LogContents> {
+        let state = self.lock();
+        (state.is_open || state.fault.is_some()).then(|| LogContents {
+            name: self.name.clone(),
+            program: self.program.clone(),
+            seen_programs: state.seen_programs.iter().cloned().collect(),
+            sourceless_lines: state.sourceless_lines,
+        })
     }
 
     pub(super) fn count_cut(&self, lines: u64) {

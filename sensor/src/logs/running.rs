@@ -2,14 +2,16 @@
 
 use super::{
     config::LogsConfig,
+    coverage::Coverage,
     discovery::Discovery,
     line::LineBatch,
     metrics::LogMetrics,
     position::{Positions, STORE_EVERY},
     registry::Logs,
     source::{LineSink, StopSignal, file::FileSource, journal::JournalSource, spawn},
-    statuses::describe,
+    statuses::{describe, with_gaps},
 };
+use crate::content::LoadedContent;
 use netguard_core::logs::LogStatus;
 use std::{io, path::Path, thread::JoinHandle};
 use tokio::sync::{mpsc, watch};
@@ -33,6 +35,7 @@ impl LogSources {
     pub fn start(
         config: &LogsConfig,
         data_dir: &Path,
+        content: watch::Receiver<LoadedContent>,
         metrics: &LogMetrics,
     ) -> io::Result<(Self, mpsc::Receiver<LineBatch>)> {
         let (logs, positions, stop) = (Logs::default(), Positions::open(data_dir), StopSignal::new()?);
@@ -44,9 +47,9 @@ impl LogSources {
             sources.start_files(discovery.clone(), metrics)?;
         }
         if discovery.is_on() || !config.units.is_empty() {
-            sources.start_journal(discovery, config.units.clone(), metrics)?;
+            sources.start_journal(discovery.clone(), config.units.clone(), metrics)?;
         }
-        sources.start_upkeep(metrics)?;
+        sources.start_upkeep(config.clone(), discovery, content, metrics)?;
         Ok((sources, lines))
     }
 
@@ -78,14 +81,22 @@ impl LogSources {
     }
 
     /// Starts the thread that stores positions and publishes the states of the logs.
-    fn start_upkeep(&mut self, metrics: &LogMetrics) -> io::Result<()> {
+    fn start_upkeep(
+        &mut self,
+        config: LogsConfig,
+        discovery: Discovery,
+        content: watch::Receiver<LoadedContent>,
+        metrics: &LogMetrics,
+    ) -> io::Result<()> {
         let (positions, logs) = (self.positions.clone(), self.logs.clone());
         let (statuses, stop) = (self.statuses.clone(), self.stop.clone());
         let run = move || {
+            let mut coverage =
+                Coverage::new(config.clone(), logs.clone(), discovery.clone(), content.clone());
             while !stop.is_stopped() {
                 stop.wait(STORE_EVERY, &[]);
                 positions.store();
-                let current = describe(logs.reports());
+                let current = with_gaps(describe(logs.reports()), coverage.gaps());
                 statuses.send_if_modified(|known| {
                     let has_changed = *known != current;
                     *known = current;

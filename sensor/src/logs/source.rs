@@ -118,6 +118,7 @@ impl LineSink {
         let id: Option<LogId> = batch.lines.first().map(|line| line.log);
         if let Some(log) = id.and_then(|id| self.logs.get(id)) {
             log.count_read(batch.lines.len());
+            log.add_programs(&batch.lines);
         }
     }
 }

@@ -25,6 +25,19 @@ pub(super) fn describe(reports: Vec<LogReport>) -> Vec<LogStatus> {
     statuses
 }
 
+/// Adds what is not protected to the described logs. A gap replaces the state of its log if that has no problem.
+pub(super) fn with_gaps(mut statuses: Vec<LogStatus>, gaps: &[LogStatus]) -> Vec<LogStatus> {
+    for gap in gaps {
+        statuses.retain(|status| status.log != gap.log || status.state.is_problem());
+        if statuses.iter().all(|status| status.log != gap.log) {
+            statuses.push(gap.clone());
+        }
+    }
+    statuses.sort();
+    statuses.truncate(MAX_LOG_STATUSES);
+    statuses
+}
+
 fn status(report: LogReport) -> LogStatus {
     let log = shortened(report.name.to_string());
     if let Some(LogFault { why, remedy }) = report.fault {
@@ -79,7 +92,7 @@ fn grouped(statuses: Vec<LogStatus>) -> Vec<LogStatus> {
         .collect()
 }
 
-fn shortened(mut text: String) -> String {
+pub(super) fn shortened(mut text: String) -> String {
     if text.len() > MAX_TEXT {
         text.truncate(beginning(&text, MAX_TEXT).len());
         text.push('…');

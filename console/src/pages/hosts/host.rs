@@ -112,6 +112,7 @@ fn logs(logs: &[LogStatus]) -> Markup {
                         LogState::Gone => "gone",
                         LogState::Unreadable => strong.bad { "cannot be read" },
                         LogState::NotUnderstood => strong.bad { "not understood" },
+                        LogState::NotRead => strong.warning { "not read" },
                         LogState::HidesClients => strong.warning { "names a proxy instead of its clients" },
                     }
                     @if !log.why.is_empty() { ", " (text(&log.why)) }

@@ -310,16 +310,20 @@ fn describe_condition(event: &ConditionEvent) -> String {
 
 fn describe_log_source(event: &LogSourceEvent) -> String {
     let LogSourceEvent { sensor, log, state, why, remedy } = event;
+    // A log that is not read has no path, and is named by what needs it.
+    let the_log = if log.starts_with("for ") { "the log " } else { "" };
     let state = match state {
         LogState::Unreadable => "cannot be read",
         LogState::NotUnderstood => "is not understood",
+        LogState::NotRead => "is not read",
         LogState::HidesClients => "names a proxy instead of its clients",
         LogState::Read => "is read",
+        LogState::Gone if !the_log.is_empty() => "is not missing any more",
         LogState::Gone => "does not exist any more",
     };
     let why =
         [why.as_str(), remedy].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join("; ");
-    format!("{sensor}: {log} {state}{}", Because(&why))
+    format!("{sensor}: {the_log}{log} {state}{}", Because(&why))
 }
 
 /// Formats all fields of an event that this version does not know as `name=value`.

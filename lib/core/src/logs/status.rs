@@ -14,6 +14,8 @@ pub enum LogState {
     NotUnderstood,
     /// The log is read, but contains the address of a proxy instead of its clients.
     HidesClients,
+    /// A listening service or a pack needs a log that is not read.
+    NotRead,
     Read,
     /// The log no longer exists.
     Gone,
@@ -26,6 +28,7 @@ impl LogState {
             Self::Unreadable => "unreadable",
             Self::NotUnderstood => "not_understood",
             Self::HidesClients => "hides_clients",
+            Self::NotRead => "not_read",
             Self::Read => "read",
             Self::Gone => "gone",
         }
@@ -34,7 +37,7 @@ impl LogState {
     /// Whether an operator has to act.
     #[must_use]
     pub const fn is_problem(self) -> bool {
-        matches!(self, Self::Unreadable | Self::NotUnderstood | Self::HidesClients)
+        matches!(self, Self::Unreadable | Self::NotUnderstood | Self::HidesClients | Self::NotRead)
     }
 }
 
@@ -42,10 +45,18 @@ impl LogState {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LogStatus {
     pub state: LogState,
-    /// A path, `journal`, or the address of a listener.
+    /// A path, `journal`, or the address of a listener. A log that is not read is named by what needs it: `for dovecot`.
     pub log: String,
     /// Why the log is not read or not understood. Empty if there is no problem.
     pub why: String,
     /// The command or setting that repairs it. Empty if there is none.
     pub remedy: String,
+}
+
+impl LogStatus {
+    /// Returns the name of the log that a pack needs.
+    #[must_use]
+    pub fn name_for_pack(pack: &str) -> String {
+        format!("for the pack {pack}")
+    }
 }

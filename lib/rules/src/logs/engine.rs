@@ -1,6 +1,7 @@
 //! Runs the parsers and rules of all packs on lines.
 
 mod index;
+mod programs;
 mod sample;
 mod whitelists;
 
@@ -33,6 +34,8 @@ const TEXT_COPIES: usize = 3;
 #[derive(Debug)]
 pub struct LogRules {
     parsers: Parsers,
+    /// For each pack, its parsers that accept only the lines of certain programs.
+    program_parsers: Vec<(String, Vec<Arc<Parser>>)>,
     whitelists: Whitelists,
     scenarios: Vec<Scenario>,
     index: ScenarioIndex,
@@ -57,6 +60,16 @@ struct Counting {
     digests: FixedState,
     /// Whether the engine counts for all rules, even for those whose events the judges count over all hosts.
     is_local: bool,
+    sources: SourceCounts,
+}
+
+/// Whether the lines that scenarios matched had the address of a source.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct SourceCounts {
+    /// Whether any line had one.
+    pub has_source: bool,
+    /// Number of lines without one, after the last that had one.
+    pub sourceless_lines: u64,
 }
 
 /// The result of explaining a line.
@@ -77,6 +90,8 @@ struct Found<'a> {
     overflows: Vec<Event>,
     /// Approximate memory of a copy of the event.
     event_bytes: usize,
+    /// Whether a scenario about sources matched.
+    needs_source: bool,
 }
 
 impl LogRules {
@@ -116,6 +131,10 @@ impl LogRules {
         let sigma = SigmaRules::new(packs.iter().map(|pack| &pack.sigma))?.with_digests(digests.clone());
         Ok(Self {
             parsers: Parsers::new(parsers),
+            program_parsers: packs
+                .iter()
+                .map(|pack| (pack.name().to_owned(), program_parsers(pack)))
+                .collect(),
             whitelists,
             index: ScenarioIndex::new(&scenarios),
             scenarios,
@@ -131,7 +150,14 @@ impl LogRules {
         let digests = FixedState::with_seed(seed);
         let (parsing, buckets) = (ParserMemory::default(), LiveBuckets::new(digests.clone()));
         let whitelisting = self.whitelists.memory();
-        let counting = Counting { parsing, whitelisting, buckets, digests, is_local: false };
+        let counting = Counting {
+            parsing,
+            whitelisting,
+            buckets,
+            digests,
+            is_local: false,
+            sources: SourceCounts::default(),
+        };
         LogRuleEngine { rules: self.clone(), counting, sigma: self.sigma.engine() }
     }
 
@@ -149,6 +175,11 @@ impl LogRules {
     pub fn scenario_name(&self, rule: RuleId) -> Option<&str> {
         self.scenarios.iter().find(|scenario| scenario.rule == rule).map(|scenario| scenario.name.as_str())
     }
+}
+
+/// Returns the parsers of a pack that accept only the lines of certain programs.
+fn program_parsers(pack: &LogPack) -> Vec<Arc<Parser>> {
+    pack.parsers.values().flatten().filter(|parser| !parser.accepts("")).cloned().collect()
 }
 
 /// Adds the parsers of a pack to those of earlier ones.
@@ -187,9 +218,14 @@ impl LogRuleEngine {
             return;
         }
         let event_bytes = EVENT_BYTES + TEXT_COPIES * line.text.len();
-        let mut found = Found { matches, overflows: Vec::new(), event_bytes };
+        let mut found = Found { matches, overflows: Vec::new(), event_bytes, needs_source: false };
         for number in rules.index.of_line(event.meta("log_type")) {
             counting.count(rules, *number, &event, &mut found);
+        }
+        if found.needs_source && event.source().is_some() {
+            counting.sources = SourceCounts { has_source: true, sourceless_lines: 0 };
+        } else if found.needs_source {
+            counting.sources.sourceless_lines += 1;
         }
         for _ in 0..MAX_REPROCESSED {
             for overflow in std::mem::take(&mut found.overflows) {
@@ -199,6 +235,11 @@ impl LogRuleEngine {
             }
         }
         counting.buckets.tidy(event.at(), &rules.scenarios);
+    }
+
+    /// Returns whether the lines since the last call had the addresses that scenarios need.
+    pub fn take_source_counts(&mut self) -> SourceCounts {
+        std::mem::take(&mut self.counting.sources)
     }
 
     /// Explains how a line is judged. Counts nothing.
@@ -250,6 +291,7 @@ impl Counting {
         if !scenario.filter.is_true(&fields) {
             return;
         }
+        found.needs_source |= scenario.is_about_source;
         let source = if scenario.is_about_source { source_of(event) } else { None };
         if scenario.is_about_source && source.is_none() {
             return;

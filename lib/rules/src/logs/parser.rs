@@ -104,6 +104,19 @@ impl Parser {
         &self.name
     }
 
+    /// Whether its filter can be true for lines of a program.
+    pub(super) fn accepts(&self, program: &str) -> bool {
+        let field = Name::new("program");
+        let mut probe = Event::overflow(Alert::default(), Timestamp::default());
+        probe.set_text(Section::Parsed, &field, program);
+        !self.node.is_excluded_by(&probe, &field)
+    }
+
+    /// Returns the programs that its filter names in full.
+    pub(super) fn named_programs(&self) -> Vec<String> {
+        self.node.named_programs()
+    }
+
     /// Adds the fields that the parser can set, such as `evt.Meta.user`.
     pub(super) fn add_fields(&self, fields: &mut BTreeSet<String>) {
         self.node.add_fields(fields);
@@ -207,10 +220,7 @@ impl Stage {
 
     /// Returns the parsers whose filters can be true for lines of a program.
     fn candidates(&self, program: &str) -> Arc<[usize]> {
-        let field = Name::new("program");
-        let mut probe = Event::overflow(Alert::default(), Timestamp::default());
-        probe.set_text(Section::Parsed, &field, program);
-        let can_take = |(_, parser): &(usize, &Arc<Parser>)| !parser.node.is_excluded_by(&probe, &field);
+        let can_take = |(_, parser): &(usize, &Arc<Parser>)| parser.accepts(program);
         self.parsers.iter().enumerate().filter(can_take).map(|(number, _)| number).collect()
     }
 }

@@ -142,6 +142,9 @@ impl LineJudge {
             self.judge_line(line, known, (&log, &mut state.clock), batch);
         }
         self.states.insert((log.id(), host), state);
+        if let Some(rules) = &mut self.rules {
+            log.count_sources(rules.take_source_counts());
+        }
         let sample = not_understood.first().map(|line| &*line.text);
         log.count_understood(understood, not_understood.len() as u64, sample);
     }

@@ -92,7 +92,7 @@ impl FileSource {
         let (mut discover_at, mut check_at) = (Instant::now(), Instant::now());
         while !self.stop.is_stopped() {
             let now = Instant::now();
-            let has_new_names = self.watches.have_names_changed();
+            let has_new_names = self.watches.have_names_changed() | self.discovery.take_change();
             if now >= discover_at || has_new_names {
                 self.discover(now >= discover_at);
                 if now >= discover_at {

@@ -142,6 +142,11 @@ impl Node {
         self.filter.as_ref().is_some_and(|filter| filter.is_excluded_by(event, Section::Parsed, program))
     }
 
+    /// Returns the programs that the filter names in full.
+    pub(super) fn named_programs(&self) -> Vec<String> {
+        self.filter.as_ref().and_then(|filter| filter.required_values("Parsed.program")).unwrap_or_default()
+    }
+
     /// Runs the node, and returns whether it succeeded.
     pub(super) fn run(&self, event: &mut Event, memory: &mut ParserMemory, run: &mut Run) -> bool {
         if let Some(filter) = &self.filter

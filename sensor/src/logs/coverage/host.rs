@@ -1,0 +1,123 @@
+//! Finds out which services listen on this host.
+//!
+//! The sensor may not look at the open files of other processes. So the service behind a socket is that of its systemd
+//! unit, or else a running one whose usual port it is. Where processes are hidden, only the port is left.
+
+use super::{
+    services::{PROTOCOLS, SERVICES, Service, unit_name},
+    sockets::{self, ListeningSocket},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    os::unix::fs::MetadataExt as _,
+    path::{Path, PathBuf},
+};
+
+/// The control groups of system services, on hosts with only version 2 and with both versions.
+const SLICES: [&str; 2] = ["/sys/fs/cgroup/system.slice", "/sys/fs/cgroup/unified/system.slice"];
+/// Most entries that are read of a directory with processes or units.
+const MAX_ENTRIES: usize = 1 << 15;
+
+/// What can be seen of the services of a host.
+#[derive(Debug, Default)]
+pub(super) struct HostView {
+    pub(super) sockets: BTreeSet<ListeningSocket>,
+    /// The names of the units by the inodes of their control groups.
+    pub(super) units: BTreeMap<u64, String>,
+    /// The services with a process in this network namespace. `None` if the processes of others are hidden.
+    pub(super) running: Option<Vec<&'static Service>>,
+}
+
+/// A service or protocol that other hosts can connect to.
+#[derive(Debug, Default)]
+pub(super) struct Listener {
+    pub(super) ports: BTreeSet<u16>,
+    /// The service, or all that it may be if only the protocol is known.
+    pub(super) services: Vec<&'static Service>,
+    /// Whether the kernel confirms that the ports are those of the service.
+    pub(super) is_certain: bool,
+}
+
+impl HostView {
+    /// Looks at the host.
+    ///
+    /// Errors: its sockets cannot be listed.
+    pub(super) fn read() -> io::Result<Self> {
+        let sockets = sockets::listening()?;
+        if sockets.is_empty() {
+            return Ok(Self::default());
+        }
+        Ok(Self { sockets, units: units(), running: running_services() })
+    }
+
+    /// Returns the listeners by the names of their services or protocols.
+    pub(super) fn listeners(&self) -> BTreeMap<&'static str, Listener> {
+        let mut found = BTreeMap::<&'static str, Listener>::new();
+        let mut add = |name: &'static str, services: Vec<&'static Service>, port: u16, is_certain: bool| {
+            let listener = found.entry(name).or_default();
+            listener.ports.insert(port);
+            listener.services = services;
+            listener.is_certain |= is_certain;
+        };
+        for ListeningSocket { port, cgroup } in self.sockets.iter().copied() {
+            let unit = cgroup.and_then(|inode| self.units.get(&inode)).map_or("", |unit| unit_name(unit));
+            let is_usual = |service: &&'static Service| service.ports.contains(&port);
+            if unit.starts_with("netguard") {
+                continue;
+            }
+            if let Some(service) = Service::named(unit) {
+                add(service.name, vec![service], port, true);
+            } else if let Some(running) = &self.running {
+                for service in running.iter().copied().filter(is_usual) {
+                    add(service.name, vec![service], port, false);
+                }
+            } else if let Some((name, _)) = PROTOCOLS.into_iter().find(|(_, ports)| ports.contains(&port)) {
+                add(name, SERVICES.iter().filter(is_usual).collect(), port, true);
+            }
+        }
+        found
+    }
+}
+
+fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(directory).into_iter().flatten().flatten().take(MAX_ENTRIES).map(|entry| entry.path())
+}
+
+fn units() -> BTreeMap<u64, String> {
+    let has_type = |path: &Path, wanted: &str| path.extension().is_some_and(|found| found == wanted);
+    let mut groups: Vec<PathBuf> = SLICES.iter().flat_map(|slice| entries(Path::new(slice))).collect();
+    // The instances of a template, such as `postfix@-.service`, have a slice of their own.
+    let slices = groups.iter().filter(|path| has_type(path, "slice"));
+    let instances: Vec<PathBuf> = slices.flat_map(|slice| entries(slice)).take(MAX_ENTRIES).collect();
+    groups.extend(instances);
+    let units = groups.iter().filter(|path| has_type(path, "service") || has_type(path, "socket"));
+    units
+        .filter_map(|path| Some((path.metadata().ok()?.ino(), path.file_name()?.to_str()?.to_owned())))
+        .collect()
+}
+
+fn running_services() -> Option<Vec<&'static Service>> {
+    let name_of = |process: &Path| fs::read_to_string(process.join("comm")).ok();
+    // `ProtectProc` hides the first process. In a pod it is the sensor itself, or the pod's placeholder.
+    name_of(Path::new("/proc/1"))
+        .filter(|name| !name.starts_with("netguard") && name.trim_end() != "pause")?;
+    // The links in `ns` are closed, but this table has another inode in each network namespace.
+    let network_of = |process: &Path| process.join("net/tcp").metadata().ok().map(|table| table.ino());
+    let own_network = network_of(Path::new("/proc/thread-self"))?;
+    let is_process = |path: &PathBuf| {
+        path.file_name().is_some_and(|name| name.as_encoded_bytes().iter().all(u8::is_ascii_digit))
+    };
+    let mut running: Vec<&'static Service> = Vec::new();
+    for process in entries(Path::new("/proc")).filter(is_process) {
+        // `ssh` is the unit of the server, but the process of the client.
+        let name = name_of(&process).filter(|name| name.trim_end() != "ssh");
+        if let Some(service) = name.and_then(|name| Service::named(name.trim_end()))
+            && !running.contains(&service)
+            && network_of(&process) == Some(own_network)
+        {
+            running.push(service);
+        }
+    }
+    Some(running)
+}

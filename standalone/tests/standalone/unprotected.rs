@@ -1,0 +1,191 @@
+//! `status` names what is not protected: services and packs without a log, and data paths past the firewall.
+
+use netguard_lab::world::{
+    World, in_world,
+    namespace::{INTERFACE, Namespace},
+    process::Process,
+};
+use netguard_testkit::requirements::has_root;
+use std::{
+    fs,
+    path::PathBuf,
+    time::{Duration, Instant},
+};
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_netguard");
+/// Far more time than it takes on a busy machine.
+const DEADLINE: Duration = Duration::from_secs(120);
+
+const NGINX: &str = "daemon off; master_process off; pid SCRATCH/nginx.pid; events {}
+http { access_log SCRATCH/log/nginx/shop/access.log; server { listen 8081; } }
+";
+const HAPROXY: &str = "frontend shop\n  mode http\n  timeout client 5s\n  bind :8443\n";
+const CADDY: &str = "{\n admin off\n}\n:8080 {\n log {\n  output file SCRATCH/log/caddy/access.log\n }\n}\n";
+/// A parser that reads the address from a field which the program does not write.
+const PARSER: &str = "name: acme/PROGRAM-logs
+filter: evt.Parsed.program startsWith 'PROGRAM'
+onsuccess: next_stage
+statics:
+  - meta: log_type
+    value: PROGRAM_request
+  - meta: source_ip
+    expression: JsonExtract(evt.Parsed.message, 'request.peer_ip')
+";
+const SCENARIO: &str = "type: leaky
+name: acme/PROGRAM-probing
+description: A client sends many requests.
+filter: evt.Meta.log_type == 'PROGRAM_request'
+groupby: evt.Meta.source_ip
+capacity: 5
+leakspeed: 10s
+labels: { remediation: true, confidence: 3, spoofable: 0 }
+";
+
+/// A host that runs `netguard` with a `/var/log` of its own.
+struct Host<'a> {
+    namespace: &'a Namespace,
+    scratch: PathBuf,
+    netguard: Process,
+}
+
+impl<'a> Host<'a> {
+    async fn start(world: &'a World, settings: &str) -> anyhow::Result<Self> {
+        let (namespace, scratch) = (&world.hosts[0], world.scratch().to_owned());
+        fs::create_dir_all(scratch.join("log"))?;
+        fs::write(scratch.join("standalone.yaml"), settings)?;
+        let run = "mount --bind \"$1/log\" /var/log &&
+            exec \"$0\" run --enforce --interface \"$2\" --data-dir \"$1/data\" --config \"$1/standalone.yaml\"";
+        let directory = scratch.display().to_string();
+        let args = ["--mount", "sh", "-c", run, PROGRAM, directory.as_str(), INTERFACE];
+        let netguard = Process::start(namespace, &scratch, "netguard", "unshare", &args)?;
+        let host = Self { namespace, scratch, netguard };
+        host.wait_for(&["status"], "1 of 1 connected", true).await?;
+        Ok(host)
+    }
+
+    fn admin(&self, args: &[&str]) -> anyhow::Result<String> {
+        let output = self
+            .namespace
+            .command(PROGRAM)
+            .args(["admin", "--identity"])
+            .arg(self.scratch.join("data/admin"))
+            .args(args)
+            .output()?;
+        Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    }
+
+    /// Waits until the output of a command has a text, or does not have it. Returns that output.
+    async fn wait_for(&self, args: &[&str], text: &str, is_present: bool) -> anyhow::Result<String> {
+        let deadline = Instant::now() + DEADLINE;
+        loop {
+            let shown = self.admin(args)?;
+            if shown.contains(text) == is_present {
+                return Ok(shown);
+            }
+            anyhow::ensure!(
+                Instant::now() < deadline,
+                "{text}: {is_present}\n{shown}\n{}",
+                self.netguard.output()
+            );
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+    }
+
+    /// Starts a server. The path of its settings follows the other arguments.
+    fn serve(&self, program: &str, args: &[&str], settings: &str) -> anyhow::Result<Process> {
+        let file = self.scratch.join(format!("{program}.conf"));
+        fs::write(&file, settings.replace("SCRATCH", &self.scratch.display().to_string()))?;
+        let mut command = self.namespace.command(program);
+        command
+            .args(args)
+            .arg(file)
+            .env("XDG_CONFIG_HOME", &self.scratch)
+            .env("XDG_DATA_HOME", &self.scratch);
+        Process::spawn(command, &self.scratch, program)
+    }
+
+    /// Adds a pack with the name of its program.
+    fn add_pack(&self, program: &str) -> anyhow::Result<String> {
+        let pack = self.scratch.join(program);
+        for (directory, text) in [("parsers/s01-parse", PARSER), ("scenarios", SCENARIO)] {
+            fs::create_dir_all(pack.join(directory))?;
+            fs::write(pack.join(directory).join("acme.yaml"), text.replace("PROGRAM", program))?;
+        }
+        self.admin(&["content", "add", &pack.display().to_string()])
+    }
+
+    fn shell(&self, commands: &str) -> anyhow::Result<String> {
+        self.namespace.run("sh", &["-ec", commands])
+    }
+}
+
+#[tokio::test]
+async fn services_and_packs_are_named_while_their_logs_are_not_read() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    in_world(async |world| {
+        let host = Host::start(world, "{}").await?;
+        fs::create_dir_all(host.scratch.join("log/nginx/shop"))?;
+        let _nginx = host.serve("nginx", &["-e", "stderr", "-c"], NGINX)?;
+        host.wait_for(&["status"], "/var/log/nginx/shop/access.log", true).await?;
+
+        let mut haproxy = host.serve("haproxy", &["-db", "-f"], HAPROXY)?;
+        let status = host.wait_for(&["status"], "the log for haproxy is not read", true).await?;
+        assert!(
+            status.contains("logs.accept_unprotected: [haproxy]") && !status.contains("for nginx"),
+            "{status}"
+        );
+        host.add_pack("haproxy")?;
+        host.wait_for(&["content", "show", "haproxy"], "its parsers for haproxy get no lines", true).await?;
+        host.wait_for(&["status"], "the log for the pack haproxy is not read", true).await?;
+        haproxy.stop();
+        host.wait_for(&["status"], "the log for haproxy", false).await?;
+
+        // The usual log of Caddy is read as soon as a pack has its parser.
+        fs::create_dir_all(host.scratch.join("log/caddy"))?;
+        fs::write(host.scratch.join("log/caddy/access.log"), "")?;
+        let _caddy = host.serve("caddy", &["run", "--adapter", "caddyfile", "--config"], CADDY)?;
+        host.wait_for(&["status"], "the log for caddy is not read", true).await?;
+        host.add_pack("caddy")?;
+        host.wait_for(&["status"], "the log for caddy", false).await?;
+        let pages = format!("http://{}:8080/[1-12]", host.namespace.address());
+        world.attackers[0].run("curl", &["--silent", "--noproxy", "*", pages.as_str()])?;
+        host.wait_for(&["status"], "no parser finds the address of the client", true).await?;
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_data_path_past_the_firewall_is_named_and_traffic_shaping_is_not() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    in_world(async |world| {
+        let host = Host::start(world, "accept_bypass: [calico]").await?;
+        host.admin(&["block", "203.0.113.7"])?;
+        let explain = ["explain", "203.0.113.7"];
+        host.wait_for(&explain, "effective on 1 of 1", true).await?;
+        host.shell(
+            "ip link add name shaper type ifb
+             ip link add name bpfin.cali type veth peer name bpfout.cali
+             ip link add name uplink type veth peer name pod0
+             tc qdisc add dev uplink clsact
+             tc filter add dev uplink ingress u32 match u32 0 0 action mirred egress redirect dev shaper
+             tc filter add dev uplink ingress u32 match u32 0 0 action mirred egress mirror dev bpfout.cali
+             tc filter add dev uplink ingress u32 match u32 0 0 action mirred egress redirect dev pod0
+             ip link add name cilium_host type veth peer name cilium_net",
+        )?;
+        let status = host.wait_for(&["status"], "accept_bypass: [cilium, uplink]", true).await?;
+        assert!(status.contains("from uplink to pod0"), "{status}");
+        assert!(["to shaper", "to bpfout", "Calico"].iter().all(|text| !status.contains(text)), "{status}");
+        host.wait_for(&explain, "packets may bypass it", true).await?;
+        host.wait_for(&["responders"], "MAY BE BYPASSED", true).await?;
+
+        host.shell("ip link delete cilium_host; ip link delete uplink")?;
+        host.wait_for(&explain, "effective on 1 of 1", true).await?;
+        Ok(())
+    })
+    .await
+}
