@@ -45,6 +45,7 @@ pub struct Options {
     pub interfaces: Vec<String>,
     pub enforce: bool,
     pub backend: BackendKind,
+    pub accept_bypass: Vec<String>,
     pub data_dir: PathBuf,
     pub events: EventsConfig,
     pub history: HistoryConfig,
@@ -134,6 +135,7 @@ pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<
             ResponderConfig {
                 coordinators: vec![address.clone()],
                 backend: options.backend,
+                accept_bypass: options.accept_bypass,
                 data_dir: responder_dir,
                 metrics: options.responder_metrics,
                 beside_coordinator: true,
@@ -171,7 +173,7 @@ pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<
                 interfaces: options.interfaces,
                 data_dir: sensor_dir,
                 metrics: options.sensor_metrics,
-                logs: options.logs,
+                logs: LogsConfig { is_only_sensor: true, ..options.logs },
                 ..SensorConfig::default()
             },
             drain.clone(),

@@ -3,3 +3,4 @@
 mod conditions;
 mod one_host;
 mod trace;
+mod unprotected;
