@@ -34,8 +34,9 @@ pub use listen::{ForwardListen, InvalidListen, SyslogListen, SyslogTransport};
 pub use local_clock::local_clock;
 pub use metrics::LogMetrics;
 pub use position::{FilePosition, InvalidPositions, LogPosition, PositionMark, Positions, StoredPositions};
+pub use proxies::{KnownProxies, ListedProxy};
 pub use reading::{LogReading, Surroundings};
-pub use registry::{Log, LogFault, LogReport, Logs, NewLog};
+pub use registry::{HiddenClients, Log, LogFault, LogReport, Logs, NewLog};
 pub use running::LogSources;
 pub use source::{
     ExportParser, InvalidExport, InvalidFrame, InvalidMessage, JournalEntry, LineSink, MAX_MESSAGE_BYTES,

@@ -9,6 +9,7 @@ mod collector;
 mod counters;
 mod loopback;
 mod prefetch;
+mod proxied;
 mod replay;
 mod settings;
 

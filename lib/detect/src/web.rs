@@ -13,9 +13,11 @@
 
 mod body;
 mod context;
+mod crowds;
 mod decoding;
 mod logins;
 mod normalise;
+mod own_files;
 mod patterns;
 mod prose;
 #[cfg(test)]
@@ -23,11 +25,13 @@ mod tests;
 
 use aho_corasick::{Anchored, automaton::Automaton, dfa::DFA};
 use context::MatchContext;
+pub use crowds::{Crowds, NamedClient};
 use foldhash::quality::RandomState;
 pub use logins::LoginTracker;
 use memchr::{memchr, memchr_iter};
 use netguard_core::web::{Attack, AttackSet, BodyFormat, MetConditions, RequestPart, RequestPatterns};
 use normalise::Normaliser;
+pub use own_files::{AnsweredRequest, FileOwners};
 use patterns::{AGENT, DECODED, HEADER, OTHER, PATH, PROSE, PatternGroup, PlaceSet, TABLE, THRESHOLD, VALUE};
 use prose::{PROSE_THRESHOLD, is_prose, is_search};
 use std::{
@@ -275,6 +279,11 @@ impl AttackDetector {
             }
         }
     }
+}
+
+/// Returns the target of a request without its query.
+pub(crate) fn path_of(target: &[u8]) -> &[u8] {
+    target.split(|byte| *byte == b'?').next().unwrap_or_default()
 }
 
 /// Returns one bit for each group with a matching pattern in the text. Steps through the automaton directly,

@@ -1,6 +1,9 @@
 //! `logs:` in `sensor.yaml` and `standalone.yaml`: which logs are read besides those that are found.
 
-use super::listen::{ForwardListen, SyslogListen, SyslogTransport};
+use super::{
+    ListedProxy,
+    listen::{ForwardListen, SyslogListen, SyslogTransport},
+};
 use crate::switch::Switch;
 use anyhow::Context as _;
 use netguard_core::net::Prefix;
@@ -31,9 +34,10 @@ pub struct LogsConfig {
     pub files: Vec<LogFileConfig>,
     /// Further systemd units whose lines in the journal are read, such as `postfix@-.service`, for rule packs.
     pub units: Vec<String>,
-    /// Addresses and prefixes of reverse proxies. Only behind these, the client that a header names is taken for the source of a
-    /// request.
-    pub proxies: Vec<Prefix>,
+    /// Addresses and prefixes of reverse proxies, or absolute paths of files with one of them a line, which are read when the sensor
+    /// starts. Only behind these, the client that a header names is taken for the source of a request.
+    #[schemars(with = "Vec<Prefix>")]
+    pub proxies: Vec<ListedProxy>,
     /// Databases in MaxMind's format, such as `/var/lib/GeoIP/GeoLite2-Country.mmdb`, for rule packs that read the country or network of a
     /// source. They are kept in memory, and read when the sensor starts.
     pub geoip: Vec<PathBuf>,
@@ -204,7 +208,7 @@ mod tests {
         let text = "
 discover: off
 files: [{ path: /srv/shop/access.log, program: nginx, format: '$remote_addr [$time_local] \"$request\" $status' }]
-proxies: [192.0.2.10, 2001:db8::/64]
+proxies: [192.0.2.10, 2001:db8::/64, /etc/netguard/ips-v4]
 forward: 127.0.0.1:24224
 syslog: ['udp://127.0.0.1:514', 'tls://0.0.0.0:6514']
 tls: { certificate: /etc/logs.pem, key: /etc/logs.key, clients_ca: /etc/hosts.pem }
@@ -212,7 +216,7 @@ tls: { certificate: /etc/logs.pem, key: /etc/logs.key, clients_ca: /etc/hosts.pe
         let logs = read(text).unwrap();
         assert_eq!(logs.discover, Switch::Off);
         assert_eq!(logs.files[0].program.as_deref(), Some("nginx"));
-        assert_eq!((logs.proxies.len(), logs.syslog.len()), (2, 2));
+        assert_eq!((logs.proxies.len(), logs.syslog.len()), (3, 2));
     }
 
     #[test]

@@ -22,7 +22,7 @@ use super::{LineBatch, Logs, PositionMark, Positions, Witness};
 use crate::content::LoadedContent;
 use delivery::Delivery;
 use line_judge::LineJudge;
-use netguard_core::{net::Prefix, subject::SubjectName};
+use netguard_core::subject::SubjectName;
 use netguard_daemon::metrics::DropCounters;
 use netguard_evidence::{EvidenceQueue, QueueError, WatchedInterfaces};
 use std::{
@@ -51,8 +51,6 @@ pub struct EngineSettings {
     pub witness: Arc<Witness>,
     /// The addresses of this host. Evidence names the one that was attacked.
     pub watched: watch::Receiver<WatchedInterfaces>,
-    /// The listed reverse proxies.
-    pub proxies: Vec<Prefix>,
     /// Files of databases with the country and network of addresses.
     pub geoip: Vec<PathBuf>,
     /// The directory in which the lines behind the evidence are stored.

@@ -43,6 +43,12 @@ pub enum Author {
 }
 
 impl Author {
+    /// Whether it is known which program or host wrote the line.
+    #[must_use]
+    pub fn is_known(&self) -> bool {
+        matches!(self, Self::Service | Self::OtherHost { .. })
+    }
+
     /// Returns the address of the writer if it is another host.
     #[must_use]
     pub fn other_host(&self) -> Option<IpAddr> {

@@ -2,28 +2,27 @@
 //! requests.
 //!
 //! If a website is behind a proxy, packets and access log show the proxy's address. A header names the client, but
-//! any client can send such a header, so it counts only behind listed proxies. An address that has long behaved
-//! like a proxy, but is not listed, is never blocked: that would lock out all its clients.
+//! any client can send such a header, so it counts only behind listed proxies. An address that has carried ordinary
+//! requests of many clients, but is not listed, is not blocked for what one of them does: that would lock out all.
 
 mod history;
-mod service;
+mod known;
+mod listed;
+mod unconnected;
 
-use super::{Log, LogId};
+pub use known::KnownProxies;
+pub use listed::ListedProxy;
+pub(super) use listed::read_listed;
+
+use super::{Log, LogId, Witness, registry::HiddenClients};
 use history::sample_requests;
-use netguard_core::{
-    logs::LoggedRequest,
-    net::{Prefix, canonical, parse_address},
-    time::Timestamp,
-};
-use service::ServiceClients;
-use std::{collections::BTreeMap, net::IpAddr, path::Path, time::Duration};
+use netguard_core::{logs::LoggedRequest, net::canonical, time::Timestamp};
+use netguard_detect::web::{AttackDetector, HttpRequest, NamedClient};
+use std::{collections::BTreeMap, net::IpAddr, path::Path, sync::Arc};
+use unconnected::UnconnectedSources;
 
-/// Most sources of attacks for which it is remembered whether they are proxies.
-const MAX_VERDICTS: usize = 4_096;
 /// Most access logs whose earlier requests are read. The websites of a host usually have the same proxies.
 const MAX_SAMPLED_LOGS: usize = 16;
-/// How long the result for a source is remembered.
-const VERDICT_LASTS: Duration = Duration::from_secs(86_400);
 
 /// The sender of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,76 +35,125 @@ pub(super) enum Client {
     Hidden,
 }
 
-/// The proxies in front of this host's websites.
-#[derive(Debug, Default)]
+/// What access logs show about the proxies in front of this host's websites.
+#[derive(Debug)]
 pub(super) struct Proxies {
-    listed: Vec<Prefix>,
-    services: BTreeMap<LogId, ServiceClients>,
-    /// For each source of attacks, the time of its first attack, and whether it had behaved like a proxy before.
-    verdicts: BTreeMap<IpAddr, (Timestamp, bool)>,
+    witness: Arc<Witness>,
+    logs: BTreeMap<LogId, AccessLog>,
+}
+
+#[derive(Debug, Default)]
+struct AccessLog {
+    /// Whether a line has shown a header that names a client, so that its format has one.
+    has_header: bool,
+    unconnected: UnconnectedSources,
 }
 
 impl Proxies {
-    pub(super) fn new(listed: Vec<Prefix>) -> Self {
-        Self { listed, ..Self::default() }
+    pub(super) fn new(witness: Arc<Witness>) -> Self {
+        Self { witness, logs: BTreeMap::new() }
     }
 
     pub(super) fn is_listed(&self, address: IpAddr) -> bool {
-        self.listed.iter().any(|prefix| prefix.contains(canonical(address)))
+        self.witness.proxies().is_listed(address)
     }
 
-    /// Returns the listed addresses of single proxies.
-    pub(super) fn listed_hosts(&self) -> impl Iterator<Item = IpAddr> {
-        self.listed.iter().filter(|prefix| prefix.is_host()).map(Prefix::address)
-    }
-
-    /// Returns the client of a request. Each proxy appends the other end of its connection to the header. So behind
-    /// a listed proxy, the client is the last address in the header that is no listed proxy.
+    /// Returns the client of a request.
     pub(super) fn client_of(&self, request: &LoggedRequest<'_>) -> Client {
         if !self.is_listed(request.peer.unwrap_or(request.source)) {
             return Client::Direct(canonical(request.source));
         }
-        let mut named = request.forwarded_for.rsplit(|byte| *byte == b',').map_while(|named| {
-            let named = std::str::from_utf8(named.trim_ascii()).ok()?;
-            parse_address(named).ok().map(canonical)
-        });
-        let by_header = named.find(|address| !self.is_listed(*address));
+        let by_header = self.witness.proxies().client_in(&request.forwarded_for);
         // The web server may have replaced the proxy's address by that of the client.
         let by_server = (!self.is_listed(request.source)).then_some(request.source);
         by_header.or(by_server).map_or(Client::Hidden, Client::Behind)
     }
 
-    /// Counts a request of an access log.
-    pub(super) fn on_request(&mut self, log: &Log, request: &LoggedRequest<'_>, at: Timestamp) {
-        let is_sampled = self.services.len() < MAX_SAMPLED_LOGS;
-        let service = self.services.entry(log.id()).or_insert_with(|| {
-            let mut clients = ServiceClients::default();
-            if is_sampled {
-                sample_requests(Path::new(&**log.name()), log, |request, at| {
-                    clients.add(request.source, &request.agent, at);
-                });
+    /// Reads the requests of a log before the time of its first line, unless that was done.
+    pub(super) fn read_history(&mut self, log: &Log, first: Timestamp) {
+        if self.logs.contains_key(&log.id()) {
+            return;
+        }
+        self.witness.proxies().set_access_log();
+        self.logs.insert(log.id(), AccessLog::default());
+        if self.logs.len() > MAX_SAMPLED_LOGS {
+            return;
+        }
+        let mut detector = AttackDetector::new();
+        sample_requests(Path::new(&**log.name()), log, |request, at| {
+            let inspected = HttpRequest {
+                method: &request.method,
+                target: &request.target,
+                host: &request.host,
+                user_agent: &request.agent,
+            };
+            if at < first
+                && matches!(self.client_of(request), Client::Direct(_))
+                && detector.inspect(&inspected).is_empty()
+            {
+                let client = self.named_client(log, request);
+                self.add_ordinary(log, request, client, at);
             }
-            clients
         });
-        service.add(request.source, &request.agent, at);
     }
 
-    /// Whether a source of attacks behaves like a proxy that hides its clients.
-    pub(super) fn hides_clients(&mut self, source: IpAddr, at: Timestamp) -> bool {
-        if let Some((since, is_proxy)) = self.verdicts.get(&source)
-            && at.since(*since) < VERDICT_LASTS
+    /// Returns the client that a request names, whoever sent it.
+    pub(super) fn named_client(&mut self, log: &Log, request: &LoggedRequest<'_>) -> NamedClient {
+        let Some(known) = self.logs.get_mut(&log.id()) else { return NamedClient::Unknown };
+        known.has_header |= !request.forwarded_for.is_empty();
+        if !known.has_header {
+            return NamedClient::Unknown;
+        }
+        NamedClient::of(request.source, &request.forwarded_for, |named| self.witness.is_own(named))
+    }
+
+    /// Counts a request without an attack for its source, if it was successful.
+    pub(super) fn add_ordinary(
+        &self,
+        log: &Log,
+        request: &LoggedRequest<'_>,
+        client: NamedClient,
+        at: Timestamp,
+    ) {
+        // The status is 0 if the format has none.
+        if matches!(request.status, 0 | 200..=299 | 304)
+            && self.witness.proxies().add_ordinary(request.source, client, &request.agent, at)
         {
-            return *is_proxy;
+            log.set_proxy(HiddenClients::Behind(request.source));
         }
-        let is_proxy = self.services.values().any(|service| service.was_proxy(source, at));
-        if self.verdicts.len() >= MAX_VERDICTS {
-            let oldest = self.verdicts.iter().min_by_key(|(_, (since, _))| *since).map(|(source, _)| *source);
-            oldest.into_iter().for_each(|oldest| {
-                self.verdicts.remove(&oldest);
-            });
+    }
+
+    /// Whether a finding is about one client among the many of a source. Such a source is reported.
+    pub(super) fn spares(
+        &self,
+        log: &Log,
+        (source, client): (IpAddr, NamedClient),
+        is_attack: bool,
+        at: Timestamp,
+    ) -> bool {
+        let is_spared = self.witness.proxies().spares(source, client, is_attack, at);
+        if is_spared && is_attack {
+            log.set_proxy(HiddenClients::Behind(source));
         }
-        self.verdicts.insert(source, (at, is_proxy));
-        is_proxy
+        is_spared
+    }
+
+    /// Counts the source of a new request. Returns true if several in a row have not connected.
+    pub(super) fn count_source(&mut self, log: &Log, source: IpAddr, now: Timestamp) -> bool {
+        let is_connected = self.is_connected(source, now);
+        let Some(known) = self.logs.get_mut(&log.id()) else { return false };
+        if is_connected && known.unconnected.add_connected(source) {
+            log.set_connected();
+        }
+        !is_connected && known.unconnected.add_unconnected()
+    }
+
+    /// Whether packets account for a source of requests.
+    pub(super) fn is_connected(&self, source: IpAddr, now: Timestamp) -> bool {
+        self.witness.has_connected(source, now)
+            || self.witness.proxies().has_listed_connected(now)
+            || source.is_loopback()
+            || self.witness.is_own(source)
     }
 }
 
@@ -122,7 +170,8 @@ mod tests {
 
     #[test]
     fn a_header_names_the_client_only_behind_a_listed_proxy() {
-        let proxies = Proxies::new(vec!["192.0.2.0/28".parse().unwrap()]);
+        let proxies = Proxies::new(Arc::new(Witness::new()));
+        proxies.witness.proxies().set_listed(&["192.0.2.0/28".parse().unwrap()]);
         let client = |source, header| proxies.client_of(&request(source, header));
         let [visitor, other]: [IpAddr; 2] = [[203, 0, 113, 7].into(), [198, 51, 100, 1].into()];
         assert_eq!(client("192.0.2.10", "203.0.113.7"), Client::Behind(visitor));

@@ -1,14 +1,16 @@
 //! Runs everything that reads logs: the sources of lines, and the engine that judges them.
 
 use super::{
-    LogMetrics, LogSources, LogsConfig, Witness,
+    LogMetrics, LogSources, LogsConfig, NewLog, Witness,
     engine::{EngineSettings, LogEngine},
     listeners,
+    proxies::read_listed,
     source::RESTART_PAUSE,
 };
 use crate::content::LoadedContent;
 use netguard_core::{logs::LogStatus, subject::SubjectName};
 use netguard_daemon::drain::Drain;
+use netguard_detect::logs::AccessFormat;
 use netguard_evidence::{EvidenceQueue, WatchedInterfaces, now};
 use std::{
     io,
@@ -26,6 +28,9 @@ use tokio::{
 
 /// The name of the engine's thread in metrics.
 const ENGINE: &str = "engine";
+
+/// The name under which a proxy is reported if only unencrypted requests show it.
+const PACKETS: &str = "packets";
 
 /// The parts of the sensor that the engine needs besides the lines.
 #[derive(Debug)]
@@ -63,13 +68,16 @@ impl LogReading {
         let Surroundings { queue, witness, watched, content, host } = surroundings;
         let (sources, mut lines) = LogSources::start(config, data_dir, metrics)?;
         let positions = sources.positions();
+        let (sink, proxies) = (sources.sink(), witness.proxies());
+        proxies.set_listed(&read_listed(&config.proxies, &sink));
+        let packets = NewLog { name: PACKETS, program: "", format: AccessFormat::default() };
+        proxies.report_packets_as(sink.register(packets));
         let settings = EngineSettings {
             logs: sources.logs(),
             positions: positions.clone(),
             queue,
             witness,
             watched,
-            proxies: config.proxies.clone(),
             geoip: config.geoip.clone(),
             data_dir: data_dir.to_owned(),
             content,

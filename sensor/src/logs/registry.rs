@@ -12,9 +12,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long an unlisted proxy is reported after the last attack through it. By then the web server may have been
+/// How long an unlisted proxy is reported after the last request through it. By then the web server may have been
 /// configured to log its clients.
 const PROXY_SHOWN_FOR: Duration = Duration::from_secs(86_400);
+
+/// Time without its requests after which another proxy is reported in the place of one. A content network has many.
+const PROXY_KEPT_FOR: Duration = Duration::from_secs(3_600);
 
 /// A log to be registered.
 #[derive(Debug, Clone)]
@@ -33,6 +36,15 @@ pub struct LogFault {
     pub why: String,
     /// The command or setting that repairs it. Empty if it may repair itself.
     pub remedy: String,
+}
+
+/// Why attackers among the clients of a website cannot be blocked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum HiddenClients {
+    /// Their requests have the address of this proxy.
+    Behind(IpAddr),
+    /// The log has their own addresses, but only a proxy connects.
+    Unconnected,
 }
 
 /// All logs. Clones share them.
@@ -55,8 +67,8 @@ struct State {
     is_open: bool,
     fault: Option<LogFault>,
     understanding: Understanding,
-    /// A proxy that hides its clients, with the time of the last attack through it.
-    proxy: Option<(IpAddr, Instant)>,
+    /// A proxy that hides its clients, with the time of the last request through it.
+    proxy: Option<(HiddenClients, Instant)>,
 }
 
 /// The state of a log at one time.
@@ -66,9 +78,8 @@ pub struct LogReport {
     pub program: Symbol,
     pub fault: Option<LogFault>,
     pub not_understood: Option<NotUnderstood>,
-    /// A proxy whose address the log contains instead of its clients' addresses, and that `logs.proxies` does not
-    /// list.
-    pub proxy: Option<IpAddr>,
+    /// What the log shows of a proxy that `logs.proxies` does not list.
+    pub proxy: Option<HiddenClients>,
 }
 
 impl Logs {
@@ -136,8 +147,16 @@ impl Log {
     }
 
     /// Records that requests come through a proxy that hides its clients.
-    pub(super) fn set_proxy(&self, proxy: IpAddr) {
-        self.lock().proxy = Some((proxy, Instant::now()));
+    pub(super) fn set_proxy(&self, proxy: HiddenClients) {
+        let mut state = self.lock();
+        if state.proxy.is_none_or(|(known, at)| known == proxy || at.elapsed() >= PROXY_KEPT_FOR) {
+            state.proxy = Some((proxy, Instant::now()));
+        }
+    }
+
+    /// Records that sources in the log connect to this host.
+    pub(super) fn set_connected(&self) {
+        self.lock().proxy.take_if(|(known, _)| *known == HiddenClients::Unconnected);
     }
 
     /// Records that the log can be read.

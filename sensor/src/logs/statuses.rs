@@ -1,7 +1,7 @@
 //! Describes the states of all logs for the coordinators.
 
 use super::{
-    registry::{LogFault, LogReport},
+    registry::{HiddenClients, LogFault, LogReport},
     understanding::NotUnderstood,
 };
 use netguard_core::{
@@ -50,11 +50,18 @@ fn status(report: LogReport) -> LogStatus {
             remedy: "name the file under `logs.files`, with the `format` from the settings of the program that writes it"
                 .to_owned(),
         },
-        (None, Some(proxy)) => LogStatus {
+        (None, Some(HiddenClients::Behind(proxy))) => LogStatus {
             state: LogState::HidesClients,
             log,
-            why: format!("too many clients come from {proxy} to block an attacker among them"),
-            remedy: "let the web server log the address of the client, by nginx's `set_real_ip_from` or Apache's `RemoteIPInternalProxy`, or name the proxy under `logs.proxies`"
+            why: format!("many clients come from {proxy}, so it is not blocked for the attacks of one of them"),
+            remedy: "list the proxy under `logs.proxies`, and let the web server log its header `X-Forwarded-For`, or the address of the client by nginx's `set_real_ip_from` or Apache's `RemoteIPInternalProxy`"
+                .to_owned(),
+        },
+        (None, Some(HiddenClients::Unconnected)) => LogStatus {
+            state: LogState::HidesClients,
+            log,
+            why: "its sources never connect to this host, so attackers among them are only reported".to_owned(),
+            remedy: "list the addresses or ranges of the proxies in front of the web server under `logs.proxies`; if there are none, watch the interface on which clients connect"
                 .to_owned(),
         },
         (None, None) => LogStatus { state: LogState::Read, log, why: String::new(), remedy: String::new() },
@@ -114,7 +121,7 @@ mod tests {
 
     #[test]
     fn a_log_that_hides_clients_is_reported_with_the_settings_that_help() {
-        let proxy = Some([192, 0, 2, 10].into());
+        let proxy = Some(HiddenClients::Behind([192, 0, 2, 10].into()));
         let status = describe(vec![LogReport { proxy, ..report("/a.log", None) }]).remove(0);
         assert_eq!(status.state, LogState::HidesClients);
         assert!(status.why.contains("192.0.2.10") && status.remedy.contains("logs.proxies"), "{status:?}");

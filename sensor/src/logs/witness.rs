@@ -12,13 +12,19 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+use super::KnownProxies;
 use foldhash::quality::RandomState;
 use netguard_core::{
     net::{Protocol, canonical},
     time::Timestamp,
 };
 use netguard_detect::{evidence::LoggedLogins, packet::FiveTuple};
-use std::{hash::BuildHasher as _, net::IpAddr, sync::OnceLock, time::Duration};
+use std::{
+    hash::BuildHasher as _,
+    net::IpAddr,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 use table::{Place, Table};
 
 /// Number of connections that are remembered, 16 bytes each. At a hundred connections a second they cover five
@@ -41,6 +47,11 @@ const WEB_PORTS: [u16; 4] = [80, 443, 8080, 8443];
 /// A QUIC server sends at most this many times as many bytes as it got until its client has proven its address (RFC
 /// 9000, section 8.1).
 const UNPROVEN_FACTOR: u64 = 3;
+/// Seconds between two connections of a source to one service, within which a log that shows the one also shows the
+/// other.
+const LOGGED_WITHIN: u32 = 60;
+/// Most repeated credentials of a source that wait for their lines.
+const MAX_REPETITIONS: u64 = 0xff;
 /// Usual ports of sshd.
 const SSH_PORTS: [u16; 2] = [22, 2222];
 
@@ -55,6 +66,7 @@ pub struct Witness {
     addresses: [OnceLock<IpAddr>; MAX_ADDRESSES],
     /// Keyed, so that an attacker cannot choose sources that share places.
     hasher: RandomState,
+    proxies: Arc<KnownProxies>,
 }
 
 /// Where an attacking request was found. An unencrypted one is found in packets and in the access log.
@@ -101,6 +113,8 @@ struct Entry {
     counted: u8,
     /// Whether a login was accepted.
     is_accepted: bool,
+    /// Whether a log shows that it ended without any password.
+    has_only_keys: bool,
 }
 
 /// Bits of [`Entry::at`].
@@ -114,6 +128,7 @@ impl Entry {
             | (self.address as u64 & 7) << 56
             | (self.counted as u64 & 7) << 59
             | (self.is_accepted as u64) << 62
+            | (self.has_only_keys as u64) << 63
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "each cast takes one field of a packed number")]
@@ -125,6 +140,7 @@ impl Entry {
             address: (word >> 56) as u8 & 7,
             counted: (word >> 59) as u8 & 7,
             is_accepted: word >> 62 & 1 != 0,
+            has_only_keys: word >> 63 != 0,
         }
     }
 
@@ -157,7 +173,19 @@ impl Witness {
             attacks: Table::new(ATTACKS),
             addresses: Default::default(),
             hasher: RandomState::default(),
+            proxies: Arc::new(KnownProxies::new(rand::random())),
         }
+    }
+
+    #[must_use]
+    pub fn proxies(&self) -> &Arc<KnownProxies> {
+        &self.proxies
+    }
+
+    /// Whether sources have connected to this address.
+    #[must_use]
+    pub fn is_own(&self, address: IpAddr) -> bool {
+        self.addresses.iter().any(|known| known.get() == Some(&address))
     }
 
     /// Records a completed handshake. The flow goes from the source to this host.
@@ -173,6 +201,7 @@ impl Witness {
             address: self.number_of(flow.destination),
             counted: 0,
             is_accepted: false,
+            has_only_keys: false,
         };
         let value = |word: u64| {
             let known = Entry::unpack(word);
@@ -187,14 +216,14 @@ impl Witness {
         if let Some(place) = place {
             place.replace(source, entry.pack());
         }
-        self.remember_source(source, at);
+        self.remember_source(flow.source, at);
     }
 
     /// Records the client of a flow of datagrams if a web server sent it more over QUIC than an unproven address gets.
     /// `received` and `sent` are the payload bytes of the server.
     pub fn on_datagrams(&self, flow: &FiveTuple, received: u64, sent: u64, at: Timestamp) {
         if WEB_PORTS.contains(&flow.destination_port) && sent > received.saturating_mul(UNPROVEN_FACTOR) {
-            self.remember_source(self.digest(flow.source), at);
+            self.remember_source(flow.source, at);
         }
     }
 
@@ -203,13 +232,13 @@ impl Witness {
     /// name its port stay unproven.
     pub fn add_open_connections(&self, at: Timestamp) {
         let clients = open_connections::clients().into_iter().map(canonical);
-        clients
-            .filter(|client| !client.is_loopback())
-            .for_each(|client| self.remember_source(self.digest(client), at));
+        clients.filter(|client| !client.is_loopback()).for_each(|client| self.remember_source(client, at));
     }
 
-    /// Records that a source is connected, by its digest.
-    fn remember_source(&self, source: u64, at: Timestamp) {
+    /// Records that a source is connected.
+    fn remember_source(&self, address: IpAddr, at: Timestamp) {
+        self.proxies.on_connection(address, at);
+        let source = self.digest(address);
         let group = self.sources.group(source);
         let place = group.iter().find(|place| place.word_of(source).is_some());
         if let Some(place) = place.or_else(|| group.iter().min_by_key(|place| place.word())) {
@@ -237,10 +266,13 @@ impl Witness {
 
     /// Returns the latest connections of a source, at most 64.
     pub fn connections(&self, source: IpAddr, now: Timestamp) -> impl Iterator<Item = Connection> {
+        self.entries(source).map(move |entry| self.describe(entry, now))
+    }
+
+    fn entries(&self, source: IpAddr) -> impl Iterator<Item = Entry> {
         let source = self.digest(canonical(source));
         let groups = (0..GROUPS_OF_SOURCE).map(move |port| self.connections.group(group_of(source, port)));
-        let words = groups.flatten().filter_map(move |place| place.word_of(source));
-        words.map(move |word| self.describe(Entry::unpack(word), now))
+        groups.flatten().filter_map(move |place| place.word_of(source)).map(Entry::unpack)
     }
 
     /// Records the number of refused logins that a log has shown on a connection so far. Returns how many of them
@@ -264,6 +296,48 @@ impl Witness {
             entry.is_accepted = true;
             0
         });
+    }
+
+    /// Records that a connection ended without any password.
+    pub fn on_only_keys(&self, source: IpAddr, port: u16) {
+        let _ = self.update(source, port, |entry| {
+            entry.has_only_keys = true;
+            0
+        });
+    }
+
+    /// Whether a log has shown that this connection, or a recent one of its source to the same service, only offered
+    /// keys. The line about a connection follows its last packet, so the log is left to show the next ones too.
+    fn offers_keys(&self, source: IpAddr, port: u16) -> bool {
+        let Some((_, word)) = self.find(source, port) else { return false };
+        let own = Entry::unpack(word);
+        let is_near = |other: Entry| other.age(own.at).min(own.age(other.at)) <= LOGGED_WITHIN;
+        self.entries(source).any(|other| other.has_only_keys && other.port == own.port && is_near(other))
+    }
+
+    /// Records that packets showed a request with credentials that were refused before. A log cannot show that.
+    pub fn add_repetition(&self, source: IpAddr, at: Timestamp) {
+        self.change_repetitions(source, at, |waiting| (waiting + 1).min(MAX_REPETITIONS));
+    }
+
+    /// Takes one of the requests of [`Self::add_repetition`] for a refusal in a log. Returns false if none is left.
+    pub fn take_repetition(&self, source: IpAddr, at: Timestamp) -> bool {
+        self.change_repetitions(source, at, |waiting| waiting.saturating_sub(1)) > 0
+    }
+
+    /// Changes the number of repetitions that no log has shown yet, and returns the number before.
+    fn change_repetitions(&self, source: IpAddr, at: Timestamp, change: impl FnOnce(u64) -> u64) -> u64 {
+        let (key, second) = (self.digest(canonical(source)), at.as_secs().max(1));
+        let group = self.attacks.group(key);
+        let known = group.iter().find_map(|place| Some((place, place.word_of(key)?)));
+        let recent = known.filter(|(_, word)| second.saturating_sub(word >> 16) < ATTACK_RETENTION.as_secs());
+        let before = recent.map_or(0, |(_, word)| word & MAX_REPETITIONS);
+        let after = change(before);
+        let oldest = || group.iter().min_by_key(|place| place.word());
+        if let Some(place) = known.map(|(place, _)| place).or_else(oldest).filter(|_| after != before) {
+            place.replace(key, second << 16 | after);
+        }
+        before
     }
 
     /// Counts an attacking request. `page` is a digest of its path. Returns false if the other observer has already
@@ -349,6 +423,9 @@ const fn group_of(source: u64, port: u16) -> u64 {
 
 impl LoggedLogins for Witness {
     fn count_session(&self, flow: &FiveTuple, refused: u64) -> u64 {
+        if self.offers_keys(flow.source, flow.source_port) {
+            return 0;
+        }
         let refused_here = u8::try_from(refused).unwrap_or(u8::MAX);
         let counted = self.update(flow.source, flow.source_port, |entry| {
             // If a log has shown refused logins, its number is more accurate.

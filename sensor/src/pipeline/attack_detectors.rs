@@ -1,25 +1,23 @@
 //! Derives evidence of attacks from application transactions, and from outbound connections of monitored hosts.
 
-use super::loopback;
+use super::{loopback, proxied::ProxiedRequests};
 use crate::logs::{Observer, Witness};
 use netguard_core::{
     evidence::{Distinct, Fact},
     net::Protocol,
     time::Timestamp,
-    web::{Attack, RequestPatterns},
+    web::{Attack, AttackSet, RequestPatterns},
 };
 use netguard_detect::{
     application::{ApplicationProtocol, ApplicationSummary, Fields, Http, HttpFlags, Transaction},
     evidence::{Accumulator, RuleMatch},
     flow::{FlowEndReason, FlowEvent, FlowId, FlowSummary, Observation},
     outbound::{Finding, OutboundDetector, OutboundLimits},
-    packet::{IcmpMeaning, Packet, Transport},
-    web::{AttackDetector, HttpRequest, LoginTracker},
+    packet::{FiveTuple, IcmpMeaning, Packet, Transport, martian_reason},
+    web::{AnsweredRequest, AttackDetector, FileOwners, HttpRequest, LoginTracker},
 };
-use std::sync::Arc;
+use std::{net::IpAddr, sync::Arc};
 
-/// HTTP status codes for a page that does not exist.
-const NOT_FOUND: [u16; 2] = [404, 410];
 /// Bytes of the header of an ICMP echo (RFC 792).
 const ECHO_HEADER: u32 = 8;
 
@@ -46,6 +44,8 @@ impl SenderProof {
 #[derive(Debug)]
 pub(super) struct AttackDetectors {
     web: AttackDetector,
+    owners: FileOwners,
+    proxied: ProxiedRequests,
     logins: LoginTracker,
     outbound: OutboundDetector,
     /// Knows the requests that an access log of this host shows as well.
@@ -55,7 +55,9 @@ pub(super) struct AttackDetectors {
 impl AttackDetectors {
     pub(super) fn new(limits: OutboundLimits, witness: Option<Arc<Witness>>, seed: u64) -> Self {
         Self {
+            proxied: ProxiedRequests::new(witness.clone(), seed),
             witness,
+            owners: FileOwners::new(seed),
             web: AttackDetector::new(),
             logins: LoginTracker::new(seed),
             outbound: OutboundDetector::new(limits, seed),
@@ -137,57 +139,11 @@ impl AttackDetectors {
         if evidence.is_monitored(flow.source) {
             self.outbound.on_transaction(transaction);
         }
-        if let (SenderProof::OneWay, Fields::Http(http)) = (sender, &transaction.fields) {
-            for (fact, object) in self.unproven_facts(http) {
-                match object {
-                    Some(object) => evidence.add_fact_about(flow, fact, object, transaction.at),
-                    None => evidence.add_fact(flow, fact, transaction.at),
-                }
-            }
-        }
-        if let Fields::Http(http) = &transaction.fields
-            && sender != SenderProof::Unknown
-        {
-            let mut matches = self.rule_matches(http, sender == SenderProof::Proven).peekable();
-            let is_logged = matches.peek().is_some()
-                && self.is_logged(http, |witness, page| {
-                    witness.count_rules(flow.source, page, Observer::Packets, transaction.at)
-                });
-            for found in matches.filter(|_| !is_logged) {
-                evidence.add_rule_match(flow, found, transaction.at);
-            }
-        }
-        if sender != SenderProof::Proven {
-            return;
-        }
         match &transaction.fields {
-            Fields::Http(http) => {
-                let mut attacks = self.detected_facts(http).peekable();
-                let is_logged = attacks.peek().is_some()
-                    && self.is_logged(http, |witness, page| {
-                        witness.count_attack(flow.source, page, Observer::Packets, transaction.at)
-                    });
-                for attack in attacks.filter(|_| !is_logged) {
-                    match attack {
-                        Fact::WebScan => {
-                            evidence.add_fact_about(
-                                flow,
-                                attack,
-                                AttackDetector::path_hash(&web_request(http)),
-                                transaction.at,
-                            );
-                        }
-                        _ => evidence.add_fact(flow, attack, transaction.at),
-                    }
-                }
-                // The server prepares each of the ranges.
-                if http.flags.has(HttpFlags::MANY_RANGES) {
-                    evidence.add_fact(flow, Fact::SlowConnection, transaction.at);
-                }
-                if self.logins.is_guess(flow, http, transaction.at) {
-                    evidence.add_fact(flow, Fact::WebLogin, transaction.at);
-                }
+            Fields::Http(http) if sender != SenderProof::Unknown => {
+                self.on_request(flow, http, sender == SenderProof::Proven, transaction.at, evidence);
             }
+            _ if sender != SenderProof::Proven => {}
             Fields::Login(login) if !login.success && !login.user.is_empty() => {
                 let user = HttpRequest { target: login.user.bytes(), ..HttpRequest::default() };
                 evidence.add_fact_about(
@@ -207,6 +163,72 @@ impl AttackDetectors {
         }
     }
 
+    /// Adds what a request attempts to the evidence about its sender, unless that is a proxy.
+    fn on_request(
+        &mut self,
+        flow: &FiveTuple,
+        http: &Http,
+        is_proven: bool,
+        at: Timestamp,
+        evidence: &mut Accumulator,
+    ) {
+        if self.proxied.proxies.is_listed(flow.source) {
+            let client = self.proxied.proxies.client_in(http.forwarded_for.bytes());
+            if let Some(client) = client.filter(|client| martian_reason(*client, flow.destination).is_none())
+            {
+                self.on_client_request(client, flow, http, at, evidence);
+            }
+            return;
+        }
+        if let Some(witness) = &self.witness
+            && is_proven
+            && self.logins.is_repetition(flow, http)
+        {
+            witness.add_repetition(flow.source, at);
+        }
+        let attacks = self.attacks(flow.source, http);
+        let matches: Vec<_> = self.rule_matches(http, is_proven).collect();
+        let is_guess = is_proven && self.logins.is_guess(flow, http, at);
+        // The server prepares each of the ranges.
+        let is_costly = is_proven && http.flags.has(HttpFlags::MANY_RANGES);
+        if attacks.is_empty() && matches.is_empty() && !is_guess && !is_costly {
+            if is_proven {
+                self.proxied.add_ordinary(flow, http, at, evidence);
+            }
+            return;
+        }
+        let is_spared = is_proven && self.proxied.spares(flow, http, at, evidence);
+        if is_spared || !is_proven {
+            for sign in unproven_facts(attacks, http) {
+                add_sign(evidence, flow, sign, at);
+            }
+        }
+        if is_spared {
+            return;
+        }
+        if !matches.is_empty()
+            && !self.is_logged(http, |witness, page| {
+                witness.count_rules(flow.source, page, Observer::Packets, at)
+            })
+        {
+            matches.into_iter().for_each(|found| evidence.add_rule_match(flow, found, at));
+        }
+        if is_proven
+            && !attacks.is_empty()
+            && !self.is_logged(http, |witness, page| {
+                witness.count_attack(flow.source, page, Observer::Packets, at)
+            })
+        {
+            facts(attacks, http).for_each(|sign| add_sign(evidence, flow, sign, at));
+        }
+        if is_costly {
+            evidence.add_fact(flow, Fact::SlowConnection, at);
+        }
+        if is_guess {
+            evidence.add_fact(flow, Fact::WebLogin, at);
+        }
+    }
+
     /// Whether an access log of this host has shown a request already. `count` counts it by the digest of its page.
     fn is_logged(&self, http: &Http, count: impl FnOnce(&Witness, u64) -> bool) -> bool {
         let page = || AttackDetector::path_hash(&web_request(http));
@@ -218,11 +240,23 @@ impl AttackDetectors {
     pub(super) fn on_forwarded_transaction(&mut self, transaction: &Transaction, evidence: &mut Accumulator) {
         let (Some(flow), Fields::Http(http)) = (&transaction.endpoints, &transaction.fields) else { return };
         let Some(client) = loopback::forwarded_client(http, flow.destination) else { return };
-        for sign in self.unproven_facts(http) {
-            evidence.add_client_fact(client, flow, sign, transaction.at);
+        self.on_client_request(client, flow, http, transaction.at, evidence);
+    }
+
+    /// Adds what a request attempts to the evidence about a client that only a proxy names.
+    fn on_client_request(
+        &mut self,
+        client: IpAddr,
+        flow: &FiveTuple,
+        http: &Http,
+        at: Timestamp,
+        evidence: &mut Accumulator,
+    ) {
+        for sign in unproven_facts(self.attacks(client, http), http) {
+            evidence.add_client_fact(client, flow, sign, at);
         }
         for found in self.rule_matches(http, false) {
-            evidence.add_client_rule_match(client, flow, found, transaction.at);
+            evidence.add_client_rule_match(client, flow, found, at);
         }
     }
 
@@ -242,15 +276,6 @@ impl AttackDetectors {
         self.outbound.dropped_findings()
     }
 
-    /// Returns what a request attempts as facts that need no proof of its sender. Facts of which distinct pages count
-    /// come with the page.
-    fn unproven_facts(&mut self, http: &Http) -> impl Iterator<Item = (Fact, Option<u64>)> + use<> {
-        let page = AttackDetector::path_hash(&web_request(http));
-        let counted =
-            move |attack: Fact| Some((attack.as_unproven()?, (attack == Fact::WebScan).then_some(page)));
-        self.detected_facts(http).filter_map(counted)
-    }
-
     /// Returns the packs' rules that a request matches. Those about distinct values count pages.
     fn rule_matches(&self, http: &Http, is_proven: bool) -> impl Iterator<Item = RuleMatch> + use<> {
         let rules = self.web.matched_rules(&http.met_conditions);
@@ -258,19 +283,40 @@ impl AttackDetectors {
         rules.into_iter().map(move |rule| RuleMatch { rule, is_proven, value: page })
     }
 
-    fn detected_facts(&mut self, http: &Http) -> impl Iterator<Item = Fact> + use<> {
-        let request = web_request(http);
-        let is_missing = http.status.is_some_and(|status| NOT_FOUND.contains(&status));
-        let attacks =
-            if is_missing { self.web.inspect_not_found(&request) } else { self.web.inspect(&request) };
-        let added = self.web.added_attacks(&http.met_conditions);
-        attacks.union(http.attacks).union(added).iter().map(|attack| match attack {
-            Attack::Sqli => Fact::WebSqli,
-            Attack::Xss => Fact::WebXss,
-            Attack::PathTraversal => Fact::WebPathTraversal,
-            Attack::Rce => Fact::WebRce,
-            Attack::Scan => Fact::WebScan,
-        })
+    fn attacks(&mut self, source: IpAddr, http: &Http) -> AttackSet {
+        let user = http.credentials.filter(|credentials| !credentials.in_form);
+        let user = user.map(|credentials| credentials.digest.into());
+        let answered = AnsweredRequest { source, user, status: http.status.unwrap_or_default() };
+        let attacks = self.owners.inspect(&mut self.web, &web_request(http), answered);
+        attacks.union(http.attacks).union(self.web.added_attacks(&http.met_conditions))
+    }
+}
+
+/// Returns the attacks in a request as facts. Facts of which distinct pages count come with the page.
+fn facts(attacks: AttackSet, http: &Http) -> impl Iterator<Item = (Fact, Option<u64>)> {
+    attacks.iter().map(move |attack| match attack {
+        Attack::Sqli => (Fact::WebSqli, None),
+        Attack::Xss => (Fact::WebXss, None),
+        Attack::PathTraversal => (Fact::WebPathTraversal, None),
+        Attack::Rce => (Fact::WebRce, None),
+        Attack::Scan => (Fact::WebScan, Some(AttackDetector::path_hash(&web_request(http)))),
+    })
+}
+
+/// Returns the attacks in a request as facts that need no proof of its sender.
+fn unproven_facts(attacks: AttackSet, http: &Http) -> impl Iterator<Item = (Fact, Option<u64>)> {
+    facts(attacks, http).filter_map(|(fact, page)| Some((fact.as_unproven()?, page)))
+}
+
+fn add_sign(
+    evidence: &mut Accumulator,
+    flow: &FiveTuple,
+    (fact, object): (Fact, Option<u64>),
+    at: Timestamp,
+) {
+    match object {
+        Some(object) => evidence.add_fact_about(flow, fact, object, at),
+        None => evidence.add_fact(flow, fact, at),
     }
 }
 

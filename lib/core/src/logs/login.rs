@@ -16,6 +16,8 @@ pub struct Login<'a> {
     /// The number of the connection, if the line contains one. The lines of sshd about a connection have the same
     /// process instead.
     pub session: Option<u64>,
+    /// The text that names the requested page in a web server's error log. Empty in other lines.
+    pub page: &'a [u8],
     pub method: LoginMethod,
     pub message: LoginMessage,
     /// Number of attempts that the line describes. It is above 1 for a repeated message.

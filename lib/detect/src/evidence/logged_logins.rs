@@ -7,6 +7,7 @@ use std::fmt;
 /// well.
 pub trait LoggedLogins: fmt::Debug + Send + Sync {
     /// Takes over the refused logins that the shape of a session shows, and returns how many of them count: none if
-    /// the log of the service has shown those of this session, or that a login was accepted in it.
+    /// the log of the service has shown those of this session, that a login was accepted in it, or that it only
+    /// offered keys.
     fn count_session(&self, flow: &FiveTuple, refused: u64) -> u64;
 }

@@ -262,7 +262,7 @@ impl<'a> Found<'a> {
 
     fn set_source(&mut self, value: &[u8]) {
         self.source = self.source.or_else(|| parse_address(value));
-        self.is_local |= value.starts_with(b"unix:");
+        self.is_local |= value.starts_with(b"unix:") || value == b"localhost";
     }
 
     fn request(self) -> Result<LoggedRequest<'a>, Unread> {

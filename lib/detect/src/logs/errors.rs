@@ -45,6 +45,9 @@ fn read_nginx(line: &[u8]) -> KnownLine<'_> {
     let is_only = |at: &usize| memmem::rfind(message, CLIENT) == Some(*at) && line.len() < CERTAINLY_WHOLE;
     let Some(at) = memmem::find(message, CLIENT).filter(is_only) else { return KnownLine::NotUnderstood };
     let (result, client) = message.split_at(at);
+    let request = memmem::find(client, b", request: \"").and_then(|at| client.get(at..)).unwrap_or_default();
+    // The target follows the comma, the name of the field and the method.
+    let page = request.split(|byte| *byte == b' ').nth(3).unwrap_or_default();
     let client = client.get(CLIENT.len()..).unwrap_or_default();
     let client = client.get(..memchr(b',', client).unwrap_or(client.len())).unwrap_or_default();
     let user = NGINX_RESULTS.iter().find_map(|(begin, end)| {
@@ -52,7 +55,7 @@ fn read_nginx(line: &[u8]) -> KnownLine<'_> {
         rest.get(..memmem::find(rest, end)?)
     });
     match (user, parse_address(client)) {
-        (Some(user), Some(source)) => refused(user, source, None, Some(session)),
+        (Some(user), Some(source)) => refused((user, page), source, None, Some(session)),
         _ => KnownLine::Other,
     }
 }
@@ -90,7 +93,7 @@ fn read_apache(line: &[u8]) -> KnownLine<'_> {
     let is_numbered = rest.starts_with(b"AH") && rest.get(7..9).is_some_and(|end| end == b": ");
     let message = if is_numbered { rest.get(9..).unwrap_or_default() } else { rest };
     match (refused_user(message), apache_client(client, is_numbered)) {
-        (Some(user), Some((source, port))) => refused(user, source, port, None),
+        (Some(user), Some((source, port))) => refused((user, message), source, port, None),
         _ => KnownLine::Other,
     }
 }
@@ -118,11 +121,17 @@ fn apache_client(client: &[u8], has_port: bool) -> Option<(IpAddr, Option<u16>)>
     Some((parse_address(address)?, number(port.get(1..)?)))
 }
 
-fn refused(user: &[u8], source: IpAddr, port: Option<u16>, session: Option<u64>) -> KnownLine<'_> {
+fn refused<'a>(
+    (user, page): (&'a [u8], &'a [u8]),
+    source: IpAddr,
+    port: Option<u16>,
+    session: Option<u64>,
+) -> KnownLine<'a> {
     let (method, message) = (LoginMethod::Http, LoginMessage::Result);
     KnownLine::RefusedLogin(Login {
         source,
         port,
+        page,
         user,
         is_known_user: false,
         session,

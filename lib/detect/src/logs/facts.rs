@@ -2,6 +2,8 @@
 
 mod log_fact;
 mod login_attempts;
+mod login_pages;
+mod refused_users;
 #[cfg(test)]
 mod tests;
 mod web_clients;
@@ -9,17 +11,14 @@ mod web_clients;
 pub use log_fact::{LogFact, LogFinding};
 
 use super::{KnownLine, LoggedRequest, Login, LoginMethod, Standing};
-use crate::web::{AttackDetector, HttpRequest};
+use crate::web::{AnsweredRequest, AttackDetector, FileOwners, HttpRequest, path_of};
 use login_attempts::LoginAttempts;
 use netguard_core::{
     time::Timestamp,
     web::{AttackSet, MetConditions, RequestPart, RequestPatterns},
 };
 use std::{net::IpAddr, sync::Arc};
-use web_clients::{WebClients, path_of};
-
-/// HTTP status codes for a page that does not exist.
-const NOT_FOUND: [u16; 2] = [404, 410];
+use web_clients::WebClients;
 
 /// The origin of a line.
 #[derive(Debug, Clone, Copy)]
@@ -41,6 +40,7 @@ pub struct LogFacts {
     detector: AttackDetector,
     logins: LoginAttempts,
     clients: WebClients,
+    owners: FileOwners,
 }
 
 impl LogFacts {
@@ -50,6 +50,7 @@ impl LogFacts {
             detector: AttackDetector::new(),
             logins: LoginAttempts::new(seed),
             clients: WebClients::new(seed),
+            owners: FileOwners::new(seed),
         }
     }
 
@@ -63,7 +64,7 @@ impl LogFacts {
         match line {
             KnownLine::Request(request) => self.on_request(request, context, found),
             KnownLine::RefusedLogin(login) if login.method == LoginMethod::Http => {
-                let as_logins = self.clients.on_error(login.source, context.at);
+                let as_logins = self.clients.on_error(login, context.at);
                 // Applications can write their own lines to error logs, so these lines prove nothing.
                 found.extend((as_logins > 0).then(|| LogFact {
                     most: Standing::Limited,
@@ -72,8 +73,15 @@ impl LogFacts {
             }
             KnownLine::RefusedLogin(login) => found.extend(self.on_refused_login(login, context)),
             KnownLine::AcceptedLogin(login) => self.logins.on_accepted(login, context),
-            KnownLine::Other | KnownLine::NotUnderstood => {}
+            KnownLine::NotUnderstood => self.logins.note_password(None, context),
+            KnownLine::Other => {}
         }
+    }
+
+    /// Records a refused login whose line is not judged, so that its connection is not taken for one without a
+    /// password.
+    pub fn on_skipped_login(&mut self, login: &Login<'_>, context: LineContext) {
+        self.logins.note_password(Some(login.source), context);
     }
 
     fn on_refused_login(&mut self, login: &Login<'_>, context: LineContext) -> Option<LogFact> {
@@ -138,11 +146,10 @@ impl LogFacts {
     /// Returns the attacks in a request, and the text that distinguishes the request from others.
     fn attacks<'a>(&mut self, request: &'a LoggedRequest<'_>) -> (AttackSet, &'a [u8]) {
         let inspected = http_request(request);
-        let mut attacks = if NOT_FOUND.contains(&request.status) {
-            self.detector.inspect_not_found(&inspected)
-        } else {
-            self.detector.inspect(&inspected)
-        };
+        let name = HttpRequest { target: &request.user, ..HttpRequest::default() };
+        let user = (!request.user.is_empty()).then(|| AttackDetector::path_hash(&name));
+        let answered = AnsweredRequest { source: request.source, user, status: request.status };
+        let mut attacks = self.owners.inspect(&mut self.detector, &inspected, answered);
         for value in [&request.forwarded_for, &request.user] {
             attacks = attacks.union(self.detector.inspect_header(value));
         }

@@ -10,26 +10,44 @@ use super::{
 /// reliable.
 ///
 /// If no format is configured, it is guessed. Sometimes a line begins with a host name, a list or nothing instead
-/// of the client's address. Then the log contains something there that clients can choose, such as a header, and no
-/// further line is understood until its format is configured. Clients can also choose the virtual host at the
-/// beginning of a line, but that does not prevent other lines from being understood.
+/// of the client's address. Such a line is not understood. If a quarter of the latest lines are like that, the log
+/// contains something there that clients can choose, such as a header, and no line is understood until they stop.
+/// Clients can also choose the virtual host at the beginning of a line, but that does not prevent other lines from
+/// being understood.
 #[derive(Debug, Clone)]
 pub struct LogReader {
     program: Program,
     format: AccessFormat,
-    /// Whether a line had something else in the place of the client's address.
-    has_other_names: bool,
-    /// Whether a line began with a list. Then an address at the beginning is not reliable.
-    has_lists: bool,
+    /// The lines that had something else in the place of the client's address.
+    other_names: LatestLines,
+    /// The lines that began with a list. If there are many, an address at the beginning is not reliable.
+    lists: LatestLines,
     /// Whether lines begin with the virtual host.
     has_hosts: bool,
+}
+
+/// One bit for each of the latest lines, which is set for an odd one.
+#[derive(Debug, Clone, Copy)]
+struct LatestLines(u16);
+
+impl LatestLines {
+    const LINES: u32 = 12;
+    const MANY: u32 = Self::LINES / 4;
+
+    const fn add(&mut self, is_odd: bool) {
+        self.0 = (self.0 << 1 | is_odd as u16) & ((1 << Self::LINES) - 1);
+    }
+
+    const fn has_many(self) -> bool {
+        self.0.count_ones() >= Self::MANY
+    }
 }
 
 impl LogReader {
     /// Creates a reader. `format` is used for access logs, and ignored for other lines.
     #[must_use]
     pub const fn new(program: Program, format: AccessFormat) -> Self {
-        Self { program, format, has_other_names: false, has_lists: false, has_hosts: false }
+        Self { program, format, other_names: LatestLines(0), lists: LatestLines(0), has_hosts: false }
     }
 
     #[must_use]
@@ -46,22 +64,19 @@ impl LogReader {
             Err(Unread::TwoAddresses) if self.has_hosts => read_after_host(text),
             read => read,
         };
+        if matches!(read, Ok(_) | Err(Unread::NoAddress | Unread::List)) {
+            self.other_names.add(matches!(read, Err(Unread::NoAddress)));
+            self.lists.add(matches!(read, Err(Unread::List)));
+        }
         match read {
             Ok(request) => {
                 let has_host = !request.host.is_empty();
                 self.has_hosts |= has_host;
-                let is_certain = !self.has_other_names && (has_host || !self.has_lists);
+                let is_certain = !self.other_names.has_many() && (has_host || !self.lists.has_many());
                 if is_certain { KnownLine::Request(request) } else { KnownLine::NotUnderstood }
             }
             Err(Unread::Local) => KnownLine::Other,
-            Err(Unread::NoAddress) => {
-                self.has_other_names = true;
-                KnownLine::NotUnderstood
-            }
-            Err(Unread::List) => {
-                self.has_lists = true;
-                KnownLine::NotUnderstood
-            }
+            Err(Unread::NoAddress | Unread::List) => KnownLine::NotUnderstood,
             Err(Unread::OtherFormat | Unread::TwoAddresses) => errors::read(self.program, text),
         }
     }
@@ -80,15 +95,26 @@ mod tests {
     const LINE: &[u8] = br#"203.0.113.9 - - [17/May/2015:10:05:03 +0000] "GET / HTTP/1.1" 200 5"#;
 
     #[test]
-    fn a_log_with_a_header_in_the_place_of_the_client_is_not_trusted() {
+    fn an_odd_line_costs_that_line_and_many_cost_the_trust_until_they_stop() {
+        let request = r#" - - [17/May/2015:10:05:03 +0000] "GET / HTTP/1.1" 200 5"#;
+        for first in ["-", "dsl-12.isp.example", "198.51.100.7, 203.0.113.9"] {
+            let mut reader = LogReader::new(Program::Nginx, AccessFormat::default());
+            let odd = format!("{first}{request}");
+            let mut is_read = |line: &[u8]| matches!(reader.read(line), KnownLine::Request(_));
+            let read = [odd.as_bytes(), LINE, odd.as_bytes(), LINE, odd.as_bytes(), LINE].map(&mut is_read);
+            assert_eq!(read, [false, true, false, true, false, false], "{first}");
+            assert_eq!((0..12).position(|_| is_read(LINE)), Some(6), "{first}");
+        }
+    }
+
+    #[test]
+    fn any_number_of_local_requests_costs_no_trust() {
         let mut reader = LogReader::new(Program::Nginx, AccessFormat::default());
+        for first in ["localhost", "unix:"].repeat(10) {
+            let local = format!(r#"{first} - - [17/May/2015:10:05:03 +0000] "GET / HTTP/1.1" 200 5"#);
+            assert_eq!(reader.read(local.as_bytes()), KnownLine::Other);
+        }
         assert!(matches!(reader.read(LINE), KnownLine::Request(_)));
-        let direct = br#"- - - [17/May/2015:10:05:03 +0000] "GET / HTTP/1.1" 200 5"#;
-        assert_eq!(reader.read(direct), KnownLine::NotUnderstood);
-        assert_eq!(reader.read(LINE), KnownLine::NotUnderstood);
-        let mut reader = LogReader::new(Program::Nginx, AccessFormat::default());
-        assert_eq!(reader.read(&[b"198.51.100.7, ".as_slice(), LINE].concat()), KnownLine::NotUnderstood);
-        assert_eq!(reader.read(LINE), KnownLine::NotUnderstood);
     }
 
     #[test]

@@ -92,6 +92,7 @@ fn login(user: &[u8], (source, port): Client, message: LoginMessage) -> Login<'_
         user: unknown.unwrap_or(user),
         is_known_user: unknown.is_none(),
         session: None,
+        page: &[],
         method: LoginMethod::Other,
         message,
         attempts: 1,

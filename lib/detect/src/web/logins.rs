@@ -2,9 +2,8 @@
 //! an outdated password.
 //!
 //! Only rejected credentials that were not tried before count. The count starts again after a successful
-//! login, or when the client visits other pages between two attempts. A proxy that forwards requests of
-//! others is never counted, nor is an address from which several users have logged in. Memory is bounded by
-//! [`MAX_CLIENTS`].
+//! login, or when the client visits other pages between two attempts. An address from which several users
+//! have logged in is never counted. Memory is bounded by [`MAX_CLIENTS`].
 
 use crate::{application::Http, lanes::LaneTable, packet::FiveTuple};
 use netguard_core::time::Timestamp;
@@ -81,6 +80,15 @@ impl LoginTracker {
         self.evicted
     }
 
+    /// Returns whether a request was refused for credentials that were refused before.
+    #[must_use]
+    pub fn is_repetition(&self, flow: &FiveTuple, http: &Http) -> bool {
+        let (Some(credentials), Some(401 | 403)) = (http.credentials, http.status) else { return false };
+        let known = self.clients.find(&(flow.source, flow.destination, flow.destination_port));
+        let client = known.and_then(|slot| self.clients.get(slot));
+        client.is_some_and(|client| client.rejected_credentials.contains(&Some(credentials.digest)))
+    }
+
     /// Returns whether a request and its response are one more guess of credentials.
     pub fn is_guess(&mut self, flow: &FiveTuple, http: &Http, at: Timestamp) -> bool {
         let key = (flow.source, flow.destination, flow.destination_port);
@@ -97,7 +105,7 @@ impl LoginTracker {
         let shows_form = credentials.in_form && (http.redirects_back || status == 200 && is_page(http));
         let is_refused = matches!(status, 401 | 403) || shows_form;
         // Any other error is caused by a broken server or a malformed request.
-        if http.is_forwarded || !is_refused && status >= 400 {
+        if !is_refused && status >= 400 {
             return false;
         }
         let slot = match known {
@@ -216,8 +224,8 @@ mod tests {
         assert_eq!(guesses((0..50).flat_map(office)), 0, "the logins succeed, and other pages follow");
         let gateway = |n| response(Some(n), true, if n % 5 == 0 { 302 } else { 401 });
         assert!(guesses((0..500).map(gateway)) <= 6, "until three users have logged in");
-        let proxy = |n| Http { is_forwarded: true, ..response(Some(n), false, 401) };
-        assert_eq!(guesses((0..500).map(proxy)), 0);
+        let with_header = |n| Http { is_forwarded: true, ..response(Some(n), false, 401) };
+        assert_eq!(guesses((0..20).map(with_header)), 18, "anybody can send the header of a proxy");
         let person =
             [response(Some(1), true, 200), response(Some(2), true, 200), response(Some(3), true, 302)];
         assert_eq!(guesses(person), 0);

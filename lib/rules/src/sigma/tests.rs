@@ -97,6 +97,7 @@ fn refused_login(engine: &mut SigmaEngine, second: u64, source: u8, user: &str) 
         port: Some(40_000),
         user: user.as_bytes(),
         is_known_user: true,
+        page: &[],
         session: None,
         method: LoginMethod::Password,
         message: LoginMessage::Result,

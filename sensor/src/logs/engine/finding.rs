@@ -20,6 +20,8 @@ pub(super) struct Finding {
     pub(super) origin: Origin,
     /// Whether a web server wrote the line.
     pub(super) is_web: bool,
+    /// Whether the source is a proxy, and the finding is about one of its many clients.
+    pub(super) is_spared: bool,
     /// Whether the line is already listed for the same scenario of another pack.
     pub(super) is_listed: bool,
 }

@@ -7,14 +7,14 @@ use super::{
     attribution::Attribution,
     collected::CollectedEvidence,
     finding::{Finding, Found, Origin},
-    line_time::{LineTime, LogClock},
+    line_time::{LineTime, LogClock, precedes},
     named_source::NamedSource,
     waiting::Waiting,
 };
 use crate::{
     content::LoadedContent,
     logs::{
-        Author, Line, Log, LogId, Logs, Observer, Witness, geoip,
+        Author, HiddenClients, Line, Log, LogId, Logs, Observer, Witness, geoip,
         kept_lines::{KeptLine, KeptLines},
         proxies::Proxies,
         readers::LogReaders,
@@ -24,7 +24,7 @@ use netguard_core::{
     decision::Proof,
     evidence::{EvidenceRecord, LogSummary},
     kind::RuleId,
-    logs::{KnownLine, Program},
+    logs::{KnownLine, LoggedRequest, LoginMethod, Program},
     subject::{Subject, SubjectName},
     time::Timestamp,
 };
@@ -32,8 +32,19 @@ use netguard_daemon::metrics::DropCounters;
 use netguard_detect::logs::{LineContext, LogFact, LogFacts, LogFinding, Standing};
 use netguard_evidence::{MAX_LOG_HOSTS, now};
 use netguard_rules::logs::{LineInput, LogMatch, LogRuleEngine};
-use std::{collections::BTreeMap, net::IpAddr, path::PathBuf, sync::Arc, time::Instant};
+use std::{
+    collections::BTreeMap,
+    net::IpAddr,
+    path::PathBuf,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 use tokio::sync::watch;
+
+/// Usual ports of websites with TLS, whose requests packets do not show.
+const TLS_PORTS: [u16; 2] = [443, 8443];
+/// Longest lag of a request for whose source a connection is expected.
+const NEW_FOR: Duration = Duration::from_secs(60);
 
 /// Judges lines, and collects the evidence in them.
 #[derive(Debug)]
@@ -53,6 +64,8 @@ pub(super) struct LineJudge {
     /// Buffers for the findings in one line.
     found: (Vec<LogFact>, Vec<LogMatch>),
     waiting: Waiting<Finding>,
+    /// Sources of requests that had not connected when their lines were read.
+    unconnected: Waiting<(Arc<Log>, IpAddr)>,
     collected: CollectedEvidence,
     /// Other hosts whose logs were received, and whether the cluster was informed about each.
     log_hosts: BTreeMap<IpAddr, bool>,
@@ -77,25 +90,15 @@ fn shortened(name: &str) -> &str {
 
 impl LineJudge {
     pub(super) fn new(settings: EngineSettings) -> Self {
-        let EngineSettings {
-            logs,
-            witness,
-            watched,
-            proxies,
-            geoip,
-            data_dir,
-            mut content,
-            host,
-            dropped,
-            ..
-        } = settings;
+        let EngineSettings { logs, witness, watched, geoip, data_dir, mut content, host, dropped, .. } =
+            settings;
         // Makes the first batch load the content.
         content.mark_changed();
         Self {
             logs,
             services: AttackedServices::new(witness.clone(), watched),
+            proxies: Proxies::new(witness.clone()),
             witness,
-            proxies: Proxies::new(proxies),
             geoip,
             kept: KeptLines::in_directory(&data_dir),
             states: BTreeMap::new(),
@@ -104,6 +107,7 @@ impl LineJudge {
             rules: None,
             found: Default::default(),
             waiting: Waiting::default(),
+            unconnected: Waiting::default(),
             collected: CollectedEvidence::default(),
             log_hosts: BTreeMap::new(),
             dropped,
@@ -165,16 +169,33 @@ impl LineJudge {
         (log, clock): (&Arc<Log>, &mut LogClock),
         batch: u64,
     ) {
+        let context =
+            |at| LineContext { log: log.id().0, host: line.author.other_host(), process: line.process, at };
         let Some(named) = NamedSource::find(line, known.as_mut(), log, &mut self.proxies, &self.witness)
         else {
+            if let Some(KnownLine::RefusedLogin(login)) = &known
+                && login.method != LoginMethod::Http
+            {
+                self.facts.on_skipped_login(login, context(line.at));
+            }
             return;
         };
+        if self.names_newer_connection(line, known.as_ref(), named.at) {
+            clock.set_wrong(named.at, line.read_at);
+        }
         let at = clock.time_of(named.at, line.read_at);
         let (mut facts, mut matches) = std::mem::take(&mut self.found);
         if let Some(known) = &known {
-            let (log, host) = (log.id().0, line.author.other_host());
-            let context = LineContext { log, host, process: line.process, at: at.timestamp() };
-            self.facts.on_line(known, context, &mut facts);
+            self.facts.on_line(known, context(at.timestamp()), &mut facts);
+        }
+        if let Some(KnownLine::Request(request)) = &known
+            && named.origin == Origin::Named
+            && line.author.is_known()
+        {
+            if facts.is_empty() {
+                self.proxies.add_ordinary(log, request, named.client, at.timestamp());
+            }
+            self.check_connected(line, request, log, at);
         }
         if let Some(rules) = &mut self.rules {
             let (text, program, log_path) = (&*line.text, &*line.program, &**log.name());
@@ -189,10 +210,11 @@ impl LineJudge {
             text: line.text.clone(),
             origin: named.origin,
             is_web: named.is_web,
+            is_spared: false,
             is_listed: false,
         };
         for fact in facts.drain(..) {
-            self.attribute(finding(Found::Fact(fact), at), Some(batch));
+            self.attribute(self.with_sparing(finding(Found::Fact(fact), at), named), Some(batch));
         }
         let mut listed: Vec<(Option<IpAddr>, RuleId)> = Vec::new();
         for LogMatch { source, rule, value, sample, at: matched_at, is_shared, .. } in matches.drain(..) {
@@ -210,15 +232,55 @@ impl LineJudge {
                 *known_source == source && *known != rule && known.name_in_pack() == rule.name_in_pack()
             });
             listed.push((source, rule));
-            self.attribute(by_rule, Some(batch));
+            self.attribute(self.with_sparing(by_rule, named), Some(batch));
         }
         self.found = (facts, matches);
+    }
+
+    /// Whether a line names a connection that began after the time in the line.
+    fn names_newer_connection(&self, line: &Line, known: Option<&KnownLine<'_>>, at: Timestamp) -> bool {
+        let (source, port) = match known {
+            Some(KnownLine::RefusedLogin(login) | KnownLine::AcceptedLogin(login)) => {
+                (login.source, login.port)
+            }
+            Some(KnownLine::Request(request)) => (request.source, request.port),
+            _ => return false,
+        };
+        let port = port.filter(|_| matches!(line.author, Author::Service | Author::Anybody));
+        let connection = port.and_then(|port| self.witness.connection(source, port, line.read_at));
+        connection.is_some_and(|connection| precedes(at, &connection, line.read_at))
+    }
+
+    /// Begins to check a log whose latest sources have not connected. Their packets may still be on their way.
+    fn check_connected(&mut self, line: &Line, request: &LoggedRequest<'_>, log: &Arc<Log>, at: LineTime) {
+        if line.author == Author::Service
+            && line.read_at.since(at.timestamp()) < NEW_FOR
+            && self.proxies.count_source(log, request.source, line.read_at)
+        {
+            self.unconnected.add((log.clone(), request.source), 0, Instant::now());
+        }
+    }
+
+    /// Notes whether a finding is about one of the many clients of a proxy. Only earlier lines decide that.
+    fn with_sparing(&self, finding: Finding, named: NamedSource) -> Finding {
+        // Scenarios count ordinary requests too.
+        let is_attack = matches!(finding.found, Found::Fact(_)) && finding.author.is_known();
+        let sender = (finding.source(), named.client);
+        let is_spared = named.is_web
+            && named.origin != Origin::Proxy
+            && self.proxies.spares(&finding.log, sender, is_attack, finding.at.timestamp());
+        Finding { is_spared, ..finding }
     }
 
     /// Judges findings again that waited for packets: those that are due at `now`, or all of them without a time.
     pub(super) fn judge_waiting(&mut self, now: Option<Instant>) {
         while let Some(finding) = self.waiting.take_due(now) {
             self.attribute(finding, None);
+        }
+        while let Some((log, source)) = self.unconnected.take_due(now) {
+            if !self.proxies.is_connected(source, netguard_evidence::now()) {
+                log.set_proxy(HiddenClients::Unconnected);
+            }
         }
     }
 
@@ -229,7 +291,7 @@ impl LineJudge {
         let mut attribution = Attribution::of(&finding.author, (source, finding.port()), &self.witness, now);
         if self.is_named_by_proxy(&finding, now) {
             attribution = Attribution { standing: Standing::Proven, connection: None };
-        } else if attribution.standing == Standing::Shown
+        } else if (attribution.standing == Standing::Shown || self.may_be_repetition(&finding, now))
             && matches!(finding.author, Author::Service | Author::Anybody)
             && let Some(batch) = batch
         {
@@ -243,6 +305,12 @@ impl LineJudge {
         self.collect(&finding, attribution, now);
     }
 
+    /// Whether packets may show that a refused request had the same credentials as an earlier one.
+    fn may_be_repetition(&self, finding: &Finding, now: Timestamp) -> bool {
+        matches!(finding.found, Found::Fact(LogFact { finding: LogFinding::RefusedRequest { .. }, .. }))
+            && self.witness.connections(finding.source(), now).any(|known| !TLS_PORTS.contains(&known.port))
+    }
+
     /// Whether the web server wrote the source of a request that came through a listed proxy. It either logs the
     /// proxy's header, or replaces the proxy's address by that of the client. Packets show only the proxy then.
     fn is_named_by_proxy(&self, finding: &Finding, now: Timestamp) -> bool {
@@ -250,20 +318,16 @@ impl LineJudge {
             finding.is_web
                 && finding.origin == Origin::Named
                 && !self.witness.has_connected(finding.source(), now)
-                && self.proxies.listed_hosts().any(|proxy| self.witness.has_connected(proxy, now))
+                && self.witness.proxies().has_listed_connected(now)
         };
         finding.author == Author::Service && (finding.origin == Origin::Proxy || is_replaced())
     }
 
     /// Whether the real source may be another one, although this address was connected: it may be a proxy that
     /// hides its clients, the line contains several addresses, or other sources contributed to the finding.
-    fn is_doubtful(&mut self, finding: &Finding, now: Timestamp) -> bool {
+    fn is_doubtful(&self, finding: &Finding, now: Timestamp) -> bool {
         let source = finding.source();
-        if matches!(finding.origin, Origin::Unreliable | Origin::Shared) {
-            return true;
-        }
-        if finding.is_web && self.proxies.hides_clients(source, finding.at.timestamp()) {
-            finding.log.set_proxy(source);
+        if finding.is_spared || matches!(finding.origin, Origin::Unreliable | Origin::Shared) {
             return true;
         }
         let was_there = |address: IpAddr| address != source && self.witness.has_connected(address, now);
@@ -271,7 +335,17 @@ impl LineJudge {
     }
 
     fn collect(&mut self, finding: &Finding, attribution: Attribution, now: Timestamp) {
-        let Finding { at, log, text, .. } = finding;
+        let Finding { log, text, .. } = finding;
+        if let Found::Fact(LogFact { finding: LogFinding::OnlyKeys, source, port, .. }) = finding.found {
+            if let Some(port) = port.filter(|_| attribution.standing == Standing::Proven) {
+                self.witness.on_only_keys(source, port);
+            }
+            return;
+        }
+        // The packets of the connection may have been processed only after the line.
+        let named = attribution.connection.filter(|_| finding.port().is_some());
+        let is_new = named.is_some_and(|connection| precedes(finding.at.timestamp(), &connection, now));
+        let at = if is_new { LineTime::At(now) } else { finding.at };
         let Some(target) = self.services.attacked(finding, attribution, now) else { return };
         let (source, rule) = (finding.source(), finding.rule());
         let subject = match (&finding.found, &self.host) {
@@ -279,12 +353,13 @@ impl LineJudge {
             (Found::Match { source: None, .. }, None) => return,
             _ => Subject::Source(source),
         };
-        let count = self.uncounted(finding, attribution.standing);
         // Judges do not evaluate old evidence, and only show it.
         let (judged_at, is_old) = match at {
-            LineTime::At(at) => (*at, false),
+            LineTime::At(at) => (at, false),
             LineTime::Old(_) => (now, true),
         };
+        // A line that is not judged must leave its attempt to the packets.
+        let count = if is_old { 0 } else { self.uncounted(finding, attribution.standing, judged_at) };
         let record = self.collected.record(&subject, judged_at);
         record.add_destination(target.0);
         if !finding.is_listed {
@@ -306,20 +381,24 @@ impl LineJudge {
     }
 
     /// Returns the number of refused logins or requests in a finding that packets have not shown.
-    fn uncounted(&self, finding: &Finding, standing: Standing) -> u64 {
+    fn uncounted(&self, finding: &Finding, standing: Standing, at: Timestamp) -> u64 {
         let Found::Fact(fact) = &finding.found else { return 1 };
         match (fact.finding, fact.port) {
             (LogFinding::RefusedLogin { total, new, .. }, Some(port)) if standing == Standing::Proven => {
                 self.witness.count_logged(fact.source, port, total).min(new).into()
             }
             (LogFinding::RefusedLogin { new, .. }, _) => new.into(),
+            (LogFinding::OnlyKeys, _) => 0,
+            // A line without proof must not take the place of packets that have one.
+            _ if standing < Standing::Proven => 1,
             (LogFinding::Attacks { page, .. }, _) => {
-                self.witness.count_attack(fact.source, page, Observer::Log, fact.at).into()
+                self.witness.count_attack(fact.source, page, Observer::Log, at).into()
             }
             (LogFinding::Rule { page, .. }, _) => {
-                self.witness.count_rules(fact.source, page, Observer::Log, fact.at).into()
+                self.witness.count_rules(fact.source, page, Observer::Log, at).into()
             }
-            (LogFinding::RefusedRequest { .. }, _) => 1,
+            (LogFinding::RefusedRequest { .. }, _) if fact.most < Standing::Proven => 1,
+            (LogFinding::RefusedRequest { .. }, _) => (!self.witness.take_repetition(fact.source, at)).into(),
         }
     }
 
@@ -334,7 +413,7 @@ impl LineJudge {
     }
 
     pub(super) fn next_due(&self) -> Option<Instant> {
-        self.waiting.next_due()
+        self.waiting.next_due().into_iter().chain(self.unconnected.next_due()).min()
     }
 
     /// Returns the first batch with findings that still wait for packets.

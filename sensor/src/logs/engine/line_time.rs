@@ -3,8 +3,10 @@
 //! The sensor may read lines late, because it was down or because the cluster accepted no evidence. Such lines are
 //! judged for the time at which they were written, and are only shown if that was more than an hour ago. But the
 //! clock or the time zone of a log may also be wrong. The two cases differ in the lag between writing and reading:
-//! it stays the same with a wrong clock, and shrinks while a sensor catches up.
+//! it stays the same with a wrong clock, and shrinks while a sensor catches up. A line that claims to be older than
+//! the connection that it names shows a wrong clock at once.
 
+use crate::logs::Connection;
 use netguard_core::time::Timestamp;
 use std::time::Duration;
 
@@ -15,11 +17,21 @@ const STEADY_FOR: Duration = Duration::from_secs(60);
 /// Largest variation of the lag that counts as the same.
 const STEADY_WITHIN: Duration = Duration::from_secs(10);
 
+/// Largest error of the times of lines and connections, which are in whole seconds.
+const ROUNDING: Duration = Duration::from_secs(2);
+
+/// Whether a line that was written at `at` claims to be older than the connection that it names.
+pub(super) fn precedes(at: Timestamp, connection: &Connection, now: Timestamp) -> bool {
+    now.since(at) > connection.age + ROUNDING
+}
+
 /// Finds out whether the clock of a log is wrong.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct LogClock {
     /// The time between writing and reading, and since when it has had this value.
     lag: Option<(Duration, Timestamp)>,
+    /// The lag of the last line that preceded its connection.
+    wrong_by: Option<Duration>,
 }
 
 /// The time of an event in a line.
@@ -47,9 +59,17 @@ impl LineTime {
 }
 
 impl LogClock {
+    /// Records that a line is new although it has the time `at`. So are others with the same lag.
+    pub(super) fn set_wrong(&mut self, at: Timestamp, read_at: Timestamp) {
+        self.wrong_by = Some(read_at.since(at));
+    }
+
     /// Returns the time for which to judge a line that was written at `at` and read at `read_at`.
     pub(super) fn time_of(&mut self, at: Timestamp, read_at: Timestamp) -> LineTime {
         let lag = read_at.since(at);
+        if self.wrong_by.is_some_and(|known| known.abs_diff(lag) <= STEADY_WITHIN) {
+            return LineTime::At(read_at);
+        }
         if lag < JUDGED_FOR {
             self.lag = None;
             return LineTime::At(at.min(read_at));

@@ -9,6 +9,7 @@ use netguard_core::{
     logs::{KnownLine, LoginMethod, Program},
     time::Timestamp,
 };
+use netguard_detect::web::NamedClient;
 
 /// What a line says about its source.
 #[derive(Debug, Clone, Copy)]
@@ -17,6 +18,8 @@ pub(super) struct NamedSource {
     /// The port of the client.
     pub(super) port: Option<u16>,
     pub(super) origin: Origin,
+    /// The client that a source names which is no listed proxy.
+    pub(super) client: NamedClient,
     /// Whether a web server wrote the line.
     pub(super) is_web: bool,
 }
@@ -33,7 +36,8 @@ impl NamedSource {
     ) -> Option<Self> {
         let program = Program::from_name(line.program.as_bytes());
         let is_web = matches!(program, Some(Program::Nginx | Program::Apache));
-        let mut named = Self { at: line.at, port: None, origin: Origin::Pattern, is_web };
+        let mut named =
+            Self { at: line.at, port: None, origin: Origin::Pattern, client: NamedClient::Unknown, is_web };
         match known {
             Some(KnownLine::AcceptedLogin(login)) => {
                 (named.origin, named.port) = (Origin::Named, login.port);
@@ -58,9 +62,11 @@ impl NamedSource {
             Some(KnownLine::Request(request)) => {
                 (named.origin, named.port) = (Origin::Named, request.port);
                 named.at = request.at.unwrap_or(line.at);
-                proxies.on_request(log, request, named.at);
+                if line.author.is_known() {
+                    proxies.read_history(log, named.at);
+                }
                 match proxies.client_of(request) {
-                    Client::Direct(_) => {}
+                    Client::Direct(_) => named.client = proxies.named_client(log, request),
                     Client::Behind(client) => (request.source, named.origin) = (client, Origin::Proxy),
                     Client::Hidden => return None,
                 }

@@ -1,6 +1,6 @@
 //! Reads earlier requests in an access log, so that proxies are recognised from the start.
 //!
-//! Only pieces of a large log are read, since the shares of the clients are the same in them.
+//! Only pieces of a large log are read, since a proxy has many clients in each.
 
 use crate::logs::Log;
 use netguard_core::{

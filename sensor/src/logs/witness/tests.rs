@@ -15,8 +15,24 @@ fn flow(source: IpAddr, source_port: u16, port: u16) -> FiveTuple {
 #[test]
 fn an_entry_is_unpacked_as_it_was_packed() {
     for entry in [
-        Entry { source_port: 1, port: 2, at: 3, address: 4, counted: 5, is_accepted: false },
-        Entry { source_port: u16::MAX, port: 0, at: TIME_MASK, address: 7, counted: 7, is_accepted: true },
+        Entry {
+            source_port: 1,
+            port: 2,
+            at: 3,
+            address: 4,
+            counted: 5,
+            is_accepted: false,
+            has_only_keys: true,
+        },
+        Entry {
+            source_port: u16::MAX,
+            port: 0,
+            at: TIME_MASK,
+            address: 7,
+            counted: 7,
+            is_accepted: true,
+            has_only_keys: false,
+        },
     ] {
         assert_eq!(Entry::unpack(entry.pack()), entry);
     }
@@ -53,6 +69,26 @@ fn a_refused_login_counts_once_in_packets_and_logs() {
     // No log shows the session.
     assert_eq!(witness.count_session(&flow(SOURCE, 4, 22), 9), 9);
     assert_eq!(witness.count_session(&flow(SOURCE, 5, 22), 1), 1, "an unknown connection");
+}
+
+#[test]
+fn sessions_of_a_source_that_offers_keys_are_left_to_the_log() {
+    let witness = Witness::new();
+    for (source_port, port, second) in [(1, 22, 0), (2, 22, 1), (3, 2_222, 1), (4, 22, 100)] {
+        witness
+            .on_handshake(&flow(SOURCE, source_port, port), NOW.saturating_add(Duration::from_secs(second)));
+    }
+    witness.on_only_keys(SOURCE, 1);
+    let sessions = [(1, 22), (2, 22), (3, 2_222), (4, 22)];
+    assert_eq!(sessions.map(|(from, to)| witness.count_session(&flow(SOURCE, from, to), 1)), [0, 0, 1, 1]);
+    assert_eq!(witness.count_logged(SOURCE, 2, 1), 1, "the log shows a password");
+}
+
+#[test]
+fn each_repetition_in_packets_excuses_one_refusal_in_a_log() {
+    let witness = Witness::new();
+    (0..2).for_each(|_| witness.add_repetition(SOURCE, NOW));
+    assert_eq!([(); 3].map(|()| witness.take_repetition(SOURCE, NOW)), [true, true, false]);
 }
 
 #[test]

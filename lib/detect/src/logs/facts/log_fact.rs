@@ -36,6 +36,9 @@ pub enum LogFinding {
         /// Whether a password was tried, and not only keys.
         has_password: bool,
     },
+    /// An SSH connection of an existing user ended without any password. Keys cannot be guessed, so it is no
+    /// evidence, whatever its packets look like.
+    OnlyKeys,
     /// A login to a website was refused. Logs do not show whether the credentials were different each time. So ten
     /// refusals count as six logins, and `as_logins` is the number of logins that this refusal completes.
     RefusedRequest { as_logins: u8 },
@@ -55,6 +58,7 @@ impl LogFact {
     pub fn rule(&self) -> &'static str {
         match self.finding {
             LogFinding::RefusedLogin { .. } => Fact::RefusedLogin.name(),
+            LogFinding::OnlyKeys => "keys_without_password",
             LogFinding::RefusedRequest { .. } => Fact::RefusedRequest.name(),
             LogFinding::Attacks { attacks, .. } => {
                 attacks.iter().next().map_or("", |attack| fact_of(attack).name())
@@ -73,7 +77,9 @@ impl LogFact {
         count: u64,
         standing: Standing,
     ) {
-        if count == 0 && !matches!(self.finding, LogFinding::Attacks { .. }) {
+        if self.finding == LogFinding::OnlyKeys
+            || count == 0 && !matches!(self.finding, LogFinding::Attacks { .. })
+        {
             return;
         }
         let standing = standing.min(self.most);
@@ -104,6 +110,7 @@ impl LogFact {
                     record.add_rule_match(rule.name(), standing == Standing::Proven, Some(page));
                 }
             }
+            LogFinding::OnlyKeys => {}
             LogFinding::RefusedLogin { .. } => add_logins_without_proof(record, count, standing),
             LogFinding::RefusedRequest { as_logins } => {
                 add_logins_without_proof(record, as_logins.into(), standing);

@@ -3,7 +3,8 @@
 //!
 //! A user who mistypes may still log in on the same connection, and then nothing counts. So a connection counts
 //! when it ends without a login. It counts earlier if it is certainly an attack: after more wrong passwords than a
-//! person types, or if the source was refused on another connection too.
+//! person types, or if the source was refused on another connection too. A connection of an existing user that only
+//! offered keys does not count.
 
 use super::{IpAddr, LineContext, LogFinding, Login, LoginMethod, Timestamp};
 use crate::lanes::LaneTable;
@@ -23,11 +24,20 @@ type Client = (IpAddr, Option<IpAddr>);
 /// A connection of a client, identified by the process of `sshd` or else by the client's port.
 type Key = (Client, u32);
 
+/// What relates a line without the client's port to a connection, with the host that wrote it if it is another one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum Relation {
+    Process(Option<IpAddr>, u32),
+    Source(Client),
+}
+
 #[derive(Debug, Default)]
 struct Connection {
     /// The messages in two logs. From a third log, only attempts count that these two lack.
     logs: [AttemptsOfLog; 2],
     has_password: bool,
+    /// Whether a line that was not counted may have been about a password.
+    may_have_password: bool,
     /// Whether a login was accepted. Earlier refusals were typing errors then.
     is_accepted: bool,
     /// Whether a line about the connection was reported.
@@ -56,11 +66,17 @@ struct AttemptsOfLog {
 pub(super) struct LoginAttempts {
     connections: LaneTable<Key, Connection, 1>,
     refusals: LaneTable<Client, Refusal, 1>,
+    /// Numbers of lines that may have been about a password, and were not counted for a connection.
+    passwords: LaneTable<Relation, u8, 1>,
 }
 
 impl LoginAttempts {
     pub(super) fn new(seed: u64) -> Self {
-        Self { connections: LaneTable::new(seed), refusals: LaneTable::new(seed) }
+        Self {
+            connections: LaneTable::new(seed),
+            refusals: LaneTable::new(seed),
+            passwords: LaneTable::new(seed),
+        }
     }
 
     #[cfg(test)]
@@ -71,6 +87,9 @@ impl LoginAttempts {
     /// Counts a line. Returns the refused logins of its connection if there is a new one, or if this is the first
     /// line about the connection.
     pub(super) fn on_refused(&mut self, login: &Login<'_>, context: LineContext) -> Option<LogFinding> {
+        if login.port.is_none() && login.message != LoginMessage::Announcement {
+            self.note_password(Some(login.source), context);
+        }
         match login.message {
             // The next module may accept a password that this one refuses.
             LoginMessage::PamModule | LoginMessage::Announcement => return None,
@@ -90,6 +109,13 @@ impl LoginAttempts {
             return None;
         }
         connection.count(login, context.log);
+        if login.message == LoginMessage::End && login.is_known_user && !connection.has_password {
+            connection.may_have_password = connection.may_have_password
+                || take_password(&mut self.passwords, relation(Some(login.source), context));
+            if !connection.may_have_password {
+                return Some(LogFinding::OnlyKeys);
+            }
+        }
         let was_refused_before = was_refused_elsewhere(&mut self.refusals, key, at);
         let is_certain = login.message == LoginMessage::End || connection.total() > 1 || was_refused_before;
         let total = if is_certain { connection.total() } else { connection.counted };
@@ -98,6 +124,15 @@ impl LoginAttempts {
         connection.counted = total;
         let has_password = connection.has_password;
         (new > 0 || !was_reported).then_some(LogFinding::RefusedLogin { total, new, has_password })
+    }
+
+    /// Records a line that may be about a password, but does not name its connection. With keyboard-interactive
+    /// logins, sshd often writes no other.
+    pub(super) fn note_password(&mut self, source: Option<IpAddr>, context: LineContext) {
+        let Some(relation) = relation(source, context) else { return };
+        if let Some(lines) = self.passwords.renew(relation, MAX_CONNECTIONS, || 0) {
+            *lines = lines.saturating_add(1);
+        }
     }
 
     /// Records a successful login. Another log may show the refused attempts later.
@@ -125,6 +160,20 @@ fn was_refused_elsewhere(
     let is_elsewhere = last.process != process && at.since(last.at) < FORGET_AFTER;
     *last = Refusal { process, at: last.at.max(at) };
     is_elsewhere
+}
+
+fn relation(source: Option<IpAddr>, context: LineContext) -> Option<Relation> {
+    let by_process = context.process.map(|process| Relation::Process(context.host, process));
+    by_process.or(source.map(|source| Relation::Source((source, context.host))))
+}
+
+/// Takes one of the noted lines about passwords. Returns false if there is none.
+fn take_password(passwords: &mut LaneTable<Relation, u8, 1>, relation: Option<Relation>) -> bool {
+    let slot = relation.and_then(|relation| passwords.find(&relation));
+    let Some(lines) = slot.and_then(|slot| passwords.get_mut(slot)) else { return false };
+    let before = *lines;
+    *lines = before.saturating_sub(1);
+    before > 0
 }
 
 fn key(login: &Login<'_>, context: LineContext) -> Key {

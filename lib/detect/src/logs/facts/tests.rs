@@ -125,7 +125,35 @@ fn keys_are_no_passwords() {
         .map(|key| format!("Failed publickey for git from 203.0.113.9 port 40000 ssh2: {key}"));
     let end = "Connection closed by authenticating user git 203.0.113.9 port 40000 [preauth]";
     let record = Host::new(Program::Sshd).record(keys.iter().map(String::as_str).chain([end]));
-    assert_eq!((refused_logins(&record), record.counters.get(Fact::RefusedLogin)), (1, 0));
+    assert_eq!((refused_logins(&record), record.counters.get(Fact::RefusedLogin)), (0, 0));
+    let exceeded =
+        "error: maximum authentication attempts exceeded for git from 203.0.113.9 port 40000 ssh2 [preauth]";
+    assert_eq!(Host::new(Program::Sshd).read(exceeded)[0].finding, LogFinding::OnlyKeys);
+}
+
+#[test]
+fn a_password_counts_although_its_line_is_not_understood() {
+    let by_name = "error: PAM: Authentication failure for root from dsl-12.isp.example";
+    assert_eq!(refused_logins(&Host::new(Program::Sshd).record([by_name, WRONG_PASSWORD[3]])), 1);
+}
+
+#[test]
+fn an_old_password_on_many_paths_is_no_guessing_in_either_log() {
+    let count = |path: fn(u32) -> String| {
+        let (mut host, mut found) = (Host::new(Program::Nginx), [0; 2]);
+        for path in (0..12).map(path) {
+            let login = r#"[error] 28#0: *7 user "ann": password mismatch, client: 203.0.113.9, server: a"#;
+            found[0] += host
+                .read(&format!(r#"2015/05/17 10:05:03 {login}, request: "PROPFIND {path} HTTP/1.1""#))
+                .len();
+        }
+        for path in (0..12).map(path) {
+            found[1] += host.read(&request("PROPFIND", &path, 401).replace("- - [", "- ann [")).len();
+        }
+        found
+    };
+    assert_eq!(count(|number| format!("/calendars/ann/c{number}/")), [0, 1]);
+    assert_eq!(count(|number| format!("/calendars/?{number}")), [7, 12]);
 }
 
 #[test]

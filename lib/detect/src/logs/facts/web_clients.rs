@@ -1,17 +1,18 @@
 //! Counts the refused logins of each client of a website.
 
-use super::{IpAddr, LoggedRequest, Timestamp};
-use crate::lanes::LaneTable;
-use memchr::memmem;
+use super::{
+    IpAddr, LoggedRequest, Login, Timestamp, login_pages::is_login_page, refused_users::RefusedUsers,
+};
+use crate::{lanes::LaneTable, web::path_of};
 use std::time::Duration;
 
-/// Most clients that are remembered, at some 80 bytes each. The one that was inactive for longest is evicted first.
-const MAX_CLIENTS: usize = 8_192;
+/// Most clients that are remembered, at some 300 bytes each. The one that was inactive for longest is evicted first.
+const MAX_CLIENTS: usize = 4_096;
 const FORGET_AFTER: Duration = Duration::from_secs(3_600);
+/// Longest time between the lines of the access log and of the error log about one request.
+const BOTH_LOGS_WITHIN: Duration = Duration::from_secs(60);
 /// Number of pages between two refusals that shows a successful login. One of them is the page with the form.
 const MIN_OTHER_PAGES: u8 = 3;
-/// Parts of the paths to which common software sends passwords.
-const LOGIN_PAGES: [&[u8]; 7] = [b"login", b"logon", b"signin", b"sign-in", b"sign_in", b"session", b"auth"];
 /// Ten refused requests count as six logins.
 const LOGINS_PER_REQUEST: (u32, u32) = (6, 10);
 
@@ -20,6 +21,10 @@ struct Client {
     /// Numbers of refusals in the access log and in the error log. Both logs may contain the same ones.
     requests: u32,
     errors: u32,
+    users_in_requests: RefusedUsers,
+    users_in_errors: RefusedUsers,
+    /// When an access log last showed a refusal with a user name. It says more about it than the error log.
+    named_at: Timestamp,
     /// Number of pages since the last refusal.
     other_pages: u8,
     at: Timestamp,
@@ -47,21 +52,26 @@ impl WebClients {
     pub(super) fn on_request(&mut self, request: &LoggedRequest<'_>, at: Timestamp) -> Option<u8> {
         // The status 401 for a request without credentials is only a prompt for them. Other requests are refused
         // because a token has expired: those of a program, or all requests of a page at once.
-        let is_login = || *request.method == *b"POST" && is_login_page(&request.target);
+        let is_login = || *request.method == *b"POST" && is_login_page(path_of(&request.target));
         let is_refused = match request.status {
             401 => !request.user.is_empty() || is_login(),
             403 => is_login(),
             _ => false,
         };
         if is_refused {
+            let digests = self.digests(&request.user, &request.target);
             return self.count(request.source, at, |client| {
+                if !request.user.is_empty() {
+                    client.named_at = at;
+                }
                 let is_logged_in = std::mem::take(&mut client.other_pages) >= MIN_OTHER_PAGES;
                 if is_logged_in {
                     (client.requests, client.errors) = (0, 0);
                     return false;
                 }
-                client.requests = client.requests.saturating_add(1);
-                true
+                let is_guess = is_login() || client.users_in_requests.is_guess(digests, &request.agent, at);
+                client.requests = client.requests.saturating_add(is_guess.into());
+                is_guess
             });
         }
         if !self.0.is_empty()
@@ -75,12 +85,22 @@ impl WebClients {
     }
 
     /// Counts a refused login in an error log. Returns the number of logins that it completes.
-    pub(super) fn on_error(&mut self, source: IpAddr, at: Timestamp) -> u8 {
-        let counted = self.count(source, at, |client| {
-            client.errors = client.errors.saturating_add(1);
-            true
+    pub(super) fn on_error(&mut self, login: &Login<'_>, at: Timestamp) -> u8 {
+        let digests = self.digests(login.user, login.page);
+        let counted = self.count(login.source, at, |client| {
+            let is_guess = at.since(client.named_at) >= BOTH_LOGS_WITHIN
+                && client.users_in_errors.is_guess(digests, &[], at);
+            client.errors = client.errors.saturating_add(is_guess.into());
+            is_guess
         });
         counted.unwrap_or_default()
+    }
+
+    /// Returns digests of a user and of a path. Whatever a client can append to a path is left out.
+    fn digests(&self, user: &[u8], target: &[u8]) -> (u16, u16) {
+        let path = target.split(|byte| matches!(byte, b'?' | b';' | b'#')).next().unwrap_or_default();
+        let digest = |text: &[u8]| u16::try_from(self.0.hash(text) >> 48).unwrap_or_default();
+        (digest(user), digest(path))
     }
 
     /// Changes the state of a client. `change` returns whether the refusal counts.
@@ -100,18 +120,7 @@ impl WebClients {
     }
 }
 
-/// Whether a request is for a page to which users send their passwords.
-fn is_login_page(target: &[u8]) -> bool {
-    let path = path_of(target).to_ascii_lowercase();
-    LOGIN_PAGES.iter().any(|page| memmem::find(&path, page).is_some())
-}
-
 /// Whether a request is for a page. Images and scripts have a dot in their names.
 fn is_page(target: &[u8]) -> bool {
     !path_of(target).rsplit(|byte| *byte == b'/').next().unwrap_or_default().contains(&b'.')
-}
-
-/// Returns the target of a request without its query.
-pub(super) fn path_of(target: &[u8]) -> &[u8] {
-    target.split(|byte| *byte == b'?').next().unwrap_or_default()
 }

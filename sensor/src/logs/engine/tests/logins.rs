@@ -94,8 +94,8 @@ fn a_customer_named_in_the_lines_of_others_is_never_blocked() {
 fn old_refused_logins_are_shown_but_block_nobody() {
     let mut scene = Scene::new();
     let journal = scene.log("journal", "");
-    (40_000..40_008).for_each(|port| scene.connect(ATTACKER, port, 22));
     let (read_at, old) = (now(), now().saturating_sub(Duration::from_secs(7_000)));
+    (40_000..40_008).for_each(|port| scene.connect_at(ATTACKER, port, 22, old));
     let lines: Vec<_> = guesses("root", ATTACKER)
         .into_iter()
         .map(|(process, text)| Line {
@@ -111,6 +111,11 @@ fn old_refused_logins_are_shown_but_block_nobody() {
     scene.line_judge.judge(&lines, 1);
     let records = scene.records();
     assert_eq!(decide(&records), []);
+    assert_eq!(
+        scene.witness.count_logged(ATTACKER.parse().unwrap(), 40_000, 1),
+        1,
+        "it is left to the packets"
+    );
     let (mut judge, trace) = (Judge::new(7), TraceParent::default());
     let arrival = Arrival { sensor: "web-1", epoch: 1, sequence: 1, trace: &trace, now: now() };
     judge.observe(&arrival, &records[0], &Policy::default(), Fleet::with_one_judge(1));
@@ -122,4 +127,39 @@ fn old_refused_logins_are_shown_but_block_nobody() {
             "{ATTACKER}: 8 lines of journal on web-1, the last 117 min ago: refused_login, such as user=root"
         )]
     );
+}
+
+#[test]
+fn a_line_about_a_new_connection_is_new_whatever_its_time_says() {
+    let [minutes, hours] = [1_800, 5 * 3_600].map(Duration::from_secs);
+    for at in [now().saturating_sub(hours), now().saturating_sub(minutes), now().saturating_add(hours)] {
+        let (mut scene, start) = (Scene::new(), now());
+        let file = scene.log("/var/log/auth.log", "");
+        (40_000..40_008).for_each(|port| scene.connect(ATTACKER, port, 22));
+        scene.judge_at(&file, &Author::Anybody, &guesses("root", ATTACKER), at);
+        let records = scene.records();
+        assert!(records.iter().all(|record| record.start >= start), "{records:?}");
+        assert_eq!(decide(&records), blocked(ATTACKER));
+    }
+}
+
+#[test]
+fn connections_of_an_existing_user_count_only_with_a_password() {
+    let by_pam = format!("error: PAM: Authentication failure for ann from {ATTACKER}");
+    for (user, before, is_blocked) in [
+        ("authenticating user ann", "", false),
+        ("authenticating user ann", by_pam.as_str(), true),
+        ("invalid user admin", "", true),
+    ] {
+        for author in [Author::Service, Author::Anybody] {
+            let mut scene = Scene::new();
+            let log = scene.log("journal", "");
+            for port in 40_000..40_006 {
+                scene.connect(ATTACKER, port, 22);
+                let end = format!("Connection closed by {user} {ATTACKER} port {port} [preauth]");
+                scene.judge(&log, &author, &[before.to_owned(), end].map(|text| (u32::from(port), text)));
+            }
+            assert_eq!(!scene.decisions().is_empty(), is_blocked, "{user}, {before}, {author:?}");
+        }
+    }
 }

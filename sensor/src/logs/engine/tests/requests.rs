@@ -1,8 +1,11 @@
 //! Attacks in access logs, sent directly and through proxies.
 
 use super::scene::{ATTACKER, CUSTOMER, LISTED_PROXY, Scene, blocked, requests};
-use crate::logs::{Author, Line, NewLog};
-use netguard_detect::logs::AccessFormat;
+use crate::logs::{Author, HiddenClients, Line, NewLog, Observer};
+use netguard_detect::{
+    logs::AccessFormat,
+    web::{AttackDetector, HttpRequest},
+};
 use netguard_evidence::now;
 use std::time::Duration;
 
@@ -58,7 +61,7 @@ fn a_host_with_another_format_leaves_the_logs_of_others_alone() {
         scene.judge(&log, &author, &[(0, line)]);
     };
     // The first host logs a header in the place of the client.
-    send(1, "-");
+    (0..3).for_each(|_| send(1, "-"));
     send(1, ATTACKER);
     send(2, ATTACKER);
     let lines: u64 = scene.records().iter().flat_map(|record| &record.logs).map(|log| log.lines).sum();
@@ -89,4 +92,57 @@ fn an_unlisted_proxy_is_reported_but_not_blocked() {
     let injection = "id=1'+union+select+null,null--+";
     scene.judge(&log, &Author::Service, &requests(proxy, injection, "-"));
     assert_eq!(scene.decisions(), []);
+}
+
+const INJECTION: &str = "id=1'+union+select+null,null--+";
+
+/// Requests for the home page, each in the name of another client.
+fn visits(source: &str, clients: u8, status: u16) -> Vec<(u32, String)> {
+    let line = |last| (0, format!(r#"{source} "GET / HTTP/1.1" {status} "-" "curl" "198.18.0.{last}""#));
+    (0..clients).map(line).collect()
+}
+
+#[test]
+fn only_earlier_successful_requests_of_many_clients_spare_a_source() {
+    for (clients, status, header, is_spared) in [
+        (12, 200, CUSTOMER, true),
+        (5, 200, CUSTOMER, false),
+        (40, 404, CUSTOMER, false),
+        (40, 200, "-", false),
+        (40, 200, "10.0.0.7", false),
+        (40, 200, "192.0.2.1", false),
+    ] {
+        let mut scene = Scene::new();
+        let log = scene.log("/missing/access.log", "nginx");
+        log.set_open();
+        scene.connect(ATTACKER, 40_000, 443);
+        scene.judge(&log, &Author::Service, &visits(ATTACKER, clients, status));
+        if is_spared {
+            assert_eq!(scene.logs.reports()[0].proxy, Some(HiddenClients::Behind(ATTACKER.parse().unwrap())));
+        }
+        scene.judge(&log, &Author::Service, &requests(ATTACKER, INJECTION, header));
+        assert_eq!(scene.decisions().is_empty(), is_spared, "{clients} with {status}, then {header}");
+    }
+}
+
+#[test]
+fn a_client_that_the_web_server_names_is_blocked_behind_a_listed_range_and_reported_otherwise() {
+    for (proxy, is_listed) in [("192.0.2.200", true), ("192.0.2.20", false)] {
+        let mut scene = Scene::new();
+        let log = scene.log("/missing/access.log", "nginx");
+        log.set_open();
+        scene.connect(proxy, 40_000, 443);
+        scene.judge(&log, &Author::Service, &requests(ATTACKER, INJECTION, "-"));
+        assert_eq!(scene.decisions(), if is_listed { blocked(ATTACKER) } else { Vec::new() });
+        assert_eq!(scene.logs.reports()[0].proxy, (!is_listed).then_some(HiddenClients::Unconnected));
+    }
+}
+
+#[test]
+fn a_line_without_proof_leaves_its_attack_to_the_packets() {
+    let mut scene = Scene::new();
+    let log = scene.log("syslog udp://127.0.0.1:5514", "nginx");
+    scene.judge(&log, &Author::Datagram, &requests(ATTACKER, INJECTION, "-"));
+    let page = AttackDetector::path_hash(&HttpRequest { target: b"/news", ..HttpRequest::default() });
+    assert!(scene.witness.count_attack(ATTACKER.parse().unwrap(), page, Observer::Packets, now()));
 }

@@ -12,6 +12,7 @@ use netguard_core::{
     evidence::{EvidenceRecord, MonitoredAddresses},
     net::{Prefix, Protocol},
     policy::{Mode, Policy},
+    time::Timestamp,
     trace::TraceParent,
 };
 use netguard_daemon::metrics::DropCounters;
@@ -33,7 +34,8 @@ pub(super) const CUSTOMERS_PORT: u16 = 50_000;
 /// A host with a journal, files and connections.
 pub(super) struct Scene {
     pub(super) line_judge: LineJudge,
-    witness: Arc<Witness>,
+    pub(super) witness: Arc<Witness>,
+    pub(super) logs: Logs,
     pub(super) sink: LineSink,
     pub(super) dropped: DropCounters,
     _watched: watch::Sender<WatchedInterfaces>,
@@ -55,13 +57,14 @@ pub(super) fn settings(
         queue,
         witness: Arc::new(Witness::new()),
         watched,
-        proxies: vec![Prefix::host(LISTED_PROXY.parse().unwrap())],
         geoip: Vec::new(),
         data_dir: data_dir.to_owned(),
         content: watch::channel(LoadedContent::default()).1,
         host: None,
         dropped: DropCounters::unregistered(),
     };
+    let listed: [Prefix; 2] = [LISTED_PROXY, "192.0.2.128/25"].map(|prefix| prefix.parse().unwrap());
+    settings.witness.proxies().set_listed(&listed);
     (settings, watched_sender, updates)
 }
 
@@ -78,10 +81,12 @@ impl Scene {
         let (sink, lines) =
             LineSink::new(settings.logs.clone(), LogMetrics::new(DropCounters::unregistered()));
         let (witness, dropped) = (settings.witness.clone(), settings.dropped.clone());
+        let logs = settings.logs.clone();
         let line_judge = LineJudge::new(settings);
         let scene = Self {
             line_judge,
             witness,
+            logs,
             sink,
             dropped,
             _watched: watched,
@@ -97,6 +102,10 @@ impl Scene {
 
     /// Records a connection to the host, as the packets show it.
     pub(super) fn connect(&self, source: &str, source_port: u16, port: u16) {
+        self.connect_at(source, source_port, port, now());
+    }
+
+    pub(super) fn connect_at(&self, source: &str, source_port: u16, port: u16, at: Timestamp) {
         let flow = FiveTuple {
             source: source.parse().unwrap(),
             destination: HOST.into(),
@@ -104,7 +113,7 @@ impl Scene {
             source_port,
             destination_port: port,
         };
-        self.witness.on_handshake(&flow, now());
+        self.witness.on_handshake(&flow, at);
     }
 
     /// Registers a log. The lines of web servers have no time in this format, so they count as written now.
@@ -115,12 +124,16 @@ impl Scene {
     }
 
     pub(super) fn judge(&mut self, log: &Log, author: &Author, lines: &[(u32, String)]) {
-        let at = now();
+        self.judge_at(log, author, lines, now());
+    }
+
+    /// Judges lines that are read now, and have the time `at`.
+    pub(super) fn judge_at(&mut self, log: &Log, author: &Author, lines: &[(u32, String)], at: Timestamp) {
         let program = if log.program().is_empty() { "sshd" } else { &**log.program() };
         let line = |(process, text): &(u32, String)| Line {
             text: text.clone().into(),
             at,
-            read_at: at,
+            read_at: now(),
             log: log.id(),
             program: program.into(),
             author: author.clone(),

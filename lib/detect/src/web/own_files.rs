@@ -1,0 +1,168 @@
+//! Distinguishes people who work with their own files from scanners that search for files of the same names.
+//!
+//! Web servers log a user name without checking it, and some sites answer every request with 200. So neither a
+//! name nor a success suffices. Memory is bounded by [`MAX_OWNERS`].
+
+use super::{AttackDetector, HttpRequest, path_of};
+use crate::lanes::LaneTable;
+use memchr::memmem;
+use netguard_core::web::{Attack, AttackSet};
+use std::net::IpAddr;
+
+/// Most owners that are remembered, at some 30 bytes each.
+const MAX_OWNERS: usize = 1_024;
+/// Number of directories from which a file that exists is taken for part of a repository or of somebody's storage.
+/// Scanners begin at the top of a site.
+const STORAGE_DEPTH: usize = 2;
+/// Methods that manage files (RFC 4918). None of them returns the content of one.
+const FILE_METHODS: [&[u8]; 9] =
+    [b"PUT", b"DELETE", b"PROPFIND", b"PROPPATCH", b"MKCOL", b"MOVE", b"COPY", b"LOCK", b"UNLOCK"];
+/// What Git requests without knowing whether it exists (gitprotocol-http(5)).
+const GIT_PATHS: [&[u8]; 2] = [b"/.git/objects/", b"/.git/info/refs"];
+/// Ends of the names of files that a browser loads for a page, and that are often missing.
+const PAGE_PARTS: [&[u8]; 11] =
+    [b".css", b".js", b".map", b".png", b".jpg", b".gif", b".svg", b".ico", b".woff", b".woff2", b".ttf"];
+
+/// The sender of a request, and the answer to it.
+#[derive(Debug, Clone, Copy)]
+pub struct AnsweredRequest {
+    pub source: IpAddr,
+    /// A digest of the user that the request names.
+    pub user: Option<u64>,
+    /// The status, or 0 if it is not known.
+    pub status: u16,
+}
+
+/// The clients that have managed files, by digests of source, user and directory.
+#[derive(Debug)]
+pub struct FileOwners(LaneTable<u64, (), 1>);
+
+impl FileOwners {
+    #[must_use]
+    pub fn new(seed: u64) -> Self {
+        Self(LaneTable::new(seed))
+    }
+
+    /// Returns the attacks in a request. The name of a client's own file is no scan.
+    pub fn inspect(
+        &mut self,
+        detector: &mut AttackDetector,
+        request: &HttpRequest<'_>,
+        answered: AnsweredRequest,
+    ) -> AttackSet {
+        let manages_files = FILE_METHODS.contains(&request.method);
+        if manages_files {
+            self.add_owner(path_of(request.target), answered);
+        }
+        let is_missing = matches!(answered.status, 404 | 410) && !is_optional(path_of(request.target));
+        let attacks =
+            if is_missing { detector.inspect_not_found(request) } else { detector.inspect(request) };
+        if !attacks.has(Attack::Scan) || !self.is_own(request, manages_files, answered) {
+            return attacks;
+        }
+        // The user agent may still be that of a scanner.
+        let mut others = detector.inspect(&HttpRequest { target: &[], ..*request });
+        attacks.iter().filter(|attack| *attack != Attack::Scan).for_each(|attack| others.insert(attack));
+        others
+    }
+
+    fn add_owner(&mut self, path: &[u8], answered: AnsweredRequest) {
+        let directory = match answered.status {
+            // Only a server that manages files answers like this.
+            201 | 204 | 207 => None,
+            200 if answered.user.is_some() => segments(path).next(),
+            _ => return,
+        };
+        let key = self.key(answered, directory);
+        self.0.renew(key, MAX_OWNERS, || ());
+    }
+
+    fn is_own(&self, request: &HttpRequest<'_>, manages_files: bool, answered: AnsweredRequest) -> bool {
+        let path = path_of(request.target);
+        if leaves_directory(path) {
+            return false;
+        }
+        let is_secret = |name: &[u8]| name.starts_with(b".") || name.starts_with(b"wp-config");
+        let depth = segments(path).position(is_secret).unwrap_or_default();
+        let is_success = matches!(answered.status, 200..=299 | 304);
+        // Many clients send their password only after a 401.
+        let is_prompt = answered.status == 401;
+        let owns = |directory| self.0.find(&self.key(answered, directory)).is_some();
+        let is_owner = owns(None) || depth > 0 && owns(segments(path).next());
+        (is_success || is_prompt) && depth >= STORAGE_DEPTH
+            || manages_files && (is_success && answered.user.is_some() || is_prompt && depth > 0)
+            // Clients check whether a file exists before they write it.
+            || is_owner && (is_success || manages_files || request.method == b"HEAD")
+    }
+
+    fn key(&self, answered: AnsweredRequest, directory: Option<&[u8]>) -> u64 {
+        self.0.hash(&(answered.source, answered.user, directory))
+    }
+}
+
+fn segments(path: &[u8]) -> impl Iterator<Item = &[u8]> {
+    path.split(|byte| *byte == b'/').filter(|segment| !segment.is_empty())
+}
+
+/// Whether a path may lead elsewhere than its directories say.
+fn leaves_directory(path: &[u8]) -> bool {
+    [b"/..", b"%2e", b"%2E", b"%2f", b"%2F"].iter().any(|part| memmem::find(path, *part).is_some())
+}
+
+/// Whether ordinary programs request this path although it may be missing.
+fn is_optional(path: &[u8]) -> bool {
+    PAGE_PARTS.iter().any(|end| path.ends_with(end))
+        || GIT_PATHS.iter().any(|part| memmem::find(path, part).is_some()) && !leaves_directory(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns which of the requests `METHOD PATH STATUS` of one client are scans.
+    fn scans<const N: usize>(user: Option<u64>, agent: &str, requests: [&str; N]) -> [bool; N] {
+        let (mut owners, mut detector) = (FileOwners::new(7), AttackDetector::new());
+        requests.map(|request| {
+            let words: Vec<_> = request.split(' ').collect();
+            let (method, target) = (words[0].as_bytes(), words[1].as_bytes());
+            let request = HttpRequest { method, target, host: b"shop", user_agent: agent.as_bytes() };
+            let answered =
+                AnsweredRequest { source: [203, 0, 113, 7].into(), user, status: words[2].parse().unwrap() };
+            owners.inspect(&mut detector, &request, answered).has(Attack::Scan)
+        })
+    }
+
+    #[test]
+    fn the_owner_of_files_is_no_scanner() {
+        let synced =
+            ["PROPFIND / 207", "PROPFIND /.env 404", "HEAD /a/.npmrc 404", "PUT /.env 201", "GET /.env 200"];
+        assert_eq!(scans(Some(1), "rclone", synced), [false; 5]);
+        let uploaded =
+            ["PUT /dav/.env 401", "PUT /dav/.env 200", "HEAD /dav/a/.env 404", "GET /dav/.env 200"];
+        assert_eq!(scans(Some(1), "curl", uploaded), [false; 4]);
+        let browsed = [
+            "GET /ann/shop/src/main/.env 200",
+            "GET /shop/.git/objects/ab/cdef 404",
+            "GET /shop.git/HEAD 404",
+            "GET /wp-admin/js/common.js.map 404",
+            "GET /.well-known/appspecific/com.chrome.devtools.json 404",
+        ];
+        assert_eq!(scans(None, "browser", browsed), [false; 5]);
+    }
+
+    #[test]
+    fn a_made_up_user_hides_no_scan() {
+        let requests = [
+            "GET /.env 200",
+            "GET /api/.env 200",
+            "GET /.git/config 401",
+            "HEAD /a/b/.env 404",
+            "PROPFIND /a/.env 404",
+            "GET /a/b/.c/../../../.env 200",
+            "GET /vendor/phpunit/phpunit/src/Util/PHP/eval-stdin.php 200",
+        ];
+        assert_eq!(scans(Some(1), "curl", requests), [true; 7]);
+        assert_eq!(scans(Some(1), "curl", ["PUT /.env 200", "GET /.env 200"]), [false, true]);
+        assert_eq!(scans(Some(1), "nikto", ["PUT /a/b/.env 201"]), [true]);
+    }
+}

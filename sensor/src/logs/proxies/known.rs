@@ -1,0 +1,143 @@
+//! What capture threads and the log engine both know about proxies: the listed ones, and those that behave like one.
+
+use crate::logs::{Log, registry::HiddenClients};
+use netguard_core::{
+    net::{Prefix, address_to_number, canonical, parse_address},
+    time::Timestamp,
+};
+use netguard_detect::web::{Crowds, NamedClient};
+use std::{
+    net::IpAddr,
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+/// How long it is remembered that a listed proxy connected.
+const CONNECTED_FOR: Duration = Duration::from_secs(86_400);
+
+/// The proxies in front of this host's websites.
+#[derive(Debug)]
+pub struct KnownProxies {
+    /// The first and last address of each listed range as numbers, sorted and without overlaps.
+    listed: OnceLock<Vec<(u128, u128)>>,
+    /// The second in which a listed proxy last connected.
+    listed_connected_at: AtomicU64,
+    crowds: Mutex<Crowds>,
+    /// Stands for unencrypted requests among the states of the logs.
+    packets: OnceLock<Arc<Log>>,
+    has_access_log: AtomicBool,
+}
+
+impl KnownProxies {
+    #[must_use]
+    pub fn new(seed: u64) -> Self {
+        Self {
+            listed: OnceLock::new(),
+            listed_connected_at: AtomicU64::new(0),
+            crowds: Mutex::new(Crowds::new(seed)),
+            packets: OnceLock::new(),
+            has_access_log: AtomicBool::new(false),
+        }
+    }
+
+    /// Sets the proxies that the operator listed. Only the first call has an effect.
+    pub fn set_listed(&self, prefixes: &[Prefix]) {
+        let range =
+            |prefix: &Prefix| (address_to_number(prefix.address()), address_to_number(prefix.last_address()));
+        let mut ranges: Vec<_> = prefixes.iter().map(range).collect();
+        ranges.sort_unstable();
+        ranges.dedup_by(|next, kept| {
+            let overlaps = next.0 <= kept.1;
+            if overlaps {
+                kept.1 = kept.1.max(next.1);
+            }
+            overlaps
+        });
+        self.listed.get_or_init(|| ranges);
+    }
+
+    #[must_use]
+    pub fn is_listed(&self, address: IpAddr) -> bool {
+        let (Some(ranges), number) = (self.listed.get(), address_to_number(address)) else { return false };
+        let place = ranges.partition_point(|(_, last)| *last < number);
+        ranges.get(place).is_some_and(|(first, _)| *first <= number)
+    }
+
+    /// Returns the client that a listed proxy names. Each proxy appends the other end of its connection to the
+    /// header, so the client is the last address in it that is no listed proxy.
+    #[must_use]
+    pub fn client_in(&self, header: &[u8]) -> Option<IpAddr> {
+        let mut named = header.rsplit(|byte| *byte == b',').map_while(|named| {
+            let named = std::str::from_utf8(named.trim_ascii()).ok()?;
+            parse_address(named).ok().map(canonical)
+        });
+        named.find(|address| !self.is_listed(*address))
+    }
+
+    /// Records that a source is connected.
+    pub fn on_connection(&self, source: IpAddr, at: Timestamp) {
+        if self.is_listed(source) {
+            self.listed_connected_at.fetch_max(at.as_secs(), Ordering::Relaxed);
+        }
+    }
+
+    /// Whether a listed proxy connected within a day.
+    #[must_use]
+    pub fn has_listed_connected(&self, now: Timestamp) -> bool {
+        now.since(Timestamp::from_secs(self.listed_connected_at.load(Ordering::Relaxed))) < CONNECTED_FOR
+    }
+
+    /// See [`Crowds::add_ordinary`].
+    pub fn add_ordinary(&self, source: IpAddr, client: NamedClient, agent: &[u8], at: Timestamp) -> bool {
+        self.crowds().add_ordinary(source, client, agent, at)
+    }
+
+    /// See [`Crowds::spares`].
+    pub fn spares(&self, source: IpAddr, client: NamedClient, is_attack: bool, at: Timestamp) -> bool {
+        self.crowds().spares(source, client, is_attack, at)
+    }
+
+    /// Sets the log under which proxies are reported that only packets show.
+    pub fn report_packets_as(&self, log: Arc<Log>) {
+        self.packets.get_or_init(|| log);
+    }
+
+    /// Records that an access log is read. Proxies are reported with that log from now on.
+    pub fn set_access_log(&self) {
+        if !self.has_access_log.swap(true, Ordering::Relaxed)
+            && let Some(log) = self.packets.get()
+        {
+            log.set_gone();
+        }
+    }
+
+    /// Reports a proxy that packets show, unless an access log shows the requests too.
+    pub fn report_in_packets(&self, proxy: IpAddr) {
+        if let Some(log) = self.packets.get().filter(|_| !self.has_access_log.load(Ordering::Relaxed)) {
+            log.set_open();
+            log.set_proxy(HiddenClients::Behind(proxy));
+        }
+    }
+
+    fn crowds(&self) -> MutexGuard<'_, Crowds> {
+        self.crowds.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_is_listed_in_any_of_the_ranges() {
+        let proxies = KnownProxies::new(7);
+        let listed = ["198.51.100.8/29", "2001:db8::/32", "198.51.100.0/24", "192.0.2.10"];
+        proxies.set_listed(&listed.map(|prefix| prefix.parse::<Prefix>().unwrap()));
+        let addresses = ["198.51.100.255", "::ffff:192.0.2.10", "2001:db8::7", "192.0.2.11", "198.51.101.0"];
+        let found = addresses.map(|address| proxies.is_listed(address.parse().unwrap()));
+        assert_eq!(found, [true, true, true, false, false]);
+    }
+}
