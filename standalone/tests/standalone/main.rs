@@ -2,3 +2,4 @@
 
 mod one_host;
 mod trace;
+mod website;

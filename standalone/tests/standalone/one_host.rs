@@ -28,19 +28,24 @@ const RESTORE_SCREEN: &str = "\u{1b}[?1049l";
 const OPEN: [u16; 3] = [22, 80, 443];
 
 /// Starts `netguard run` on a host of the world.
-fn netguard(world: &World, host: &Namespace, name: &str, more: &[&str]) -> anyhow::Result<Process> {
+pub(crate) fn netguard(
+    world: &World,
+    host: &Namespace,
+    name: &str,
+    more: &[&str],
+) -> anyhow::Result<Process> {
     let data_dir = data_dir(world);
     let mut args = vec!["run", "--interface", INTERFACE, "--data-dir", data_dir.to_str().unwrap_or_default()];
     args.extend(more);
     Process::start(host, world.scratch(), name, env!("CARGO_BIN_EXE_netguard"), &args)
 }
 
-fn data_dir(world: &World) -> PathBuf {
+pub(crate) fn data_dir(world: &World) -> PathBuf {
     world.scratch().join("standalone")
 }
 
 /// Waits until `found` returns a value. The error contains the output of the process.
-async fn eventually<T>(
+pub(crate) async fn eventually<T>(
     what: &str,
     process: &Process,
     mut found: impl FnMut() -> Option<T>,
@@ -55,7 +60,7 @@ async fn eventually<T>(
     }
 }
 
-async fn wait_for_output(process: &Process, text: &str) -> anyhow::Result<()> {
+pub(crate) async fn wait_for_output(process: &Process, text: &str) -> anyhow::Result<()> {
     eventually(text, process, || process.output().contains(text).then_some(())).await
 }
 
@@ -235,7 +240,7 @@ async fn live_on_a_terminal(
 }
 
 /// Returns the output of `netguard-admin` on that host.
-fn run_admin(world: &World, host: &Namespace, args: &[&str]) -> anyhow::Result<String> {
+pub(crate) fn run_admin(world: &World, host: &Namespace, args: &[&str]) -> anyhow::Result<String> {
     let identity = data_dir(world).join("admin");
     let mut all = vec!["netguard-admin", "--server", "127.0.0.1:7443", "--identity"];
     all.push(identity.to_str().unwrap_or_default());
