@@ -135,7 +135,7 @@ pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<
             ResponderConfig {
                 coordinators: vec![address.clone()],
                 backend: options.backend,
-                accept_bypass: options.accept_bypass,
+                accept_bypass: options.accept_bypass.clone(),
                 data_dir: responder_dir,
                 metrics: options.responder_metrics,
                 beside_coordinator: true,

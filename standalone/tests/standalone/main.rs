@@ -4,3 +4,4 @@ mod conditions;
 mod one_host;
 mod trace;
 mod unprotected;
+mod website;
