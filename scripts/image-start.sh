@@ -44,6 +44,9 @@ ready() {
     done
     echo "$name is ready after $((($(date +%s%N) - started) / 1000000)) ms (target: $limit ms on an idle machine)"
 }
+# The programs look for the certificate authorities at this path.
+(cd "$root" && setpriv --reuid 65532 --regid 65532 --clear-groups grep -q 'BEGIN CERTIFICATE' etc/ssl/certs/ca-certificates.crt) ||
+    { echo "the user of the image cannot read the public certificate authorities" >&2; exit 1; }
 state=/var/lib/netguard
 as 65532 none netguard-coordinator init --cluster image --data-dir $state/coordinator --admin-dir $state/admin \
     --advertise-agents 127.0.0.1:7443 --advertise-peers 127.0.0.1:7444 >/dev/null

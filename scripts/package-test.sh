@@ -10,7 +10,7 @@ profile=${1:-debug}
 out=$PWD/target/package
 base=${DEBIAN_ROOT:-$out/debian}
 shared=$out/shared
-packages=systemd,systemd-sysv,libpam-systemd,dbus,nftables,iproute2,procps,sudo,openssh-server,nginx,apache2,rsyslog,curl,openssl
+packages=systemd,systemd-sysv,libpam-systemd,dbus,nftables,iproute2,procps,sudo,openssh-server,nginx,apache2,rsyslog,curl,openssl,ca-certificates
 for tool in debootstrap systemd-nspawn ip; do
     command -v "$tool" >/dev/null || { echo "scripts/package-test.sh: $tool is missing" >&2; exit 1; }
 done
