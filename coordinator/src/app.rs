@@ -246,8 +246,16 @@ impl Running {
     /// Errors: there is no leader, or the registry refuses the agent.
     pub fn local_identity<'a>(&'a self, role: Role, id: &'a str) -> BoxFuture<'a, anyhow::Result<Identity>> {
         Box::pin(async move {
-            local_agents::issue_identity(&self.consensus, &self.ring, &self.node, role, id).await
+            let id = crate::single_host::resolve(&self.consensus.ledger(), id.to_owned());
+            local_agents::issue_identity(&self.consensus, &self.ring, &self.node, role, &id).await
         })
+    }
+
+    /// Gives a single host a name, for which [`crate::single_host::LOCAL`] then stands. Returns the name that it has.
+    ///
+    /// Errors: there is no leader, or the registry refuses the agents.
+    pub fn name_single_host<'a>(&'a self, name: &'a str) -> BoxFuture<'a, anyhow::Result<String>> {
+        Box::pin(crate::single_host::rename(&self.consensus, &self.ring, &self.node, name))
     }
 }
 

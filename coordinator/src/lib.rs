@@ -27,6 +27,7 @@ pub mod enforcement;
 pub mod events;
 pub mod evidence;
 pub mod history;
+mod installation;
 mod local_agents;
 mod log_budget;
 pub mod never_block;
@@ -36,6 +37,7 @@ mod service;
 pub mod sign_in;
 #[cfg(feature = "simulation")]
 pub mod simulation;
+pub mod single_host;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod token_bucket;

@@ -57,7 +57,7 @@ pub(crate) async fn issue_identity(
     Ok(identity)
 }
 
-async fn commit(consensus: &Consensus, node: &Node, command: Command) -> anyhow::Result<Applied> {
+pub(crate) async fn commit(consensus: &Consensus, node: &Node, command: Command) -> anyhow::Result<Applied> {
     let actor = Actor::Identity(SpiffeId {
         cluster: node.cluster.clone(),
         role: Role::Coordinator,

@@ -1,5 +1,8 @@
 # The settings of NetGuard on a single host (netguard.service). `netguard run --test` checks this file.
 
+# The name of this host in lists, events and alerts, if it is not that of the machine.
+#host_name: web-1
+
 # Names and patterns of interfaces. "!veth-mgmt" excludes an interface.
 interfaces: ["e*"]
 

@@ -37,12 +37,13 @@ pub(crate) const DATA_DIR: &str = "/var/lib/netguard/standalone";
 pub(crate) const DEFAULT_AGENTS: &str = "127.0.0.1:7443";
 /// Name of the cluster, which has only this host.
 const CLUSTER: &str = "standalone";
-/// The id of this host's sensor and responder.
-const AGENT_ID: &str = "local";
+/// Stands for the name of this host, which is the id of its agents.
+const AGENT_ID: &str = netguard_coordinator::single_host::LOCAL;
 
 /// The settings that the operator chose.
 #[derive(Debug, Clone)]
 pub struct Options {
+    pub host_name: String,
     pub interfaces: Vec<String>,
     pub enforce: bool,
     pub backend: BackendKind,
@@ -80,7 +81,7 @@ pub struct Running {
 /// order, so that each finds the roles that it needs.
 ///
 /// Errors: a description of what the operator has to check. Roles that were already started stop with `drain`.
-pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
+pub fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
     Box::pin(async move {
         let admin_dir = options.data_dir.join("admin");
         let coordinator_dir = options.data_dir.join("coordinator");
@@ -105,6 +106,7 @@ pub fn run(options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<
             reason = coordinator.consensus.wait_for_failure() => return Err(store_failed(&reason)),
         }
         let mode = mode::set(&coordinator, options.enforce).await?;
+        crate::host_name::adopt(&coordinator, &options.host_name, &mut options.alerts).await?;
         let address = coordinator.agents.to_string();
 
         let responder_dir = options.data_dir.join("responder");

@@ -186,6 +186,7 @@ impl Run {
             sample: file.telemetry.sample,
         };
         let options = Options {
+            host_name: crate::host_name::choose(file.host_name)?,
             interfaces,
             enforce: self.enforce || file.enforce,
             backend: self.backend.or(file.backend).unwrap_or(BackendKind::Nftables),
@@ -212,6 +213,7 @@ impl Run {
 /// Checks whether the roles would run. There are no identities to check, since this process creates them itself.
 async fn self_test(options: &Options) -> SelfTestReport {
     let mut report = SelfTestReport::default();
+    crate::host_name::check(&options.host_name, &options.alerts, &mut report);
     let sensor = SensorConfig { interfaces: options.interfaces.clone(), ..SensorConfig::default() };
     let selection = InterfaceSelection::new(&options.interfaces).map(|_| options.interfaces.join(", "));
     report.add("interfaces", selection.map_err(Into::into));

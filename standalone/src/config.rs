@@ -21,6 +21,8 @@ pub const DEFAULT_FILE: &str = "/etc/netguard/standalone.yaml";
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct StandaloneConfig {
+    /// The name of this host in lists, events and alerts. The default is that of the machine, without its domain.
+    pub host_name: Option<String>,
     /// Interfaces to watch: names, patterns such as `veth*`, and exceptions such as `!veth-mgmt`.
     pub interfaces: Vec<String>,
     /// Whether automatic decisions are enforced. Otherwise they are only shown until an admin sets the mode of the policy.

@@ -8,6 +8,7 @@ pub mod app;
 pub mod cli;
 pub mod config;
 mod event_lines;
+mod host_name;
 mod mode;
 mod owner;
 pub mod pages;

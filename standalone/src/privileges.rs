@@ -66,6 +66,7 @@ mod tests {
             StandaloneConfig::default();
         let address = |port: u16| SocketAddr::from(([127, 0, 0, 1], port));
         let options = Options {
+            host_name: "web-1".to_owned(),
             interfaces: vec!["lo".to_owned()],
             enforce: false,
             backend: BackendKind::Memory,

@@ -6,6 +6,7 @@
 use crate::{
     api::refusal::{propose_status, status_of},
     caller::Caller,
+    installation, single_host,
 };
 use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
@@ -173,7 +174,7 @@ impl AlertWatch {
                 let updates = updates(self.known.as_ref(), &current, now());
                 let pause = began.elapsed() * PAUSE_FACTOR;
                 for update in updates {
-                    let update = v1::AlertUpdate { cluster: self.cluster.clone(), ..update };
+                    let update = self.with_names(update);
                     if sender.send(Ok(update)).await.is_err() {
                         return;
                     }
@@ -202,6 +203,17 @@ impl AlertWatch {
         let recorded = self.consensus.propose(id, actor, TraceParent::default(), command);
         if !matches!(timeout(ROUTES_TIMEOUT, recorded).await, Ok(Ok(_))) {
             tracing::debug!(relay = self.caller.id, "the channels of the relay cannot be recorded yet");
+        }
+    }
+
+    /// Adds the names by which people and programs recognise this cluster.
+    fn with_names(&self, update: v1::AlertUpdate) -> v1::AlertUpdate {
+        let ledger = self.consensus.ledger();
+        v1::AlertUpdate {
+            cluster: self.cluster.clone(),
+            installation: installation::id(&ledger),
+            single_host: single_host::name(&ledger).unwrap_or_default().to_owned(),
+            ..update
         }
     }
 

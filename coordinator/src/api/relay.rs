@@ -10,7 +10,12 @@ use crate::{
     },
 };
 use netguard_cluster::wall_clock::now;
-use netguard_core::{escape::beginning, time::Timestamp};
+use netguard_core::{
+    decision::{Decision, DecisionId},
+    escape::beginning,
+    event::{DecisionEvent, Event, EventContext, EventRecord},
+    time::Timestamp,
+};
 use netguard_ledger::{OutputActivity, OutputProgress, OutputState, RefusedEvent, RelayAction, RelayRequest};
 use netguard_proto::{
     convert::{ConvertError, request_id},
@@ -59,10 +64,11 @@ impl relay_service_server::RelayService for RelayApi {
         };
         let mut reading = self.service.read_events(start)?;
         let (sender, batches) = mpsc::channel(MAX_QUEUED);
+        let service = self.service.clone();
         tokio::spawn(async move {
             tokio::select! {
                 () = sender.closed() => {}
-                () = send_batches(&mut reading.events, &sender) => {}
+                () = send_batches(&service, &mut reading.events, &sender) => {}
             }
         });
         Ok(Response::new(Box::pin(ReceiverStream::new(batches))))
@@ -74,7 +80,8 @@ impl relay_service_server::RelayService for RelayApi {
     ) -> Result<Response<v1::RelayInstructions>, Status> {
         let caller = Caller::of(&request)?;
         let report = read_report(request.into_inner())?;
-        Ok(Response::new(self.service.report(&caller, report).await?.into()))
+        let instructions = v1::RelayInstructions::from(self.service.report(&caller, report).await?);
+        Ok(Response::new(v1::RelayInstructions { installation: self.service.installation(), ..instructions }))
     }
 
     async fn find_events(
@@ -83,12 +90,42 @@ impl relay_service_server::RelayService for RelayApi {
     ) -> Result<Response<v1::FindEventsResponse>, Status> {
         let found = self.service.find_events(&request.get_ref().ids).await?;
         let events = found.iter().map(|event| event.to_wire(String::new())).collect();
-        Ok(Response::new(v1::FindEventsResponse { events }))
+        Ok(Response::new(v1::FindEventsResponse { events, installation: self.service.installation() }))
+    }
+
+    async fn read_decisions(
+        &self,
+        request: Request<v1::ReadDecisionsRequest>,
+    ) -> Result<Response<v1::ReadDecisionsResponse>, Status> {
+        let after = Some(request.into_inner().after).filter(|after| !after.is_empty());
+        let after = after.map(|after| after.parse::<DecisionId>()).transpose();
+        let after = after.map_err(|_| Status::invalid_argument("`after` is not the id of a decision"))?;
+        let decisions = self.service.decisions_in_force(after).await?;
+        Ok(Response::new(v1::ReadDecisionsResponse {
+            events: decisions.iter().map(decision_event).collect(),
+            next: decisions.last().map(|last| last.id.to_string()).unwrap_or_default(),
+        }))
+    }
+}
+
+/// Describes a decision in force as the event with which it could have begun.
+fn decision_event(decision: &Decision) -> v1::Event {
+    let event = Event::Decision(DecisionEvent { decision: decision.into(), extended: None });
+    let record = EventRecord::new(decision.created_at, EventContext::default(), event);
+    v1::Event {
+        cursor: String::new(),
+        json: record.to_json(),
+        severity: v1::Severity::from(record.severity()).into(),
+        id: format!("decision.{}", decision.id),
     }
 }
 
 /// Sends events in messages of limited size, until there are no more or the client has gone.
-async fn send_batches(events: &mut EventStream, sender: &mpsc::Sender<Result<v1::EventBatch, Status>>) {
+async fn send_batches(
+    service: &Service,
+    events: &mut EventStream,
+    sender: &mpsc::Sender<Result<v1::EventBatch, Status>>,
+) {
     loop {
         let received = events.next_many(MAX_EVENTS).await;
         if received.is_empty() {
@@ -98,7 +135,7 @@ async fn send_batches(events: &mut EventStream, sender: &mpsc::Sender<Result<v1:
         while !rest.is_empty() {
             let (batch, later) = rest.split_at(fitting(rest));
             rest = later;
-            if sender.send(Ok(to_batch(batch))).await.is_err() {
+            if sender.send(Ok(to_batch(batch, service.installation()))).await.is_err() {
                 return;
             }
         }
@@ -115,8 +152,9 @@ fn fitting(events: &[WatchedEvent]) -> usize {
     fits.count().max(1)
 }
 
-fn to_batch(events: &[WatchedEvent]) -> v1::EventBatch {
+fn to_batch(events: &[WatchedEvent], installation: String) -> v1::EventBatch {
     v1::EventBatch {
+        installation,
         events: events.iter().map(|watched| watched.event.to_wire(String::new())).collect(),
         cursor: events.last().map(|last| last.cursor.to_string()).unwrap_or_default(),
     }
@@ -193,6 +231,7 @@ impl From<Instructions> for v1::RelayInstructions {
         Self {
             sends,
             holder,
+            installation: String::new(),
             lease_ms: u64::try_from(left.as_millis()).unwrap_or(u64::MAX),
             requests: requests
                 .iter()

@@ -192,8 +192,12 @@ impl Relay {
             if !(self.is_emitter)() {
                 return;
             }
-            if event.is_selected(&self.types) && !self.send_or_wait(&log_record(&event)).await {
-                return;
+            if event.is_selected(&self.types) {
+                let installation = self.store.as_ref().map(StoredPosition::installation);
+                let record = log_record(&event).of_installation(installation.as_deref());
+                if !self.send_or_wait(&record).await {
+                    return;
+                }
             }
             self.position = cursor;
         }

@@ -5,7 +5,7 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use crate::enforcement::agents::ClusterAgents;
+use crate::{enforcement::agents::ClusterAgents, single_host};
 use netguard_cluster::wall_clock;
 use netguard_core::{identity::Role, net::Prefix, time::Timestamp};
 use netguard_ledger::{self as ledger, Command, Ledger, Outcome, ReportedNetworks};
@@ -38,6 +38,7 @@ impl Service {
         id: String,
         reason: String,
     ) -> Result<Written, ServiceError> {
+        let id = if role.is_admin() { id } else { single_host::resolve(&self.ledger(), id) };
         let own = &by.caller.spiffe;
         if (own.role, &own.id) == (role, &id) {
             return Err(ServiceError::precondition(
@@ -82,7 +83,7 @@ fn with_live_state(
     roles: &[Role],
     now: Timestamp,
 ) -> Vec<AgentStatus> {
-    let rows = ledger.agents().filter(|row| roles.contains(&row.role));
+    let rows = ledger.agents().filter(|row| roles.contains(&row.role) && !single_host::has_former_name(row));
     rows.map(|row| {
         let known = live.agents.remove(&(row.role.name().to_owned(), row.id.clone())).unwrap_or_default();
         let row = from_registry(row, now);

@@ -7,6 +7,7 @@ use super::{
     text::{format_duration, format_time},
     writer::{ChangeContext, Written},
 };
+use crate::single_host;
 use netguard_cluster::wall_clock;
 use netguard_core::{
     alert::{Alert, AlertId, AlertSent, Concern, Silence, SilenceId, SilenceMatch, Verdict, is_known_kind},
@@ -94,6 +95,8 @@ impl Service {
         reason: String,
     ) -> Result<Written, ServiceError> {
         let reason = convert::text("reason", reason)?;
+        let host = matches.host.map(|host| single_host::resolve(&self.ledger(), host));
+        let matches = SilenceMatch { host, ..matches };
         let (selected, warnings) = (matches.to_string(), unknown_names(&self.ledger(), &matches));
         let command = Command::Alert(AlertCommand::Silence { matches, for_seconds, reason });
         let until = wall_clock::now().saturating_add(Duration::from_secs(for_seconds));
@@ -134,24 +137,37 @@ impl Service {
         by: ChangeContext,
         name: String,
     ) -> Result<Written, ServiceError> {
-        self.request_of_relay(by, name, RelayAction::TestChannel).await
+        let mut written = self.request_of_relay(by, name.clone(), RelayAction::TestChannel).await?;
+        let ledger = self.ledger();
+        let routes = ledger.alert_routes().iter().filter(|route| route.channel == name);
+        for host in routes.flat_map(|route| &route.hosts) {
+            if !has_host(&ledger, &single_host::resolve(&ledger, host.clone())) {
+                let warning =
+                    format!("; warning: no enrolled host or group has the name `{host}` in its `hosts`");
+                written.outcome.push_str(&warning);
+            }
+        }
+        Ok(written)
     }
+}
+
+/// Returns whether a host or a group of hosts has this name.
+fn has_host(ledger: &Ledger, name: &str) -> bool {
+    let mut agents = ledger.agents().filter(|agent| !single_host::has_former_name(agent));
+    name == "coordinator"
+        || name.starts_with("coordinator-")
+        || agents.any(|agent| Concern::Host(agent.id.clone()).is_within(name))
 }
 
 /// Returns a warning for each name in a silence that is probably misspelt. They are no errors, since a host may be
 /// silenced before it is enrolled, and newer agents may report other kinds.
 fn unknown_names(ledger: &Ledger, matches: &SilenceMatch) -> String {
     let has_kind = |kind: &str| is_known_kind(kind) || ledger.alerts().iter().any(|alert| alert.kind == kind);
-    let has_host = |name: &str| {
-        name == "coordinator"
-            || name.starts_with("coordinator-")
-            || ledger.agents().any(|agent| Concern::Host(agent.id.clone()).is_within(name))
-    };
     let mut warnings = String::new();
     if matches.kind.as_deref().is_some_and(|kind| !has_kind(kind)) {
         warnings.push_str("; warning: no alert has this kind, check its spelling");
     }
-    if matches.host.as_deref().is_some_and(|name| !has_host(name)) {
+    if matches.host.as_deref().is_some_and(|name| !has_host(ledger, name)) {
         warnings.push_str("; warning: no enrolled host or group has this name");
     }
     warnings

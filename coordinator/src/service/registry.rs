@@ -65,6 +65,7 @@ impl Service {
         sensor: String,
         networks: BTreeSet<Prefix>,
     ) -> Result<Written, ServiceError> {
+        let sensor = crate::single_host::resolve(&self.ledger(), sensor);
         let sensor_name = sensor.clone();
         self.writer("sensor.accept", by)
             .commit_and_describe(Command::NetworksAccept { sensor, networks }, |outcome| match outcome {

@@ -8,9 +8,15 @@ use crate::{
     caller::Caller,
     events::{EventStream, StreamStart},
     history::EmittedEvent,
+    installation,
 };
 use netguard_cluster::wall_clock::now;
-use netguard_core::{event::EventId, time::Timestamp, trace::TraceParent};
+use netguard_core::{
+    decision::{Decision, DecisionId},
+    event::EventId,
+    time::Timestamp,
+    trace::TraceParent,
+};
 use netguard_ledger::{
     Actor, COORDINATOR_OUTPUTS, Command, Outcome, OutputProgress, OutputState, RELAY_LEASE, RelayCommand,
     RelayRequest, RequestId,
@@ -22,6 +28,8 @@ use tokio::sync::OwnedSemaphorePermit;
 const RENEW_BELOW: Duration = Duration::from_secs(10);
 /// The most events that are looked up at once.
 const MAX_FOUND: usize = 100;
+/// The most decisions in a page. The event of one has a few kilobytes at most.
+const MAX_DECISIONS: usize = 250;
 
 /// The report of a relay.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -137,6 +145,24 @@ impl Service {
         let permit = self.component_permit()?;
         let events = self.shared.pipeline.events().stream(start, false);
         Ok(UnfilteredEvents { events, _permit: permit })
+    }
+
+    /// Returns the id that distinguishes this cluster from all others.
+    pub(crate) fn installation(&self) -> String {
+        installation::id(&self.ledger())
+    }
+
+    /// Returns the next page of the decisions that are enforced. It is empty after the last one.
+    ///
+    /// Errors: no majority was reached. An outdated page could bring back a block whose end the relay has sent already.
+    pub(crate) async fn decisions_in_force(
+        &self,
+        after: Option<DecisionId>,
+    ) -> Result<Vec<Decision>, ServiceError> {
+        self.shared.consensus.ensure_linearizable().await?;
+        let ledger = self.ledger();
+        let enforced = ledger.decisions_after(after).filter(|decision| !decision.is_simulated());
+        Ok(enforced.take(MAX_DECISIONS).cloned().collect())
     }
 
     /// Returns the events with these ids, as far as the history has them.

@@ -3,8 +3,8 @@
 use crate::cluster::{Cluster, TIMEOUT};
 use netguard_proto::v1::{
     BlockRequest, ChangeOutputRequest, Event, FindEventsRequest, ListOutputsRequest,
-    ListRefusedEventsRequest, OutputActivity, OutputReport, ReadEventsRequest, RefusedEvent, RelayAnswer,
-    RelayInstructions, RelayReport, output_activity::State, relay_request::Action,
+    ListRefusedEventsRequest, OutputActivity, OutputReport, ReadDecisionsRequest, ReadEventsRequest,
+    RefusedEvent, RelayAnswer, RelayInstructions, RelayReport, output_activity::State, relay_request::Action,
     relay_service_client::RelayServiceClient,
 };
 use tokio::time::timeout;
@@ -149,4 +149,20 @@ async fn admins_see_outputs_and_the_relay_answers_their_requests() {
     assert!(answered.requests.is_empty(), "{answered:?}");
     let tested = timeout(TIMEOUT, testing).await.unwrap().unwrap().unwrap().into_inner();
     assert_eq!(tested.outcome, "the target has it");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_relay_learns_the_installation_and_the_decisions_in_force() {
+    let cluster = Cluster::start().await;
+    let mut relay = relay(&cluster, "relay-1").await;
+    assert_eq!(report(&mut relay, RelayReport::default()).await.installation.len(), 16);
+    block(&cluster, "203.0.113.7").await;
+    let page = relay.read_decisions(ReadDecisionsRequest::default()).await.unwrap().into_inner();
+    let [event]: [Event; 1] = page.events.try_into().unwrap();
+    assert!(
+        event.json.contains("\"target\":\"203.0.113.7\"") && event.json.contains("expires_at"),
+        "{event:?}"
+    );
+    let last = relay.read_decisions(ReadDecisionsRequest { after: page.next }).await.unwrap().into_inner();
+    assert!(last.events.is_empty() && last.next.is_empty(), "{last:?}");
 }

@@ -159,6 +159,45 @@ fn make_run_finds_the_interface_prints_a_link_and_shows_a_scan() -> anyhow::Resu
 }
 
 #[test]
+fn a_host_that_was_local_takes_its_name_with_its_silences_and_stays_one_host() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(in_world(async |world| {
+        let (host, settings) = (&world.hosts[0], world.scratch().join("standalone.yaml"));
+        let admin = |args: &[&str]| run_admin(world, host, args);
+        let start = async |name: &str| {
+            fs::write(&settings, format!("host_name: {name}\nbackend: memory\n"))?;
+            let running = netguard(world, host, name, &["--config", settings.to_str().unwrap()])?;
+            wait_for_output(&running, "only shows its decisions").await?;
+            anyhow::Ok(running)
+        };
+        let silence = |kind: &str| {
+            admin(&[
+                "alerts", "silence", "--host", "local", "--kind", kind, "--for", "1h", "--reason", "test",
+            ])
+        };
+
+        let mut before = start("local").await?;
+        silence("port_scan")?;
+        before.stop();
+
+        let after = start("web-1").await?;
+        let silenced = silence("agent_gone")?;
+        assert!(silenced.contains("host web-1") && !silenced.contains("warning"), "{silenced}");
+        let silences = admin(&["alerts", "silences"])?;
+        assert_eq!(silences.matches("web-1").count(), 2, "{silences}");
+        for role in ["sensors", "responders"] {
+            let listed = admin(&[role, "-o", "json"])?;
+            assert!(listed.contains("\"web-1\"") && !listed.contains("\"local\""), "{listed}");
+            assert!(!listed.contains("networks.unconfirmed"), "{listed}\n{}", after.output());
+        }
+        Ok(())
+    }))
+}
+
+#[test]
 fn the_other_programs_run_through_netguard() {
     for name in ["admin", "console", "coordinator", "relay", "responder", "sensor"] {
         let output = Command::new(env!("CARGO_BIN_EXE_netguard")).args([name, "--help"]).output().unwrap();

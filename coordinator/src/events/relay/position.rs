@@ -25,6 +25,11 @@ impl StoredPosition {
         Self { consensus, output, stored: None }
     }
 
+    /// Returns the id of the installation whose ledger has the position.
+    pub(super) fn installation(&self) -> String {
+        crate::installation::id(&self.consensus.ledger())
+    }
+
     /// Returns the last position that any coordinator stored, or `None` if there is none yet. Waits for a majority.
     pub(super) async fn load(&mut self) -> Option<Cursor> {
         let mut pause = Backoff::between(Duration::from_millis(50), MAX_RETRY_PAUSE);

@@ -45,6 +45,13 @@ impl LogRecord {
         let message = escape::one_line(&format!("{event_type}: {}", event.describe())).into_owned();
         Self { severity: event.severity(), event_type, at, message, fields }
     }
+
+    /// Adds the id of the installation, within which the id of the event is unique.
+    #[must_use]
+    pub fn of_installation(mut self, installation: Option<&str>) -> Self {
+        self.fields.extend(installation.map(|id| ("installation".to_owned(), id.to_owned())));
+        self
+    }
 }
 
 /// Returns a scalar, each item of an array, or `name=value` for each entry of an object. Deeper values are left out.

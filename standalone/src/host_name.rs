@@ -1,0 +1,106 @@
+//! The name of this host in lists, events and alerts.
+
+use netguard_coordinator::{app as coordinator, single_host::LOCAL};
+use netguard_core::{alert::Concern, identity::is_name};
+use netguard_daemon::self_test::SelfTestReport;
+use netguard_relay::alert::ChannelConfig;
+use std::fs;
+
+/// Maximum length of the name of an agent.
+const MAX_LENGTH: usize = 63;
+
+/// Returns the setting `host_name`, or else the name of this machine.
+///
+/// Errors: the setting is not a valid name.
+pub(crate) fn choose(setting: Option<String>) -> anyhow::Result<String> {
+    let Some(name) = setting else {
+        return Ok(from_machine(&fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default()));
+    };
+    anyhow::ensure!(
+        is_name(&name),
+        "`host_name` takes 1 to {MAX_LENGTH} of a-z, 0-9, '.', '_', '-', starting with a letter or digit"
+    );
+    Ok(name)
+}
+
+/// Converts the name of a machine, without its domain, to that of an agent.
+fn from_machine(name: &str) -> String {
+    let name = name.trim().to_ascii_lowercase();
+    // The first part of an address would not identify the machine.
+    let first = name.split('.').next().filter(|first| !first.bytes().all(|byte| byte.is_ascii_digit()));
+    let short = first.unwrap_or(name.as_str());
+    if matches!(short, "localhost" | "(none)") {
+        return LOCAL.to_owned();
+    }
+    let is_allowed = |character: char| character.is_ascii_alphanumeric() || matches!(character, '.' | '_');
+    let characters = short.chars().skip_while(|character| !character.is_ascii_alphanumeric());
+    let characters = characters.map(|character| if is_allowed(character) { character } else { '-' });
+    let name: String = characters.take(MAX_LENGTH).collect();
+    if is_name(&name) { name } else { LOCAL.to_owned() }
+}
+
+/// Gives this host its name in the cluster, and makes the channels for `local` select that name too.
+///
+/// Errors: the registry refuses the name.
+pub(crate) async fn adopt(
+    coordinator: &coordinator::Running,
+    name: &str,
+    channels: &mut [ChannelConfig],
+) -> anyhow::Result<()> {
+    let name = coordinator.name_single_host(name).await?;
+    for channel in channels.iter_mut().filter(|channel| channel.hosts.iter().any(|host| host == LOCAL)) {
+        channel.hosts.push(name.clone());
+    }
+    Ok(())
+}
+
+/// Reports the name, and warns of each name in the `hosts` of a channel that does not select this host.
+pub(crate) fn check(name: &str, channels: &[ChannelConfig], report: &mut SelfTestReport) {
+    report.add("host name", Ok(name.to_owned()));
+    let this_host = Concern::Host(name.to_owned());
+    for channel in channels {
+        for host in channel.hosts.iter().filter(|host| *host != LOCAL && !this_host.is_within(host)) {
+            let warning = format!(
+                "no host has the name `{host}`, this one is `{name}`: correct `hosts`, or set `host_name`"
+            );
+            report.warn(&format!("channel {}", channel.name()), &warning);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::StandaloneConfig;
+    use std::path::Path;
+
+    #[test]
+    fn every_machine_gets_a_valid_name() {
+        for (machine, expected) in [
+            ("web-1\n", "web-1"),
+            ("Web-1.Example.ORG", "web-1"),
+            ("192.0.2.7", "192.0.2.7"),
+            ("-Jo's PC", "jo-s-pc"),
+            ("localhost.localdomain", "local"),
+            ("(none)", "local"),
+            ("東京", "local"),
+            ("", "local"),
+        ] {
+            assert_eq!(from_machine(machine), expected);
+        }
+        assert_eq!(from_machine(&"a".repeat(64)), "a".repeat(63));
+        assert!(choose(Some("Web 1".to_owned())).is_err());
+    }
+
+    #[test]
+    fn a_channel_for_another_host_is_a_warning() {
+        let text =
+            "alerts: [{to: webhook, url: \"https://hooks.example\", hosts: [web-1, web, local, shop-2]}]";
+        let config: StandaloneConfig = netguard_daemon::config::parse(Path::new("s.yaml"), text).unwrap();
+        let mut report = SelfTestReport::default();
+        check("web-1", &config.alerts, &mut report);
+        let text = report.text();
+        let warnings: Vec<_> = text.lines().filter(|line| line.starts_with("warn")).collect();
+        assert!(matches!(warnings[..], [only] if only.contains("`shop-2`")), "{text}");
+    }
+}
