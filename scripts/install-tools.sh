@@ -9,7 +9,7 @@ declare -A package_of=(
     [tshark]=tshark [gzip]=gzip [xz]=xz-utils [zstd]=zstd [bzip2]=bzip2 [lz4]=lz4
     [crowdsec-firewall-bouncer]=crowdsec-firewall-bouncer [crowdsec-custom-bouncer]=crowdsec-custom-bouncer
     [fail2ban-server]=fail2ban [nginx]=nginx-light [caddy]=caddy
-    [haproxy]=haproxy [curl]=curl [logrotate]=logrotate
+    [haproxy]=haproxy [curl]=curl [logrotate]=logrotate [redis-server]=redis-server
     [iodine]=iodine [dns2tcpc]=dns2tcp [slowhttptest]=slowhttptest [arpspoof]=dsniff [sqlmap]=sqlmap [wapiti]=wapiti
 )
 missing=()

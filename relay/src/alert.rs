@@ -25,7 +25,7 @@ mod unreachable;
 pub use channel::{AlertmanagerConfig, EmailConfig, PagerDutyConfig, SlackConfig, TeamsConfig};
 pub use config::{ChannelConfig, HeartbeatConfig, Target, validate};
 
-use crate::{coordinators::Coordinators, metrics::RelayMetrics};
+use crate::{coordinators::Coordinators, installation::Installation, metrics::RelayMetrics};
 use channel::Sent;
 use contact::Contact;
 use netguard_core::time::Timestamp;
@@ -48,6 +48,7 @@ pub(crate) struct Relay {
     pub(crate) cluster: String,
     /// Its name, which is usually that of its host.
     pub(crate) name: String,
+    pub(crate) installation: Installation,
     /// Whether it has the lease, so that it may send.
     pub(crate) may_send: watch::Receiver<bool>,
     pub(crate) metrics: RelayMetrics,
@@ -73,7 +74,7 @@ pub(crate) async fn run(
         () = notifier.run(received, &drain) => {}
         () = contact::follow(&coordinators, request, updates, state, contact::PATIENCE) => {}
         () = heartbeat::run(heartbeat, contact.clone()) => {}
-        () = unreachable::run(channels, (relay.cluster, relay.name), contact.clone()) => {}
+        () = unreachable::run(channels, (relay.cluster, relay.name), relay.installation, contact.clone()) => {}
     }
 }
 
@@ -85,14 +86,19 @@ pub(crate) async fn reach(config: &ChannelConfig) -> Result<(), String> {
 }
 
 /// Sends a marked message to the channel `name`, and returns the result as a sentence.
-pub(crate) async fn test(channels: Vec<ChannelConfig>, name: String) -> Result<String, String> {
+pub(crate) async fn test(
+    channels: Vec<ChannelConfig>,
+    name: String,
+    installation: String,
+    relay: String,
+) -> Result<String, String> {
     let Some(config) = channels.iter().find(|channel| channel.name() == name) else {
         return Err(format!(
             "this relay has no channel {name}: check `alerts` in its configuration, which all relays share"
         ));
     };
     let channel = config.target.channel().map_err(|error| format!("{error:#}"))?;
-    let notice = Notice::test(config.name(), now());
+    let notice = Notice::test(config.name(), now()).of_installation(&installation).on_host(&relay);
     match timeout(TEST_TIMEOUT, channel.send(&notice)).await {
         Ok(Sent::Delivered) => Ok(format!("the channel {name} has the test message")),
         Ok(Sent::Refused { why } | Sent::Failed { why, .. } | Sent::Unclear { why }) => Err(why),

@@ -1,7 +1,8 @@
 //! Assembles the relay. This is the only file that depends on all its components.
 
 use crate::{
-    alert, config::RelayConfig, coordinators::Coordinators, lease::LeaseKeeper, metrics::RelayMetrics,
+    alert, config::RelayConfig, coordinators::Coordinators, installation::Installation, lease::LeaseKeeper,
+    metrics::RelayMetrics,
 };
 use anyhow::Context as _;
 use netguard_client::{endpoints::Endpoints, enrolment::keep_renewed};
@@ -54,7 +55,9 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
             let configured = (config.outputs, config.alerts.clone());
             let metrics = relay_metrics.clone();
             let keeper = LeaseKeeper::new(coordinators.clone(), configured, relay_metrics, starting);
-            let relay = alert::Relay { cluster, name, may_send: keeper.sends(), metrics };
+            let installation = Installation::stored_in(&config.data_dir);
+            let keeper = keeper.recording(installation.clone());
+            let relay = alert::Relay { cluster, name, installation, may_send: keeper.sends(), metrics };
             // Alerts stop first, while the relay still has the lease to record what it sent.
             let first = drain.child();
             let alerts = alert::run(config.alerts, config.heartbeat, coordinators, relay, first.clone());

@@ -8,12 +8,17 @@ use netguard_core::{
 use netguard_proto::{convert, v1};
 use serde::Deserialize;
 use serde_json::Map;
-use std::{borrow::Cow, sync::OnceLock};
+use std::{
+    borrow::Cow,
+    sync::{Arc, OnceLock},
+};
 
 /// An event of the cluster. Readers recognise a repeated event by its id.
 #[derive(Debug)]
 pub struct RelayEvent {
     received: v1::Event,
+    /// Missing if the coordinator is older than NetGuard 0.3.0.
+    installation: Option<Arc<str>>,
     /// Parsed for the first format that needs it; `None` if that fails.
     record: OnceLock<Option<EventRecord>>,
 }
@@ -41,6 +46,27 @@ impl RelayEvent {
     #[must_use]
     pub fn id(&self) -> &str {
         &self.received.id
+    }
+
+    /// Returns the event as one of the installation with this id.
+    #[must_use]
+    pub fn of_installation(self, id: &Arc<str>) -> Self {
+        Self { installation: (!id.is_empty()).then(|| Arc::clone(id)), ..self }
+    }
+
+    /// Returns the id of the installation, within which [`id`](Self::id) is unique.
+    #[must_use]
+    pub fn installation(&self) -> Option<&str> {
+        self.installation.as_deref()
+    }
+
+    /// Returns both ids in one, which no event of another installation has.
+    #[must_use]
+    pub fn unique_id(&self) -> String {
+        match self.installation() {
+            Some(installation) => [installation, ".", self.id()].concat(),
+            None => self.id().to_owned(),
+        }
     }
 
     /// Returns the position in the event stream after this event. Of several events in one message, only the last
@@ -107,7 +133,7 @@ impl From<v1::Event> for RelayEvent {
                 digest.as_ref().iter().take(8).fold(0, |sum: u64, byte| (sum << 8) | u64::from(*byte));
             received.id = format!("lost.{digest:016x}");
         }
-        Self { received, record: OnceLock::new() }
+        Self { received, installation: None, record: OnceLock::new() }
     }
 }
 

@@ -4,7 +4,7 @@
 //! bounded. No secret in a request is in its result, even if the server repeats it.
 
 use crate::{
-    output::Outcome,
+    output::{Outcome, reason},
     secret::{Secret, redact},
     tls::{TlsConfig, certificate_problem},
 };
@@ -13,20 +13,26 @@ use netguard_client::{clock, cluster::parse_http_date};
 use netguard_core::escape;
 use reqwest::{
     RequestBuilder, StatusCode, Url,
-    header::{HeaderMap, LOCATION, RETRY_AFTER},
+    header::{CONTENT_TYPE, HeaderMap, LOCATION, RETRY_AFTER},
     redirect,
 };
+use serde_json::{Map, Value};
 use std::{error::Error, time::Duration};
 
 /// Maximum number of bytes read of an answer. A search engine reports on each event of a batch.
 pub(crate) const MAX_ANSWER_BYTES: usize = 8 << 20;
 /// Maximum number of characters of an answer in a reason.
 const MAX_EXCERPT: usize = 200;
+/// Number of bytes within which a web page has its first tag, as browsers assume when they look for its encoding.
+const PAGE_BEGINNING: usize = 1_024;
 /// Time limit for opening a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause before the next attempt at a server that accepts no connection. The attempt costs little, and events
 /// arrive again as soon as the server is back.
 const AWAY_PAUSE: Duration = Duration::from_secs(1);
+
+/// Pause after an answer that the protocol does not define. No single event can be its cause.
+const UNEXPECTED_PAUSE: Duration = Duration::from_secs(10);
 
 /// Sends requests over connections that it keeps open.
 #[derive(Debug, Clone)]
@@ -39,6 +45,8 @@ pub struct HttpClient {
 pub struct Answer {
     pub status: StatusCode,
     pub body: Vec<u8>,
+    /// The type of the body in lower case, without parameters. Empty if the server names none.
+    pub content_type: String,
     /// The pause that the server requests before the next request.
     retry_after: Option<Duration>,
     /// The host to which it redirects.
@@ -109,6 +117,7 @@ impl HttpClient {
             status: response.status(),
             retry_after: retry_after(headers),
             redirect_host: redirect_host(response.url(), headers),
+            content_type: content_type(headers),
             body: Vec::new(),
         };
         while let Some(chunk) = response.chunk().await.map_err(|error| outcome_of_error(&error))? {
@@ -156,6 +165,43 @@ impl Answer {
         })
     }
 
+    /// Returns the outcome for a protocol in which one answer confirms a whole request. `is_confirmed`: this is that
+    /// answer of the `target`.
+    #[must_use]
+    pub fn confirmation(&self, target: &str, is_confirmed: bool) -> Outcome {
+        self.failure()
+            .unwrap_or_else(|| if is_confirmed { Outcome::Delivered } else { self.unexpected(target) })
+    }
+
+    /// Returns the outcome for a success that is not the answer of the `target`, such as a page for signing in.
+    #[must_use]
+    pub fn unexpected(&self, target: &str) -> Outcome {
+        let body = if is_page(&self.body) { " with a web page".to_owned() } else { self.excerpt() };
+        let why = format!(
+            "the answer is not that of {target}: check the `url`. The server answered {}{body}",
+            self.status
+        );
+        Outcome::Retry { after: Some(UNEXPECTED_PAUSE), why }
+    }
+
+    /// Checks the answer to a request without a body at an address that accepts only POST.
+    ///
+    /// Errors: the answer shows another fault than the method or the missing body.
+    pub fn check_reached(&self) -> Result<(), String> {
+        match self.failure() {
+            Some(failure) if !matches!(self.status.as_u16(), 400 | 405 | 411 | 415 | 422 | 501) => {
+                Err(reason(failure))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the body, if it is a JSON object.
+    #[must_use]
+    pub fn object(&self) -> Option<Map<String, Value>> {
+        serde_json::from_slice(&self.body).ok()
+    }
+
     /// Returns the beginning of the body for a reason, in brackets, or an empty text.
     fn excerpt(&self) -> String {
         let text =
@@ -163,6 +209,18 @@ impl Answer {
         let text: String = text.trim().chars().take(MAX_EXCERPT).collect();
         if text.is_empty() { text } else { format!(" ({})", escape::one_line(&text)) }
     }
+}
+
+/// Returns whether a body is a whole HTML document. Its content type shows nothing: PHP calls every answer HTML.
+pub(crate) fn is_page(body: &[u8]) -> bool {
+    let beginning = body.get(..PAGE_BEGINNING).unwrap_or(body).to_ascii_lowercase();
+    let beginning = beginning.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&beginning).trim_ascii_start();
+    beginning.starts_with(b"<") && ["<!doctype html", "<html"].iter().any(|tag| contains(beginning, tag))
+}
+
+fn content_type(headers: &HeaderMap) -> String {
+    let value = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    value.split(';').next().unwrap_or_default().trim().to_ascii_lowercase()
 }
 
 fn contains(body: &[u8], text: &str) -> bool {
@@ -218,6 +276,7 @@ mod tests {
         Answer {
             status: StatusCode::from_u16(status).unwrap(),
             body: body.as_bytes().to_vec(),
+            content_type: String::new(),
             retry_after: Some(Duration::from_secs(7)),
             redirect_host: Some("other.example".to_owned()),
         }

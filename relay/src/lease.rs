@@ -11,6 +11,7 @@ use crate::{
     config::OutputConfig,
     coordinators::Coordinators,
     engine::Progress,
+    installation::Installation,
     metrics::RelayMetrics,
     reader::Start,
     requests::Requests,
@@ -46,6 +47,7 @@ pub(crate) struct LeaseKeeper {
     /// The channels for alerts, which admins can test.
     channels: Vec<ChannelConfig>,
     metrics: RelayMetrics,
+    installation: Installation,
     running: BTreeMap<String, RunningOutput>,
     reports: OutputReports,
     requests: Requests,
@@ -72,6 +74,7 @@ impl LeaseKeeper {
             outputs,
             channels,
             metrics,
+            installation: Installation::default(),
             running: BTreeMap::new(),
             reports: OutputReports::default(),
             sends: watch::Sender::new(false),
@@ -79,6 +82,11 @@ impl LeaseKeeper {
             unconfirmed: None,
             starting: Some(starting),
         }
+    }
+
+    /// Makes the keeper record the id of the installation there.
+    pub(crate) fn recording(self, installation: Installation) -> Self {
+        Self { installation, ..self }
     }
 
     /// Returns whether this relay has the lease, for other tasks that only one relay may perform.
@@ -150,7 +158,8 @@ impl LeaseKeeper {
 
     /// Follows the instructions of the cluster. Returns whether an output has to be reported before it can begin.
     fn follow(&mut self, instructions: RelayInstructions, requested_at: i64) -> bool {
-        let RelayInstructions { sends, holder, lease_ms, outputs, requests } = instructions;
+        let RelayInstructions { sends, holder, lease_ms, outputs, requests, installation } = instructions;
+        self.installation.set(&installation);
         if !sends {
             if *self.sends.borrow() {
                 self.stop_sending(&format!("the relay {holder} sends now"));
@@ -165,7 +174,7 @@ impl LeaseKeeper {
         }
         self.requests.forget_answered(&requests);
         for request in requests {
-            self.carry_out(request);
+            self.carry_out(request, &holder);
         }
         let known: BTreeMap<_, _> = outputs.into_iter().map(|start| (start.name.clone(), start)).collect();
         for config in self.outputs.clone() {
@@ -196,17 +205,24 @@ impl LeaseKeeper {
         };
         let name = config.name().to_owned();
         self.reports.start(&name);
-        let output = RunningOutput::start(config, self.coordinators.clone(), from, progress);
+        let output = RunningOutput::start(
+            config,
+            self.coordinators.clone(),
+            self.installation.clone(),
+            from,
+            progress,
+        );
         self.running.insert(name, output);
     }
 
-    /// Carries out a request of an admin, unless that has begun already.
-    fn carry_out(&mut self, request: RelayRequest) {
+    /// Carries out a request of an admin, unless that has begun already. `relay` is the name of this relay.
+    fn carry_out(&mut self, request: RelayRequest, relay: &str) {
         if !self.requests.begin(request.id) {
             return;
         }
         if request.action() == Action::TestChannel {
-            let test = alert::test(self.channels.clone(), request.name);
+            let test =
+                alert::test(self.channels.clone(), request.name, self.installation.get(), relay.to_owned());
             return self.requests.carry_out(request.id, test);
         }
         let config = self.outputs.iter().find(|output| output.name() == request.name).cloned();
@@ -218,7 +234,7 @@ impl LeaseKeeper {
             return self.requests.answer(request.id, Err(why));
         };
         match (request.action(), self.running.get(&request.name)) {
-            (Action::TestOutput, _) => self.requests.test(request.id, config),
+            (Action::TestOutput, _) => self.requests.test(request.id, config, self.installation.get().into()),
             (Action::Retry, Some(output)) => {
                 self.requests.retry(request.id, config, output.progress.clone(), request.refused);
             }

@@ -21,14 +21,14 @@ pub use influxdb::InfluxdbConfig;
 pub use kafka::{KafkaConfig, SaslMechanism};
 pub use otlp::OtlpConfig;
 pub use splunk::SplunkConfig;
-pub use syslog::{SyslogConfig, SyslogFormat};
+pub use syslog::{SyslogConfig, SyslogFormat, SyslogFraming};
 pub use valkey::ValkeyConfig;
 pub(crate) use webhook::Webhook;
 pub use webhook::WebhookConfig;
 
 use crate::{
     event::RelayEvent,
-    format::{Encode, Unsendable},
+    format::{Encode, Unsendable, fields::EventFields},
 };
 use bytes::Bytes;
 use std::{fmt::Write as _, sync::Arc, time::Duration};
@@ -50,6 +50,12 @@ pub trait Output: Send + Sync {
         BatchLimits::default()
     }
 
+    /// Returns whether the target is a cache of the decisions in force, which can lose them. Its sink implements
+    /// [`Sink::replace_marker`].
+    fn is_cache(&self) -> bool {
+        false
+    }
+
     /// Creates a connection. Each request that is in flight at the same time has its own.
     ///
     /// Errors: what to correct. The output pauses.
@@ -66,6 +72,13 @@ pub trait Sink: Send {
     ///
     /// Errors: the fault, and how to correct it.
     async fn check(&mut self) -> Result<(), String>;
+
+    /// Stores a value in a cache under the name of an output, and returns the one that was there.
+    ///
+    /// Errors: the cache does not answer, or refuses it.
+    async fn replace_marker(&mut self, _name: &str, _value: &str) -> Result<Option<String>, Outcome> {
+        Ok(None)
+    }
 
     /// Returns when [`flush`](Self::flush) is due, while there are events with the outcome [`Outcome::Held`].
     fn flush_at(&self) -> Option<Instant> {
@@ -238,8 +251,13 @@ impl Batch {
     #[must_use]
     pub fn id(&self) -> String {
         let mut digest = ring::digest::Context::new(&ring::digest::SHA256);
+        // After a recovery from a backup, later events can have the ids of lost ones, but not their time.
+        let first = self.events.first().filter(|first| first.installation().is_some());
+        if let Some(Ok(fields)) = first.map(|first| EventFields::of(first)) {
+            digest.update(fields.time().as_bytes());
+        }
         for event in &self.events {
-            digest.update(event.id().as_bytes());
+            digest.update(event.unique_id().as_bytes());
             digest.update(b"\n");
         }
         digest.finish().as_ref().iter().take(16).fold(String::with_capacity(32), |mut id, byte| {
@@ -249,6 +267,9 @@ impl Batch {
         })
     }
 }
+
+#[cfg(test)]
+mod other_servers;
 
 #[cfg(test)]
 mod tests {

@@ -10,7 +10,7 @@ use netguard_proto::{
     MAX_MESSAGE_BYTES,
     v1::{EventBatch, ReadEventsRequest, relay_service_client::RelayServiceClient},
 };
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 use tokio::{
     sync::mpsc::{self, error::TrySendError},
     time::{Instant, timeout},
@@ -123,9 +123,10 @@ impl Reader {
 
 /// Returns the events of a message. The last one has its cursor.
 fn to_events(batch: EventBatch) -> Vec<RelayEvent> {
-    let EventBatch { mut events, cursor } = batch;
+    let EventBatch { mut events, cursor, installation } = batch;
+    let installation: Arc<str> = installation.into();
     if let Some(last) = events.last_mut() {
         last.cursor = cursor;
     }
-    events.into_iter().map(RelayEvent::from).collect()
+    events.into_iter().map(|event| RelayEvent::from(event).of_installation(&installation)).collect()
 }

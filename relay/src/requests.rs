@@ -83,9 +83,9 @@ impl Requests {
     }
 
     /// Sends a marked event.
-    pub(crate) fn test(&mut self, id: u64, output: OutputConfig) {
+    pub(crate) fn test(&mut self, id: u64, output: OutputConfig, installation: Arc<str>) {
         self.carry_out(id, async move {
-            let tested = timeout(TEST_TIMEOUT, test(&output, id)).await;
+            let tested = timeout(TEST_TIMEOUT, test(&output, id, &installation)).await;
             tested.unwrap_or_else(|_| Err("the target did not answer in time".to_owned()))
         });
     }
@@ -115,8 +115,9 @@ fn add_answer(answers: &Mutex<Vec<RelayAnswer>>, id: u64, result: Result<String,
     answers.lock().unwrap_or_else(PoisonError::into_inner).push(answer);
 }
 
-async fn test(output: &OutputConfig, number: u64) -> Result<String, String> {
-    let event = Arc::new(RelayEvent::test(output.name(), number, clock::now().into()));
+async fn test(output: &OutputConfig, number: u64, installation: &Arc<str>) -> Result<String, String> {
+    let event =
+        Arc::new(RelayEvent::test(output.name(), number, clock::now().into()).of_installation(installation));
     let target = output.target.output();
     let mut sink = target.connect().map_err(|error| format!("{error:#}"))?;
     match deliver(sink.as_mut(), target.format().as_ref(), &event).await {
@@ -172,5 +173,10 @@ async fn find(coordinators: &Coordinators, ids: &[String]) -> Result<Vec<Arc<Rel
         client.find_events(request).await
     });
     let found = found.await?;
-    Ok(found.events.into_iter().map(|event| Arc::new(event.into())).collect())
+    let installation: Arc<str> = found.installation.into();
+    Ok(found
+        .events
+        .into_iter()
+        .map(|event| Arc::new(RelayEvent::from(event).of_installation(&installation)))
+        .collect())
 }

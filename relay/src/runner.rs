@@ -4,10 +4,12 @@ use crate::{
     config::OutputConfig,
     coordinators::Coordinators,
     engine::{End, Engine, Progress},
+    installation::Installation,
     reader::{Start, follow},
+    refill::Refill,
 };
 use netguard_client::backoff::Backoff;
-use std::{sync::Arc, time::Duration};
+use std::{future::pending, sync::Arc, time::Duration};
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 
 /// Shortest and longest bound of the random pause before an output starts again after its target lost events, for
@@ -26,11 +28,13 @@ impl RunningOutput {
     pub(crate) fn start(
         config: OutputConfig,
         coordinators: Coordinators,
+        installation: Installation,
         start: Start,
         progress: Arc<Progress>,
     ) -> Self {
         let stop = CancellationToken::new();
-        let task = tokio::spawn(run(config, coordinators, start, progress.clone(), stop.clone()));
+        let refill = Refill::new(config.clone(), coordinators.clone(), installation, progress.clone());
+        let task = tokio::spawn(run(config, coordinators, refill, start, progress.clone(), stop.clone()));
         Self { progress, stop, task: AbortOnDropHandle::new(task) }
     }
 
@@ -54,6 +58,7 @@ impl RunningOutput {
 async fn run(
     config: OutputConfig,
     coordinators: Coordinators,
+    mut refill: Refill,
     mut start: Start,
     progress: Arc<Progress>,
     stop: CancellationToken,
@@ -71,7 +76,26 @@ async fn run(
     while !stop.is_cancelled() {
         let events = follow(coordinators.clone(), start.clone());
         let engine = Engine::new(output.clone(), config.types.clone(), progress.clone());
-        let End::Lost(outcome) = engine.run(events, stop.clone()).await else { return };
+        let pause = stop.child_token();
+        let pause_for_refill = async {
+            refill.due().await;
+            pause.cancel();
+            pending::<End>().await
+        };
+        let end = tokio::select! {
+            end = engine.run(events, pause.clone()) => end,
+            end = pause_for_refill => end,
+        };
+        let End::Lost(outcome) = end else {
+            if stop.is_cancelled() || !pause.is_cancelled() {
+                return;
+            }
+            if let Some(position) = progress.report().position {
+                start = Start::After(position);
+            }
+            stop.run_until_cancelled(refill.fill()).await;
+            continue;
+        };
         progress.record_loss(outcome);
         let report = progress.report();
         let why = report.activity.why();

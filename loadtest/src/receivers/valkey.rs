@@ -13,7 +13,7 @@ const MAX_ARGUMENT: usize = 1 << 20;
 const MAX_LINE: u64 = 32;
 
 /// Returns the answer to a command without its line end, and the pause before it.
-type Answer = dyn Fn(&[String]) -> (&'static str, Duration) + Send + Sync;
+type Answer = dyn Fn(&[String]) -> (String, Duration) + Send + Sync;
 
 /// A server that runs until it is dropped, which closes all its connections.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ impl ValkeyServer {
     /// Errors: the port is in use.
     pub async fn start(
         address: impl Into<SocketAddr>,
-        answer: impl Fn(&[String]) -> (&'static str, Duration) + Send + Sync + 'static,
+        answer: impl Fn(&[String]) -> (String, Duration) + Send + Sync + 'static,
     ) -> anyhow::Result<Self> {
         let listener = TcpListener::bind(address.into()).await?;
         let address = listener.local_addr()?;
@@ -100,7 +100,7 @@ mod tests {
         let log = Arc::clone(&received);
         let server = ValkeyServer::start((Ipv4Addr::LOCALHOST, 0), move |command| {
             log.lock().unwrap().push(command.join(" "));
-            (if command.len() == 1 { "+PONG" } else { "+OK" }, Duration::ZERO)
+            (String::from(if command.len() == 1 { "+PONG" } else { "+OK" }), Duration::ZERO)
         })
         .await
         .unwrap();

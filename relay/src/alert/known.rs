@@ -30,6 +30,9 @@ pub(super) struct Known {
     silences: Silences,
     sent: SentMessages,
     cluster: String,
+    installation: String,
+    /// The name of the host, if the cluster is a single one.
+    single_host: String,
     /// Whether this relay has the lease, the coordinator has a leader, and the update is complete.
     may_send: bool,
     /// The cluster's time when the last update arrived.
@@ -53,6 +56,8 @@ impl Known {
             self.silences = valid(silences.into_iter().map(Silence::try_from)).into_iter().collect();
         }
         self.cluster = update.cluster;
+        self.installation = update.installation;
+        self.single_host = update.single_host;
         self.may_send = update.sends && update.is_current && !update.has_more;
         self.time = Some((Timestamp::from_micros(update.now), Instant::now()));
     }
@@ -90,6 +95,8 @@ impl Known {
         let open = open_before + listed.iter().filter(|alert| !alert.is_over).count();
         let name = format!("{channel}.{kind}.{number}");
         Notice::new((&self.cluster, kind, &name), *severity, listed, open, self.now())
+            .of_installation(&self.installation)
+            .on_host(&self.single_host)
     }
 
     /// Iterates over the open alerts that a channel has received.
@@ -112,7 +119,8 @@ impl Known {
             for part in alerts.chunks(MAX_REPEATED) {
                 let severity = part.iter().map(|alert| alert.severity).max().unwrap_or(Severity::Warning);
                 let names = (self.cluster.as_str(), kind, channel);
-                notices.push(Notice::new(names, severity, part.to_vec(), part.len(), self.now()));
+                let notice = Notice::new(names, severity, part.to_vec(), part.len(), self.now());
+                notices.push(notice.of_installation(&self.installation));
             }
         }
         notices
@@ -176,5 +184,27 @@ mod tests {
         let notice = known.notice(&due);
         assert!(notice.alerts[0].is_over && notice.open == 0, "{notice:?}");
         assert!(known.repeated("mail").is_empty());
+    }
+
+    #[test]
+    fn a_message_names_its_installation_and_a_single_host() {
+        let route = Route {
+            channel: "mail".to_owned(),
+            severity: Severity::Warning,
+            kinds: Vec::new(),
+            hosts: Vec::new(),
+            after: Duration::ZERO,
+        };
+        let of_host = problem(1, "breaker", "a");
+        for alert in [Alert { concern: netguard_core::alert::Concern::Cluster, ..of_host.clone() }, of_host] {
+            let mut known = Known::default();
+            let (installation, single_host) = ("5f3a".to_owned(), "web-1".to_owned());
+            known.apply(AlertUpdate { installation, single_host, ..update(&[alert]) });
+            let notice = known.notice(&known.due(slice::from_ref(&route)).messages[0]);
+            assert_eq!(
+                [notice.id, notice.incident, notice.title],
+                ["5f3a.prod.mail.breaker.1", "5f3a/prod/breaker", "prod: warning: breaker on web-1"]
+            );
+        }
     }
 }

@@ -19,6 +19,8 @@ pub(super) struct Notice {
     /// The same for each attempt to send the message.
     pub(super) id: String,
     pub(super) cluster: String,
+    /// Distinguishes the cluster from others of the same name. Empty if its coordinators are older than NetGuard 0.3.0.
+    pub(super) installation: String,
     pub(super) kind: String,
     /// The highest severity of its alerts.
     pub(super) severity: Severity,
@@ -97,6 +99,7 @@ impl Notice {
         let mut notice = Self {
             id: identifier(&format!("{cluster}.{name}")),
             cluster: cluster.to_owned(),
+            installation: String::new(),
             kind: plain(kind),
             severity,
             title: String::new(),
@@ -119,6 +122,7 @@ impl Notice {
         Self {
             id: identifier(&format!("test.{channel}.{}", at.as_micros())),
             cluster: "netguard".to_owned(),
+            installation: String::new(),
             kind: "test".to_owned(),
             severity: Severity::Notice,
             title: "NetGuard: test message".to_owned(),
@@ -131,6 +135,28 @@ impl Notice {
             at,
             incident: format!("test/{channel}"),
         }
+    }
+
+    /// Returns the message with ids that no other installation uses.
+    pub(super) fn of_installation(self, installation: &str) -> Self {
+        if installation.is_empty() {
+            return self;
+        }
+        Self {
+            id: identifier(&format!("{installation}.{}", self.id)),
+            incident: format!("{installation}/{}", self.incident),
+            installation: installation.to_owned(),
+            ..self
+        }
+    }
+
+    /// Returns the message with a title that names the host, which may be empty, unless it does so already.
+    pub(super) fn on_host(mut self, host: &str) -> Self {
+        let place = format!(" on {}", plain(host));
+        if !host.is_empty() && !self.title.ends_with(&place) {
+            self.title.push_str(&place);
+        }
+        self
     }
 
     /// Returns the source of the most severe alert.

@@ -232,7 +232,12 @@ async fn a_relay_that_loses_the_cluster_says_so_and_says_when_it_is_back() {
     let (state, contact) = watch::channel(Contact::Reached);
     let names = ("prod".to_owned(), "relay-1".to_owned());
     let later = hook("later", &target, Some(Duration::from_secs(60)));
-    tokio::spawn(unreachable::run(vec![hook("hook", &target, None), later], names, contact));
+    tokio::spawn(unreachable::run(
+        vec![hook("hook", &target, None), later],
+        names,
+        Installation::default(),
+        contact,
+    ));
     state.send_replace(Contact::Lost);
     eventually("it says so", || !target.received().is_empty()).await;
     state.send_replace(Contact::Reached);
@@ -254,7 +259,12 @@ async fn a_second_outage_is_reported_while_the_end_of_the_first_one_cannot_be_se
     let target = Server::start(answer).await;
     let (state, contact) = watch::channel(Contact::Lost);
     let names = ("prod".to_owned(), "relay-1".to_owned());
-    tokio::spawn(unreachable::run(vec![hook("hook", &target, None)], names, contact));
+    tokio::spawn(unreachable::run(
+        vec![hook("hook", &target, None)],
+        names,
+        Installation::default(),
+        contact,
+    ));
     eventually("the first outage is reported", || target.received().len() == 1).await;
     state.send_replace(Contact::Reached);
     eventually("its end is being sent", || target.received().len() == 2).await;

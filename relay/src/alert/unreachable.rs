@@ -8,6 +8,7 @@ use super::{
     notice::{Notice, NoticeAlert},
     now,
 };
+use crate::installation::Installation;
 use netguard_core::{
     alert::{Alert, AlertId, Basis, Concern},
     event::Severity,
@@ -33,6 +34,7 @@ const END_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 pub(super) async fn run(
     channels: Vec<ChannelConfig>,
     (cluster, host): (String, String),
+    installation: Installation,
     mut contact: watch::Receiver<Contact>,
 ) {
     loop {
@@ -41,9 +43,11 @@ pub(super) async fn run(
         }
         tracing::error!("no coordinator can be reached, so no alerts can be sent");
         let alert = alert(&host, now());
+        // The end of the outage needs the same ids as its beginning.
+        let id = installation.get();
         let mut attempts = JoinSet::new();
         for channel in chosen(&channels, &alert) {
-            attempts.spawn(send(channel, notice(&cluster, &host, &alert, false)));
+            attempts.spawn(send(channel, notice(&cluster, &host, &alert, false).of_installation(&id)));
         }
         let mut notified = Vec::new();
         while *contact.borrow() != Contact::Reached {
@@ -68,7 +72,7 @@ pub(super) async fn run(
         tracing::info!("the cluster can be reached again");
         let ends: JoinSet<_> = notified
             .into_iter()
-            .map(|channel| send(channel, notice(&cluster, &host, &alert, true)))
+            .map(|channel| send(channel, notice(&cluster, &host, &alert, true).of_installation(&id)))
             .collect();
         // If contact is lost again, people are notified of that at once, instead of the end of this outage.
         let is_lost_again = async { contact.wait_for(|state| *state == Contact::Lost).await.is_ok() };

@@ -123,7 +123,7 @@ impl Progress {
     }
 
     /// Records that the target has stored events that it had accepted.
-    pub(super) fn record_stored(&self) {
+    pub(crate) fn record_stored(&self) {
         self.state().loss = None;
     }
 

@@ -36,6 +36,7 @@ pub(super) fn extension(
         ("msg", fields.describe(event)?),
     ];
     let texts = [
+        ("deviceExternalId", event.installation()),
         ("act", inner.verb.as_deref()),
         ("reason", fields.reason()),
         ("dvchost", fields.host()),

@@ -43,7 +43,13 @@ impl Encode for BulkDocument {
         JsonObject::write(out, |action| {
             action.object("create", |create| {
                 create.joined("_index", &["logs-", &dataset, "-", &self.namespace]);
-                create.text("_id", event.id());
+                match event.installation() {
+                    // After a recovery from a backup, later events can have the ids of lost ones, but not their time.
+                    Some(installation) => {
+                        create.joined("_id", &[installation, ".", event.id(), ".", fields.time()])
+                    }
+                    None => create.text("_id", event.id()),
+                }
             });
         });
         out.push(b'\n');
@@ -58,6 +64,9 @@ impl Encode for BulkDocument {
             });
             document.object("event", |object| add_event_fields(object, event, &fields, &dataset));
             document.object("log", |log| log.constant("level", event.severity().name()));
+            if let Some(installation) = event.installation() {
+                document.object("labels", |labels| labels.text("installation", installation));
+            }
             add_observer_and_endpoints(document, &fields);
             add_rule_and_threat(document, &fields);
             if let Some(id) = fields.inner().trace_id.as_deref().filter(|id| !id.is_empty()) {

@@ -24,6 +24,7 @@ impl Encode for LineProtocol {
         let tags = [
             ("coordinator", coordinator.as_deref()),
             ("host", fields.host()),
+            ("installation", event.installation()),
             ("kind", inner.kinds.first().map(Deref::deref)),
             ("severity", Some(event.severity().name())),
             ("type", Some(fields.event_type())),

@@ -6,7 +6,7 @@ use netguard_core::escape;
 use serde::Serialize;
 use std::borrow::Cow;
 
-/// One JSON object on one line: the fields of the event stream, `event_id` and `severity`.
+/// One JSON object on one line: the fields of the event stream, `event_id`, `installation` and `severity`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Json;
 
@@ -20,6 +20,10 @@ impl Encode for Json {
         let fields = fields.ok_or_else(unreadable)?;
         out.extend(b"{\"event_id\":");
         serde_json::to_writer(&mut *out, event.id()).map_err(|_| unreadable())?;
+        if let Some(installation) = event.installation() {
+            out.extend(b",\"installation\":");
+            serde_json::to_writer(&mut *out, installation).map_err(|_| unreadable())?;
+        }
         out.extend(b",\"severity\":\"");
         out.extend(event.severity().name().as_bytes());
         out.push(b'"');

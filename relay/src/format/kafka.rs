@@ -6,6 +6,9 @@ use crate::event::RelayEvent;
 /// The name of the header with the event's id, by which consumers recognise repeated records.
 #[cfg(feature = "kafka")]
 pub(crate) const ID_HEADER: &str = "event-id";
+/// The name of the header with the id of the installation, within which that id is unique.
+#[cfg(feature = "kafka")]
+pub(crate) const INSTALLATION_HEADER: &str = "installation";
 
 /// The topic of a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -82,6 +82,8 @@ fn attributes(event: &RelayEvent, fields: &EventFields<'_>) -> Vec<KeyValue> {
     let service = fields.service();
     let known = [
         ("event.id", Some(text(event.id()))),
+        ("log.record.uid", event.installation().map(|_| text(&event.unique_id()))),
+        ("netguard.installation", event.installation().map(text)),
         ("host.name", fields.host().map(text)),
         ("source.address", fields.source_prefix().map(text)),
         ("destination.address", service.map(|(address, _)| text(address))),

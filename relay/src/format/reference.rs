@@ -17,8 +17,8 @@ type FieldMeaning = (&'static str, &'static str);
 const BLESS: &str = "NETGUARD_BLESS=1 cargo test -p netguard-relay --lib format::reference";
 
 const INTRODUCTION: &str = "\
-What an event looks like at each [output](../outputs.md). It has the same id everywhere. A webhook gets the JSON of
-[`watch`](events.md), with `event_id` and `severity`. Fields without a value are left out.
+What an event looks like at each [output](../outputs.md). It has the same id everywhere, which is unique within its installation.
+A webhook gets the JSON of [`watch`](events.md), with `event_id`, `installation` and `severity`. Fields without a value are left out.
 ";
 
 /// A section of the page.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 /// The version of the columns. A later one only adds columns, so that readers can join files of several versions by
 /// name.
-pub(crate) const SCHEMA_VERSION: u32 = 1;
+pub(crate) const SCHEMA_VERSION: u32 = 2;
 
 /// The values of a column: their type, and the function that takes one from a row. Every value can be missing.
 /// Integers are signed and times have microseconds, because Spark reads no others.
@@ -56,6 +56,7 @@ pub(crate) const COLUMNS: &[(&str, Column)] = &[
     ("community_id", Column::Text(|row| row.community_id.as_deref())),
     ("trace_id", Column::Text(|row| row.trace_id.as_deref())),
     ("event", Column::Text(|row| Some(&row.event))),
+    ("installation", Column::Text(|row| row.installation.as_deref())),
 ];
 
 /// An event with a field for each column.
@@ -109,6 +110,8 @@ pub(crate) struct EventRow<'a> {
     trace_id: Option<Text<'a>>,
     #[serde(borrow)]
     event: Text<'a>,
+    #[serde(borrow)]
+    pub(crate) installation: Option<Text<'a>>,
 }
 
 impl<'a> EventRow<'a> {
@@ -144,6 +147,7 @@ impl<'a> EventRow<'a> {
             community_id: fields.community_id().map(Text::from),
             trace_id: inner.trace_id.clone(),
             event: escape::json(event.json()).into(),
+            installation: event.installation().map(Text::from),
         })
     }
 

@@ -43,9 +43,16 @@ pub(crate) fn event(event_type: &str, netguard: &Value) -> RelayEvent {
     raw(&event.to_string())
 }
 
+/// The ids of two installations.
+pub(crate) const INSTALLATIONS: [&str; 2] = ["5f3a9c0e7b21d864", "c41d07e9a2b6f358"];
+
 /// Returns events of all types.
 pub(crate) fn all() -> Vec<RelayEvent> {
-    SAMPLES.lines().enumerate().map(|(number, line)| numbered(line, number + 1)).collect()
+    SAMPLES
+        .lines()
+        .enumerate()
+        .map(|(number, line)| numbered(line, number + 1).of_installation(&INSTALLATIONS[0].into()))
+        .collect()
 }
 
 /// Generates any texts, in which characters with a meaning in a format are frequent.

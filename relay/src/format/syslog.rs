@@ -24,19 +24,36 @@ pub struct SyslogMessage {
 
 impl Encode for SyslogMessage {
     fn encode(&self, event: &RelayEvent, out: &mut Vec<u8>) -> Result<(), Unsendable> {
-        let message = match self.content {
-            SyslogContent::StructuredData => {
-                LogRecord::new(event.record()?, Some(event.id())).to_syslog(&self.host, self.process)
-            }
-            SyslogContent::Cef => self.with_cef(event)?,
-        };
+        let message = self.text(event)?;
         out.extend(format!("{} ", message.len()).as_bytes());
         out.extend(message.as_bytes());
         Ok(())
     }
 }
 
+/// Messages with a line feed after each (RFC 6587, section 3.4.2). Control characters within them are escaped.
+#[derive(Debug, Clone)]
+pub struct SyslogLine(pub SyslogMessage);
+
+impl Encode for SyslogLine {
+    fn encode(&self, event: &RelayEvent, out: &mut Vec<u8>) -> Result<(), Unsendable> {
+        out.extend(self.0.text(event)?.as_bytes());
+        out.push(b'\n');
+        Ok(())
+    }
+}
+
 impl SyslogMessage {
+    fn text(&self, event: &RelayEvent) -> Result<String, Unsendable> {
+        match self.content {
+            SyslogContent::StructuredData => {
+                let record = LogRecord::new(event.record()?, Some(event.id()));
+                Ok(record.of_installation(event.installation()).to_syslog(&self.host, self.process))
+            }
+            SyslogContent::Cef => self.with_cef(event),
+        }
+    }
+
     fn with_cef(&self, event: &RelayEvent) -> Result<String, Unsendable> {
         let fields = EventFields::of(event)?;
         let at = format!("{}Z", fields.time());

@@ -3,6 +3,9 @@
 use super::{Encode, Json, Unsendable, decisions::DecisionChange, fields::EventFields};
 use crate::event::RelayEvent;
 
+/// Recognises the installation of a value by the first two fields that [`Json`] writes.
+const SHARED_SCRIPT: &[u8] = include_bytes!("valkey/shared.lua");
+
 /// The commands for an event, in the protocol of the server (RESP): none for an event that changes no decision.
 #[derive(Debug, Clone)]
 pub struct ValkeyCommand {
@@ -10,11 +13,19 @@ pub struct ValkeyCommand {
     pub prefix: String,
 }
 
-impl Encode for ValkeyCommand {
-    fn encode(&self, event: &RelayEvent, out: &mut Vec<u8>) -> Result<(), Unsendable> {
+/// The change of one key.
+struct KeyChange {
+    /// The key without the prefix.
+    name: String,
+    /// The value and its end in milliseconds. `None`: the decision has ended.
+    value: Option<(Vec<u8>, String)>,
+}
+
+impl KeyChange {
+    fn of(event: &RelayEvent) -> Result<Option<Self>, Unsendable> {
         let fields = EventFields::of(event)?;
         let Some(DecisionChange { verb, target, until }) = DecisionChange::of(&fields)? else {
-            return Ok(());
+            return Ok(None);
         };
         let state = match verb {
             "block" => "blocked",
@@ -22,15 +33,66 @@ impl Encode for ValkeyCommand {
             "shield" => "shielded",
             other => other,
         };
-        let key = format!("{}:{state}:{target}", self.prefix);
-        match until {
-            Some(until) => {
-                let mut value = Vec::with_capacity(event.json().len() + 64);
-                Json.encode(event, &mut value)?;
-                let until = (until.as_micros() / 1_000).to_string();
-                push_command(out, &[b"SET", key.as_bytes(), &value, b"PXAT", until.as_bytes()]);
+        let name = format!("{state}:{target}");
+        let Some(until) = until else { return Ok(Some(Self { name, value: None })) };
+        let mut value = Vec::with_capacity(event.json().len() + 128);
+        Json.encode(event, &mut value)?;
+        Ok(Some(Self { name, value: Some((value, (until.as_micros() / 1_000).to_string())) }))
+    }
+}
+
+impl Encode for ValkeyCommand {
+    fn encode(&self, event: &RelayEvent, out: &mut Vec<u8>) -> Result<(), Unsendable> {
+        let Some(KeyChange { name, value }) = KeyChange::of(event)? else { return Ok(()) };
+        let key = format!("{}:{name}", self.prefix);
+        match value {
+            Some((value, until)) => {
+                push_command(out, &[b"SET", key.as_bytes(), &value, b"PXAT", until.as_bytes()])
             }
             None => push_command(out, &[b"DEL", key.as_bytes()]),
+        }
+        Ok(())
+    }
+}
+
+/// The same changes as calls of a script, which keeps a key for as long as any installation has a decision for it.
+#[derive(Debug, Clone)]
+pub(crate) struct SharedValkeyCommand {
+    /// The beginning of each key.
+    pub(crate) prefix: String,
+}
+
+impl SharedValkeyCommand {
+    /// Returns a call that changes nothing, and fails if the server or the user cannot run the script.
+    pub(crate) fn probe(&self) -> Vec<u8> {
+        let mut out = Vec::new();
+        self.push(&mut out, "", KeyChange { name: "probe".to_owned(), value: None });
+        out
+    }
+
+    fn push(&self, out: &mut Vec<u8>, installation: &str, KeyChange { name, value }: KeyChange) {
+        let (key, shared) = (format!("{}:{name}", self.prefix), format!("{}:shared:{name}", self.prefix));
+        let (value, until) = value.unwrap_or_default();
+        push_command(
+            out,
+            &[
+                b"EVAL",
+                SHARED_SCRIPT,
+                b"2",
+                key.as_bytes(),
+                shared.as_bytes(),
+                installation.as_bytes(),
+                &value,
+                until.as_bytes(),
+            ],
+        );
+    }
+}
+
+impl Encode for SharedValkeyCommand {
+    fn encode(&self, event: &RelayEvent, out: &mut Vec<u8>) -> Result<(), Unsendable> {
+        if let Some(change) = KeyChange::of(event)? {
+            self.push(out, event.installation().unwrap_or_default(), change);
         }
         Ok(())
     }

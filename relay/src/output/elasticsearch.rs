@@ -14,7 +14,12 @@ use reqwest::header::CONTENT_TYPE;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::{path::PathBuf, time::Duration};
+use tokio::time::Instant;
 
+/// The target in messages.
+const TARGET: &str = "a search engine";
+/// Time after which the index template is checked again, since the target may have come back empty.
+const TEMPLATE_VALID: Duration = Duration::from_secs(10);
 /// The index template.
 const TEMPLATE_PATH: &str = "_index_template/netguard";
 /// The parts of an answer that are read. Without the others it is a tenth as long.
@@ -74,7 +79,7 @@ impl ElasticsearchConfig {
         let credential = Credential::authorization("ApiKey", "api_key", key.0, key.1)?
             .or(Credential::user(self.user.as_deref(), password.0, password.1)?)?;
         let endpoint = Endpoint::new(&self.url, credential, &self.tls, self.timeout.0)?;
-        Ok(Elasticsearch { endpoint, has_template: !self.manage_template })
+        Ok(Elasticsearch { endpoint, manages_template: self.manage_template, template_seen_at: None })
     }
 }
 
@@ -105,8 +110,9 @@ impl Output for ElasticsearchConfig {
 #[derive(Debug)]
 struct Elasticsearch {
     endpoint: Endpoint,
-    /// Whether the index template was checked. Without one, the first event would create a plain index with guessed types.
-    has_template: bool,
+    manages_template: bool,
+    /// When the index template was last checked. Without one, the first event would create a plain index with guessed types.
+    template_seen_at: Option<Instant>,
 }
 
 /// The state of the index template at the target.
@@ -116,8 +122,7 @@ enum TemplateState {
     MissingOrOld,
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[derive(Debug, Deserialize)]
 struct Templates {
     index_templates: Vec<NamedTemplate>,
 }
@@ -137,13 +142,13 @@ impl Elasticsearch {
     async fn template_state(&self) -> Result<TemplateState, Outcome> {
         let answer =
             self.endpoint.send(self.endpoint.http.get(self.endpoint.url(TEMPLATE_PATH, &[]))).await?;
-        if answer.status.as_u16() == 404 {
+        if answer.status.as_u16() == 404 && (answer.body.is_empty() || answer.object().is_some()) {
             return Ok(TemplateState::MissingOrOld);
         }
         if let Some(failure) = answer.failure() {
             return Err(failure.map_text(template_advice));
         }
-        let known: Templates = serde_json::from_slice(&answer.body).unwrap_or_default();
+        let known: Templates = serde_json::from_slice(&answer.body).map_err(|_| answer.unexpected(TARGET))?;
         let version = known.index_templates.first().map_or(0, |known| known.index_template.version);
         let ours = serde_json::from_str(INDEX_TEMPLATE).map_or(0, |ours: Template| ours.version);
         Ok(if version >= ours { TemplateState::Current } else { TemplateState::MissingOrOld })
@@ -151,7 +156,7 @@ impl Elasticsearch {
 
     /// Creates the index template, unless the target has it.
     async fn ensure_template(&mut self) -> Result<(), Outcome> {
-        if self.has_template {
+        if !self.manages_template || self.template_seen_at.is_some_and(|at| at.elapsed() < TEMPLATE_VALID) {
             return Ok(());
         }
         if self.template_state().await? == TemplateState::MissingOrOld {
@@ -164,7 +169,7 @@ impl Elasticsearch {
                 Some(failure) => return Err(failure.map_text(template_advice)),
             }
         }
-        self.has_template = true;
+        self.template_seen_at = Some(Instant::now());
         Ok(())
     }
 }
@@ -186,13 +191,22 @@ impl Sink for Elasticsearch {
         let request = request.body(batch.body());
         match self.endpoint.send(request).await {
             Ok(answer) => outcomes(&answer, batch),
-            Err(outcome) => batch.answer_all(&outcome),
+            Err(outcome) => {
+                self.template_seen_at = None;
+                batch.answer_all(&outcome)
+            }
         }
     }
 
     async fn check(&mut self) -> Result<(), String> {
-        if self.has_template {
-            return self.endpoint.check(self.endpoint.http.get(self.endpoint.url("", &[]))).await.map(drop);
+        if !self.manages_template {
+            let root = self.endpoint.http.get(self.endpoint.url("", &[]));
+            return self
+                .endpoint
+                .check(root, TARGET, |answer| {
+                    answer.object().is_some_and(|root| root.contains_key("version"))
+                })
+                .await;
         }
         self.template_state().await.map(drop).map_err(reason)
     }
@@ -232,10 +246,7 @@ fn outcomes(answer: &Answer, batch: &Batch) -> Vec<Outcome> {
     }
     match serde_json::from_slice::<BulkAnswer>(&answer.body) {
         Ok(answer) => answer.items.into_iter().map(|item| outcome(item.create)).collect(),
-        Err(_) => {
-            let why = "the answer is not that of a search engine: check the `url` of this output".to_owned();
-            batch.answer_all(&Outcome::Retry { after: None, why })
-        }
+        Err(_) => batch.answer_all(&answer.unexpected(TARGET)),
     }
 }
 

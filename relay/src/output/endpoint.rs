@@ -152,14 +152,19 @@ impl Endpoint {
         }
     }
 
-    /// Sends a request that only checks the target.
+    /// Sends a request that only checks the `target`, whose answer `is_expected` recognises.
     ///
     /// Errors: the fault, and how to correct it.
-    pub(super) async fn check(&self, request: RequestBuilder) -> Result<Answer, String> {
+    pub(super) async fn check(
+        &self,
+        request: RequestBuilder,
+        target: &str,
+        is_expected: fn(&Answer) -> bool,
+    ) -> Result<(), String> {
         let answer = self.send(request).await.map_err(reason)?;
-        match answer.failure() {
-            None => Ok(answer),
-            Some(outcome) => Err(reason(outcome)),
+        match answer.confirmation(target, is_expected(&answer)) {
+            Outcome::Delivered => Ok(()),
+            failure => Err(reason(failure)),
         }
     }
 }

@@ -107,14 +107,21 @@ impl Sink for Influxdb {
         let outcome = match self.endpoint.send(request.body(batch.body())).await {
             // After `partial write`, the server has stored the valid lines, but its number of dropped lines is not
             // reliable. Smaller requests find the invalid lines; valid ones only replace themselves.
-            Ok(answer) => answer.failure().unwrap_or(Outcome::Delivered),
+            Ok(answer) => answer.confirmation("InfluxDB", answer.status.as_u16() == 204),
             Err(outcome) => outcome,
         };
         batch.answer_all(&outcome)
     }
 
     async fn check(&mut self) -> Result<(), String> {
-        self.endpoint.check(self.endpoint.http.get(self.endpoint.url("ping", &[]))).await.map(drop)
+        let ping = self.endpoint.http.get(self.endpoint.url("ping", &[]));
+        // InfluxDB 3 answers with its version.
+        self.endpoint
+            .check(ping, "InfluxDB", |answer| {
+                answer.status.as_u16() == 204
+                    || answer.object().is_some_and(|pong| pong.contains_key("version"))
+            })
+            .await
     }
 }
 

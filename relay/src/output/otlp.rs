@@ -17,7 +17,11 @@ use prost::Message as _;
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName};
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::{Map, Value};
 use std::{path::PathBuf, time::Duration};
+
+/// The target in messages.
+const TARGET: &str = "an OTLP receiver";
 
 /// The settings of OTLP.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -110,11 +114,32 @@ impl Sink for Otlp {
     async fn check(&mut self) -> Result<(), String> {
         match self.export(&[]).await {
             Ok(answer) => match answer.failure() {
+                None if response(&answer).is_none() => {
+                    Err(super::endpoint::reason(answer.unexpected(TARGET)))
+                }
                 None | Some(Outcome::BatchRefused(_)) => Ok(()),
                 Some(failure) => Err(super::endpoint::reason(failure)),
             },
             Err(failure) => Err(super::endpoint::reason(failure)),
         }
+    }
+}
+
+/// Returns the response in a successful answer, or `None` if there is none.
+fn response(answer: &Answer) -> Option<ExportLogsServiceResponse> {
+    match answer.content_type.as_str() {
+        // A response without rejected records has no bytes, and some receivers name no type for that.
+        "application/x-protobuf" | "application/protobuf" | "" => {
+            ExportLogsServiceResponse::decode(answer.body.as_slice()).ok()
+        }
+        // Some receivers confirm in JSON, whatever the request was.
+        "application/json" => {
+            let is_success = |value: &Value| value.is_null() || value.as_object().is_some_and(Map::is_empty);
+            let is_confirmed =
+                answer.object()?.iter().all(|(name, value)| name == "partialSuccess" && is_success(value));
+            is_confirmed.then(ExportLogsServiceResponse::default)
+        }
+        _ => (answer.status.as_u16() == 204).then(ExportLogsServiceResponse::default),
     }
 }
 
@@ -129,10 +154,8 @@ fn outcome(answer: &Answer, count: usize) -> Outcome {
         Some(failure) => return failure,
         None => {}
     }
-    let partial = ExportLogsServiceResponse::decode(answer.body.as_slice())
-        .ok()
-        .and_then(|reply| reply.partial_success);
-    let Some(partial) = partial.filter(|partial| partial.rejected_log_records > 0) else {
+    let Some(response) = response(answer) else { return answer.unexpected(TARGET) };
+    let Some(partial) = response.partial_success.filter(|partial| partial.rejected_log_records > 0) else {
         return Outcome::Delivered;
     };
     let why = format!(

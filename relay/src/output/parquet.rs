@@ -39,8 +39,8 @@ const MAX_OPEN_DAYS: usize = 3;
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct ParquetConfig {
-    /// The directory, or `s3://BUCKET/PREFIX`. Files are `events/date=2026-12-23/FIRST-LAST.parquet` below it, with the ids of their
-    /// first and last event.
+    /// The directory, or `s3://BUCKET/PREFIX`. Files are `events/date=2026-12-23/INSTALLATION.FIRST-LAST.parquet` below it, with the ids of
+    /// their first and last event.
     pub path: String,
     /// Time until a file is closed. Its events cannot be read before.
     pub close_after: HumanDuration,

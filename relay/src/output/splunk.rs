@@ -26,6 +26,9 @@ const IN_FLIGHT_WITH_ACK: usize = 16;
 /// Pause of a connection after Splunk accepted events and reported that its queues are nearly full.
 const BUSY_PAUSE: Duration = Duration::from_secs(1);
 
+/// The target in messages.
+const TARGET: &str = "Splunk's HTTP Event Collector";
+
 /// The settings of Splunk.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -196,13 +199,18 @@ impl Sink for Splunk {
 
     async fn check(&mut self) -> Result<(), String> {
         let health = self.endpoint.http.get(self.endpoint.url("services/collector/health", &[]));
-        self.endpoint.check(health).await.map(drop)
+        self.endpoint
+            .check(health, TARGET, |answer| answer.object().is_some_and(|reply| reply.contains_key("code")))
+            .await
     }
 }
 
 /// Returns the outcome of each event of a request with `count` events.
 fn outcomes(answer: &Answer, reply: &Reply, count: usize) -> Vec<Outcome> {
-    let Some(failure) = answer.failure() else { return vec![Outcome::Delivered; count] };
+    let Some(failure) = answer.failure() else {
+        // With the codes 24 and 25, the collector has the events, and its queues are nearly full.
+        return vec![answer.confirmation(TARGET, matches!(reply.code, Some(0 | 24 | 25))); count];
+    };
     let why = format!("Splunk answered: {} (code {})", reply.text, reply.code.unwrap_or_default());
     let retry = |after| Outcome::Retry { after, why: why.clone() };
     let outcome = match (reply.code, reply.invalid_event) {

@@ -1,4 +1,4 @@
-//! Syslog over TCP or TLS: messages as RFC 5424 or CEF, each with its length (RFC 6587, RFC 5425).
+//! Syslog over TCP or TLS: messages as RFC 5424 or CEF, each with its length or on a line (RFC 6587, RFC 5425).
 //!
 //! A syslog server never answers, and loses what it has not read when it restarts. So a message counts as delivered when
 //! its connection is still open some seconds later, or when the server has closed the connection after it had read
@@ -6,7 +6,7 @@
 
 use super::{Batch, BatchLimits, Outcome, Output, Sink, endpoint::reason};
 use crate::{
-    format::{Encode, SyslogContent, SyslogMessage},
+    format::{Encode, SyslogContent, SyslogLine, SyslogMessage},
     stream::{Connection, Connector, Schemes, closed_because, outcome_of_error},
     tls::TlsConfig,
 };
@@ -40,6 +40,8 @@ pub struct SyslogConfig {
     pub url: String,
     /// What the messages contain.
     pub format: SyslogFormat,
+    /// How the server finds the end of a message.
+    pub framing: SyslogFraming,
     /// Certificates for the connection.
     pub tls: TlsConfig,
 }
@@ -53,6 +55,17 @@ pub enum SyslogFormat {
     Rfc5424,
     /// The Common Event Format of ArcSight, which most SIEMs read.
     Cef,
+}
+
+/// How messages are separated on a connection.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum SyslogFraming {
+    /// Each message begins with its length, as RFC 5425 defines it.
+    #[default]
+    Length,
+    /// Each message ends with a line feed.
+    Line,
 }
 
 impl SyslogConfig {
@@ -76,7 +89,11 @@ impl Output for SyslogConfig {
         };
         // Without a host name, messages have a `-` instead.
         let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-        Box::new(SyslogMessage { content, host: host.trim().to_owned(), process: process::id() })
+        let message = SyslogMessage { content, host: host.trim().to_owned(), process: process::id() };
+        match self.framing {
+            SyslogFraming::Length => Box::new(message),
+            SyslogFraming::Line => Box::new(SyslogLine(message)),
+        }
     }
 
     fn limits(&self) -> BatchLimits {

@@ -2,7 +2,7 @@
 
 use super::{Batch, BatchLimits, Outcome, Output, Sink, endpoint::reason, in_order};
 use crate::{
-    format::{Encode, ValkeyCommand, push_command},
+    format::{Encode, SharedValkeyCommand, ValkeyCommand, push_command},
     secret::{CurrentSecret, Secret, SecretSource},
     stream::{AWAY_PAUSE, Connection, Connector, Schemes, outcome_of_error},
     tls::TlsConfig,
@@ -22,6 +22,8 @@ const SCHEMES: Schemes =
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest answer to a command. Answers are `OK`, a number or an error.
 const MAX_ANSWER: u64 = 4_096;
+/// Time after which the marker of an output that was removed expires, in milliseconds.
+const MARKER_LIFETIME: &[u8] = b"86400000";
 
 /// The settings of Valkey and Redis.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -71,7 +73,16 @@ impl ValkeyConfig {
             "`user` needs `password_file` or `password_env`"
         );
         let password = password.map(CurrentSecret::new);
-        Ok(Valkey { connector, database, user: self.user.clone(), password, connection: None })
+        let shared = SharedValkeyCommand { prefix: self.prefix.clone() };
+        Ok(Valkey {
+            connector,
+            database,
+            user: self.user.clone(),
+            password,
+            connection: None,
+            shared,
+            runs_scripts: None,
+        })
     }
 }
 
@@ -89,6 +100,10 @@ impl Output for ValkeyConfig {
         BatchLimits { in_flight: 1, ..BatchLimits::default() }
     }
 
+    fn is_cache(&self) -> bool {
+        true
+    }
+
     fn connect(&self) -> anyhow::Result<Box<dyn Sink>> {
         Ok(Box::new(self.sink()?))
     }
@@ -102,6 +117,9 @@ struct Valkey {
     user: Option<String>,
     password: Option<CurrentSecret>,
     connection: Option<Stream>,
+    shared: SharedValkeyCommand,
+    /// Whether the server lets this user run the script for shared keys. `None`: that has to be found out.
+    runs_scripts: Option<bool>,
 }
 
 impl Valkey {
@@ -153,6 +171,28 @@ impl Valkey {
         }
         Ok(answers)
     }
+
+    /// Returns the commands of a batch as calls of the script for shared keys, if the server runs that.
+    async fn shared_commands(&mut self, batch: &Batch) -> Result<Option<Vec<u8>>, Outcome> {
+        if batch.iter().any(|(event, _)| event.installation().is_none()) {
+            return Ok(None);
+        }
+        if self.runs_scripts.is_none() {
+            let probe = self.shared.probe();
+            self.runs_scripts = match self.run(&probe, 1).await?.pop() {
+                Some(failure @ Outcome::Retry { .. }) => return Err(failure),
+                answer => Some(answer == Some(Outcome::Delivered)),
+            };
+        }
+        if self.runs_scripts != Some(true) {
+            return Ok(None);
+        }
+        let mut commands = Vec::new();
+        for (event, _) in batch.iter() {
+            self.shared.encode(event, &mut commands).map_err(|why| Outcome::BatchRefused(why.0))?;
+        }
+        Ok(Some(commands))
+    }
 }
 
 #[tonic::async_trait]
@@ -161,7 +201,15 @@ impl Sink for Valkey {
         let count = batch.iter().filter(|(_, command)| !command.is_empty()).count();
         // An event without a command only opens a connection, so that a test shows whether the settings are
         // correct.
-        let answers = match self.run(batch.text(), count).await {
+        let answered = match self.shared_commands(batch).await {
+            Ok(shared) => self.run(shared.as_deref().unwrap_or(batch.text()), count).await,
+            Err(outcome) => Err(outcome),
+        };
+        if self.connection.is_none() {
+            // The next connection may reach another server, or have other rights.
+            self.runs_scripts = None;
+        }
+        let answers = match answered {
             Ok(answers) => answers,
             Err(outcome) => return batch.answer_all(&outcome),
         };
@@ -175,48 +223,90 @@ impl Sink for Valkey {
     async fn check(&mut self) -> Result<(), String> {
         self.connect().await.map(drop).map_err(reason)
     }
+
+    /// Needs no other right than that to set keys.
+    async fn replace_marker(&mut self, name: &str, value: &str) -> Result<Option<String>, Outcome> {
+        let (key, mut command) = (format!("{}:marker:{name}", self.shared.prefix), Vec::new());
+        push_command(
+            &mut command,
+            &[b"SET", key.as_bytes(), value.as_bytes(), b"PX", MARKER_LIFETIME, b"GET"],
+        );
+        let mut stream = match self.connection.take() {
+            Some(stream) => stream,
+            None => self.connect().await?,
+        };
+        let previous = in_time(async {
+            write(&mut stream, &command).await?;
+            Ok(match read_line(&mut stream).await?.as_str() {
+                "$-1" => Ok(None),
+                length if length.starts_with('$') => Ok(Some(read_line(&mut stream).await?)),
+                other => Err(failure(other)),
+            })
+        });
+        let previous = previous.await??;
+        self.connection = Some(stream);
+        Ok(previous)
+    }
 }
 
 /// Writes commands and reads their answers.
 async fn exchange(stream: &mut Stream, commands: &[u8], count: usize) -> Result<Vec<Outcome>, Outcome> {
-    let answered = timeout(ANSWER_TIMEOUT, async {
-        stream.get_mut().write_all(commands).await?;
-        stream.get_mut().flush().await?;
+    in_time(async {
+        write(stream, commands).await?;
         let mut answers = Vec::with_capacity(count);
         for _ in 0..count {
-            let mut line = Vec::new();
-            (&mut *stream).take(MAX_ANSWER).read_until(b'\n', &mut line).await?;
-            if !line.ends_with(b"\n") {
-                // The rest of a longer line would be taken for the answer to the next command.
-                let is_too_long = line.len() as u64 >= MAX_ANSWER;
-                let too_long = || io::Error::other("an answer is too long");
-                return Err(if is_too_long { too_long() } else { io::ErrorKind::UnexpectedEof.into() });
-            }
-            answers.push(outcome(&String::from_utf8_lossy(&line)));
+            answers.push(outcome(&read_line(stream).await?));
         }
-        io::Result::Ok(answers)
-    });
-    answered
+        Ok(answers)
+    })
+    .await
+}
+
+async fn in_time<T>(exchange: impl Future<Output = io::Result<T>>) -> Result<T, Outcome> {
+    timeout(ANSWER_TIMEOUT, exchange)
         .await
         .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
         .map_err(|error| outcome_of_error(&error))
 }
 
+async fn write(stream: &mut Stream, commands: &[u8]) -> io::Result<()> {
+    stream.get_mut().write_all(commands).await?;
+    stream.get_mut().flush().await
+}
+
+/// Reads a line of an answer, and returns it without its end.
+async fn read_line(stream: &mut Stream) -> io::Result<String> {
+    let mut line = Vec::new();
+    (&mut *stream).take(MAX_ANSWER).read_until(b'\n', &mut line).await?;
+    if !line.ends_with(b"\n") {
+        // The rest of a longer line would be taken for the answer to the next command.
+        let is_too_long = line.len() as u64 >= MAX_ANSWER;
+        let too_long = || io::Error::other("an answer is too long");
+        return Err(if is_too_long { too_long() } else { io::ErrorKind::UnexpectedEof.into() });
+    }
+    Ok(String::from_utf8_lossy(&line).trim_end().to_owned())
+}
+
 /// Returns the outcome according to the answer to a command.
 fn outcome(answer: &str) -> Outcome {
     let answer = answer.trim_end();
-    if answer.starts_with(['+', ':']) {
-        return Outcome::Delivered;
-    }
+    let is_count = answer.strip_prefix(':').is_some_and(|count| count.parse::<u64>().is_ok());
+    if is_count || matches!(answer, "+OK" | "+PONG") { Outcome::Delivered } else { failure(answer) }
+}
+
+/// Returns the outcome according to an answer that is not the expected one.
+fn failure(answer: &str) -> Outcome {
     let (why, code) =
         (format!("the server answered: {answer}"), answer.split(' ').next().unwrap_or_default());
     match code {
         // The credential, the database or the version of the server is wrong, or the server belongs to a cluster.
-        "-NOAUTH" | "-WRONGPASS" | "-NOPERM" | "-MOVED" | "-ERR" => Outcome::Pause(why),
+        "-NOAUTH" | "-WRONGPASS" | "-NOPERM" | "-MOVED" | "-CROSSSLOT" | "-ERR" => Outcome::Pause(why),
         // The server is starting, has no free memory, or has become a replica. That concerns all events.
         _ => Outcome::Retry { after: Some(AWAY_PAUSE), why },
     }
 }
 
+#[cfg(test)]
+mod real_server;
 #[cfg(test)]
 mod tests;

@@ -4,14 +4,14 @@ use super::{Batch, BatchLimits, Outcome, Output, Sink, endpoint::reason};
 use crate::{
     address::Address,
     format::{Encode, Json},
-    http::HttpClient,
+    http::{HttpClient, is_page},
     secret::{CurrentSecret, Secret, SecretSource, WEBHOOK_KEY_PREFIX},
     tls::TlsConfig,
 };
 use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
 use netguard_client::clock;
 use netguard_daemon::config::HumanDuration;
-use reqwest::{RequestBuilder, Url, header::CONTENT_TYPE};
+use reqwest::{Method, RequestBuilder, Url, header::CONTENT_TYPE};
 use ring::hmac;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -38,6 +38,8 @@ pub struct WebhookConfig {
     pub token_file: Option<PathBuf>,
     /// Environment variable with that token.
     pub token_env: Option<String>,
+    /// Whether an answer with a whole HTML page confirms a request. Usually it comes from a sign-in page or a default site.
+    pub accept_html: bool,
     /// The most events in one request.
     pub max_events: usize,
     /// How long to wait for an answer.
@@ -56,6 +58,7 @@ impl Default for WebhookConfig {
             secret_env: None,
             token_file: None,
             token_env: None,
+            accept_html: false,
             max_events: 500,
             timeout: HumanDuration(Duration::from_secs(30)),
             tls: TlsConfig::default(),
@@ -77,6 +80,7 @@ impl WebhookConfig {
             address: Address::from_settings("a webhook", self.url.as_deref(), file, variable)?,
             key: key.map(CurrentSecret::new),
             token: token.map(CurrentSecret::new),
+            accepts_html: self.accept_html,
         })
     }
 }
@@ -117,6 +121,7 @@ pub(crate) struct Webhook {
     address: Address,
     key: Option<CurrentSecret>,
     token: Option<CurrentSecret>,
+    accepts_html: bool,
 }
 
 impl Webhook {
@@ -132,24 +137,26 @@ impl Webhook {
     ///
     /// Errors: one is missing or malformed, or everybody on this host can read it.
     pub(crate) fn check_secrets(&self) -> anyhow::Result<()> {
-        let request = self.request("", Vec::new(), &self.credentials()?)?;
+        let request = self.request(Method::POST, "", Vec::new(), &self.credentials()?)?;
         anyhow::ensure!(request.build().is_ok(), "the token of the webhook has to be a single line of text");
         Ok(())
     }
 
     /// Sends a request without a body. A server that accepts only POST refuses it, which shows that it answers.
     ///
-    /// Errors: there is no answer.
+    /// Errors: there is no answer, or one that shows a wrong address or credential.
     pub(crate) async fn reach_server(&self) -> Result<(), String> {
         let credentials = self.credentials().map_err(|error| format!("{error:#}"))?;
-        let request = self.http.head(credentials.url);
-        self.http.send(request, &credentials.secrets).await.map(drop).map_err(reason)
+        let request = self
+            .request(Method::HEAD, "check", Vec::new(), &credentials)
+            .map_err(|error| format!("{error:#}"))?;
+        self.http.send(request, &credentials.secrets).await.map_err(reason)?.check_reached()
     }
 
     /// Posts JSON under an id that is the same for each attempt.
     pub(crate) async fn post(&self, id: &str, body: Vec<u8>) -> Outcome {
         let prepared = self.credentials().and_then(|credentials| {
-            let request = self.request(id, body, &credentials)?;
+            let request = self.request(Method::POST, id, body, &credentials)?;
             Ok((request, credentials.secrets))
         });
         let (request, secrets) = match prepared {
@@ -157,16 +164,26 @@ impl Webhook {
             Err(error) => return Outcome::Pause(format!("{error:#}")),
         };
         match self.http.send(request, &secrets).await {
-            Ok(answer) => answer.failure().unwrap_or(Outcome::Delivered),
+            Ok(answer) => answer.confirmation(
+                "a webhook without `accept_html: true`",
+                self.accepts_html || !is_page(&answer.body),
+            ),
             Err(outcome) => outcome,
         }
     }
 
-    fn request(&self, id: &str, body: Vec<u8>, credentials: &Credentials) -> anyhow::Result<RequestBuilder> {
+    fn request(
+        &self,
+        method: Method,
+        id: &str,
+        body: Vec<u8>,
+        credentials: &Credentials,
+    ) -> anyhow::Result<RequestBuilder> {
         let seconds = clock::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let mut request = self
             .http
-            .post(credentials.url.clone())
+            .client()
+            .request(method, credentials.url.clone())
             .header(CONTENT_TYPE, "application/json")
             .header("webhook-id", id)
             .header("webhook-timestamp", seconds);

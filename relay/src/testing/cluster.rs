@@ -25,6 +25,7 @@ use tonic::{Request, Response, Status};
 
 /// Maximum number of events in a message.
 const MAX_EVENTS: usize = 20;
+const INSTALLATION: &str = crate::format::samples::INSTALLATIONS[0];
 
 /// The state of an output in the cluster.
 #[derive(Debug, Clone, Default)]
@@ -42,6 +43,8 @@ struct Stored {
     outputs: BTreeMap<String, StoredOutput>,
     requests: Vec<RelayRequest>,
     answers: Vec<RelayAnswer>,
+    /// The decisions in force, which are older than the events.
+    decisions: Vec<v1::Event>,
     /// The id of the last report. The same report again changes nothing.
     last_report: Vec<u8>,
 }
@@ -99,6 +102,13 @@ impl Cluster {
                 events.push(v1::Event { id, json, ..v1::Event::default() });
             }
         });
+    }
+
+    /// Adds a decision in force, without an event in the history.
+    pub(crate) fn add_decision(&self, event: &crate::event::RelayEvent) {
+        let event =
+            v1::Event { id: event.id().to_owned(), json: event.json().to_owned(), ..v1::Event::default() };
+        self.service.stored().decisions.push(event);
     }
 
     pub(crate) fn holder(&self) -> Option<String> {
@@ -180,7 +190,14 @@ impl RelayService for Service {
             while events.wait_for(|events| events.len() > next).await.is_ok() {
                 let batch: Vec<_> = events.borrow().iter().skip(next).take(MAX_EVENTS).cloned().collect();
                 next += batch.len();
-                if sender.send(Ok(v1::EventBatch { events: batch, cursor: next.to_string() })).await.is_err()
+                if sender
+                    .send(Ok(v1::EventBatch {
+                        events: batch,
+                        cursor: next.to_string(),
+                        installation: INSTALLATION.to_owned(),
+                    }))
+                    .await
+                    .is_err()
                 {
                     return;
                 }
@@ -214,7 +231,14 @@ impl RelayService for Service {
             refused: u32::try_from(output.refused.len()).unwrap(),
         });
         let (outputs, requests) = (outputs.collect(), stored.requests.clone());
-        Ok(Response::new(RelayInstructions { sends: true, holder, lease_ms: 15_000, outputs, requests }))
+        Ok(Response::new(RelayInstructions {
+            sends: true,
+            holder,
+            lease_ms: 15_000,
+            outputs,
+            requests,
+            installation: INSTALLATION.to_owned(),
+        }))
     }
 
     async fn find_events(
@@ -223,6 +247,17 @@ impl RelayService for Service {
     ) -> Result<Response<v1::FindEventsResponse>, Status> {
         let ids = request.into_inner().ids;
         let events = self.events.borrow().iter().filter(|event| ids.contains(&event.id)).cloned().collect();
-        Ok(Response::new(v1::FindEventsResponse { events }))
+        Ok(Response::new(v1::FindEventsResponse { events, installation: INSTALLATION.to_owned() }))
+    }
+
+    /// Returns one decision in each page.
+    async fn read_decisions(
+        &self,
+        request: Request<v1::ReadDecisionsRequest>,
+    ) -> Result<Response<v1::ReadDecisionsResponse>, Status> {
+        let number: usize = request.into_inner().after.parse().unwrap_or(0);
+        let events: Vec<_> = self.stored().decisions.get(number).cloned().into_iter().collect();
+        let next = if events.is_empty() { String::new() } else { (number + 1).to_string() };
+        Ok(Response::new(v1::ReadDecisionsResponse { events, next }))
     }
 }

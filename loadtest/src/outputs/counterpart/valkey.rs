@@ -38,7 +38,11 @@ impl Counterpart for Valkey {
         let client = self.client.iter().map(String::as_str);
         let keys =
             self.place.namespace.run("env", &client.chain(["KEYS", "netguard:*"]).collect::<Vec<_>>())?;
-        Ok(count(keys.lines().filter(|line| !line.is_empty()).map(str::to_owned)))
+        Ok(count(
+            keys.lines()
+                .filter(|line| !line.is_empty() && !line.starts_with("netguard:marker:"))
+                .map(str::to_owned),
+        ))
     }
 
     fn check(&mut self) -> anyhow::Result<()> {

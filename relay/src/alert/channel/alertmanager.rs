@@ -1,6 +1,9 @@
 //! Prometheus Alertmanager. It identifies an alert by its labels, and ends an alert that is not sent again in time.
 
-use super::{Channel, Sent, post::Poster};
+use super::{
+    Channel, Sent,
+    post::{Poster, Service},
+};
 use crate::{
     alert::notice::{Notice, NoticeAlert},
     tls::TlsConfig,
@@ -15,6 +18,16 @@ use std::{path::PathBuf, time::Duration};
 /// Interval at which open alerts are sent again, and the time after which they end otherwise.
 const REPEAT: Duration = Duration::from_secs(60);
 const LIFETIME: Duration = Duration::from_secs(5 * 60);
+
+/// An Alertmanager answers 200 without a body.
+const SERVICE: Service = Service {
+    name: "an Alertmanager",
+    confirms: |answer| {
+        answer.status.as_u16() == 200
+            && answer.body.trim_ascii().is_empty()
+            && answer.content_type != "text/html"
+    },
+};
 
 /// The settings of an Alertmanager. Each one of a cluster is a channel of its own.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -47,11 +60,11 @@ impl Channel for Alertmanager {
     }
 
     async fn reach(&self) -> Result<(), String> {
-        self.0.reach().await
+        self.0.reach_object(SERVICE, "api/v2/status").await
     }
 
     async fn send(&self, notice: &Notice) -> Sent {
-        self.0.post("api/v2/alerts", &alerts(notice), &[]).await
+        self.0.post(SERVICE, "api/v2/alerts", &alerts(notice), &[]).await
     }
 
     fn repeats(&self) -> Option<Duration> {
@@ -62,7 +75,7 @@ impl Channel for Alertmanager {
 fn alerts(notice: &Notice) -> Value {
     if notice.alerts.is_empty() {
         // The alert of a test ends at once.
-        let labels = json!({ "alertname": notice.kind, "cluster": notice.cluster, "severity": "notice" });
+        let labels = json!({ "alertname": notice.kind, "cluster": notice.cluster, "installation": notice.installation, "severity": "notice" });
         let annotations = json!({ "summary": notice.title });
         return json!([{ "labels": labels, "annotations": annotations, "endsAt": time(notice.at) }]);
     }
@@ -77,6 +90,7 @@ fn describe(notice: &Notice, alert: &NoticeAlert) -> Value {
     };
     label("alertname", &notice.kind);
     label("cluster", &notice.cluster);
+    label("installation", &notice.installation);
     label("severity", alert.severity.name());
     label("host", &alert.host);
     label("group", &alert.group);

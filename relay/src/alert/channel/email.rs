@@ -211,8 +211,8 @@ struct Answers {
     /// Number of recipients that have the mail.
     accepted: usize,
     later: Vec<Address>,
-    /// The first refusal.
-    why: Option<String>,
+    /// The refused recipients, each with the answer.
+    refusals: Vec<String>,
 }
 
 #[tonic::async_trait]
@@ -222,7 +222,7 @@ impl Channel for Email {
     }
 
     async fn reach(&self) -> Result<(), String> {
-        self.server.reach(self.from.email.domain()).await
+        self.server.reach(&self.from.email, self.addresses()).await
     }
 
     async fn send(&self, notice: &Notice) -> Sent {
@@ -230,14 +230,16 @@ impl Channel for Email {
             Ok(letter) => letter,
             Err(error) => return Sent::Refused { why: format!("{error:#}") },
         };
-        let recipients = self.recipients.iter().map(|recipient| recipient.email.clone()).collect();
-        let answers = match self.server.deliver(&letter, recipients).await {
+        let answers = match self.server.deliver(&letter, self.addresses()).await {
             Ok(answers) => answers,
             Err(sent) => return sent,
         };
-        let why = answers.why.unwrap_or_default();
+        let why = answers.refusals.join("; ");
         if answers.accepted == 0 {
             return Sent::Failed { why, after: None };
+        }
+        if notice.is_test && !why.is_empty() {
+            return Sent::Refused { why: format!("only some recipients have the message: {why}") };
         }
         if !answers.later.is_empty() {
             self.send_later(letter, answers.later);
@@ -250,6 +252,10 @@ impl Channel for Email {
 }
 
 impl Email {
+    fn addresses(&self) -> Vec<Address> {
+        self.recipients.iter().map(|recipient| recipient.email.clone()).collect()
+    }
+
     fn letter(&self, notice: &Notice) -> anyhow::Result<Letter> {
         let id = format!("<{}@{}>", notice.id, self.from.email.domain());
         let mut builder = Message::builder()
@@ -299,19 +305,22 @@ impl Email {
 }
 
 impl Server {
-    /// Exchanges greetings and logs in.
+    /// Exchanges greetings, logs in and names the recipients, without a mail.
     ///
     /// Errors: the fault, and how to correct it.
-    async fn reach(&self, own_domain: &str) -> Result<(), String> {
+    async fn reach(&self, from: &Address, recipients: Vec<Address>) -> Result<(), String> {
         let connection = self.connector.connect().await.map_err(reason)?;
         let greeted = timeout(TIMEOUT, async {
-            let mut connection = self.greet(connection, own_domain).await?;
+            let mut connection = self.greet(connection, from.domain()).await?;
+            let answers = self.address(&mut connection, from, recipients).await?;
             // The server has accepted the previous commands, so the answer to this one does not matter.
             let _ = connection.quit().await;
-            Ok::<_, Error>(())
+            Ok::<_, Error>(answers)
         });
         match greeted.await {
-            Ok(result) => result.map_err(|error| self.describe(&error)),
+            Ok(Ok(answers)) if answers.refusals.is_empty() => Ok(()),
+            Ok(Ok(answers)) => Err(answers.refusals.join("; ")),
+            Ok(Err(error)) => Err(self.describe(&error)),
             Err(_) => Err(NO_ANSWER.to_owned()),
         }
     }
@@ -346,20 +355,7 @@ impl Server {
         is_sending: &mut bool,
     ) -> Result<Answers, Error> {
         let mut connection = self.greet(connection, letter.from.domain()).await?;
-        connection.command(Mail::new(Some(letter.from.clone()), Vec::new())).await?;
-        let mut answers = Answers::default();
-        for recipient in recipients {
-            match connection.command(Rcpt::new(recipient.clone(), Vec::new())).await {
-                Ok(_) => answers.accepted += 1,
-                Err(error) if error.is_transient() || error.is_permanent() => {
-                    answers.why.get_or_insert_with(|| format!("{recipient}: {}", self.describe(&error)));
-                    if error.is_transient() {
-                        answers.later.push(recipient);
-                    }
-                }
-                Err(error) => return Err(error),
-            }
-        }
+        let answers = self.address(&mut connection, &letter.from, recipients).await?;
         if answers.accepted > 0 {
             connection.command(Data).await?;
             *is_sending = true;
@@ -367,6 +363,30 @@ impl Server {
         }
         // The server has accepted the mail, so the answer to this command does not matter.
         let _ = connection.quit().await;
+        Ok(answers)
+    }
+
+    /// Names the sender and the recipients of a mail.
+    async fn address(
+        &self,
+        connection: &mut AsyncSmtpConnection,
+        from: &Address,
+        recipients: Vec<Address>,
+    ) -> Result<Answers, Error> {
+        connection.command(Mail::new(Some(from.clone()), Vec::new())).await?;
+        let mut answers = Answers::default();
+        for recipient in recipients {
+            match connection.command(Rcpt::new(recipient.clone(), Vec::new())).await {
+                Ok(_) => answers.accepted += 1,
+                Err(error) if error.is_transient() || error.is_permanent() => {
+                    answers.refusals.push(format!("{recipient}: {}", self.describe(&error)));
+                    if error.is_transient() {
+                        answers.later.push(recipient);
+                    }
+                }
+                Err(error) => return Err(error),
+            }
+        }
         Ok(answers)
     }
 

@@ -2,7 +2,10 @@
 //!
 //! Limits: 1,024 characters in the summary, 255 in the key that identifies an incident, 512,000 bytes in all.
 
-use super::{Channel, Sent, post::Poster};
+use super::{
+    Channel, Sent,
+    post::{Poster, Service},
+};
 use crate::{
     alert::{notice::Notice, text::parts},
     output::Outcome,
@@ -18,6 +21,17 @@ use std::path::PathBuf;
 const MAX_SUMMARY: usize = 1_024;
 const MAX_KEY: usize = 255;
 const MAX_TEXT: usize = 60_000;
+
+/// The Events API answers 202 with the status `success`.
+const SERVICE: Service = Service {
+    name: "PagerDuty",
+    confirms: |answer| {
+        answer.status.as_u16() == 202
+            && answer
+                .object()
+                .is_some_and(|reply| reply.get("status").and_then(Value::as_str) == Some("success"))
+    },
+};
 
 /// The settings of PagerDuty.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -66,7 +80,7 @@ impl Channel for PagerDuty {
     }
 
     async fn reach(&self) -> Result<(), String> {
-        self.poster.reach().await
+        self.poster.reach(SERVICE).await
     }
 
     async fn send(&self, notice: &Notice) -> Sent {
@@ -75,10 +89,11 @@ impl Channel for PagerDuty {
             Err(error) => return Outcome::Pause(format!("{error:#}")).into(),
         };
         let secrets = [key.clone()];
-        let sent = self.poster.post("", &event(notice, key.expose(), notice.open == 0), &secrets).await;
+        let sent =
+            self.poster.post(SERVICE, "", &event(notice, key.expose(), notice.open == 0), &secrets).await;
         if notice.is_test && sent == Sent::Delivered {
             // The incident of a test ends at once, so that no person has to close it.
-            return self.poster.post("", &event(notice, key.expose(), true), &secrets).await;
+            return self.poster.post(SERVICE, "", &event(notice, key.expose(), true), &secrets).await;
         }
         sent
     }

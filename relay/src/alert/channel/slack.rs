@@ -2,7 +2,10 @@
 //!
 //! Limits: 50 blocks, 3,000 characters in each, 13,000 in all, one message a second.
 
-use super::{Channel, Sent, post::Poster};
+use super::{
+    Channel, Sent,
+    post::{Poster, Service},
+};
 use crate::{
     alert::{notice::Notice, text::parts},
     tls::TlsConfig,
@@ -16,6 +19,15 @@ const MAX_TITLE: usize = 150;
 const MAX_SECTION: usize = 3_000;
 /// With the title twice, the message stays below 13,000 characters.
 const MAX_SECTIONS: usize = 4;
+
+/// Slack and Mattermost answer `ok`, Rocket.Chat with an object.
+const SERVICE: Service = Service {
+    name: "Slack",
+    confirms: |answer| {
+        answer.body.trim_ascii().eq_ignore_ascii_case(b"ok")
+            || answer.object().is_some_and(|reply| reply.get("success") == Some(&Value::Bool(true)))
+    },
+};
 
 /// The settings of a Slack channel.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -49,11 +61,11 @@ impl Channel for Slack {
     }
 
     async fn reach(&self) -> Result<(), String> {
-        self.0.reach().await
+        self.0.reach(SERVICE).await
     }
 
     async fn send(&self, notice: &Notice) -> Sent {
-        self.0.post("", &message(notice), &[]).await
+        self.0.post(SERVICE, "", &message(notice), &[]).await
     }
 
     fn pause(&self) -> Duration {

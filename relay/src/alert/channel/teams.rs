@@ -2,9 +2,13 @@
 //!
 //! Limits: 28 KB, four messages a second. The answer 202 means that the workflow has begun.
 
-use super::{Channel, Sent, post::Poster};
+use super::{
+    Channel, Sent,
+    post::{Poster, Service},
+};
 use crate::{
     alert::{notice::Notice, text::parts},
+    http::is_page,
     tls::TlsConfig,
 };
 use schemars::JsonSchema;
@@ -16,6 +20,14 @@ use std::{path::PathBuf, time::Duration};
 const MAX_TEXT: usize = 5_000;
 /// Each line takes up to 80 bytes more.
 const MAX_LINES: usize = 80;
+
+/// A workflow answers 202, an older connector `1`.
+const SERVICE: Service = Service {
+    name: "Microsoft Teams",
+    confirms: |answer| {
+        (answer.status.as_u16() == 202 && !is_page(&answer.body)) || answer.body.trim_ascii() == b"1"
+    },
+};
 
 /// The settings of a channel or chat of Microsoft Teams.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -49,11 +61,11 @@ impl Channel for Teams {
     }
 
     async fn reach(&self) -> Result<(), String> {
-        self.0.reach().await
+        self.0.reach(SERVICE).await
     }
 
     async fn send(&self, notice: &Notice) -> Sent {
-        self.0.post("", &message(notice), &[]).await
+        self.0.post(SERVICE, "", &message(notice), &[]).await
     }
 
     fn pause(&self) -> Duration {

@@ -41,6 +41,40 @@ fn write_key(directory: &Path) -> String {
     format!("{{ to: pagerduty, key_file: {}, url: \"URL\" }}", path.display())
 }
 
+/// Returns the answer with which the service in the settings confirms a message.
+fn confirmation(settings: &str) -> Response {
+    match parse(&settings.replace("URL", "http://127.0.0.1/x")) {
+        Target::Slack(_) => Response(200, "", "ok".to_owned()),
+        Target::Teams(_) => Response::status(202),
+        Target::PagerDuty(_) => {
+            Response(202, "", r#"{"status":"success","message":"Event processed"}"#.to_owned())
+        }
+        _ => Response::status(200),
+    }
+}
+
+#[tokio::test]
+async fn only_the_answer_of_the_service_confirms_a_message_or_a_check() {
+    let directory = tempfile::tempdir().unwrap();
+    let pagerduty = write_key(directory.path());
+    let channels = ["slack", "teams", "alertmanager"].map(|to| format!("{{ to: {to}, url: \"URL\" }}"));
+    for settings in channels.iter().chain([&pagerduty]) {
+        let page = Response(200, "content-type: text/html\r\n", "<html>Sign in</html>".to_owned());
+        for answer in [page.clone(), Response(200, "", r#"{"status":"up"}"#.to_owned())] {
+            let (sent, _) = send(settings, answer, &hostile()).await;
+            assert!(
+                matches!(&sent, Sent::Failed { why, .. } if why.contains("not that of")),
+                "{settings}: {sent:?}"
+            );
+        }
+        for answer in [page, Response::status(401), Response::status(404), Response::status(302)] {
+            let server = Server::start(move |_| Some(answer.clone())).await;
+            let channel = parse(&settings.replace("URL", &server.url("/x"))).channel().unwrap();
+            assert!(channel.reach().await.is_err(), "{settings}");
+        }
+    }
+}
+
 /// Returns all texts in a JSON value.
 fn texts(value: &Value) -> Vec<&str> {
     match value {
@@ -56,7 +90,6 @@ async fn an_attackers_text_stays_text_in_every_channel() {
     let directory = tempfile::tempdir().unwrap();
     let pagerduty = write_key(directory.path());
     let notice = hostile();
-    let ok = || Response::status(202);
     let mut bodies = Vec::new();
     for settings in [
         "{ to: slack, url: \"URL\" }",
@@ -65,7 +98,7 @@ async fn an_attackers_text_stays_text_in_every_channel() {
         "{ to: webhook, url: \"URL\" }",
         &pagerduty,
     ] {
-        let (sent, request) = send(settings, ok(), &notice).await;
+        let (sent, request) = send(settings, confirmation(settings), &notice).await;
         assert_eq!(sent, Sent::Delivered, "{settings}");
         let body: Value = serde_json::from_slice(&request.body).unwrap();
         for text in texts(&body) {

@@ -15,7 +15,7 @@ pub(super) const ECS: &[FieldMeaning] = &[
     ("event.action", "`block`, `throttle` or `shield` for a decision, else the type of the event."),
     ("event.category", "`network` and `intrusion_detection`, or `configuration` for a changed setting."),
     ("event.dataset", "`netguard.` and the type of the event."),
-    ("event.id", "The id, which is also that of the document. Count by it."),
+    ("event.id", "The event's id. Count by it and `labels.installation`."),
     ("event.kind", "`alert` for what was detected, else `event`."),
     ("event.module", "`netguard`."),
     ("event.reason", "The reason, in words."),
@@ -23,6 +23,7 @@ pub(super) const ECS: &[FieldMeaning] = &[
     ("event.severity", "1 (informational), 4 (notice), 6 (warning), 8 (error) or 10 (critical)."),
     ("event.type", "`denied` for a block, `change` for a changed setting, else `info`."),
     ("host.name", "The host that the event is about."),
+    ("labels.installation", "The id of the installation."),
     ("log.level", "The severity by its name."),
     ("message", "What happened, in one line."),
     ("netguard", "The fields of the [event](events.md) below `netguard`."),
@@ -70,6 +71,7 @@ pub(super) const CEF: &[FieldMeaning] = &[
     ("cs1Label", "`kinds`."),
     ("cs2", "The target: an address, a prefix, a service, an account or a host."),
     ("cs2Label", "`target`."),
+    ("deviceExternalId", "The id of the installation."),
     ("dpt", "The service's port."),
     ("dst", "The service's IPv4 address."),
     ("dvchost", "The host that the event is about."),
@@ -90,7 +92,8 @@ pub(super) const OTLP: &[FieldMeaning] = &[
     ("event.id", "The event's id. Receivers do not remove duplicates by it."),
     ("event_name", "`netguard.` and the type of the event."),
     ("host.name", "The host that the event is about."),
-    ("netguard.*", "The fields of the [event](events.md) below `netguard`."),
+    ("log.record.uid", "The ids of the installation and of the event."),
+    ("netguard.*", "The fields of the [event](events.md) below `netguard`, and `installation`."),
     ("network.transport", "`tcp` or `udp`."),
     ("severity_number", "9 (informational), 10 (notice), 13 (warning), 17 (error) or 18 (critical)."),
     ("severity_text", "The severity by its name."),
@@ -106,6 +109,7 @@ pub(super) const INFLUXDB: &[FieldMeaning] = &[
     ("coordinator", "Tag: the coordinator that observed it."),
     ("host", "Tag: the host that the event is about."),
     ("id", "Field: the event's id."),
+    ("installation", "Tag: the id of the installation."),
     ("kind", "Tag: what was detected first."),
     ("message", "Field: what happened, in one line."),
     ("reason", "Field: the reason, in words."),
@@ -124,9 +128,11 @@ pub(super) const INFLUXDB: &[FieldMeaning] = &[
 /// Records for Kafka.
 pub(super) const KAFKA: &[FieldMeaning] = &[
     ("netguard.decisions: header event-id", "The id of the event that changed the decision."),
+    ("netguard.decisions: header installation", "The id of the installation."),
     ("netguard.decisions: key", "The verb and the target, such as `block 203.0.113.7`."),
     ("netguard.decisions: value", "The [decision](events.md#decision), or nothing once it has ended."),
-    ("netguard.events: header event-id", "The event's id. Remove duplicates by it."),
+    ("netguard.events: header event-id", "The event's id. Remove duplicates by it and the installation."),
+    ("netguard.events: header installation", "The id of the installation."),
     ("netguard.events: key", "The source, else the target, the host, or nothing."),
     ("netguard.events: value", "The [event](events.md) with `event_id` and `severity`."),
 ];
@@ -134,13 +140,18 @@ pub(super) const KAFKA: &[FieldMeaning] = &[
 /// Keys in Valkey and Redis.
 pub(super) const VALKEY: &[FieldMeaning] = &[
     ("netguard:blocked:TARGET", "The [decision](events.md#decision) that blocks an address or a prefix."),
+    ("netguard:marker:INSTALLATION:OUTPUT", "A random value by which the relay notices lost keys."),
+    (
+        "netguard:shared:STATE:TARGET",
+        "The decisions of all installations, while several have one on this target.",
+    ),
     ("netguard:shielded:TARGET", "The decision that shields a service."),
     ("netguard:throttled:TARGET", "The decision that throttles an address or a prefix."),
 ];
 
 /// Columns of Parquet files.
 pub(super) const PARQUET: &[FieldMeaning] = &[
-    ("id", "The event's id. Remove duplicates by it."),
+    ("id", "The event's id. Remove duplicates by it and `installation`."),
     ("at", "When it happened, in UTC."),
     ("type", "The type of the event."),
     ("severity", "The severity by its name."),
@@ -168,4 +179,5 @@ pub(super) const PARQUET: &[FieldMeaning] = &[
     ("community_id", "A flow that led to the decision."),
     ("trace_id", "The W3C trace from the packet to the event."),
     ("event", "The whole [event](events.md) as JSON."),
+    ("installation", "The id of the installation."),
 ];

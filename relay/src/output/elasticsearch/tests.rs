@@ -176,3 +176,22 @@ fn settings_are_checked() {
         problem(ElasticsearchConfig { user: Some("netguard".into()), ..valid }).contains("password_file")
     );
 }
+
+#[tokio::test]
+async fn the_template_is_created_again_in_a_target_that_came_back_empty() {
+    let server = Server::start(|request| {
+        Some(match request.line.split(' ').next() {
+            Some("GET") => Response::status(404),
+            Some("PUT") => Response(200, "", r#"{"acknowledged":true}"#.to_owned()),
+            _ => bulk(request, |_| json!({ "status": 201 })),
+        })
+    })
+    .await;
+    let mut sink = to(&server).sink().unwrap();
+    sink.ensure_template().await.unwrap();
+    tokio::time::pause();
+    tokio::time::advance(TEMPLATE_VALID).await;
+    tokio::time::resume();
+    sink.ensure_template().await.unwrap();
+    assert_eq!(server.received().iter().filter(|request| request.line.starts_with("PUT")).count(), 2);
+}

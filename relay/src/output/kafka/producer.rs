@@ -3,7 +3,7 @@
 use super::{KafkaConfig, SaslMechanism};
 use crate::{
     event::RelayEvent,
-    format::{ID_HEADER, KafkaRecord, KafkaTopic, kafka_records},
+    format::{ID_HEADER, INSTALLATION_HEADER, KafkaRecord, KafkaTopic, kafka_records},
     http::MAX_ANSWER_BYTES,
     output::{Batch, Outcome, Sink, endpoint::reason, in_order},
     secret::CurrentSecret,
@@ -105,6 +105,10 @@ impl Kafka {
             (true, Some(key)) => Record::new(topic, Bytes::copy_from_slice(value)).key(key),
             (true, None) => Record::new(topic, Bytes::copy_from_slice(value)),
             (false, key) => Record::tombstone(topic, key.unwrap_or_default()),
+        };
+        let made = match event.installation() {
+            Some(installation) => made.header(INSTALLATION_HEADER, Bytes::from(installation.to_owned())),
+            None => made,
         };
         Some(made.header(ID_HEADER, Bytes::from(event.id().to_owned())))
     }

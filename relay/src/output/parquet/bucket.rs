@@ -2,7 +2,7 @@
 
 use super::open_files::FinishedFile;
 use crate::{
-    http::{HttpClient, MAX_ANSWER_BYTES},
+    http::{HttpClient, MAX_ANSWER_BYTES, is_page},
     secret::SecretSource,
     tls::TlsConfig,
 };
@@ -76,6 +76,10 @@ impl HttpService for LimitedAnswers {
                 let error = io::Error::other("the answer of the server is too long");
                 return Err(HttpError::new(HttpErrorKind::Decode, error));
             }
+        }
+        if head.status.is_success() && is_page(&answer) {
+            let error = io::Error::other("the answer is a web page, not that of S3: check the `endpoint`");
+            return Err(HttpError::new(HttpErrorKind::Decode, error));
         }
         Ok(HttpResponse::from_parts(head, HttpResponseBody::from(answer)))
     }

@@ -65,9 +65,14 @@ impl OpenFiles {
         let open = match self.files.get_mut(&day) {
             Some(open) => open,
             None => {
+                // Installations that share a destination must not replace each other's files.
+                let first = match event.installation.as_deref() {
+                    Some(installation) => format!("{installation}.{}", &*event.id),
+                    None => event.id.to_string(),
+                };
                 let (file, draft) = match &self.place {
                     Place::Directory(directory) => {
-                        let (file, draft) = directory.create(&day, &event.id)?;
+                        let (file, draft) = directory.create(&day, &first)?;
                         (file, Some(draft))
                     }
                     Place::Bucket(_) => (
@@ -75,7 +80,7 @@ impl OpenFiles {
                         None,
                     ),
                 };
-                let (first, last) = (event.id.to_string(), String::new());
+                let last = String::new();
                 self.files.entry(day).or_insert(OpenFile { file: EventFile::new(file)?, first, last, draft })
             }
         };

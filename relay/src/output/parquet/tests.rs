@@ -227,3 +227,15 @@ fn a_place_is_required_and_a_bucket_needs_a_key() {
     assert!(problem(with("s3://lake")).contains("use_role"));
     assert!(with("/srv/netguard").validate().is_ok());
 }
+
+#[tokio::test]
+async fn installations_that_share_a_directory_keep_their_files() {
+    let directory = tempfile::tempdir().unwrap();
+    let config = to(directory.path());
+    for installation in samples::INSTALLATIONS.into_iter().chain(samples::INSTALLATIONS) {
+        let event = Arc::into_inner(event(41, 1)).unwrap().of_installation(&installation.into());
+        write(&config, &[Arc::new(event)]).await.flush().await.unwrap();
+    }
+    let expected = samples::INSTALLATIONS.map(|id| format!("events/date=2026-01-01/{id}.41.1-41.1.parquet"));
+    assert_eq!(names(directory.path()), expected);
+}

@@ -173,3 +173,25 @@ async fn cef_is_a_setting() {
     let (mut stream, _) = server.accept().await.unwrap();
     assert!(message(&mut stream).await.contains("CEF:0|NetGuard|"));
 }
+
+#[tokio::test]
+async fn a_server_that_splits_at_line_feeds_gets_each_event_as_one_line() {
+    for format in [SyslogFormat::Rfc5424, SyslogFormat::Cef] {
+        let (server, config) = listen().await;
+        let config = SyslogConfig { format, framing: SyslogFraming::Line, ..config };
+        let hostile = crate::format::samples::with_text("a\n<30>1 - forged - - - - b\r\n");
+        let events: Vec<_> = hostile.into_iter().map(Arc::new).collect();
+        let reading = tokio::spawn(async move {
+            let (mut stream, _) = server.accept().await.unwrap();
+            let mut text = String::new();
+            stream.read_to_string(&mut text).await.unwrap();
+            text
+        });
+        let mut sink = config.connect().unwrap();
+        send(sink.as_mut(), config.format().as_ref(), &events).await;
+        drop(sink);
+        let text = timeout(DEADLINE, reading).await.unwrap().unwrap();
+        assert_eq!(text.matches('\n').count(), events.len());
+        assert!(text.lines().all(|line| line.starts_with('<') && line.contains(" netguard ")), "{text}");
+    }
+}

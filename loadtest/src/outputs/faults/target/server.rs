@@ -39,6 +39,8 @@ struct State {
     accepted: Arrivals,
     /// The keys in Valkey.
     keys: BTreeSet<String>,
+    /// The value by which the relay notices that Valkey has lost keys.
+    marker: Option<String>,
     requests: usize,
 }
 
@@ -70,7 +72,7 @@ impl Server {
                 Box::new(SyslogServer::start(self.address, receive).await?)
             }
             Kind::Valkey => {
-                let execute = move |command: &[String]| lock(&state).execute(command);
+                let execute = move |command: &[String]| lock(&state).answer_command(command);
                 Box::new(ValkeyServer::start(self.address, execute).await?)
             }
             _ => {
@@ -140,7 +142,7 @@ fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
 /// Returns the ids of the events in a request, in their order.
 fn ids(kind: Kind, body: &[u8]) -> Vec<String> {
     let before = match kind {
-        Kind::Elasticsearch => "\"_id\":\"",
+        Kind::Elasticsearch => "\"event\":{\"id\":\"",
         Kind::Influxdb => " id=\"",
         Kind::Otlp => return ids_of_records(body),
         Kind::Syslog => " event_id=\"",
@@ -180,6 +182,24 @@ impl State {
         Some(self.delay())
     }
 
+    /// Answers a command of a user who may only set and delete keys in Valkey. Also returns the pause before the answer.
+    fn answer_command(&mut self, command: &[String]) -> (String, Duration) {
+        let answer = match command {
+            [name, ..] if name == "EVAL" => {
+                "-NOPERM this user has no permissions to run the 'eval' command".to_owned()
+            }
+            [_, _, value, .., option] if option == "GET" => match self.marker.replace(value.clone()) {
+                Some(previous) => format!("${}\r\n{previous}", previous.len()),
+                None => "$-1".to_owned(),
+            },
+            _ => {
+                let (answer, pause) = self.execute(command);
+                return (answer.to_owned(), pause);
+            }
+        };
+        (answer, Duration::ZERO)
+    }
+
     /// Carries out a command for Valkey. Returns the answer, and the pause before it.
     fn execute(&mut self, command: &[String]) -> (&'static str, Duration) {
         let [name, key, values @ ..] = command else { return ("+PONG", Duration::ZERO) };
@@ -202,12 +222,21 @@ impl State {
             self.keys.remove(key);
         }
         let value = values.first().map(String::as_bytes).unwrap_or_default();
-        ids(Kind::Valkey, value).into_iter().for_each(|id| self.accept(id));
+        // The decisions with which a new relay fills the cache are no events of the history.
+        ids(Kind::Valkey, value)
+            .into_iter()
+            .filter(|id| !id.starts_with("decision."))
+            .for_each(|id| self.accept(id));
         ("+OK", self.delay())
     }
 
     fn answer(&mut self, kind: Kind, request: &Request) -> Response {
         if !request.line.starts_with("POST ") {
+            match kind {
+                Kind::Splunk => return Response::new(200, r#"{"text":"HEC is healthy","code":17}"#),
+                Kind::Influxdb => return Response::new(204, ""),
+                _ => {}
+            }
             // The version of this index template is higher than that of the relay's own, so the relay does not
             // replace it.
             let template = json!({ "index_templates": [{ "name": "netguard", "index_template": { "version": 1_000_000 } }] });
@@ -244,7 +273,9 @@ impl State {
             Kind::Splunk => json!({ "text": "Success", "code": 0 }).to_string(),
             _ => String::new(),
         };
-        Response { delay: self.delay(), ..Response::new(200, body) }
+        let status = if kind == Kind::Influxdb { 204 } else { 200 };
+        let headers = if kind == Kind::Otlp { "content-type: application/x-protobuf\r\n" } else { "" };
+        Response { delay: self.delay(), headers, ..Response::new(status, body) }
     }
 }
 
@@ -255,7 +286,11 @@ mod tests {
     #[test]
     fn a_partial_failure_names_the_events_that_were_not_taken() {
         let mut state = State { trouble: Trouble::Partial, ..State::default() };
-        let document = |id: u32| format!("{{\"create\":{{\"_index\":\"a\",\"_id\":\"1.{id}\"}}}}\n{{}}\n");
+        let document = |id: u32| {
+            format!(
+                "{{\"create\":{{\"_index\":\"a\",\"_id\":\"a.1.{id}\"}}}}\n{{\"event\":{{\"id\":\"1.{id}\"}}}}\n"
+            )
+        };
         let body = (0..3).map(document).collect::<String>().into_bytes();
         let response = state.answer(Kind::Elasticsearch, &Request { line: "POST /_bulk".into(), body });
         let answer: Value = serde_json::from_slice(&response.body).unwrap();

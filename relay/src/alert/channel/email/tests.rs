@@ -33,7 +33,8 @@ async fn each_recipient_has_an_answer_of_its_own() {
     .await;
     let mut email = config(&server, &["a", "gone", "busy"]).channel().unwrap();
     email.later_pause = Duration::from_millis(1);
-    assert_eq!(email.send(&Notice::test("email", now())).await, Sent::Delivered);
+    let alert = Notice { is_test: false, ..Notice::test("email", now()) };
+    assert_eq!(email.send(&alert).await, Sent::Delivered);
     while server.mails().len() < 2 {
         sleep(Duration::from_millis(5)).await;
     }
@@ -126,4 +127,18 @@ fn settings_that_cannot_work_are_refused() {
         ..good
     };
     assert!(problem(password).contains("needs TLS"));
+}
+
+#[tokio::test]
+async fn tests_fail_with_the_name_of_a_refused_recipient() {
+    let answer = |recipient: &str| if recipient.starts_with("gone") { "550 no such user" } else { "250 ok" };
+    let server = MailServer::start(answer).await;
+    let email = config(&server, &["a", "gone"]).channel().unwrap();
+    assert!(email.reach().await.unwrap_err().starts_with("gone@example.org: "));
+    assert!(server.mails().is_empty());
+    let sent = email.send(&Notice::test("email", now())).await;
+    assert!(
+        matches!(&sent, Sent::Refused { why } if why.contains("gone@example.org") && why.contains("550")),
+        "{sent:?}"
+    );
 }

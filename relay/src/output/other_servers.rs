@@ -1,0 +1,56 @@
+//! Every output against web servers that are not its target.
+
+use super::{Outcome, Output};
+use crate::{
+    config::OutputConfig,
+    testing::{Response, Server, send_once, write_secret},
+};
+use serde_json::json;
+use std::{path::Path, sync::Arc};
+
+const PAGE: &str = "\n<!DOCTYPE html><html><title>Sign in</title></html>";
+
+fn output(to: &str, server: &Server, directory: &Path) -> Arc<dyn Output> {
+    let mut settings = json!({ "to": to, "url": server.url("/portal") });
+    match to {
+        "splunk" => settings["token_file"] = json!(write_secret(directory, "token", "t0ken")),
+        "influxdb" => settings["database"] = json!("netguard"),
+        _ => {}
+    }
+    serde_json::from_value::<OutputConfig>(settings).unwrap().target.output()
+}
+
+#[tokio::test]
+async fn a_success_that_the_protocol_does_not_define_delivers_nothing() {
+    let directory = tempfile::tempdir().unwrap();
+    for (headers, body) in [
+        ("content-type: text/html\r\n", PAGE),
+        ("content-type: application/json\r\n", r#"{"status":"up"}"#),
+        ("content-type: text/plain\r\n", ""),
+    ] {
+        let server = Server::start(move |_| Some(Response(200, headers, body.to_owned()))).await;
+        for to in ["elasticsearch", "splunk", "influxdb", "otlp"] {
+            let output = output(to, &server, directory.path());
+            let outcome = send_once(output.as_ref(), 1).await.remove(0);
+            assert!(
+                matches!(&outcome, Outcome::Retry { why, .. } if why.contains("not that of")),
+                "{to}: {outcome:?}"
+            );
+            assert!(output.connect().unwrap().check().await.is_err(), "{to}: {body}");
+        }
+        let outcome = send_once(output("webhook", &server, directory.path()).as_ref(), 1).await.remove(0);
+        assert_eq!(outcome == Outcome::Delivered, body != PAGE, "{outcome:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_check_shows_a_wrong_credential_a_wrong_path_and_a_redirect() {
+    let directory = tempfile::tempdir().unwrap();
+    for (status, expected) in [(401, "401"), (404, "404"), (302, "redirects")] {
+        let server = Server::start(move |_| Some(Response(status, "", PAGE.to_owned()))).await;
+        for to in ["elasticsearch", "splunk", "influxdb", "otlp", "webhook"] {
+            let why = output(to, &server, directory.path()).connect().unwrap().check().await.unwrap_err();
+            assert!(why.contains(expected), "{to}: {why}");
+        }
+    }
+}
