@@ -1,7 +1,8 @@
 //! Assembles the relay. This is the only file that depends on all its components.
 
 use crate::{
-    alert, config::RelayConfig, coordinators::Coordinators, lease::LeaseKeeper, metrics::RelayMetrics,
+    alert, config::RelayConfig, coordinators::Coordinators, installation::Installation, lease::LeaseKeeper,
+    metrics::RelayMetrics,
 };
 use anyhow::Context as _;
 use netguard_client::{endpoints::Endpoints, enrolment::keep_renewed};
@@ -48,7 +49,8 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
         shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
 
         let (ready, coordinators) = (Readiness::new(), Coordinators::new(endpoints, identity));
-        let last_message = alert::LastMessage::new(config.alerts.clone(), (cluster.clone(), name.clone()));
+        let installation = Installation::stored_in(&config.data_dir);
+        let last_message = alert::LastMessage::new(config.alerts.clone(), (cluster.clone(), name.clone()), installation.clone());
         if config.outputs.is_empty() && config.alerts.is_empty() && config.heartbeat.is_none() {
             tracing::warn!("there are no `outputs` and no `alerts` in the configuration, so nothing is sent");
         } else {
@@ -58,7 +60,8 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
             let keeper = LeaseKeeper::new(coordinators.clone(), configured, relay_metrics, starting);
             let conditions = keeper.conditions();
             drain.spawn_until_drain(conditions.clone().check_files(config.outputs, config.alerts.clone()));
-            let relay = alert::Relay { cluster, name, may_send: keeper.sends(), metrics, conditions };
+            let keeper = keeper.recording(installation.clone());
+            let relay = alert::Relay { cluster, name, installation, may_send: keeper.sends(), metrics, conditions };
             // Alerts stop first, while the relay still has the lease to record what it sent.
             let first = drain.child();
             let alerts = alert::run(config.alerts, config.heartbeat, coordinators, relay, first.clone());

@@ -186,6 +186,7 @@ impl Run {
             sample: file.telemetry.sample,
         };
         let options = Options {
+            host_name: crate::host_name::choose(file.host_name)?,
             interfaces,
             enforce: self.enforce || file.enforce,
             backend: self.backend.or(file.backend).unwrap_or(BackendKind::Nftables),

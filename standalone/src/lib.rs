@@ -9,6 +9,7 @@ pub mod cli;
 pub mod config;
 mod console;
 mod event_lines;
+mod host_name;
 mod mode;
 mod owner;
 pub mod pages;

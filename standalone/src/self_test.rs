@@ -15,6 +15,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Checks whether the roles would run. There are no identities to check, since this process creates them itself.
 pub(crate) async fn run(options: &Options) -> SelfTestReport {
     let mut report = SelfTestReport::default();
+    crate::host_name::check(&options.host_name, &options.alerts, &mut report);
     let sensor = SensorConfig { interfaces: options.interfaces.clone(), ..SensorConfig::default() };
     let selection = InterfaceSelection::new(&options.interfaces).map(|_| options.interfaces.join(", "));
     report.add("interfaces", selection.map_err(Into::into));

@@ -91,6 +91,9 @@ pub struct Ledger {
     /// version 5.
     #[serde(skip)]
     pub(crate) first_version: Option<u16>,
+    /// The id of the first incarnation, or an empty text if that began before version 5. Stored since version 5.
+    #[serde(skip)]
+    pub(crate) first_id: String,
     #[serde(skip)]
     pub(crate) derived: Derived,
 }

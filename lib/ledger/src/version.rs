@@ -28,6 +28,13 @@ impl Ledger {
         self.version.0
     }
 
+    /// Returns the random id with which the cluster began, whatever recoveries followed. It is empty if that was before
+    /// version 5.
+    #[must_use]
+    pub fn first_id(&self) -> &str {
+        &self.first_id
+    }
+
     pub(super) fn raise_version(&mut self, to: u16) -> Result<Outcome, Refusal> {
         if to > NEWEST_VERSION {
             // Replicas store this text, so it must not depend on the program that refuses.
@@ -42,6 +49,7 @@ impl Ledger {
         // A new cluster raises its version right after the command that initialises it.
         if to >= 5 && self.version.0 == OLDEST_VERSION && self.audit_last() <= 1 {
             self.first_version = Some(to);
+            self.first_id.clone_from(&self.id);
             self.derive_policy();
         }
         self.version = Version(to);

@@ -8,6 +8,7 @@ use super::{
     notice::{Notice, NoticeAlert},
     now,
 };
+use crate::installation::Installation;
 use netguard_core::{
     alert::{Alert, AlertId, Basis, Concern},
     event::Severity,
@@ -38,22 +39,23 @@ pub struct LastMessage {
     channels: Vec<ChannelConfig>,
     cluster: String,
     host: String,
+    installation: Installation,
 }
 
 impl LastMessage {
-    pub(crate) fn new(channels: Vec<ChannelConfig>, (cluster, host): (String, String)) -> Self {
-        Self { channels, cluster, host }
+    pub(crate) fn new(channels: Vec<ChannelConfig>, (cluster, host): (String, String), installation: Installation) -> Self {
+        Self { channels, cluster, host, installation }
     }
 
     /// Sends the reason for which the store failed. Returns when the channels have it, or after a time limit.
     #[must_use]
     pub fn store_failed(self, reason: &str) -> BoxFuture<'static, ()> {
-        let Self { channels, cluster, host } = self;
+        let Self { channels, cluster, host, installation } = self;
         let summary = format!("NetGuard has stopped, and detects nothing: {reason}");
         let alert = Alert { kind: STORE_FAILED.to_owned(), summary, ..alert(&host, now()) };
         let name = format!("{STORE_FAILED}.{host}.{}", alert.first_at.as_secs());
         let alerts = vec![NoticeAlert::new(&alert, false)];
-        let notice = Notice::new((&cluster, STORE_FAILED, &name), alert.severity, alerts, 1, now());
+        let notice = Notice::new((&cluster, STORE_FAILED, &name), alert.severity, alerts, 1, now()).of_installation(&installation.get());
         Box::pin(async move {
             let attempts: JoinSet<_> =
                 chosen(&channels, &alert).into_iter().map(|channel| send(channel, notice.clone())).collect();
@@ -69,6 +71,7 @@ impl LastMessage {
 pub(super) async fn run(
     channels: Vec<ChannelConfig>,
     (cluster, host): (String, String),
+    installation: Installation,
     mut contact: watch::Receiver<Contact>,
 ) {
     loop {
@@ -77,9 +80,11 @@ pub(super) async fn run(
         }
         tracing::error!("no coordinator can be reached, so no alerts can be sent");
         let alert = alert(&host, now());
+        // The end of the outage needs the same ids as its beginning.
+        let id = installation.get();
         let mut attempts = JoinSet::new();
         for channel in chosen(&channels, &alert) {
-            attempts.spawn(send(channel, notice(&cluster, &host, &alert, false)));
+            attempts.spawn(send(channel, notice(&cluster, &host, &alert, false).of_installation(&id)));
         }
         let mut notified = Vec::new();
         while *contact.borrow() != Contact::Reached {
@@ -104,7 +109,7 @@ pub(super) async fn run(
         tracing::info!("the cluster can be reached again");
         let ends: JoinSet<_> = notified
             .into_iter()
-            .map(|channel| send(channel, notice(&cluster, &host, &alert, true)))
+            .map(|channel| send(channel, notice(&cluster, &host, &alert, true).of_installation(&id)))
             .collect();
         // If contact is lost again, people are notified of that at once, instead of the end of this outage.
         let is_lost_again = async { contact.wait_for(|state| *state == Contact::Lost).await.is_ok() };

@@ -44,6 +44,7 @@ stored! {
         admins = parts::Admins::default(),
         authorities = parts::AuthorityState::default(),
         first_version = None::<u16>,
+        first_id = String::new(),
     }
     derived { version, derived }
 }

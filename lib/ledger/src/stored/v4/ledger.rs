@@ -48,7 +48,7 @@ stored! {
         admins: Admins,
         authorities: AuthorityState,
     }
-    without { first_version = None::<u16> }
+    without { first_version = None::<u16>, first_id = String::new() }
     derived { version, derived }
 }
 

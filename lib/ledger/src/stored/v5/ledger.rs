@@ -45,6 +45,7 @@ stored! {
         admins: Admins,
         authorities: AuthorityState,
         first_version: Option<u16>,
+        first_id: String,
     }
     derived { version, derived }
 }
