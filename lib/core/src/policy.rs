@@ -6,6 +6,7 @@
 mod blind_spots;
 mod groups;
 mod limits;
+mod look_alikes;
 mod reference;
 mod rule;
 mod settings;

@@ -1,6 +1,6 @@
 //! Renders the reference pages about detections and the policy.
 
-use super::{KINDS, KindRow, Policy};
+use super::{KINDS, KindRow, Policy, look_alikes::look_alike};
 use crate::{
     decision::Verb,
     kind::Kind,
@@ -42,6 +42,9 @@ pub fn detection_markdown() -> String {
         let is_last =
             KINDS.iter().rfind(|last| last.kind == row.kind).is_some_and(|last| last.measure == row.measure);
         if is_last {
+            if let Some(ordinary) = look_alike(row.kind) {
+                let _ = write!(page, "\nOrdinary behaviour that looks most like it: {ordinary}\n");
+            }
             let _ = write!(page, "\nBlind spots: {}\n", super::blind_spots(row.kind));
         }
     }
@@ -186,6 +189,17 @@ mod tests {
         assert_eq!(verbs("port_scan"), ["block", "throttle"]);
         assert_eq!(verbs("beacon"), ["report (throttle)", "report (throttle)"]);
         assert_eq!(verbs("web_sqli"), ["report (block)", "nothing"]);
+    }
+
+    #[test]
+    fn each_kind_of_the_table_names_the_ordinary_behaviour_that_looks_most_like_it() {
+        let page = detection_markdown();
+        for row in KINDS {
+            let ordinary = look_alike(row.kind).unwrap_or_else(|| panic!("{} names none", row.kind));
+            let heading = format!("{}\n", row.kind);
+            let section = page.split("\n## ").find(|section| section.starts_with(&heading)).unwrap();
+            assert!(!ordinary.is_empty() && section.contains(ordinary), "{section}");
+        }
     }
 
     #[test]
