@@ -69,7 +69,7 @@ test: setup-test
 	scripts/test.sh --skip long::
 
 test-long: setup-test go-tools
-	$(TIMED) "tools of the long tests" sh -c 'scripts/install-shop.sh && scripts/peers/browser.sh'
+	$(TIMED) "tools of the long tests" sh -c 'scripts/install-shop.sh && scripts/install-clients.sh && scripts/peers/browser.sh'
 	$(TIMED) chart scripts/chart.sh
 	scripts/test.sh long::
 	@# Debian has no Traefik, but micromamba can install it.

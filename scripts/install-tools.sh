@@ -11,6 +11,8 @@ declare -A package_of=(
     [fail2ban-server]=fail2ban [nginx]=nginx-light [caddy]=caddy
     [haproxy]=haproxy [curl]=curl [logrotate]=logrotate
     [iodine]=iodine [dns2tcpc]=dns2tcp [slowhttptest]=slowhttptest [arpspoof]=dsniff [sqlmap]=sqlmap [wapiti]=wapiti
+    [git]=git [ssh-copy-id]=openssh-client [rsync]=rsync [rclone]=rclone [wrk]=wrk [dnsperf]=dnsperf [dnsmasq]=dnsmasq-base
+    [openssl]=openssl
 )
 missing=()
 # The Lua module of nginx has no command to look for, nor has the JSON library that bouncers use there.

@@ -9,6 +9,7 @@ mod demo;
 mod evidence_producer;
 mod fail2ban;
 mod host_files;
+mod innocents;
 mod lab;
 mod lists;
 mod logged_text;

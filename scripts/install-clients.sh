@@ -1,0 +1,10 @@
+#!/usr/bin/env bash
+# Installs the large clients and servers that the long tests of ordinary behaviour use, if they are missing (Debian packages).
+set -euo pipefail
+missing=()
+need() { PATH="$PATH:/usr/sbin:/sbin" command -v "$1" >/dev/null || missing+=("$2"); }
+need ansible-playbook ansible-core
+need mariadbd mariadb-server-core
+need mariadb mariadb-client-core
+compgen -G "/usr/lib/postgresql/*/bin/pgbench" >/dev/null || missing+=(postgresql)
+[ "${#missing[@]}" -eq 0 ] || "$(dirname "$0")/install-packages.sh" "${missing[@]}"
