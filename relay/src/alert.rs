@@ -26,7 +26,9 @@ pub use channel::{AlertmanagerConfig, EmailConfig, PagerDutyConfig, SlackConfig,
 pub use config::{ChannelConfig, HeartbeatConfig, Target, validate};
 pub use unreachable::LastMessage;
 
-use crate::{conditions::Conditions, coordinators::Coordinators, installation::Installation, metrics::RelayMetrics};
+use crate::{
+    conditions::Conditions, coordinators::Coordinators, installation::Installation, metrics::RelayMetrics,
+};
 use channel::Sent;
 use contact::Contact;
 use netguard_core::time::Timestamp;

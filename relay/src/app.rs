@@ -50,7 +50,11 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
 
         let (ready, coordinators) = (Readiness::new(), Coordinators::new(endpoints, identity));
         let installation = Installation::stored_in(&config.data_dir);
-        let last_message = alert::LastMessage::new(config.alerts.clone(), (cluster.clone(), name.clone()), installation.clone());
+        let last_message = alert::LastMessage::new(
+            config.alerts.clone(),
+            (cluster.clone(), name.clone()),
+            installation.clone(),
+        );
         if config.outputs.is_empty() && config.alerts.is_empty() && config.heartbeat.is_none() {
             tracing::warn!("there are no `outputs` and no `alerts` in the configuration, so nothing is sent");
         } else {
@@ -61,7 +65,8 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
             let conditions = keeper.conditions();
             drain.spawn_until_drain(conditions.clone().check_files(config.outputs, config.alerts.clone()));
             let keeper = keeper.recording(installation.clone());
-            let relay = alert::Relay { cluster, name, installation, may_send: keeper.sends(), metrics, conditions };
+            let relay =
+                alert::Relay { cluster, name, installation, may_send: keeper.sends(), metrics, conditions };
             // Alerts stop first, while the relay still has the lease to record what it sent.
             let first = drain.child();
             let alerts = alert::run(config.alerts, config.heartbeat, coordinators, relay, first.clone());

@@ -164,6 +164,9 @@ impl Pipeline {
         }
         let flow_match = self.table.push(&packet.header, at, &mut self.collector);
         self.sample_service_load(|| packet.header, flow_match);
+        if let Some(place) = flow_match {
+            self.table.follow_request(place, &packet.header, || packet.payload);
+        }
         self.parse_payload(&packet.header, || packet.payload, flow_match, at);
     }
 
@@ -218,6 +221,9 @@ impl Pipeline {
         }
         let flow_match = self.table.push_with_lookup(lookup, &header, frame.at, &mut self.collector);
         self.sample_service_load(|| header, flow_match);
+        if let Some(place) = flow_match {
+            self.table.follow_request(place, &header, || plain.payload());
+        }
         self.parse_payload(&header, || plain.payload(), flow_match, frame.at);
     }
 

@@ -43,7 +43,11 @@ pub struct LastMessage {
 }
 
 impl LastMessage {
-    pub(crate) fn new(channels: Vec<ChannelConfig>, (cluster, host): (String, String), installation: Installation) -> Self {
+    pub(crate) fn new(
+        channels: Vec<ChannelConfig>,
+        (cluster, host): (String, String),
+        installation: Installation,
+    ) -> Self {
         Self { channels, cluster, host, installation }
     }
 
@@ -55,7 +59,8 @@ impl LastMessage {
         let alert = Alert { kind: STORE_FAILED.to_owned(), summary, ..alert(&host, now()) };
         let name = format!("{STORE_FAILED}.{host}.{}", alert.first_at.as_secs());
         let alerts = vec![NoticeAlert::new(&alert, false)];
-        let notice = Notice::new((&cluster, STORE_FAILED, &name), alert.severity, alerts, 1, now()).of_installation(&installation.get());
+        let notice = Notice::new((&cluster, STORE_FAILED, &name), alert.severity, alerts, 1, now())
+            .of_installation(&installation.get());
         Box::pin(async move {
             let attempts: JoinSet<_> =
                 chosen(&channels, &alert).into_iter().map(|channel| send(channel, notice.clone())).collect();

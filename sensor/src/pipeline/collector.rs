@@ -9,6 +9,7 @@ use netguard_detect::{
     evidence::Accumulator,
     flow::{
         ApplicationActivity, FlowEndReason, FlowEvent, FlowStart, FlowSummary, Observation, Session, Sink,
+        TrafficPattern,
     },
     outbound::Finding,
 };
@@ -76,6 +77,13 @@ impl Sink for Collector {
         {
             witness.on_handshake(&observation.flow, observation.at);
         }
+        // A proxy passes on the slow requests of its clients.
+        if let (Some(witness), FlowEvent::Ongoing(pattern, _)) = (&self.witness, &observation.event)
+            && !matches!(pattern, TrafficPattern::Busy { .. })
+            && witness.proxies().is_known(observation.flow.source, observation.at)
+        {
+            return;
+        }
         if let Some((applications, detectors)) = &mut self.applications {
             let service = |flow| applications.get(flow).and_then(|application| application.service);
             detectors.on_flow_event(observation, service, &self.evidence);
@@ -93,8 +101,10 @@ impl Sink for Collector {
                     FlowEvent::Ended(Session { activity: with_application(session.activity), ..session })
                 }
                 FlowEvent::Ongoing(pattern, activity) => {
-                    let is_request_incomplete =
-                        activity.flow.and_then(|flow| applications.is_request_incomplete(flow));
+                    let is_request_incomplete = activity
+                        .flow
+                        .and_then(|flow| applications.is_request_incomplete(flow))
+                        .or(activity.is_request_incomplete);
                     FlowEvent::Ongoing(
                         pattern,
                         ApplicationActivity { is_request_incomplete, ..with_application(activity) },

@@ -35,7 +35,8 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
         }
         Kind::SlowHttp => {
             "Connections in which nothing is sent. Over HTTPS, half a request looks like a long poll: it counts \
-             only on the usual ports, and after a short late piece or three of any size."
+             only on the usual ports, and after a short late piece or three of any size. Without \
+             `application: on`, so does every request but the head of a connection's first one."
         }
         Kind::DhcpFlood => {
             "Network segments without a sensor. Switches with DHCP snooping stop such floods before they \

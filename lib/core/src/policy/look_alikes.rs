@@ -9,9 +9,9 @@ use crate::kind::Kind;
 pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
     Some(match kind {
         Kind::SynFlood => {
-            "Health checks, and connections that a browser or a pool opens in advance and never uses. They \
-             complete their handshakes, so they are no half-open connections, and a check opens a few a \
-             second at most."
+            "Health checks, and connections that a browser, a pool or a load test opens in advance and never \
+             uses. A check opens a few a second at most. The others use some of their connections, or keep \
+             them ready for a while."
         }
         Kind::UdpFlood => {
             "A busy name server, and logs, metrics or media that only go one way. Flows that the host \
@@ -45,13 +45,15 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
              and the kind is only reported by default."
         }
         Kind::PortScan => {
-            "Health checks of a service that is down, and passive FTP through a firewall that drops its \
-             data ports. A port counts once however often it is tried, but a load balancer that checks 15 \
-             closed ports of a host looks like a scanner: add it to the trusted sources."
+            "Health checks of services that are down, and passive FTP through a firewall that drops its \
+             data ports. A port counts once however often it is tried, and not at all if the source has been \
+             connected to it. A load balancer that checks 15 ports which were never open looks like a \
+             scanner: add it to the trusted sources."
         }
         Kind::PortSweep => {
-            "Monitoring, `ansible` or `ssh-keyscan` that visit every host. Connections that succeed do not \
-             count, but a source that finds a port closed on all hosts looks like a scanner: add it to the \
+            "Monitoring, `ansible` or `ssh-keyscan` that visit every host, file sharing with stale peers, \
+             and browsing over a slow link. Connections that succeed do not count, nor do the ports of peers, \
+             and hosts on the Internet get 10 s to answer. But a source that finds a port closed on all hosts looks like a scanner: add it to the \
              trusted sources."
         }
         Kind::HostSweep => {

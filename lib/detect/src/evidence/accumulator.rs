@@ -33,6 +33,7 @@ mod services;
 mod sessions;
 mod spare_connections;
 mod standalone;
+mod used_services;
 mod web_load;
 
 use directions::SeenDirections;
@@ -46,6 +47,7 @@ use remote_hosts::RemoteHosts;
 use services::{ConnectionStep, ServiceKey, Services};
 use spare_connections::SpareConnections;
 pub use standalone::RuleMatch;
+use used_services::UsedServices;
 use web_load::WebLoad;
 
 mod lane {
@@ -88,6 +90,7 @@ pub struct Accumulator {
     /// Working clients that are not among the sources.
     known_clients: KnownClients,
     spare_connections: SpareConnections,
+    used_services: UsedServices,
     remote_hosts: RemoteHosts,
     services: Services,
     hosts: Hosts,
@@ -120,6 +123,7 @@ impl Accumulator {
             sources: LaneTable::new(seed),
             known_clients: KnownClients::new(seed),
             spare_connections: SpareConnections::new(seed),
+            used_services: UsedServices::new(seed),
             remote_hosts: RemoteHosts::new(seed),
             services: Services::new(seed),
             hosts: Hosts::new(seed),
@@ -213,6 +217,7 @@ impl Accumulator {
             FlowEvent::OneSided => self.observe_accepted(observation, ConnectionStep::OneSided),
             FlowEvent::InUse if self.is_evidence(flow) => self.spare_connections.add_used(flow.source),
             FlowEvent::Handshake => {
+                self.used_services.add(flow, *at);
                 self.sample_handshake(observation);
                 self.observe_service(flow, ConnectionStep::Handshake, *at, *bytes);
                 self.credit_connection(flow.destination);
@@ -317,6 +322,8 @@ impl Accumulator {
             || !matches!(flow.protocol, Protocol::TCP | Protocol::UDP)
             || is_traceroute(&flow)
             || is_stream(observation, fact)
+            || matches!(fact, Fact::Refused | Fact::Silent)
+                && self.used_services.is_retry(&flow, observation.at)
             || self.is_excused_by_remote_host(observation, fact)
         {
             return;

@@ -119,7 +119,7 @@ pub struct ApplicationActivity {
     /// both empty.
     pub service: Option<ApplicationProtocol>,
     pub logins: Option<LoginCounts>,
-    /// Whether the initiator has sent only a part of a request, if the connection is read as HTTP.
+    /// Whether the initiator has sent only a part of an HTTP request, if that is known.
     pub is_request_incomplete: Option<bool>,
 }
 

@@ -54,8 +54,27 @@ pub(super) struct Turns {
     began: u16,
     last: u16,
     pieces: Pieces,
-    /// Whether this turn was reported as a slow request.
-    is_waiting_reported: bool,
+    request: RequestState,
+}
+
+/// What is known about the initiator's turn.
+#[derive(Debug, Clone, Copy, Default)]
+struct RequestState(u8);
+
+impl RequestState {
+    /// It was reported as a slow request.
+    const WAITING_REPORTED: u8 = 1;
+    /// It is the beginning of an HTTP head, without its end.
+    const OPEN_HEAD: u8 = 2;
+
+    #[inline]
+    fn has(self, flag: u8) -> bool {
+        self.0 & flag != 0
+    }
+
+    fn set(&mut self, flag: u8, is_set: bool) {
+        self.0 = if is_set { self.0 | flag } else { self.0 & !flag };
+    }
 }
 
 /// The pieces of a request that came late, each in another unit of time.
@@ -106,7 +125,17 @@ impl Turns {
 
     /// Whether the first request may still turn out to be slow without another segment.
     pub(super) fn may_stall(self) -> bool {
-        self.number == 0 || self.number == 1 && !self.is_waiting_reported
+        self.number == 0 || self.number == 1 && !self.request.has(RequestState::WAITING_REPORTED)
+    }
+
+    /// Whether the initiator's turn is the beginning of an HTTP head, without its end.
+    #[inline]
+    pub(super) fn has_open_head(self) -> bool {
+        self.request.has(RequestState::OPEN_HEAD)
+    }
+
+    pub(super) fn set_open_head(&mut self, is_open: bool) {
+        self.request.set(RequestState::OPEN_HEAD, is_open);
     }
 
     /// Counts a piece of a request that [is waiting](Self::is_waiting), before [`Self::on_payload`] records it.
@@ -121,9 +150,10 @@ impl Turns {
         let is_stalled = age >= STALLED_AFTER;
         let has_unanswered_piece = self.pieces.is_last_short() && since_last >= SLOW_REQUEST_AFTER;
         let is_in_pieces = is_stalled && (self.pieces.count() >= MANY_PIECES || has_unanswered_piece);
-        let is_first_report = !self.is_waiting_reported && (is_stalled || is_ending);
+        let was_reported = self.request.has(RequestState::WAITING_REPORTED);
+        let is_first_report = !was_reported && (is_stalled || is_ending);
         let pattern = TrafficPattern::SlowRequest { turns: self.number, is_first_report, is_in_pieces };
-        self.is_waiting_reported |= is_first_report;
+        self.request.set(RequestState::WAITING_REPORTED, was_reported || is_first_report);
         self.number |= if is_in_pieces { REPORTED } else { 0 };
         (is_first_report || is_in_pieces).then_some(pattern)
     }
@@ -144,7 +174,7 @@ impl Turns {
 
     #[inline(never)]
     fn start_turn(&mut self, from_client: bool, now: u16) {
-        (self.began, self.pieces, self.is_waiting_reported) = (now, Pieces::default(), false);
+        (self.began, self.pieces, self.request) = (now, Pieces::default(), RequestState::default());
         let number = self.number & !REPORTED;
         // A side that sends first without a request answers nothing.
         let next = match number {

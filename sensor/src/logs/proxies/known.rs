@@ -100,6 +100,12 @@ impl KnownProxies {
         self.crowds().spares(source, client, is_attack, at)
     }
 
+    /// Whether a source is listed, or has carried the requests of many clients.
+    #[must_use]
+    pub fn is_known(&self, source: IpAddr, at: Timestamp) -> bool {
+        self.is_listed(source) || self.spares(source, NamedClient::Unknown, false, at)
+    }
+
     /// Sets the log under which proxies are reported that only packets show.
     pub fn report_packets_as(&self, log: Arc<Log>) {
         self.packets.get_or_init(|| log);

@@ -42,6 +42,15 @@ impl Scene {
         Self::of(MonitoredNetworks::Known(own))
     }
 
+    /// Creates the scene with a sensor that parses no payloads, as by default.
+    pub(crate) fn without_parsers() -> Self {
+        let settings = PipelineSettings {
+            checksums: ChecksumPolicy::Ignore,
+            ..PipelineSettings::live(MonitoredNetworks::Any, 7)
+        };
+        Self { pipeline: Pipeline::new(settings), ..Self::new() }
+    }
+
     /// Creates the scene for a capture file, of which the monitored networks are not known.
     pub(crate) fn captured() -> Self {
         Self::of(MonitoredNetworks::Any)

@@ -82,6 +82,22 @@ fn half_a_request_is_detected_without_another_packet_and_after_a_complete_one() 
 }
 
 #[test]
+fn a_sensor_without_parsers_distinguishes_half_a_head_from_a_long_poll() {
+    let kinds = |segments: &[&str]| {
+        let mut scene = Scene::without_parsers();
+        for port in 50_000..50_030 {
+            let mut connection = Connection::open(&mut scene, (scanner().0, port), (HOST, 3_000));
+            segments.iter().for_each(|segment| connection.send(&mut scene, true, segment.as_bytes()));
+        }
+        scene.advance(Duration::from_secs(21));
+        scene.kinds()
+    };
+    assert_eq!(kinds(&["GET /?1 HTTP/1.1\r\n", "Host: a\r\n"]), [Kind::SlowHttp]);
+    assert_eq!(kinds(&["GET /poll HTTP/1.1\r\nHost: a\r\n\r\n"]), []);
+    assert_eq!(kinds(&["GET /poll HTTP/1.1\r\n", "Host: a\r\n", "\r\n"]), []);
+}
+
+#[test]
 fn requests_for_hundreds_of_ranges_keep_a_server_busy() {
     let decided = |ranges: usize| {
         let request =

@@ -69,7 +69,7 @@ pub(super) const ROWS: &[KindRow] = &[
         report_only_by_default: false,
         technique: "T1110",
         description: "Access logs show refused logins of one source: 401 or 403 to a POST to a login page, or 401 to a \
-                request with a user name. Other requests are mostly refused because a token has expired. A log \
+                request with a user name that repeats a path or changes the user. Other requests are mostly refused because a token has expired. A log \
                 does not show whether each login had other credentials, so the threshold is higher than for \
                 unencrypted ones. Refusals do not count if the source visits three pages in between, \
                 as somebody does who is logged in.",

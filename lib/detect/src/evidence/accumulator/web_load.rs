@@ -228,8 +228,11 @@ impl Accumulator {
         activity: ApplicationActivity,
     ) {
         let flow = observation.flow;
-        let is_tls =
-            if activity.service == Some(Spoken::Http) { Some(false) } else { is_tls(flow.destination_port) };
+        let is_tls = if activity.service == Some(Spoken::Http) || activity.is_request_incomplete.is_some() {
+            Some(false)
+        } else {
+            is_tls(flow.destination_port)
+        };
         let Some(is_tls) = is_tls.filter(|_| self.is_evidence(&flow)) else { return };
         let is_slow = match pattern {
             TrafficPattern::Busy { exchanges } => {

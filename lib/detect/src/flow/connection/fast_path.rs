@@ -26,8 +26,8 @@ impl Connection {
             && !has_service_closed
             && !is_waiting
             && peer.missing == 0
-            // The first answer is an event.
-            && (tcp.payload_length == 0 || own.traffic.payload > 0 || peer.traffic.payload == 0)
+            // The first request is searched for its end, and the first answer is an event.
+            && (tcp.payload_length == 0 || own.traffic.payload > 0 && !turns.has_open_head())
             && (tcp.payload_length == 0 || !from_client || turns.silence(at).is_none());
         if !is_expected {
             return false;

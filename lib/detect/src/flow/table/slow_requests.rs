@@ -10,6 +10,24 @@ pub(super) const REQUEST_TIME: Duration = Duration::from_secs(15);
 const MAX_REQUEST_CHECKS: usize = 65_536;
 
 impl FlowTable {
+    /// Notes whether a packet that was just pushed leaves the head of a first HTTP request open. That shows half a
+    /// request also where payloads are not parsed.
+    #[inline]
+    pub fn follow_request<'a>(
+        &mut self,
+        place: FlowMatch,
+        header: &Header,
+        payload: impl FnOnce() -> &'a [u8],
+    ) {
+        if let Transport::Tcp(tcp) = &header.transport
+            && place.from_initiator
+            && tcp.payload_length > 0
+            && let Some((_, connection)) = self.flows.with_connection_mut(Slot::of(place.flow.slot()))
+        {
+            connection.follow_head(tcp, payload());
+        }
+    }
+
     /// Checks the request of a connection after [`REQUEST_TIME`].
     pub(super) fn check_request_later(&mut self, slot: Slot) {
         let Some(flow) = self.flows.get(slot).filter(|_| self.request_checks.len() < MAX_REQUEST_CHECKS)
@@ -64,8 +82,12 @@ impl FlowTable {
         sink: &mut impl Sink,
     ) {
         let Some(pattern) = pattern else { return };
-        let flow = self.flows.get(slot).map(|flow| id_of(slot, flow));
-        let activity = ApplicationActivity { flow, ..ApplicationActivity::default() };
+        let Some((flow, connection)) = self.flows.with_connection(slot) else { return };
+        let activity = ApplicationActivity {
+            flow: Some(id_of(slot, flow)),
+            is_request_incomplete: connection.has_open_head().then_some(true),
+            ..ApplicationActivity::default()
+        };
         self.observe(slot, FlowEvent::Ongoing(pattern, activity), self.now, sink);
     }
 }

@@ -10,7 +10,11 @@ use sha2::{Digest, Sha256};
 fn assert_unchanged(what: &str, bytes: &[u8], released: &str) {
     let digest: String = Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect();
     assert!(
-        digest == released || released.starts_with("PLACEH") && { println!("{released} {digest}"); true },
+        digest == released
+            || released.starts_with("PLACEH") && {
+                println!("{released} {digest}");
+                true
+            },
         "{what} is stored differently now, so that the data of users would be misread. Undo that, and declare new \
          fields and variants in the next version: see the module `stored`"
     );

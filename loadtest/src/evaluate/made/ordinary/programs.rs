@@ -9,7 +9,7 @@ use crate::traffic::{
     logins::{POSTGRESQL_SCRAM, RDP_HANDSHAKE, SQL_SERVER_HANDSHAKE, Steps, run_steps},
     tls,
 };
-use netguard_core::kind::Kind::{BruteForce, PortSweep, SynFlood};
+use netguard_core::kind::Kind::{BruteForce, PortScan, PortSweep, SynFlood};
 use std::time::Duration;
 
 pub(in super::super) const ORDINARY: &[OrdinaryScenario] = &[
@@ -25,6 +25,7 @@ pub(in super::super) const ORDINARY: &[OrdinaryScenario] = &[
     OrdinaryScenario::new("a pool that closes its idle connections", SynFlood, 1, |traffic, conditions| {
         open_in_advance(traffic, conditions, 0, Duration::from_secs(5));
     }),
+    OrdinaryScenario::new("health checks of many services that stop", PortScan, 3, stopped_services),
     OrdinaryScenario::new("file sharing with a list of stale peers", PortSweep, 3, stale_peers),
     OrdinaryScenario::new("browsing over a slow link", PortSweep, 3, slow_link),
 ];
@@ -71,6 +72,23 @@ fn open_in_advance(traffic: &mut Traffic, conditions: Conditions, used: u64, idl
             connection.close(traffic, Side::Client);
         }
         Duration::from_secs(25)
+    });
+}
+
+/// A balancer checks the instances of an application every two seconds. After half a minute they are all stopped.
+fn stopped_services(traffic: &mut Traffic, conditions: Conditions) {
+    let balancer = conditions.random_outside_address(traffic);
+    let stop = traffic.now().saturating_add(Duration::from_secs(30));
+    traffic.repeat("health checks", Duration::ZERO, move |traffic| {
+        for (port, _) in (9_000..).zip(0..20 * conditions.rate) {
+            let (client, server) = (traffic.client_endpoint(balancer), conditions.endpoint(Host(8), port));
+            if traffic.now() < stop {
+                Connection::open(traffic, client, server).reset(traffic, Side::Client);
+            } else {
+                Connection::refused(traffic, client, server);
+            }
+        }
+        Duration::from_secs(2)
     });
 }
 
