@@ -255,7 +255,7 @@ impl Running {
     ///
     /// Errors: there is no leader, or the registry refuses the agents.
     pub fn name_single_host<'a>(&'a self, name: &'a str) -> BoxFuture<'a, anyhow::Result<String>> {
-        Box::pin(crate::single_host::rename(&self.consensus, &self.ring, &self.node, name))
+        Box::pin(crate::renaming::rename(&self.consensus, &self.ring, &self.node, name))
     }
 }
 

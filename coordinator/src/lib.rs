@@ -32,6 +32,7 @@ mod local_agents;
 mod log_budget;
 pub mod never_block;
 pub mod pipeline_metrics;
+mod renaming;
 pub mod self_test;
 mod service;
 pub mod sign_in;

@@ -3,21 +3,15 @@
 //! Invariant: its agents have one name at a time. Those of former names are revoked, since the registry cannot rename
 //! them, and are left out of lists.
 
-use crate::local_agents::{commit, issue_identity};
-use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock::now};
-use netguard_core::{
-    alert::SilenceMatch,
-    identity::{Role, SpiffeId},
-};
-use netguard_ledger::{Agent, AlertCommand, Command, Ledger};
-use std::collections::BTreeSet;
+use netguard_core::identity::{Role, SpiffeId};
+use netguard_ledger::{Agent, Ledger};
 
 /// The name of the cluster that `netguard run` creates.
 const CLUSTER: &str = "standalone";
 /// Stands for a single host, whatever its name is. It was the name of each one up to NetGuard 0.2.0.
 pub const LOCAL: &str = "local";
 /// The reason with which the agents of a former name are revoked.
-const RENAMED: &str = "this host has another name now";
+pub(crate) const RENAMED: &str = "this host has another name now";
 
 /// Returns the name of the host, if the cluster is a single one.
 pub(crate) fn name(ledger: &Ledger) -> Option<&str> {
@@ -39,7 +33,7 @@ pub(crate) fn has_former_name(agent: &Agent) -> bool {
 }
 
 /// Iterates over the agents that a coordinator has enrolled for its own process, and that are not revoked.
-fn own_agents(ledger: &Ledger) -> impl Iterator<Item = &Agent> {
+pub(crate) fn own_agents(ledger: &Ledger) -> impl Iterator<Item = &Agent> {
     let is_own = move |agent: &Agent| {
         let token = agent.token.and_then(|token| ledger.token(token));
         let creator = token.and_then(|token| token.created_by.parse::<SpiffeId>().ok());
@@ -50,69 +44,4 @@ fn own_agents(ledger: &Ledger) -> impl Iterator<Item = &Agent> {
             && agent.revoked.is_none()
             && is_own(agent)
     })
-}
-
-/// Gives the host a name, and returns the name that it then has: the registry refuses that of a revoked agent until its last
-/// certificate can no longer be renewed. An interrupted call is completed by the next one.
-///
-/// Errors: there is no leader, or the registry refuses the agents.
-pub(crate) async fn rename(
-    consensus: &Consensus,
-    ring: &KeyRing,
-    node: &Node,
-    wanted: &str,
-) -> anyhow::Result<String> {
-    consensus.ensure_linearizable().await?;
-    let before = consensus.ledger();
-    let is_taken = before.agents().any(|agent| {
-        agent.id == wanted && !agent.role.is_admin() && !own_agents(&before).any(|own| own == agent)
-    });
-    if let Some(current) = name(&before).filter(|current| is_taken && *current != wanted) {
-        tracing::warn!(
-            wanted,
-            current,
-            "this host keeps its name for now, since another or a revoked agent has the new one: `netguard-admin agents prune` frees that 14 days after its last certificate ended"
-        );
-        return Ok(current.to_owned());
-    }
-    if before.agent(Role::Sensor, wanted).is_none() {
-        issue_identity(consensus, ring, node, Role::Sensor, wanted).await?;
-    }
-    for command in hand_over(&before, wanted) {
-        // The host stays protected also if a silence has just ended, or a list is full.
-        if let Err(refusal) = commit(consensus, node, command).await?.outcome {
-            tracing::warn!(%refusal, "a part of this host's state was not moved to its new name");
-        }
-    }
-    Ok(wanted.to_owned())
-}
-
-/// Returns the commands that move the networks and silences of former names to the new one, and revoke the former agents.
-fn hand_over(ledger: &Ledger, name: &str) -> Vec<Command> {
-    let former: Vec<&Agent> = own_agents(ledger).filter(|agent| agent.id != name).collect();
-    let mut commands = Vec::new();
-    // The former sensor still has the addresses of this host, so the new one would wait for an admin to accept them.
-    for place in former.iter().filter_map(|agent| agent.place.as_ref()) {
-        let mut named = Box::new(place.pinned.clone());
-        named.addresses.extend(place.learned.addresses.iter().copied());
-        commands.push(Command::SensorNetworks { sensor: name.to_owned(), from: place.from, named });
-        commands.push(Command::NetworksAccept { sensor: name.to_owned(), networks: BTreeSet::new() });
-    }
-    let now = now();
-    for silence in ledger.silences().current(now) {
-        if former.iter().any(|agent| silence.matches.host.as_ref() == Some(&agent.id)) {
-            commands.push(Command::Alert(AlertCommand::Unsilence { id: silence.id }));
-            commands.push(Command::Alert(AlertCommand::Silence {
-                matches: SilenceMatch { host: Some(name.to_owned()), ..silence.matches.clone() },
-                for_seconds: silence.until.since(now).as_secs().max(1),
-                reason: silence.reason.clone(),
-            }));
-        }
-    }
-    commands.extend(former.iter().map(|agent| Command::AgentRevoke {
-        role: agent.role,
-        agent: agent.id.clone(),
-        reason: RENAMED.to_owned(),
-    }));
-    commands
 }

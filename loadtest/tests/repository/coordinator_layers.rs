@@ -7,6 +7,7 @@ use std::{collections::BTreeSet, fs, path::Path};
 const LAYERS: &[&[&str]] = &[
     &["lib", "main", "cli", "testing", "simulation"],
     &["app", "self_test"],
+    &["renaming"],
     &["config", "local_agents"],
     &["api"],
     &["service"],
@@ -15,7 +16,7 @@ const LAYERS: &[&[&str]] = &[
     &["enforcement"],
     &["events"],
     &["history"],
-    &["caller", "coalesce", "log_budget", "pipeline_metrics", "token_bucket"],
+    &["caller", "coalesce", "installation", "log_budget", "pipeline_metrics", "single_host", "token_bucket"],
 ];
 
 fn layer_of(module: &str) -> usize {

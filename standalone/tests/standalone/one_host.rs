@@ -397,3 +397,48 @@ fn a_full_disk_ends_the_process_with_the_reason() -> anyhow::Result<()> {
     assert!(log_text().contains("netguard: stopped because the store failed"), "{}", log_text());
     Ok(())
 }
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn a_large_import_leaves_room_for_attackers_and_admins() -> anyhow::Result<()> {
+        if !has_root() {
+            return Ok(());
+        }
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        runtime.block_on(in_world(async |world| {
+            let (host, attacker) = (&world.hosts[0], &world.attackers[0]);
+            let running = netguard(world, host, "full", &["--enforce", "--backend", "memory"])?;
+            wait_for_output(&running, "enforces its decisions").await?;
+            let list = world.scratch().join("list.txt").display().to_string();
+            let line = |number: u32| format!("{}\n", std::net::Ipv4Addr::from(0x2d00_0000 + 2 * number));
+            fs::write(&list, (0..204_000).map(line).collect::<String>())?;
+            let admin = |args: &[&str]| {
+                let mut command = host.command(env!("CARGO_BIN_EXE_netguard"));
+                let output = command
+                    .args(["admin", "--identity"])
+                    .arg(data_dir(world).join("admin"))
+                    .args(args)
+                    .output()
+                    .unwrap();
+                (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
+            };
+
+            for more in [&["--dry-run"][..], &[]] {
+                let (code, shown) = admin(&[&["import", &list], more].concat());
+                assert!(
+                    code == Some(1) && shown.contains("200000 new") && shown.contains("4000 refused"),
+                    "{shown}"
+                );
+            }
+            for command in ["status", "alerts"] {
+                eventually(command, &running, || admin(&[command]).1.contains("nearly").then_some(()))
+                    .await?;
+            }
+            run_admin(world, host, &["block", "203.0.113.77"])?;
+            scan(attacker, host)?;
+            wait_for_output(&running, &format!("throttle {}", attacker.address())).await
+        }))
+    }
+}

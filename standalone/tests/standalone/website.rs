@@ -90,7 +90,7 @@ async fn visit_and_attack(world: &World, scheme: &str) -> anyhow::Result<()> {
     }
 
     let rules = eventually("the attackers are blocked", &process, || {
-        let rules = host.run("nft", &["list", "ruleset"]).ok()?;
+        let rules = host.run("nft", &["list", "set", "inet", "netguard", "block4"]).ok()?;
         [imitator, guesser]
             .iter()
             .all(|attacker| rules.contains(&attacker.address().to_string()))

@@ -10,8 +10,8 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
     Some(match kind {
         Kind::SynFlood => {
             "Health checks, and connections that a browser, a pool or a load test opens in advance and never \
-             uses. A check opens a few a second at most. The others use some of their connections, or keep \
-             them ready for a while."
+             uses. A check opens a few a second at most. The others use some of their connections; a pool that \
+             has used none, and closes a hundred at once, looks like a flood."
         }
         Kind::UdpFlood => {
             "A busy name server, and logs, metrics or media that only go one way. Flows that the host \

@@ -278,6 +278,10 @@ impl Accumulator {
 
     fn observe_accepted(&mut self, observation: &Observation, step: ConnectionStep) {
         self.remote_hosts.on_answer(&observation.flow);
+        // No handshake is seen then.
+        if self.directions.is_one_missing(observation.at) {
+            self.used_services.add(&observation.flow, observation.at);
+        }
         self.observe_service(&observation.flow, step, observation.at, observation.bytes);
     }
 

@@ -28,6 +28,8 @@ const KEY_OVER_CONFIRMATION: u8 = 128;
 /// The offer of an Ed25519 key is 77 bytes longer than the query of the methods, give or take the padding. OpenSSH pads
 /// some passwords to the same size.
 const ED25519_OVER_QUERY: std::ops::RangeInclusive<u8> = 64..=80;
+/// Sizes of the confirmation with the ciphers that clients prefer since they know Ed25519: ChaCha20 and AES-GCM.
+const MODERN_CONFIRMATIONS: [u8; 2] = [44, 52];
 /// Times are kept in units of 2^17 µs, in a number that wraps every 33 s.
 const UNIT_SHIFT: u32 = 17;
 /// Units from which a refusal is that of a password, whatever the size of the request: a second. PAM delays it by two
@@ -108,7 +110,8 @@ impl SshAttemptTracker {
             return;
         }
         let has_size_of_key = request - self.confirmation >= KEY_OVER_CONFIRMATION
-            || ED25519_OVER_QUERY.contains(&request.saturating_sub(self.query));
+            || MODERN_CONFIRMATIONS.contains(&self.confirmation)
+                && ED25519_OVER_QUERY.contains(&request.saturating_sub(self.query));
         if has_size_of_key && units(at).wrapping_sub(self.requested_at) < PASSWORD_DELAY {
             self.stage = Stage::KeyOffered;
         } else {
@@ -169,7 +172,7 @@ mod tests {
         assert_eq!(run(&six), (7, 6, false));
         // OpenSSH 5 guessing with its own client: first a key, then three passwords of padded length.
         let sizes = [21, -32, 1448, 144, -952, 24, -280, 272, -848, 16, 56, -56, 72, -56, 376, -56];
-        let three: Vec<i32> = sizes.into_iter().chain([152, 0, -56].repeat(3)).collect();
+        let three: Vec<i32> = sizes.into_iter().chain([152, -56].repeat(3)).collect();
         assert_eq!(run(&three), (5, 3, false));
         // `ssh host true` with a key, with chacha20-poly1305 and with AES-CTR.
         let key = [41, -41, 1560, -1088, 1208, -1564, 16, 44, -44, 60, -76, 140, -100, 308, -28, 112, -256];

@@ -10,7 +10,7 @@ use super::{
 /// reliable.
 ///
 /// If no format is configured, it is guessed. Sometimes a line begins with a host name, a list or nothing instead
-/// of the client's address. Such a line is not understood. If a quarter of the latest lines are like that, the log
+/// of the client's address. Such a line is not understood. If half of the latest lines are like that, the log
 /// contains something there that clients can choose, such as a header, and no line is understood until they stop.
 /// Clients can also choose the virtual host at the beginning of a line, but that does not prevent other lines from
 /// being understood.
@@ -32,7 +32,7 @@ struct LatestLines(u16);
 
 impl LatestLines {
     const LINES: u32 = 12;
-    const MANY: u32 = Self::LINES / 4;
+    const MANY: u32 = Self::LINES / 2;
 
     const fn add(&mut self, is_odd: bool) {
         self.0 = (self.0 << 1 | is_odd as u16) & ((1 << Self::LINES) - 1);
@@ -101,8 +101,11 @@ mod tests {
             let mut reader = LogReader::new(Program::Nginx, AccessFormat::default());
             let odd = format!("{first}{request}");
             let mut is_read = |line: &[u8]| matches!(reader.read(line), KnownLine::Request(_));
-            let read = [odd.as_bytes(), LINE, odd.as_bytes(), LINE, odd.as_bytes(), LINE].map(&mut is_read);
-            assert_eq!(read, [false, true, false, true, false, false], "{first}");
+            for _ in 0..5 {
+                assert_eq!([odd.as_bytes(), LINE].map(&mut is_read), [false, true], "{first}");
+            }
+            assert_eq!([odd.as_bytes(), LINE].map(&mut is_read), [false, false], "{first}");
+            assert!((0..100).all(|_| !is_read(odd.as_bytes())), "{first}");
             assert_eq!((0..12).position(|_| is_read(LINE)), Some(6), "{first}");
         }
     }

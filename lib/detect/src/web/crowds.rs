@@ -6,12 +6,8 @@
 #[cfg(test)]
 mod tests;
 
-use crate::{lanes::LaneTable, packet::martian_reason};
-use netguard_core::{
-    forward_auth::client_address,
-    net::{Prefix, is_public},
-    time::Timestamp,
-};
+use crate::lanes::LaneTable;
+use netguard_core::{forward_auth::client_address, net::Prefix, time::Timestamp};
 use std::{net::IpAddr, time::Duration};
 
 /// Most other sources that are remembered, usually at 250 bytes each. They cannot displace a crowd.
@@ -64,11 +60,8 @@ impl NamedClient {
     #[must_use]
     pub fn of(source: IpAddr, header: &[u8], is_server: impl Fn(IpAddr) -> bool) -> Self {
         let named = client_address(source, std::iter::once(header), &[Prefix::host(source)]).ok();
-        let is_possible = |client: IpAddr| {
-            martian_reason(client, source).is_none() && (is_public(client) || !is_public(source))
-        };
         match named {
-            Some(client) if is_possible(client) && !is_server(client) => Self::Address(client),
+            Some(client) if client != source && !is_server(client) => Self::Address(client),
             _ => Self::Nobody,
         }
     }

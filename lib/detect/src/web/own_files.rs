@@ -84,6 +84,7 @@ impl FileOwners {
         }
         let is_secret = |name: &[u8]| name.starts_with(b".") || name.starts_with(b"wp-config");
         let depth = segments(path).position(is_secret).unwrap_or_default();
+        let is_in_directory = segments(path).nth(1).is_some();
         let is_success = matches!(answered.status, 200..=299 | 304);
         // Many clients send their password only after a 401.
         let is_prompt = answered.status == 401;
@@ -91,6 +92,8 @@ impl FileOwners {
         let is_owner = owns(None) || depth > 0 && owns(segments(path).next());
         (is_success || is_prompt) && depth >= STORAGE_DEPTH
             || manages_files && (is_success && answered.user.is_some() || is_prompt && depth > 0)
+            // Before its first upload, a client finds none of its files.
+            || request.method == b"PROPFIND" && answered.user.is_some() && is_in_directory
             // Clients check whether a file exists before they write it.
             || is_owner && (is_success || manages_files || request.method == b"HEAD")
     }
@@ -157,7 +160,7 @@ mod tests {
             "GET /api/.env 200",
             "GET /.git/config 401",
             "HEAD /a/b/.env 404",
-            "PROPFIND /a/.env 404",
+            "PROPFIND /.env 404",
             "GET /a/b/.c/../../../.env 200",
             "GET /vendor/phpunit/phpunit/src/Util/PHP/eval-stdin.php 200",
         ];

@@ -80,8 +80,16 @@ impl Comparison<'_> {
         self.config.accept_unprotected.iter().any(|accepted| accepted.eq_ignore_ascii_case(name))
     }
 
+    /// Whether the sensor or a pack has a parser for the lines of a service.
+    fn is_parsed(&self, service: &Service) -> bool {
+        service.is_built_in()
+            || self.rules.is_some_and(|rules| rules.packs_for(service.program).next().is_some())
+    }
+
     fn unread_listeners(&self) -> Vec<(&'static str, &Listener)> {
-        let is_read = |listener: &Listener| listener.services.iter().any(|service| self.is_read(service));
+        let is_read = |listener: &Listener| {
+            listener.services.iter().any(|service| self.is_read(service) && self.is_parsed(service))
+        };
         // Of two web servers that run, the one whose log is read may have the only open port.
         let is_explained = |listener: &Listener| {
             let has_same_ports = |other: &&Listener| other.ports == listener.ports && is_read(other);
@@ -97,12 +105,10 @@ impl Comparison<'_> {
 
     fn of_listener(&self, name: &str, listener: &Listener) -> LogStatus {
         let ports: Vec<String> = listener.ports.iter().map(ToString::to_string).collect();
-        let is_parsed = |service: &Service| {
-            self.rules.is_some_and(|rules| rules.packs_for(service.program).next().is_some())
-        };
         let add_pack = "add a pack for it with `netguard-admin content add`";
         let how = match listener.services.as_slice() {
-            [service] if service.is_built_in() || is_parsed(service) => service.how_to_read(),
+            [service] if self.is_parsed(service) => service.how_to_read(),
+            [service] if self.is_read(service) => format!("no parser takes its lines: {add_pack}"),
             [service] => format!("{}, and {add_pack}", service.how_to_read()),
             _ => format!(
                 "list its log with its `program` under `logs.files`, or send it to `logs.forward`; unless it is nginx or \

@@ -69,8 +69,14 @@ fn a_service_whose_log_arrives_in_any_way_or_that_is_accepted_is_not_named() {
         (LogsConfig { accept_unprotected: vec!["dovecot".into()], ..default() }, vec![]),
         (LogsConfig::off(), vec![]),
     ] {
-        assert_eq!(gaps(&config, &host, &logs, None), [""; 0], "{config:?} {logs:?}");
+        let mut named = gaps(&config, &host, &logs, Some(&pack(&["dovecot"]))).into_iter();
+        assert!(named.all(|log| log != "for dovecot"), "{config:?} {logs:?}");
     }
+    assert_eq!(
+        gaps(&default(), &host, &[log("/var/log/mail.log", "", &[])], None),
+        ["for dovecot"],
+        "no parser"
+    );
 }
 
 #[test]

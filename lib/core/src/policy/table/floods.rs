@@ -47,8 +47,8 @@ pub(super) const ROWS: &[KindRow] = &[
         description: "One source completes connection after connection to an endpoint and sends nothing over \
                 them, which SYN cookies do not prevent. The handshakes themselves prove the source. The \
                 threshold is 10 a second; frequent health checks open a connection every 2 s (HAProxy). \
-                Each connection of the source that carries data excuses four unused ones, and of those that \
-                stayed open for 2 s one in ten counts.",
+                Each connection of the source that carries data excuses four unused ones. If it has any, \
+                only one in twenty counts of those that stayed open for 2 s.",
     },
     KindRow {
         kind: Kind::SynFlood,

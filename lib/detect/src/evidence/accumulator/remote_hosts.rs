@@ -28,7 +28,7 @@ const fn is_peer_port(port: u16) -> bool {
 /// The user ports of remote hosts at which a source has failed recently.
 #[derive(Debug, Default)]
 struct Peers {
-    /// No host and no port occurs twice.
+    /// The most recent last. No host and no port occurs twice.
     endpoints: Vec<(IpAddr, u16)>,
     other_ports: u8,
     last: Timestamp,
@@ -69,9 +69,16 @@ impl RemoteHosts {
         peers.last = at;
         if let Some((_, known_port)) = peers.endpoints.iter().find(|(known, _)| *known == host) {
             peers.other_ports = peers.other_ports.saturating_add(u8::from(*known_port != port));
-        } else if peers.endpoints.len() < MAX_PEERS && peers.endpoints.iter().all(|(_, known)| *known != port)
-        {
+        } else {
+            let same_port = peers.endpoints.iter().position(|(_, known)| *known == port);
+            if let Some(replaced) = same_port.or((peers.endpoints.len() >= MAX_PEERS).then_some(0)) {
+                peers.endpoints.remove(replaced);
+            }
             peers.endpoints.push((host, port));
+            // Some worms have peers too.
+            if same_port.is_some() {
+                return false;
+            }
         }
         peers.endpoints.len() >= MIN_PEERS && peers.other_ports < MAX_OTHER_PORTS
     }

@@ -1,7 +1,7 @@
 //! Distinguishes connections that were opened in advance from a flood of connections without data.
 //!
 //! Pools, proxies, browsers and load tests open more connections than they use, and close the rest. They use some of
-//! them, or at least keep them ready for a while.
+//! them, and a flood uses none.
 
 use super::*;
 
@@ -9,12 +9,12 @@ use super::*;
 const SPARE_FOR_EACH_USED: u16 = 4;
 /// The most connections that a source can save up, so that a working client that begins to flood is found within seconds.
 const MAX_SPARE: u16 = 4_096;
-/// Number of sources remembered, at some 50 bytes each.
+/// Number of sources remembered, at some 100 bytes each.
 const MAX_SOURCES: usize = 16_384;
-/// A connection that stayed open for this time was kept ready. One in [`READY_FRACTION`] of them counts, so that a pool
-/// may close 800 at once.
+/// A connection that stayed open for this time was kept ready. Only one in [`READY_FRACTION`] of them needs an excuse,
+/// so that a pool which has used a single connection may close 1,500 at once.
 const KEPT_READY: Duration = Duration::from_secs(2);
-const READY_FRACTION: u32 = 10;
+const READY_FRACTION: u32 = 20;
 
 /// The number of unused connections that each source may still close.
 #[derive(Debug)]
@@ -38,10 +38,11 @@ impl SpareConnections {
         if number <= PROVING_EMPTY_SESSIONS {
             return false;
         }
+        let spare = self.0.find(&Distinct::value_of(source)).and_then(|slot| self.0.get_mut(slot));
+        let Some(spare) = spare else { return false };
         if duration >= KEPT_READY && !number.is_multiple_of(READY_FRACTION) {
             return true;
         }
-        let spare = self.0.find(&Distinct::value_of(source)).and_then(|slot| self.0.get_mut(slot));
-        spare.filter(|spare| **spare > 0).map(|spare| *spare -= 1).is_some()
+        spare.checked_sub(1).map(|rest| *spare = rest).is_some()
     }
 }

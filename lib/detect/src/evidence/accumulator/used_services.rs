@@ -5,14 +5,14 @@
 
 use super::*;
 
-/// Number of pairs of source and service that are remembered, at some 50 bytes each.
+/// Number of pairs of source and service that are remembered, at some 100 bytes each.
 const MAX_PAIRS: usize = 16_384;
 /// Time after the last attempt for which a pair is remembered.
 const RETENTION: Duration = Duration::from_secs(3600);
 
-/// The time of the last attempt, by the digest of source and service.
+/// The time of the last attempt, by source, host and port.
 #[derive(Debug)]
-pub(super) struct UsedServices(LaneTable<u64, Timestamp, 1>);
+pub(super) struct UsedServices(LaneTable<(IpAddr, IpAddr, u16), Timestamp, 1>);
 
 impl UsedServices {
     pub(super) fn new(seed: u64) -> Self {
@@ -21,7 +21,7 @@ impl UsedServices {
 
     /// Notes a completed handshake.
     pub(super) fn add(&mut self, flow: &FiveTuple, at: Timestamp) {
-        if let Some(last) = self.0.renew(self.key(flow), MAX_PAIRS, || at) {
+        if let Some(last) = self.0.renew(key(flow), MAX_PAIRS, || at) {
             *last = at;
         }
     }
@@ -29,15 +29,15 @@ impl UsedServices {
     /// Whether a failed attempt is one more at a service that the source has used. If so, the pair is kept, so that an
     /// outage of any length is covered.
     pub(super) fn is_retry(&mut self, flow: &FiveTuple, at: Timestamp) -> bool {
-        let last = self.0.find(&self.key(flow)).and_then(|slot| self.0.get(slot));
+        let last = self.0.find(&key(flow)).and_then(|slot| self.0.get(slot));
         let is_retry = flow.protocol == Protocol::TCP && last.is_some_and(|last| at.since(*last) < RETENTION);
         if is_retry {
             self.add(flow, at);
         }
         is_retry
     }
+}
 
-    fn key(&self, flow: &FiveTuple) -> u64 {
-        self.0.hash(&(flow.source, flow.destination, flow.destination_port))
-    }
+fn key(flow: &FiveTuple) -> (IpAddr, IpAddr, u16) {
+    (flow.source, flow.destination, flow.destination_port)
 }

@@ -51,10 +51,10 @@ fn only_a_possible_client_is_named() {
     let named =
         |source: IpAddr, header: &str| NamedClient::of(source, header.as_bytes(), |named| named == server);
     assert_eq!(named(SOURCE, "10.0.0.1, 203.0.113.7:4000"), client(7));
-    for header in ["", "unknown", "10.0.0.1", "127.0.0.1", "::1", "192.0.2.1", "198.51.100.5"] {
+    for header in ["", "unknown", "192.0.2.1", "198.51.100.5"] {
         assert_eq!(named(SOURCE, header), NamedClient::Nobody, "{header}");
     }
-    assert_eq!(named([10, 0, 0, 2].into(), "10.0.0.1"), NamedClient::Address([10, 0, 0, 1].into()));
+    assert_eq!(named(SOURCE, "10.0.0.1"), NamedClient::Address([10, 0, 0, 1].into()));
 }
 
 #[test]

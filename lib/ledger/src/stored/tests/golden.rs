@@ -10,11 +10,7 @@ use sha2::{Digest, Sha256};
 fn assert_unchanged(what: &str, bytes: &[u8], released: &str) {
     let digest: String = Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect();
     assert!(
-        digest == released
-            || released.starts_with("PLACEH") && {
-                println!("{released} {digest}");
-                true
-            },
+        digest == released,
         "{what} is stored differently now, so that the data of users would be misread. Undo that, and declare new \
          fields and variants in the next version: see the module `stored`"
     );
@@ -81,7 +77,10 @@ fn the_stored_format_of_version_4_is_unchanged() {
 /// Not released yet: these digests follow the declarations. Requests and outcomes are those of version 4.
 #[test]
 fn the_stored_format_of_version_5_is_unchanged() {
-    let names = [check::<v5::Ledger>("a version 5 ledger", "PLACEHOLDER_V5_LEDGER")];
-    check_order(&names, "PLACEHOLDER_V5_ORDER");
+    let names = [check::<v5::Ledger>(
+        "a version 5 ledger",
+        "649c949fc23d165aa2e1afa2c42fd5065f9acfa9029db8d4bf037802dbac28a2",
+    )];
+    check_order(&names, "1b39e564d7547fbc0aab0554b6f9e823234da7b0239ddba5cd59dcce7bb26b37");
     assert_eq!(NEWEST_VERSION, 5, "add such a test for the newest version");
 }

@@ -23,7 +23,7 @@ pub(in super::super) const ORDINARY: &[OrdinaryScenario] = &[
         },
     ),
     OrdinaryScenario::new("a pool that closes its idle connections", SynFlood, 1, |traffic, conditions| {
-        open_in_advance(traffic, conditions, 0, Duration::from_secs(5));
+        open_in_advance(traffic, conditions, 1, Duration::from_secs(5));
     }),
     OrdinaryScenario::new("health checks of many services that stop", PortScan, 3, stopped_services),
     OrdinaryScenario::new("file sharing with a list of stale peers", PortSweep, 3, stale_peers),

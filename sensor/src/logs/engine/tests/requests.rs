@@ -109,7 +109,7 @@ fn only_earlier_successful_requests_of_many_clients_spare_a_source() {
         (5, 200, CUSTOMER, false),
         (40, 404, CUSTOMER, false),
         (40, 200, "-", false),
-        (40, 200, "10.0.0.7", false),
+        (40, 200, "10.0.0.7", true),
         (40, 200, "192.0.2.1", false),
     ] {
         let mut scene = Scene::new();

@@ -26,11 +26,17 @@ fn child_that_converts() {
 
 /// Returns everything in the log, whichever library it is in.
 fn read(dir: &Path, kind: StoreKind) -> Vec<(u64, Vec<u8>)> {
-    let log = match Log::open(kind, dir, "prod/1") {
+    let open = || match Log::open(kind, dir, "prod/1") {
         Err(StoreError::OtherKind { found, .. }) => Log::open(found, dir, "prod/1"),
         opened => opened,
     };
-    let log = log.unwrap();
+    // sled's own threads keep the lock of a log for a moment after it was closed.
+    let mut log = None;
+    netguard_testkit::waiting::wait_until(
+        "the log is not locked",
+        || !matches!(log.insert(open()), Err(StoreError::Open { why, .. }) if why.contains("acquire lock")),
+    );
+    let log = log.unwrap().unwrap();
     let vote = log.value("vote").unwrap().expect("the vote is missing");
     log.read(0..=u64::MAX).unwrap().into_iter().chain([(0, vote)]).collect()
 }
