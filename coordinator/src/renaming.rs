@@ -6,7 +6,7 @@ use crate::{
 };
 use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock::now};
 use netguard_core::{alert::SilenceMatch, identity::Role};
-use netguard_ledger::{AlertCommand, Command};
+use netguard_ledger::{Agent, AlertCommand, Command, Ledger};
 use std::collections::BTreeSet;
 
 /// Gives the host a name, and returns the name that it then has: the registry refuses that of a revoked agent until its last
