@@ -5,6 +5,7 @@
 //! received bytes are always verified by their digest; a file that the ledger does not name is not needed.
 
 mod packs;
+mod problems;
 mod replication;
 mod transfer;
 mod trials;
@@ -17,6 +18,9 @@ use netguard_daemon::blobs::{BlobId, BlobStore};
 use netguard_ledger::MAX_CONTENT_TOTAL;
 use netguard_proto::v1;
 pub(crate) use packs::{CheckedPack, KnownProblems, PackType, UnusablePack, check_pack, read_rules};
+pub(crate) use problems::{
+    IncompletePack, MAX_PROBLEM, incomplete_packs, problems_beside_others, problems_of,
+};
 use std::{path::Path, sync::Arc};
 use tokio::sync::{Mutex, Notify, Semaphore, watch};
 use tokio_util::sync::CancellationToken;

@@ -20,6 +20,7 @@ pub mod audit_heads;
 pub mod caller;
 pub mod cli;
 mod coalesce;
+mod conditions;
 pub mod config;
 pub mod content;
 mod coordinator_metrics;

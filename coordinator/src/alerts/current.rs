@@ -2,10 +2,10 @@
 
 use super::standing;
 use crate::{
-    content::ContentHub,
+    conditions::UNCONFIRMED_NETWORKS,
+    content::{ContentHub, incomplete_packs},
     enforcement::agents::{Agents, ClusterAgents},
     events::EventHub,
-    service::{conditions::UNCONFIRMED_NETWORKS, content::incomplete_packs},
 };
 use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::{

@@ -1,12 +1,9 @@
 //! Lists the problems of the status that no event reports, for their alerts.
 
 use crate::{
+    conditions::{DECISIONS_FULL, EVIDENCE_IGNORED, HostCondition, describe, of_components, of_ledger},
+    content::IncompletePack,
     enforcement::agents::ClusterAgents,
-    service::{
-        conditions::{DECISIONS_FULL, EVIDENCE_IGNORED, describe, of_components, of_ledger},
-        content::IncompletePack,
-        status::HostCondition,
-    },
 };
 use netguard_cluster::raft::ClockDifferences;
 use netguard_core::{

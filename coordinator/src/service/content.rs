@@ -6,7 +6,7 @@ use super::{
     rollouts::reason_with_author,
     writer::{ChangeContext, Written},
 };
-use crate::content::{CheckedPack, ContentHub, PackType, UnusablePack, check_pack};
+use crate::content::{MAX_PROBLEM, PackType, UnusablePack, check_pack, problems_beside_others, problems_of};
 use bytes::Bytes;
 use netguard_cluster::raft::ProposeError;
 use netguard_core::{
@@ -15,10 +15,10 @@ use netguard_core::{
     logs::LogStatus,
 };
 use netguard_daemon::blobs::{BlobError, BlobId};
-use netguard_ledger::{Command, ContentCommand, ContentItem, Ledger, Outcome, Refusal, stored::NeedsUpgrade};
+use netguard_ledger::{Command, ContentCommand, ContentItem, Outcome, Refusal, stored::NeedsUpgrade};
 use netguard_proto::{convert::AgentStatus, error::ErrorKind};
 use netguard_rules::logs::Problem;
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 use tokio_stream::{Stream, StreamExt as _};
 
 /// The first version of the ledger that has content.
@@ -28,8 +28,6 @@ const FIRST_VERSION: u16 = 4;
 const MAX_PROBLEMS: usize = 500;
 /// Most sensors that one answer names because a pack gets no lines there.
 const MAX_MISSING_LOGS: usize = 20;
-/// Longest description of a problem, in characters.
-const MAX_PROBLEM: usize = 500;
 
 /// An item with the connected sensors that use it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,16 +41,6 @@ pub(crate) struct ListedContent {
     pub(crate) sensors: Vec<SensorContent>,
     /// The disabled parsers and rules of the newest version in use, if only this item was requested.
     pub(crate) problems: Vec<String>,
-}
-
-/// A pack with disabled parsers or rules.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct IncompletePack {
-    pub(crate) name: String,
-    /// Number of disabled parsers and rules.
-    pub(crate) off: usize,
-    /// The first of them, with its file and line.
-    pub(crate) example: String,
 }
 
 /// What a sensor uses of an item.
@@ -69,39 +57,6 @@ pub(crate) struct ContentList {
     pub(crate) contents: Vec<ListedContent>,
     /// The bytes that all versions take on each coordinator.
     pub(crate) bytes: u64,
-}
-
-/// Returns the packs with disabled parsers or rules.
-pub(crate) fn incomplete_packs(ledger: &Ledger, content: &ContentHub) -> Vec<IncompletePack> {
-    let incomplete = ledger.contents().filter_map(|item| {
-        let problems = problems_of(ledger, content, item);
-        let mut off = problems.iter().filter(|problem| problem.is_off);
-        let example = off.next()?.to_string().chars().take(MAX_PROBLEM).collect();
-        Some(IncompletePack { name: item.name.clone(), off: 1 + off.count(), example })
-    });
-    incomplete.collect()
-}
-
-/// Returns the disabled parts of the newest version in use, as far as this coordinator has read it.
-fn problems_of(ledger: &Ledger, content: &ContentHub, item: &ContentItem) -> Vec<Problem> {
-    let version = item.canary().or_else(|| item.active());
-    let known = version.and_then(|version| content.problems().get(version.digest));
-    known.map(|checked| problems_beside_others(ledger, content, &item.name, &checked)).unwrap_or_default()
-}
-
-/// Returns the disabled parts of a pack. Some depend on the newest versions of all other packs in use.
-fn problems_beside_others(
-    ledger: &Ledger,
-    content: &ContentHub,
-    name: &str,
-    checked: &CheckedPack,
-) -> Vec<Problem> {
-    let known = content.problems();
-    let others = ledger.contents().filter(|item| item.name != name);
-    let versions = others.filter_map(|item| item.canary().or_else(|| item.active()));
-    // Right after its start, this coordinator has not read all of them.
-    let others: Option<Vec<Arc<CheckedPack>>> = versions.map(|version| known.get(version.digest)).collect();
-    checked.problems_beside(others.as_deref())
 }
 
 impl Service {

@@ -2,13 +2,14 @@
 
 use super::{
     Service,
-    conditions::{explain, of_components, of_ledger},
-    content::{IncompletePack, incomplete_packs},
     host_logs::{HostLog, host_logs},
-    relay_conditions::has_channels,
     rollouts,
 };
-use crate::enforcement::agents::{COMPONENT_ROLE, ClusterAgents};
+use crate::{
+    conditions::{HostCondition, explain, has_channels, of_components, of_ledger},
+    content::{IncompletePack, incomplete_packs},
+    enforcement::agents::{COMPONENT_ROLE, ClusterAgents},
+};
 use netguard_cluster::{
     raft::{ClockDifferences, ClusterView},
     wall_clock,
@@ -89,16 +90,6 @@ pub(crate) struct CoordinatorStatus {
     pub(crate) clock_off: bool,
     /// The newest version that its program can use, if it has answered.
     pub(crate) newest_version: Option<u16>,
-}
-
-/// A condition, and the hosts on which it exists.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct HostCondition {
-    /// As the first of these hosts reports it.
-    pub(crate) condition: Condition,
-    pub(crate) hosts: u32,
-    /// The names of the first few hosts.
-    pub(crate) named: Vec<String>,
 }
 
 impl Service {

@@ -115,7 +115,8 @@ impl<K: Hash + Eq, V, const N: usize> LaneTable<K, V, N> {
             free: Vec::with_capacity(entries),
             index: Index::with_capacity(0),
             lanes: [Lane { first: NO_SLOT, last: NO_SLOT, len: 0 }; N],
-            seed,
+            // With the seed 0 of replays, all keys that begin with a zero word would have the same hash.
+            seed: seed ^ 0x243f_6a88_85a3_08d3,
             shared: SharedSeed::from_u64(seed.rotate_left(32) ^ 0x6e65_7467_7561_7264),
         }
     }

@@ -2,6 +2,8 @@
 
 use crate::{
     api::relay::write_activity,
+    conditions::HostCondition,
+    content::IncompletePack,
     events::FoundEvents,
     service::{
         admins::AdminList,
@@ -12,7 +14,7 @@ use crate::{
         audit::{AuditPage, ChainedPage},
         authorities::AuthorityStatus,
         bouncers::ListedBouncer,
-        content::{ContentList, IncompletePack, ListedContent, SensorContent},
+        content::{ContentList, ListedContent, SensorContent},
         decisions::{DecisionPage, ListedDecision},
         explain::{ExplainedDecision, Explanation},
         flows::FlowList,
@@ -22,7 +24,7 @@ use crate::{
         policy::PolicyDocument,
         registry::PrunedAgents,
         rollouts::{ListedRollout, RolloutList},
-        status::{ClusterStatus, CoordinatorStatus, HostCondition},
+        status::{ClusterStatus, CoordinatorStatus},
         tokens::NewToken,
         writer::Written,
     },

@@ -61,7 +61,7 @@ fn a_host_with_another_format_leaves_the_logs_of_others_alone() {
         scene.judge(&log, &author, &[(0, line)]);
     };
     // The first host logs a header in the place of the client.
-    (0..3).for_each(|_| send(1, "-"));
+    (0..6).for_each(|_| send(1, "-"));
     send(1, ATTACKER);
     send(2, ATTACKER);
     let lines: u64 = scene.records().iter().flat_map(|record| &record.logs).map(|log| log.lines).sum();

@@ -1,19 +1,30 @@
 //! Finds the conditions that keep NetGuard from detecting, enforcing or notifying. The status and the alerts both take them
 //! from here.
 
-use super::{
-    relay_conditions::{condition, relay_conditions},
-    status::HostCondition,
-};
+mod relay;
+
+pub(crate) use relay::has_channels;
+
 use crate::enforcement::agents::{COMPONENT_ROLE, ClusterAgents};
 use netguard_core::{alert::Problem, identity::Role, time::Timestamp};
 use netguard_ledger::Ledger;
 use netguard_proto::convert::{AgentStatus, Condition};
+use relay::{condition, relay_conditions};
 
 pub(crate) const DECISIONS_FULL: &str = "decisions.full";
 pub(crate) const EVIDENCE_IGNORED: &str = "evidence.ignored";
 /// The condition of a sensor that reports networks which no admin has accepted yet.
 pub(crate) const UNCONFIRMED_NETWORKS: &str = "networks.unconfirmed";
+
+/// A condition, and the hosts on which it exists.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct HostCondition {
+    /// As the first of these hosts reports it.
+    pub(crate) condition: Condition,
+    pub(crate) hosts: u32,
+    /// The names of the first few hosts.
+    pub(crate) named: Vec<String>,
+}
 
 /// Returns the conditions that components such as outputs and channels report themselves.
 pub(crate) fn of_components(fleet: &ClusterAgents) -> Vec<HostCondition> {

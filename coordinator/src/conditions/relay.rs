@@ -1,6 +1,6 @@
 //! The problems of relays, outputs and channels for alerts that a person has to solve.
 
-use super::status::HostCondition;
+use super::HostCondition;
 use netguard_core::{
     alert::{MessageState, SentMessage, SentMessages},
     identity::Role,
@@ -71,7 +71,7 @@ fn describe_missing(ledger: &Ledger, outputs: usize, now: Timestamp) -> Option<S
 
 /// Returns whether the relay that sends has channels for alerts, or the last one had. Channels count until all relays are
 /// revoked.
-pub(super) fn has_channels(ledger: &Ledger, now: Timestamp) -> bool {
+pub(crate) fn has_channels(ledger: &Ledger, now: Timestamp) -> bool {
     let is_registered = !ledger.alert_routes().is_empty()
         && ledger.agents().any(|agent| agent.role == Role::Relay && agent.revoked.is_none());
     // A relay registers its channels shortly after it has taken the lease, unless their settings are too long.
