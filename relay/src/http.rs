@@ -215,7 +215,8 @@ impl Answer {
 pub(crate) fn is_page(body: &[u8]) -> bool {
     let beginning = body.get(..PAGE_BEGINNING).unwrap_or(body).to_ascii_lowercase();
     let beginning = beginning.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&beginning).trim_ascii_start();
-    beginning.starts_with(b"<") && ["<!doctype html", "<html"].iter().any(|tag| contains(beginning, tag))
+    beginning.starts_with(b"<")
+        && ["<!doctype html", "<html", "<head>", "<meta ", "<body"].iter().any(|tag| contains(beginning, tag))
 }
 
 fn content_type(headers: &HeaderMap) -> String {

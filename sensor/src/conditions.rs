@@ -1,7 +1,8 @@
 //! Reports the conditions that belong to no thread: no interface is captured, or a database cannot be read.
 
+use crate::logs::check_database;
 use netguard_evidence::{UplinkUpdate, WatchedInterfaces, now};
-use std::{fs::File, mem, path::PathBuf, time::Duration};
+use std::{mem, path::PathBuf, time::Duration};
 use tokio::{
     sync::{mpsc, watch},
     time::sleep,
@@ -25,7 +26,7 @@ pub(crate) async fn report(
         if mem::replace(&mut had_none, has_none) && has_none {
             conditions.push("capture.no_interface");
         }
-        if geoip.iter().any(|file| File::open(file).is_err()) {
+        if geoip.iter().any(|file| check_database(file).is_err()) {
             conditions.push("geoip.unreadable");
         }
         if conditions != reported {
@@ -52,7 +53,7 @@ mod tests {
         tokio::spawn(report(watched, vec![database.clone()], sender));
         assert_eq!(updates.recv().await.unwrap().conditions, ["geoip.unreadable"]);
         assert_eq!(updates.recv().await.unwrap().conditions, ["capture.no_interface", "geoip.unreadable"]);
-        File::create(database).unwrap();
+        std::fs::write(database, b"\xab\xcd\xefMaxMind.com").unwrap();
         interfaces.send_modify(|watched| watched.interfaces.push("eth0".to_owned()));
         assert!(updates.recv().await.unwrap().conditions.is_empty());
     }

@@ -22,15 +22,18 @@ mod reading;
 mod registry;
 mod rotated_name;
 mod running;
+mod self_test;
 mod source;
 mod statuses;
 mod understanding;
+mod unlogged;
 mod witness;
 
 pub use config::{LogFileConfig, LogTlsConfig, LogsConfig};
 pub use coverage::ListeningSocket;
 pub use discovery::NamedFiles;
 pub use engine::{EngineSettings, LogEngine, addresses_in};
+pub(crate) use geoip::check_database;
 pub use kept_lines::{KeptLine, kept_lines};
 pub use line::{Author, Line, LineBatch, LogId, MAX_LINE_BYTES, Symbol};
 pub use listen::{ForwardListen, InvalidListen, SyslogListen, SyslogTransport};
@@ -41,6 +44,7 @@ pub use proxies::{KnownProxies, ListedProxy};
 pub use reading::{LogReading, Surroundings};
 pub use registry::{HiddenClients, Log, LogFault, LogReport, Logs, NewLog};
 pub use running::LogSources;
+pub use self_test::check_files;
 pub use source::{
     ExportParser, InvalidExport, InvalidFrame, InvalidMessage, JournalEntry, LineSink, MAX_MESSAGE_BYTES,
     MessageEnd, Stopped, SyslogFrames, count_forward_lines,

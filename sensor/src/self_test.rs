@@ -25,6 +25,7 @@ pub fn run(config: &SensorConfig) -> SelfTestReport {
         ownership::check_access(&config.data_dir).map(|()| config.data_dir.display().to_string()),
     );
     check_interfaces(config, &mut findings);
+    crate::logs::check_files(&config.logs, &mut findings);
     findings
 }
 

@@ -39,7 +39,8 @@ fn from_machine(name: &str) -> String {
     if is_name(&name) { name } else { LOCAL.to_owned() }
 }
 
-/// Gives this host its name in the cluster, and makes the channels for `local` select that name too.
+/// Gives this host its name in the cluster, and gives the channels for it or for `local` all alerts, since those of
+/// its coordinator and its cluster concern it too.
 ///
 /// Errors: the registry refuses the name.
 pub(crate) async fn adopt(
@@ -47,9 +48,11 @@ pub(crate) async fn adopt(
     name: &str,
     channels: &mut [ChannelConfig],
 ) -> anyhow::Result<()> {
-    let name = coordinator.name_single_host(name).await?;
-    for channel in channels.iter_mut().filter(|channel| channel.hosts.iter().any(|host| host == LOCAL)) {
-        channel.hosts.push(name.clone());
+    let this_host = Concern::Host(coordinator.name_single_host(name).await?);
+    for channel in channels {
+        if channel.hosts.iter().any(|host| host == LOCAL || this_host.is_within(host)) {
+            channel.hosts.clear();
+        }
     }
     Ok(())
 }

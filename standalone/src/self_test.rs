@@ -6,7 +6,7 @@ use crate::{app::Options, console};
 use netguard_console::self_test::{check_assistant, check_start};
 use netguard_daemon::{ownership, self_test::SelfTestReport};
 use netguard_sensor::{capture::InterfaceSelection, config::SensorConfig};
-use std::{ffi::OsStr, fs::File, io, net::SocketAddr, path::Path, time::Duration};
+use std::{ffi::OsStr, io, net::SocketAddr, path::Path, time::Duration};
 use tokio::time::timeout;
 
 /// Time limit for the answer of a `netguard run` that runs already.
@@ -23,11 +23,7 @@ pub(crate) async fn run(options: &Options) -> SelfTestReport {
     report.add("data directory", check_data_dir(&options.data_dir));
     netguard_responder::self_test::firewall(options.backend, &mut report).await;
     check_listeners(options, &mut report).await;
-    for path in &options.logs.geoip {
-        if let Err(error) = File::open(path) {
-            report.warn("logs.geoip", &format!("cannot read {}: {error}", path.display()));
-        }
-    }
+    netguard_sensor::logs::check_files(&options.logs, &mut report);
     netguard_relay::self_test::targets(&options.outputs, &options.alerts, &mut report).await;
     netguard_relay::self_test::heartbeat(options.heartbeat.as_ref(), &mut report);
     report

@@ -32,6 +32,8 @@ const PAUSE_FACTOR: u32 = 200;
 /// How long a program may be silent at a source that has lines of any program. Scanners reach a port on the internet
 /// several times a day.
 const SILENCE: Duration = Duration::from_secs(86_400);
+/// Time for which a web server may keep its lines in a buffer.
+const BUFFERED_FOR: Duration = Duration::from_secs(30);
 
 /// Checks regularly what is not protected.
 #[derive(Debug)]
@@ -42,6 +44,8 @@ pub(super) struct Coverage {
     content: watch::Receiver<LoadedContent>,
     started_at: Instant,
     check_at: Instant,
+    /// When the access logs last seemed to have the requests of all clients.
+    logged_at: Instant,
     /// The gaps of the last check.
     found: Vec<LogStatus>,
     /// Those of them that the check before had too. The log of a service that has just started is found in between.
@@ -57,7 +61,17 @@ impl Coverage {
     ) -> Self {
         let now = Instant::now();
         let (found, confirmed) = (Vec::new(), Vec::new());
-        Self { config, logs, discovery, content, started_at: now, check_at: now, found, confirmed }
+        Self {
+            config,
+            logs,
+            discovery,
+            content,
+            started_at: now,
+            check_at: now,
+            logged_at: now,
+            found,
+            confirmed,
+        }
     }
 
     /// Returns what is not protected, after another check if one is due.
@@ -85,8 +99,19 @@ impl Coverage {
             }
         };
         let (logs, is_early) = (self.logs.contents(), self.started_at.elapsed() < SILENCE);
-        let found =
-            Comparison { config: &self.config, logs: &logs, listeners: &listeners, rules, is_early }.gaps();
+        if !self.logs.unlogged.are_many() {
+            self.logged_at = Instant::now();
+        }
+        let are_requests_missing = self.logged_at.elapsed() >= BUFFERED_FOR;
+        let found = Comparison {
+            config: &self.config,
+            logs: &logs,
+            listeners: &listeners,
+            rules,
+            is_early,
+            are_requests_missing,
+        }
+        .gaps();
         let was_found = |gap: &&LogStatus| self.found.iter().any(|before| before.log == gap.log);
         self.confirmed = found.iter().filter(was_found).cloned().collect();
         self.found = found;

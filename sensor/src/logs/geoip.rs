@@ -4,7 +4,7 @@ use anyhow::Context as _;
 use netguard_rules::logs::Places;
 use std::{
     fs::File,
-    io::Read as _,
+    io::{Read as _, Seek as _, SeekFrom},
     path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, Instant},
@@ -30,7 +30,7 @@ impl Databases {
     }
 
     pub(super) fn read(&mut self) -> Arc<Places> {
-        self.missing = self.files.iter().filter(|file| File::open(file).is_err()).cloned().collect();
+        self.missing = self.files.iter().filter(|file| check_database(file).is_err()).cloned().collect();
         read(&self.files)
     }
 
@@ -40,8 +40,29 @@ impl Databases {
             return false;
         }
         self.tried_at = Instant::now();
-        self.missing.iter().any(|file| File::open(file).is_ok())
+        self.missing.iter().any(|file| check_database(file).is_ok())
     }
+}
+
+/// Checks that a file can be read and ends like a database, without loading it.
+///
+/// Errors: name the file.
+pub(crate) fn check_database(path: &Path) -> anyhow::Result<()> {
+    /// The metadata begin with this mark, within the last 128 KiB ("MaxMind DB File Format Specification").
+    const MARK: &[u8] = b"\xab\xcd\xefMaxMind.com";
+    let read_end = || -> std::io::Result<Vec<u8>> {
+        let (mut file, mut end) = (File::open(path)?, Vec::new());
+        file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(128 << 10)))?;
+        file.take(128 << 10).read_to_end(&mut end)?;
+        Ok(end)
+    };
+    let end = read_end().with_context(|| format!("cannot read {}", path.display()))?;
+    anyhow::ensure!(
+        end.windows(MARK.len()).rev().any(|part| part == MARK),
+        "{} is no MaxMind database",
+        path.display()
+    );
+    Ok(())
 }
 
 /// Reads databases. A database that cannot be read is logged and left out.

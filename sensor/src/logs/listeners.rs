@@ -84,7 +84,7 @@ fn or_fault(
             "use a port from 1024 on, such as 5514: the service may not open lower ones"
         }
         Some(ErrorKind::AddrInUse) => {
-            "use another port, or stop the program that listens there (`ss -lptun`)"
+            "use another port, or stop the program that listens there (`ss -lptun`); then restart the sensor"
         }
         _ => "check `logs` in the configuration, and restart the sensor",
     };

@@ -12,7 +12,7 @@ mod unconnected;
 
 pub use known::KnownProxies;
 pub use listed::ListedProxy;
-pub(super) use listed::read_listed;
+pub(super) use listed::{add_file, read_listed};
 
 use super::{Log, LogId, Witness, registry::HiddenClients};
 use history::sample_requests;
@@ -40,6 +40,7 @@ pub(super) enum Client {
 pub(super) struct Proxies {
     witness: Arc<Witness>,
     logs: BTreeMap<LogId, AccessLog>,
+    detector: AttackDetector,
 }
 
 #[derive(Debug, Default)]
@@ -51,7 +52,7 @@ struct AccessLog {
 
 impl Proxies {
     pub(super) fn new(witness: Arc<Witness>) -> Self {
-        Self { witness, logs: BTreeMap::new() }
+        Self { witness, logs: BTreeMap::new(), detector: AttackDetector::new() }
     }
 
     pub(super) fn is_listed(&self, address: IpAddr) -> bool {
@@ -79,17 +80,8 @@ impl Proxies {
         if self.logs.len() > MAX_SAMPLED_LOGS {
             return;
         }
-        let mut detector = AttackDetector::new();
         sample_requests(Path::new(&**log.name()), log, |request, at| {
-            let inspected = HttpRequest {
-                method: &request.method,
-                target: &request.target,
-                host: &request.host,
-                user_agent: &request.agent,
-            };
-            if at < first
-                && matches!(self.client_of(request), Client::Direct(_))
-                && detector.inspect(&inspected).is_empty()
+            if at < first && matches!(self.client_of(request), Client::Direct(_)) && !self.has_attack(request)
             {
                 let client = self.named_client(log, request);
                 self.add_ordinary(log, request, client, at);
@@ -97,7 +89,24 @@ impl Proxies {
         });
     }
 
-    /// Returns the client that a request names, whoever sent it.
+    /// Reports a log in which a listed proxy does not name an attacker. Its own health checks name nobody either.
+    pub(super) fn on_hidden_client(&mut self, log: &Log, request: &LoggedRequest<'_>) {
+        if self.has_attack(request) {
+            log.set_proxy(HiddenClients::Unnamed);
+        }
+    }
+
+    fn has_attack(&mut self, request: &LoggedRequest<'_>) -> bool {
+        let inspected = HttpRequest {
+            method: &request.method,
+            target: &request.target,
+            host: &request.host,
+            user_agent: &request.agent,
+        };
+        !self.detector.inspect(&inspected).is_empty()
+    }
+
+    /// Returns the client that a request names, from any source.
     pub(super) fn named_client(&mut self, log: &Log, request: &LoggedRequest<'_>) -> NamedClient {
         let Some(known) = self.logs.get_mut(&log.id()) else { return NamedClient::Unknown };
         known.has_header |= !request.forwarded_for.is_empty();

@@ -4,6 +4,7 @@ use super::{
     line::{Line, LogId, Symbol},
     metrics::{LogMetrics, ProgramCounters},
     understanding::{NotUnderstood, Understanding},
+    unlogged::UnloggedClients,
 };
 use netguard_detect::logs::AccessFormat;
 use netguard_rules::logs::SourceCounts;
@@ -49,11 +50,16 @@ pub enum HiddenClients {
     Behind(IpAddr),
     /// The log has their own addresses, but only a proxy connects.
     Unconnected,
+    /// A listed proxy sent an attack, and the line does not name its client.
+    Unnamed,
 }
 
 /// All logs. Clones share them.
 #[derive(Debug, Clone, Default)]
-pub struct Logs(Arc<RwLock<Vec<Arc<Log>>>>);
+pub struct Logs {
+    all: Arc<RwLock<Vec<Arc<Log>>>>,
+    pub(super) unlogged: Arc<UnloggedClients>,
+}
 
 /// A log of this host.
 #[derive(Debug)]
@@ -109,20 +115,20 @@ impl LogContents {
 impl Logs {
     /// Returns whose lines each log has that is read, or that should be.
     pub(super) fn contents(&self) -> Vec<LogContents> {
-        let logs = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let logs = self.all.read().unwrap_or_else(PoisonError::into_inner);
         logs.iter().filter_map(|log| log.contents()).collect()
     }
 
     /// Forgets the matches without an address, after the packs have changed.
     pub(super) fn forget_sourceless_lines(&self) {
-        for log in self.0.read().unwrap_or_else(PoisonError::into_inner).iter() {
+        for log in self.all.read().unwrap_or_else(PoisonError::into_inner).iter() {
             log.lock().sourceless_lines = 0;
         }
     }
 
     /// Adds a log. If there is one with this name, returns it.
     pub(super) fn register(&self, new: NewLog<'_>, metrics: &LogMetrics) -> Arc<Log> {
-        let mut logs = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut logs = self.all.write().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = logs.iter().find(|log| &*log.name == new.name) {
             return known.clone();
         }
@@ -141,13 +147,13 @@ impl Logs {
 
     #[must_use]
     pub fn get(&self, id: LogId) -> Option<Arc<Log>> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).get(id.0).cloned()
+        self.all.read().unwrap_or_else(PoisonError::into_inner).get(id.0).cloned()
     }
 
     /// Returns the state of each log that is read, or that should be.
     #[must_use]
     pub fn reports(&self) -> Vec<LogReport> {
-        let logs = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let logs = self.all.read().unwrap_or_else(PoisonError::into_inner);
         logs.iter().filter_map(|log| log.report()).collect()
     }
 }

@@ -77,6 +77,13 @@ fn status(report: LogReport) -> LogStatus {
             remedy: "list the addresses or ranges of the proxies in front of the web server under `logs.proxies`; if there are none, watch the interface on which clients connect"
                 .to_owned(),
         },
+        (None, Some(HiddenClients::Unnamed)) => LogStatus {
+            state: LogState::HidesClients,
+            log,
+            why: "attacks come through a listed proxy, and nobody is blocked for them".to_owned(),
+            remedy: "let the proxy send `X-Forwarded-For`, and the web server log that header, or the address of the client by nginx's `set_real_ip_from` or Apache's `RemoteIPInternalProxy`"
+                .to_owned(),
+        },
         (None, None) => LogStatus { state: LogState::Read, log, why: String::new(), remedy: String::new() },
     }
 }

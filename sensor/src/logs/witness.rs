@@ -12,7 +12,10 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-use super::KnownProxies;
+use super::{
+    KnownProxies,
+    unlogged::{TLS_PORTS, UnloggedClients},
+};
 use foldhash::quality::RandomState;
 use netguard_core::{
     net::{Protocol, canonical},
@@ -67,6 +70,7 @@ pub struct Witness {
     /// Keyed, so that an attacker cannot choose sources that share places.
     hasher: RandomState,
     proxies: Arc<KnownProxies>,
+    unlogged: OnceLock<Arc<UnloggedClients>>,
 }
 
 /// Where an attacking request was found. An unencrypted one is found in packets and in the access log.
@@ -173,6 +177,7 @@ impl Witness {
             attacks: Table::new(ATTACKS),
             addresses: Default::default(),
             hasher: RandomState::default(),
+            unlogged: OnceLock::new(),
             proxies: Arc::new(KnownProxies::new(rand::random())),
         }
     }
@@ -180,6 +185,17 @@ impl Witness {
     #[must_use]
     pub fn proxies(&self) -> &Arc<KnownProxies> {
         &self.proxies
+    }
+
+    pub(super) fn report_clients_to(&self, unlogged: Arc<UnloggedClients>) {
+        self.unlogged.get_or_init(|| unlogged);
+    }
+
+    /// Records a connection to this host that carried a request, if it was TLS.
+    pub fn on_request(&self, flow: &FiveTuple) {
+        if let Some(unlogged) = self.unlogged.get().filter(|_| TLS_PORTS.contains(&flow.destination_port)) {
+            unlogged.add(self.hasher.hash_one(flow.source));
+        }
     }
 
     /// Whether sources have connected to this address.

@@ -77,6 +77,12 @@ impl Sink for Collector {
         {
             witness.on_handshake(&observation.flow, observation.at);
         }
+        if let (Some(witness), FlowEvent::Ended(session)) = (&self.witness, &observation.event)
+            && session.opening.has_request_inside_tls()
+            && self.evidence.is_monitored(observation.flow.destination)
+        {
+            witness.on_request(&observation.flow);
+        }
         // A proxy passes on the slow requests of its clients.
         if let (Some(witness), FlowEvent::Ongoing(pattern, _)) = (&self.witness, &observation.event)
             && !matches!(pattern, TrafficPattern::Busy { .. })

@@ -18,7 +18,7 @@ use std::{
 const NETGUARD: &str = env!("CARGO_BIN_EXE_netguard");
 /// Far more time than it takes on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(180);
-const CHANNEL: &str = "{to: webhook, url: 'http://127.0.0.1:8080/alerts'}";
+const CHANNEL: &str = "{to: webhook, url: 'http://127.0.0.1:8080/alerts', hosts: [local]}";
 const NO_CHANNEL: &str = "No alert channel is set up";
 
 /// `netguard run` on a host of the world, with its data on a disk of 32 MiB that only this process sees.

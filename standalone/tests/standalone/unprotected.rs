@@ -189,3 +189,40 @@ async fn a_data_path_past_the_firewall_is_named_and_traffic_shaping_is_not() -> 
     })
     .await
 }
+
+mod long {
+    use super::*;
+    use netguard_lab::world::attacker_address;
+
+    const NGINX: &str = "daemon off; master_process off; pid SCRATCH/nginx.pid; events {}
+http {
+    ssl_certificate SCRATCH/site.pem; ssl_certificate_key SCRATCH/site.key; access_log off;
+    server { listen 443 ssl; location /logged { access_log SCRATCH/log/nginx/access.log; } }
+}
+";
+
+    #[tokio::test]
+    async fn a_website_whose_log_gets_no_lines_is_named_until_it_does() -> anyhow::Result<()> {
+        if !has_root() {
+            return Ok(());
+        }
+        in_world(async |world| {
+            let (host, visitors) = (Host::start(world, "{}").await?, &world.attackers[0]);
+            world.route_attackers_to(visitors)?;
+            let new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=shop.example";
+            host.shell(&format!("cd {}; mkdir log/nginx; {new} -keyout site.key -out site.pem", host.scratch.display()))?;
+            let _nginx = host.serve("nginx", &["-e", "stderr", "-c"], NGINX)?;
+            host.wait_for(&["status"], "/var/log/nginx/access.log", true).await?;
+            let visit = |number: u32, path: &str| {
+                let (source, url) = (attacker_address(number).to_string(), format!("https://{}{path}", host.namespace.address()));
+                visitors.run("curl", &["-sk", "--noproxy", "*", "--interface", &source, &url]).map(drop)
+            };
+            (1..=20).try_for_each(|number| visit(number, "/"))?;
+            host.wait_for(&["status"], "no access log gets a line", true).await?;
+            host.wait_for(&["alerts"], "log.not_read", true).await?;
+            visit(1, "/logged")?;
+            host.wait_for(&["status"], "no problems", true).await.map(drop)
+        })
+        .await
+    }
+}

@@ -40,6 +40,14 @@ impl Opening {
         self.answers.bytes(exchange)
     }
 
+    /// Whether the client of a TLS connection sent more after its hello than the end of the handshake, and got an answer.
+    #[must_use]
+    pub fn has_request_inside_tls(&self) -> bool {
+        /// A key exchange and `Finished` have up to 160 bytes with the usual curves.
+        const HANDSHAKE: u32 = 170;
+        self.request(1) + self.request(2) > HANDSHAKE && self.answer(1) > 0
+    }
+
     /// Creates an opening from the sizes of requests and their answers.
     #[cfg(test)]
     pub(crate) fn of(exchanges: &[(u32, u32)]) -> Self {

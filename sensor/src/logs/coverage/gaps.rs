@@ -5,7 +5,7 @@ use super::{
     services::{SERVICES, Service, unit_name},
 };
 use crate::{
-    logs::{config::LogsConfig, registry::LogContents, statuses::shortened},
+    logs::{config::LogsConfig, registry::LogContents, statuses::shortened, unlogged::TLS_PORTS},
     switch::Switch,
 };
 use netguard_core::logs::{LogState, LogStatus};
@@ -31,12 +31,17 @@ pub(super) struct Comparison<'a> {
     pub(super) rules: Option<&'a LogRules>,
     /// Whether it is too early to conclude that a program does not write to a source that has lines of any program.
     pub(super) is_early: bool,
+    /// Whether many clients have sent requests over TLS since the last line of an access log.
+    pub(super) are_requests_missing: bool,
 }
 
 impl Comparison<'_> {
     /// Returns the services and packs whose logs are not read, and the logs whose matches have no address.
     pub(super) fn gaps(&self) -> Vec<LogStatus> {
         let mut gaps: Vec<LogStatus> = self.logs.iter().filter_map(without_addresses).collect();
+        if self.are_requests_missing && self.config.discover == Switch::On {
+            gaps.extend(self.silent_web_server());
+        }
         if !self.may_arrive() {
             let unread = self.unread_listeners();
             if self.config.discover == Switch::On {
@@ -48,6 +53,18 @@ impl Comparison<'_> {
         }
         gaps.truncate(MAX_GAPS);
         gaps
+    }
+
+    /// Returns nginx or Apache, if it has a port with TLS and a log that is open.
+    fn silent_web_server(&self) -> Option<LogStatus> {
+        let (name, _) = self.listeners.iter().find(|(name, listener)| {
+            matches!(listener.services[..], [service] if service.is_built_in() && self.is_read(service))
+                && listener.ports.iter().any(|port| TLS_PORTS.contains(port))
+                && !self.is_accepted(name)
+        })?;
+        let why = "many clients send requests over TLS, and no access log gets a line".to_owned();
+        let how = "turn the access log on, check the space on its disk, and reload the web server";
+        Some(not_read(format!("for {name}"), why, how, name))
     }
 
     /// Whether the lines of a quiet program may still arrive at a listener, or in a file with unknown programs.

@@ -41,7 +41,14 @@ fn pack(programs: &[&str]) -> LogRules {
 }
 
 fn gaps(config: &LogsConfig, host: &HostView, logs: &[LogContents], rules: Option<&LogRules>) -> Vec<String> {
-    let comparison = Comparison { config, logs, listeners: &host.listeners(), rules, is_early: true };
+    let comparison = Comparison {
+        config,
+        logs,
+        listeners: &host.listeners(),
+        rules,
+        is_early: true,
+        are_requests_missing: false,
+    };
     comparison.gaps().into_iter().map(|gap| gap.log).collect()
 }
 

@@ -18,6 +18,7 @@ use crate::{
         kept_lines::{KeptLine, KeptLines},
         proxies::Proxies,
         readers::LogReaders,
+        unlogged::TLS_PORTS,
     },
 };
 use netguard_core::{
@@ -40,8 +41,6 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// Usual ports of websites with TLS, whose requests packets do not show.
-const TLS_PORTS: [u16; 2] = [443, 8443];
 /// Longest lag of a request for whose source a connection is expected.
 const NEW_FOR: Duration = Duration::from_secs(60);
 
@@ -93,6 +92,7 @@ impl LineJudge {
             settings;
         // Makes the first batch load the content.
         content.mark_changed();
+        witness.report_clients_to(logs.unlogged.clone());
         Self {
             logs,
             services: AttackedServices::new(witness.clone(), watched),
@@ -177,6 +177,9 @@ impl LineJudge {
     ) {
         let context =
             |at| LineContext { log: log.id().0, host: line.author.other_host(), process: line.process, at };
+        if matches!(known, Some(KnownLine::Request(_))) {
+            self.logs.unlogged.on_line();
+        }
         let Some(named) = NamedSource::find(line, known.as_mut(), log, &mut self.proxies, &self.witness)
         else {
             if let Some(KnownLine::RefusedLogin(login)) = &known

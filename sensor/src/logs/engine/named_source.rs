@@ -68,7 +68,12 @@ impl NamedSource {
                 match proxies.client_of(request) {
                     Client::Direct(_) => named.client = proxies.named_client(log, request),
                     Client::Behind(client) => (request.source, named.origin) = (client, Origin::Proxy),
-                    Client::Hidden => return None,
+                    Client::Hidden => {
+                        if line.author.is_known() {
+                            proxies.on_hidden_client(log, request);
+                        }
+                        return None;
+                    }
                 }
             }
             Some(KnownLine::NotUnderstood) if is_web => named.origin = Origin::Unreliable,

@@ -39,8 +39,7 @@ pub(in crate::logs) fn read_listed(entries: &[ListedProxy], sink: &LineSink) -> 
         match entry {
             ListedProxy::Prefix(prefix) => prefixes.push(*prefix),
             ListedProxy::File(path) => {
-                let text = read_file(path).map_err(|error| error.to_string());
-                let Err(why) = text.and_then(|text| add_lines(&text, &mut prefixes)) else { continue };
+                let Err(why) = add_file(path, &mut prefixes) else { continue };
                 let name = path.display().to_string();
                 tracing::warn!(file = %name, %why, "cannot read all ranges of proxies");
                 let remedy = "`logs.proxies` names this file: write one address or prefix a line into it, let NetGuard's user read it, and restart NetGuard";
@@ -50,6 +49,13 @@ pub(in crate::logs) fn read_listed(entries: &[ListedProxy], sink: &LineSink) -> 
         }
     }
     prefixes
+}
+
+/// Adds the valid entries of a file.
+///
+/// Errors: why it cannot be read, or its first fault.
+pub(in crate::logs) fn add_file(path: &Path, prefixes: &mut Vec<Prefix>) -> Result<(), String> {
+    add_lines(&read_file(path).map_err(|error| error.to_string())?, prefixes)
 }
 
 fn read_file(path: &Path) -> io::Result<String> {
@@ -62,6 +68,9 @@ fn read_file(path: &Path) -> io::Result<String> {
     if bytes.len() > MAX_FILE_BYTES {
         return Err(io::Error::other("it is larger than 1 MiB"));
     }
+    if bytes.contains(&0) {
+        return Err(io::Error::other("it is in UTF-16 or binary, and has to be in UTF-8"));
+    }
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
@@ -71,15 +80,18 @@ fn read_file(path: &Path) -> io::Result<String> {
 fn add_lines(text: &str, prefixes: &mut Vec<Prefix>) -> Result<(), String> {
     let (before, mut fault) = (prefixes.len(), None);
     for (index, line) in text.trim_start_matches('\u{feff}').lines().enumerate() {
-        let entry = line.split('#').next().unwrap_or_default().trim();
-        match entry.parse::<Prefix>() {
-            Ok(prefix) => prefixes.push(prefix),
-            Err(_) if entry.is_empty() => {}
-            Err(_) => fault = fault.or(Some(index + 1)),
+        let parts = line.split('\r').filter_map(|part| part.split('#').next());
+        for entry in
+            parts.flat_map(|part| part.split([',', ';', ' ', '\t', '"'])).filter(|entry| !entry.is_empty())
+        {
+            match entry.parse::<Prefix>() {
+                Ok(prefix) => prefixes.push(prefix),
+                Err(error) => drop(fault.get_or_insert_with(|| format!("line {}: {error}", index + 1))),
+            }
         }
     }
     match fault {
-        Some(number) => Err(format!("line {number} is no address or prefix")),
+        Some(fault) => Err(fault),
         None if prefixes.len() == before => Err("it has no address or prefix".to_owned()),
         None => Ok(()),
     }
@@ -101,14 +113,14 @@ mod tests {
         };
         let entries = [
             file("edges", "\u{feff}198.51.100.0/24\r\n\r\n# IPv6\r\n 2001:db8::/32 # all"),
-            file("faulty", "192.0.2.10\n<html>\n"),
+            file("faulty", "192.0.2.10, 192.0.2.12\r192.0.2.13\n<html>\n"),
             file("large", &"192.0.2.11\n".repeat(100_000)),
             ListedProxy::File(directory.path().join("missing")),
         ];
         let listed: Vec<_> = read_listed(&entries, &sink).iter().map(Prefix::to_string).collect();
-        assert_eq!(listed, ["198.51.100.0/24", "2001:db8::/32", "192.0.2.10"]);
+        assert_eq!(listed, ["198.51.100.0/24", "2001:db8::/32", "192.0.2.10", "192.0.2.12", "192.0.2.13"]);
         let faults: Vec<_> = logs.reports().into_iter().map(|report| report.fault.unwrap().why).collect();
         assert_eq!(faults.len(), 3);
-        assert_eq!(faults[..2], ["line 2 is no address or prefix", "it is larger than 1 MiB"]);
+        assert!(faults[0].starts_with("line 2: ") && faults[1] == "it is larger than 1 MiB", "{faults:?}");
     }
 }

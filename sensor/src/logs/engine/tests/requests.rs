@@ -38,6 +38,18 @@ fn behind_a_listed_proxy_its_client_is_blocked_and_never_the_proxy() {
 }
 
 #[test]
+fn a_listed_proxy_that_names_no_attacker_is_reported_and_its_checks_are_not() {
+    let mut scene = Scene::new();
+    let log = scene.log("/missing/access.log", "nginx");
+    log.set_open();
+    for (query, shown) in [("id=1", None), ("id=1'+union+select+null,null--+", Some(HiddenClients::Unnamed))]
+    {
+        scene.judge(&log, &Author::Service, &requests(LISTED_PROXY, query, "-"));
+        assert_eq!(scene.logs.reports()[0].proxy, shown);
+    }
+}
+
+#[test]
 fn only_the_web_server_itself_can_name_the_client_of_a_proxy() {
     for author in [Author::Anybody, Author::Datagram] {
         let mut scene = Scene::new();
