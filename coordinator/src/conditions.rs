@@ -6,13 +6,14 @@ mod relay;
 pub(crate) use relay::has_channels;
 
 use crate::enforcement::agents::{COMPONENT_ROLE, ClusterAgents};
-use netguard_core::{alert::Problem, identity::Role, time::Timestamp};
+use netguard_core::{alert::Problem, identity::Role, logs::LogState, time::Timestamp};
 use netguard_ledger::Ledger;
 use netguard_proto::convert::{AgentStatus, Condition};
 use relay::{condition, relay_conditions};
 
 pub(crate) const DECISIONS_FULL: &str = "decisions.full";
 pub(crate) const EVIDENCE_IGNORED: &str = "evidence.ignored";
+const PROXY_NOT_ENFORCING: &str = "proxy.not_enforcing";
 /// The condition of a sensor that reports networks which no admin has accepted yet.
 pub(crate) const UNCONFIRMED_NETWORKS: &str = "networks.unconfirmed";
 
@@ -26,12 +27,18 @@ pub(crate) struct HostCondition {
     pub(crate) named: Vec<String>,
 }
 
-/// Returns the conditions that components such as outputs and channels report themselves.
+/// Returns the conditions that components such as outputs and channels report themselves, and that of reverse proxies.
 pub(crate) fn of_components(fleet: &ClusterAgents) -> Vec<HostCondition> {
     let mut found = Vec::new();
     for component in fleet.agents.values().filter(|agent| agent.role == COMPONENT_ROLE) {
         let explained = component.explained.iter();
         found.extend(explained.map(|it| condition(component.id.clone(), &it.name, it.what.clone())));
+    }
+    let is_behind_proxy =
+        |agent: &AgentStatus| agent.logs.iter().any(|log| log.state == LogState::BehindProxy);
+    if fleet.agents.values().any(|agent| agent.connected && is_behind_proxy(agent)) && !fleet.serves_proxies()
+    {
+        found.push(condition("reverse proxy".to_owned(), PROXY_NOT_ENFORCING, describe(PROXY_NOT_ENFORCING)));
     }
     found
 }
@@ -83,6 +90,24 @@ pub(crate) fn describe(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use netguard_core::logs::LogStatus;
+
+    #[test]
+    fn attackers_behind_a_proxy_are_a_condition_until_a_responder_or_a_bouncer_serves_proxies() {
+        let log = LogStatus {
+            state: LogState::BehindProxy,
+            log: "/a".into(),
+            why: String::new(),
+            remedy: String::new(),
+        };
+        let sensor = AgentStatus { connected: true, logs: vec![log], ..AgentStatus::default() };
+        let with = |role: &str, serves_proxies| {
+            let other = AgentStatus { role: role.to_owned(), serves_proxies, ..AgentStatus::default() };
+            let agents = [sensor.clone(), other].map(|agent| ((agent.role.clone(), String::new()), agent));
+            of_components(&ClusterAgents { agents: agents.into(), silent: Vec::new() }).len()
+        };
+        assert_eq!([with("responder", false), with("responder", true), with("bouncer", false)], [1, 0, 0]);
+    }
 
     #[test]
     fn every_condition_of_a_sensor_is_explained_once() {

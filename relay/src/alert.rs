@@ -89,6 +89,13 @@ pub(crate) async fn reach(config: &ChannelConfig) -> Result<(), String> {
     config.target.channel().map_err(|error| format!("{error:#}"))?.reach().await
 }
 
+/// Checks whether the server of a channel gives any answer.
+///
+/// Errors: why it does not.
+pub(crate) async fn ping(config: &ChannelConfig) -> Result<(), String> {
+    config.target.channel().map_err(|error| format!("{error:#}"))?.ping().await
+}
+
 /// Sends a marked message to the channel `name`, and returns the result as a sentence.
 pub(crate) async fn test(
     channels: Vec<ChannelConfig>,

@@ -64,6 +64,9 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
             let keeper = LeaseKeeper::new(coordinators.clone(), configured, relay_metrics, starting);
             let conditions = keeper.conditions();
             drain.spawn_until_drain(conditions.clone().check_files(config.outputs, config.alerts.clone()));
+            for channel in &config.alerts {
+                drain.spawn_until_drain(conditions.clone().check_server(channel.clone()));
+            }
             let keeper = keeper.recording(installation.clone());
             let relay =
                 alert::Relay { cluster, name, installation, may_send: keeper.sends(), metrics, conditions };

@@ -1,7 +1,7 @@
 //! What does not work in this relay now. Each report to the cluster contains all of it.
 
 use crate::{
-    alert::ChannelConfig,
+    alert::{self, ChannelConfig},
     config::{OutputConfig, check_targets},
     engine::shortened,
 };
@@ -18,6 +18,11 @@ use tokio::{task::spawn_blocking, time::sleep};
 /// Interval at which the files of outputs and channels are read, and the interval while one of them cannot be used.
 const CHECK_EVERY: Duration = Duration::from_secs(20);
 const RETRY_EVERY: Duration = Duration::from_secs(2);
+/// Intervals at which the server of a channel is contacted: at first and while it fails, and while it answers.
+const PING_AGAIN: Duration = Duration::from_secs(30);
+const PING_EVERY: Duration = Duration::from_secs(300);
+/// Begins the key of a condition that the server of a channel has.
+const SERVER_OF: &str = "server of ";
 
 /// The conditions of a relay. Clones share the same state.
 #[derive(Debug, Clone, Default)]
@@ -34,7 +39,12 @@ impl Conditions {
 
     /// Returns the conditions that were recorded, and those of ports for metrics.
     pub(crate) fn current(&self) -> Vec<RelayCondition> {
-        let known = self.known().clone();
+        let mut known = BTreeMap::new();
+        // A channel has one condition. That of its files comes first, since it is the cause of the other.
+        for (component, found) in self.known().clone() {
+            let channel = component.strip_prefix(SERVER_OF).map(|name| format!("channel {name}"));
+            known.entry(channel.unwrap_or(component)).or_insert(found);
+        }
         let recorded = known.into_iter().map(|(component, (name, what))| condition(component, name, &what));
         recorded.chain(of_metrics()).collect()
     }
@@ -46,6 +56,22 @@ impl Conditions {
             let (conditions, targets) = (self.clone(), targets.clone());
             let are_usable = spawn_blocking(move || conditions.check(&targets.0, &targets.1)).await;
             sleep(if are_usable.unwrap_or(true) { CHECK_EVERY } else { RETRY_EVERY }).await;
+        }
+    }
+
+    /// Contacts the server of a channel regularly, so that its outage is known before an alert is due. Two failures in a row
+    /// are a condition.
+    pub(crate) async fn check_server(self, channel: ChannelConfig) {
+        let (component, mut pause, mut has_failed) =
+            (format!("{SERVER_OF}{}", channel.name()), PING_AGAIN, false);
+        loop {
+            sleep(pause).await;
+            let failure = alert::ping(&channel).await.err();
+            pause = if failure.is_some() { PING_AGAIN } else { PING_EVERY };
+            let failed_before = std::mem::replace(&mut has_failed, failure.is_some());
+            let what =
+                failure.filter(|_| failed_before).map(|why| format!("nobody would get its alerts: {why}"));
+            self.set(&component, "channel.failing", what);
         }
     }
 

@@ -33,6 +33,7 @@ pub(crate) fn build_report<B: Backend>(
         not_effective: enforcer.not_effective().take(MAX_NOT_EFFECTIVE).map(not_effective).collect(),
         digest_revision,
         digest_equal,
+        serves_proxies: enforcer.serves_proxies(),
         backend: enforcer.backend().name().to_owned(),
         entries: u64::try_from(enforcer.mirror.desired().len()).unwrap_or(u64::MAX),
         drift: news.drifts.iter().cloned().map(drift).collect(),

@@ -261,7 +261,7 @@ fn start_records(
     if config.records.is_empty() {
         return Ok(None);
     }
-    let outputs = RecordOutputs::open(&config.records)?;
+    let outputs = RecordOutputs::open(&config.records);
     let interfaces = config.interfaces.clone();
     let read_networks = move || {
         let names: Vec<_> = interfaces.iter().map(String::as_str).collect();

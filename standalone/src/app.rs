@@ -24,6 +24,7 @@ use netguard_relay::{
 use netguard_responder::{
     app as responder,
     config::{BackendKind, ResponderConfig},
+    forward_auth::ForwardAuthConfig,
 };
 use netguard_sensor::{app as sensor, config::SensorConfig, logs::LogsConfig};
 use std::{
@@ -47,6 +48,7 @@ pub struct Options {
     pub enforce: bool,
     pub backend: BackendKind,
     pub accept_bypass: Vec<String>,
+    pub forward_auth: Option<ForwardAuthConfig>,
     pub data_dir: PathBuf,
     pub events: EventsConfig,
     pub history: HistoryConfig,
@@ -138,6 +140,7 @@ pub fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Res
                 coordinators: vec![address.clone()],
                 backend: options.backend,
                 accept_bypass: options.accept_bypass.clone(),
+                forward_auth: options.forward_auth.clone(),
                 data_dir: responder_dir,
                 metrics: options.responder_metrics,
                 beside_coordinator: true,

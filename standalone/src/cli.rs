@@ -191,6 +191,7 @@ impl Run {
             enforce: self.enforce || file.enforce,
             backend: self.backend.or(file.backend).unwrap_or(BackendKind::Nftables),
             accept_bypass: file.accept_bypass,
+            forward_auth: file.forward_auth,
             data_dir: self.data_dir.or(file.data_dir).unwrap_or_else(|| PathBuf::from(DATA_DIR)),
             events: file.events,
             history: file.history,

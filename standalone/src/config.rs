@@ -8,7 +8,7 @@ use netguard_relay::{
     alert::{ChannelConfig, HeartbeatConfig},
     config::OutputConfig,
 };
-use netguard_responder::config::BackendKind;
+use netguard_responder::{config::BackendKind, forward_auth::ForwardAuthConfig};
 use netguard_sensor::logs::LogsConfig;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -18,7 +18,7 @@ use std::{net::SocketAddr, path::PathBuf};
 pub const DEFAULT_FILE: &str = "/etc/netguard/standalone.yaml";
 
 /// The settings of a single host. Options of the command line take precedence.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct StandaloneConfig {
     /// The name of this host in lists, events and alerts. The default is that of the machine, without its domain.
@@ -32,6 +32,8 @@ pub struct StandaloneConfig {
     /// Data paths that may bypass the firewall without being reported as a problem: `cilium`, `calico`, or the name of an
     /// interface with an XDP program or a filter.
     pub accept_bypass: Vec<String>,
+    /// Answers reverse proxies that check each request, as in `responder.yaml`.
+    pub forward_auth: Option<ForwardAuthConfig>,
     /// Directory for all data. The default is `/var/lib/netguard/standalone`.
     pub data_dir: Option<PathBuf>,
     /// Logs of this host, which show what happened inside TLS and behind a refused login.

@@ -39,6 +39,7 @@ fn needs(options: &Options) -> Needs {
     ]
     .into_iter()
     .chain(options.console.listen)
+    .chain(options.forward_auth.as_ref().map(|settings| settings.listen))
     .chain(syslog)
     .chain(forward)
     .collect();
@@ -71,6 +72,7 @@ mod tests {
             enforce: false,
             backend: BackendKind::Memory,
             accept_bypass: Vec::new(),
+            forward_auth: None,
             data_dir: "/srv/netguard".into(),
             events,
             history,

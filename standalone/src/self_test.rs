@@ -47,6 +47,8 @@ async fn check_listeners(options: &Options, report: &mut SelfTestReport) {
     };
     let text = if is_running { "netguard is running, and has them" } else { "they are free" };
     let required = check(options.listen_agents).and_then(|()| check(options.listen_peers));
+    let required = required
+        .and_then(|()| options.forward_auth.as_ref().map_or(Ok(()), |settings| check(settings.listen)));
     report.add("ports", required.map(|()| text.to_owned()));
     let relay = options.needs_relay().then_some(options.relay_metrics);
     let metrics =

@@ -147,7 +147,7 @@ mod tests {
                 state: state.into(),
                 why: why.into(),
                 remedy: remedy.into(),
-                not_read: false,
+                ..v1::LogStatus::default()
             }),
             hosts: 1,
             named: vec!["web-1".into()],

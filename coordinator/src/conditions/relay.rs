@@ -2,7 +2,7 @@
 
 use super::HostCondition;
 use netguard_core::{
-    alert::{MessageState, SentMessage, SentMessages},
+    alert::{Concern, MessageState, Route, SentMessage, SentMessages},
     identity::Role,
     time::Timestamp,
 };
@@ -46,7 +46,19 @@ pub(super) fn relay_conditions(ledger: &Ledger, now: Timestamp) -> Vec<HostCondi
         let what = format!("nobody gets its alerts: `netguard-admin alerts test {channel}` shows why");
         condition(format!("channel {channel}"), "channel.failing", what)
     });
-    paused.chain(failing).collect()
+    let unused = ledger.alert_routes().iter().filter(|route| selects_no_host(route, ledger)).map(|route| {
+        let what = "it gets no alerts, since no host has a name in its `hosts`: `netguard-admin sensors` lists the names";
+        condition(format!("channel {}", route.channel), "channel.failing", what.to_owned())
+    });
+    paused.chain(failing).chain(unused).collect()
+}
+
+/// Whether a channel is limited to hosts, and none of them has enrolled. Coordinators are no agents.
+fn selects_no_host(route: &Route, ledger: &Ledger) -> bool {
+    let is_selected = |host: Concern| route.hosts.iter().any(|name| host.is_within(name));
+    !route.hosts.is_empty()
+        && !route.hosts.iter().any(|name| name.starts_with(Role::Coordinator.name()))
+        && !ledger.agents().any(|agent| is_selected(Concern::Host(agent.id.clone())))
 }
 
 pub(super) fn condition(named: String, name: &str, what: String) -> HostCondition {

@@ -141,6 +141,7 @@ fn convert_report(wire: v1::EnforcementReport, current: u64) -> Result<Report, C
         digest: (wire.digest_revision > 0).then_some((wire.digest_revision, wire.digest_equal)),
         backend: convert::text("report.backend", wire.backend)?,
         entries: wire.entries,
+        serves_proxies: wire.serves_proxies,
         drift: wire.drift.into_iter().take(MAX_DRIFT).map(Drift::try_from).collect::<Result<_, _>>()?,
         stopped: wire
             .stopped

@@ -53,6 +53,8 @@ pub struct AgentStatus {
     /// What is not effective, one line each.
     pub not_effective: Vec<String>,
     pub digest_equal: bool,
+    /// Whether a responder answers the requests of reverse proxies.
+    pub serves_proxies: bool,
     pub probe: Option<Probe>,
     pub canary_reports: Vec<CanaryReport>,
     pub known_peers: Option<KnownPeersReport>,
@@ -76,6 +78,7 @@ impl From<AgentStatus> for v1::Agent {
             entries: agent.entries,
             not_effective: agent.not_effective,
             digest_equal: agent.digest_equal,
+            serves_proxies: agent.serves_proxies,
             acknowledged: agent.acknowledged,
             losses: agent.losses.into_iter().collect(),
             certificate_expires_at: agent.certificate_expires_at.as_micros(),
@@ -133,6 +136,7 @@ impl From<v1::Agent> for AgentStatus {
             entries: wire.entries,
             not_effective: wire.not_effective,
             digest_equal: wire.digest_equal,
+            serves_proxies: wire.serves_proxies,
             probe: wire.probe.map(|probe| Probe {
                 probed_at: (probe.probed_at > 0).then(|| time(probe.probed_at)),
                 met: probe.met,
@@ -193,6 +197,7 @@ mod tests {
             entries: 10,
             not_effective: text("block 203.0.113.7: set full"),
             digest_equal: true,
+            serves_proxies: true,
             probe: Some(Probe { probed_at: Some(at(11)), met: false, why: "no hook".into() }),
             canary_reports: vec![CanaryReport {
                 rollout: netguard_core::rollout::RolloutId(12),

@@ -32,6 +32,7 @@ impl TryFrom<v1::LogStatus> for LogStatus {
             .map_err(|_| ConvertError::UnknownNumber { field: STATE, value: wire.state })?;
         let state = match state {
             v1::LogState::Unspecified => return Err(ConvertError::Missing { field: STATE }),
+            v1::LogState::Read if wire.behind_proxy => LogState::BehindProxy,
             v1::LogState::Read => LogState::Read,
             v1::LogState::Unreadable if wire.not_read => LogState::NotRead,
             v1::LogState::Unreadable => LogState::Unreadable,
@@ -52,13 +53,15 @@ impl From<LogStatus> for v1::LogStatus {
         let state = match status.state {
             // Logs that are gone are left out of reports.
             LogState::Gone => v1::LogState::Unspecified,
-            LogState::Read => v1::LogState::Read,
+            LogState::Read | LogState::BehindProxy => v1::LogState::Read,
             LogState::Unreadable | LogState::NotRead => v1::LogState::Unreadable,
             LogState::NotUnderstood => v1::LogState::NotUnderstood,
             LogState::HidesClients => v1::LogState::HidesClients,
         };
         let not_read = status.state == LogState::NotRead;
-        Self { log: status.log, state: state.into(), why: status.why, remedy: status.remedy, not_read }
+        let behind_proxy = status.state == LogState::BehindProxy;
+        let LogStatus { log, why, remedy, .. } = status;
+        Self { log, state: state.into(), why, remedy, not_read, behind_proxy }
     }
 }
 

@@ -255,7 +255,7 @@ fn describe_log(log: &v1::HostLog) -> Option<String> {
         LogState::NotUnderstood => "is not understood",
         LogState::NotRead => "is not read",
         LogState::HidesClients => "names a proxy instead of its clients",
-        LogState::Read | LogState::Gone => return None,
+        LogState::Read | LogState::BehindProxy | LogState::Gone => return None,
     };
     let remedy = if remedy.is_empty() { remedy } else { format!(" ({remedy})") };
     Some(format!("{}: the log {name} {state}: {why}{remedy}", describe_hosts(&log.named, log.hosts)))

@@ -31,6 +31,11 @@ pub(super) trait Channel: Send + Sync {
     /// Errors: the fault, and how to correct it.
     async fn reach(&self) -> Result<(), String>;
 
+    /// Checks only whether the server answers at all. Many refuse everything but a message.
+    ///
+    /// Errors: why there is no answer.
+    async fn ping(&self) -> Result<(), String>;
+
     async fn send(&self, notice: &Notice) -> Sent;
 
     /// The shortest pause between two messages.

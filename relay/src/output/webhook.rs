@@ -146,11 +146,16 @@ impl Webhook {
     ///
     /// Errors: there is no answer, or one that shows a wrong address or credential.
     pub(crate) async fn reach_server(&self) -> Result<(), String> {
+        self.head().await?.check_reached()
+    }
+
+    /// Errors: there is no answer.
+    pub(crate) async fn head(&self) -> Result<crate::http::Answer, String> {
         let credentials = self.credentials().map_err(|error| format!("{error:#}"))?;
         let request = self
             .request(Method::HEAD, "check", Vec::new(), &credentials)
             .map_err(|error| format!("{error:#}"))?;
-        self.http.send(request, &credentials.secrets).await.map_err(reason)?.check_reached()
+        self.http.send(request, &credentials.secrets).await.map_err(reason)
     }
 
     /// Posts JSON under an id that is the same for each attempt.

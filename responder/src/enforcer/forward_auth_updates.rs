@@ -24,6 +24,10 @@ impl<B: Backend> Enforcer<B> {
         Self { forward_auth: Some(ForwardAuthUpdates { forward_auth, updates_all: true }), ..self }
     }
 
+    pub(crate) const fn serves_proxies(&self) -> bool {
+        self.forward_auth.is_some()
+    }
+
     pub(super) fn update_forward_auth_fully(&mut self) {
         if let Some(updates) = &mut self.forward_auth {
             updates.updates_all = true;

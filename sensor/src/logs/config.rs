@@ -54,7 +54,7 @@ pub struct LogsConfig {
     /// Certificate for the listeners with `tls://`.
     pub tls: Option<LogTlsConfig>,
     /// Services and packs that are not reported if their logs are not read, by the names that `netguard-admin status` gives,
-    /// such as `dovecot` or `https`.
+    /// such as `dovecot` or `https`. `proxies` accepts that blocks do not stop the clients of listed proxies.
     pub accept_unprotected: Vec<String>,
     /// Whether the installation has no other sensor, so that a pack which gets no lines here gets none at all.
     #[serde(skip)]

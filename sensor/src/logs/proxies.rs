@@ -111,7 +111,7 @@ impl Proxies {
         let Some(known) = self.logs.get_mut(&log.id()) else { return NamedClient::Unknown };
         known.has_header |= !request.forwarded_for.is_empty();
         if !known.has_header {
-            return NamedClient::Unknown;
+            return NamedClient::of_agent(&request.agent);
         }
         NamedClient::of(request.source, &request.forwarded_for, |named| self.witness.is_own(named))
     }

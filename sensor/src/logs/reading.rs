@@ -70,6 +70,9 @@ impl LogReading {
         let positions = sources.positions();
         let (sink, proxies) = (sources.sink(), witness.proxies());
         proxies.set_listed(&read_listed(&config.proxies, &sink));
+        if config.accept_unprotected.iter().any(|accepted| accepted.eq_ignore_ascii_case("proxies")) {
+            proxies.accept_unprotected();
+        }
         let packets = NewLog { name: PACKETS, program: "", format: AccessFormat::default() };
         proxies.report_packets_as(sink.register(packets));
         let settings = EngineSettings {

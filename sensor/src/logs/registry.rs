@@ -52,6 +52,8 @@ pub enum HiddenClients {
     Unconnected,
     /// A listed proxy sent an attack, and the line does not name its client.
     Unnamed,
+    /// A listed proxy named an attacker, and only that proxy can stop it.
+    Named,
 }
 
 /// All logs. Clones share them.
@@ -192,7 +194,8 @@ impl Log {
     /// Records that requests come through a proxy that hides its clients.
     pub(super) fn set_proxy(&self, proxy: HiddenClients) {
         let mut state = self.lock();
-        if state.proxy.is_none_or(|(known, at)| known == proxy || at.elapsed() >= PROXY_KEPT_FOR) {
+        let gives_way = |known| known == proxy || known == HiddenClients::Named;
+        if state.proxy.is_none_or(|(known, at)| gives_way(known) || at.elapsed() >= PROXY_KEPT_FOR) {
             state.proxy = Some((proxy, Instant::now()));
         }
     }

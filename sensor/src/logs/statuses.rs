@@ -84,6 +84,9 @@ fn status(report: LogReport) -> LogStatus {
             remedy: "let the proxy send `X-Forwarded-For`, and the web server log that header, or the address of the client by nginx's `set_real_ip_from` or Apache's `RemoteIPInternalProxy`"
                 .to_owned(),
         },
+        (None, Some(HiddenClients::Named)) => {
+            LogStatus { state: LogState::BehindProxy, log, why: String::new(), remedy: String::new() }
+        }
         (None, None) => LogStatus { state: LogState::Read, log, why: String::new(), remedy: String::new() },
     }
 }

@@ -254,6 +254,7 @@ impl AttackDetectors {
     ) {
         for sign in unproven_facts(self.attacks(client, http), http) {
             evidence.add_client_fact(client, flow, sign, at);
+            self.proxied.proxies.report_attacker(None);
         }
         for found in self.rule_matches(http, false) {
             evidence.add_client_rule_match(client, flow, found, at);

@@ -5,7 +5,6 @@ use super::{
     RecordType, RecordsConfig, Rotation, SocketKind, SocketSink, StdoutSink, Unframed, WriteOutcome,
     settings::KEEP_BY_DEFAULT,
 };
-use anyhow::Context as _;
 use std::collections::BTreeSet;
 
 /// A destination for records, with its format.
@@ -30,10 +29,9 @@ impl RecordOutput {
         Self { rendering: RecordRenderer::new(format), types, sink, is_failing: false, name }
     }
 
-    /// Opens an output.
-    ///
-    /// Errors: the file cannot be opened, with its path.
-    pub fn open(config: &RecordsConfig) -> anyhow::Result<Self> {
+    /// Opens an output. One that cannot be opened is failing until it can.
+    #[must_use]
+    pub fn open(config: &RecordsConfig) -> Self {
         let framing: Box<dyn Framing> = match config.format {
             RecordFormat::Zeek => Box::new(ConnLog { now: netguard_evidence::now }),
             RecordFormat::Eve | RecordFormat::ZeekJson => Box::new(Unframed),
@@ -49,20 +47,14 @@ impl RecordOutput {
                     every: config.rotate_every.as_ref().map(|every| every.0),
                     keep: config.keep.unwrap_or(KEEP_BY_DEFAULT),
                 };
-                let opened = FileSink::open(&path, rotation, framing).with_context(|| {
-                    format!(
-                        "records: cannot write {}: check that its directory exists and is writable",
-                        path.display()
-                    )
-                })?;
-                Box::new(opened)
+                Box::new(FileSink::open_or_retry(&path, rotation, framing))
             }
         };
         let name = match config.to {
             Destination::Stdout => "stdout".to_owned(),
             _ => path.display().to_string(),
         };
-        Ok(Self::new(config.format, config.selected_types(), sink, name))
+        Self::new(config.format, config.selected_types(), sink, name)
     }
 
     /// Whether records of a type are wanted.
@@ -104,10 +96,9 @@ pub struct RecordOutputs(pub Vec<RecordOutput>);
 
 impl RecordOutputs {
     /// Opens all configured outputs.
-    ///
-    /// Errors: the first one that cannot be opened.
-    pub fn open(configured: &[RecordsConfig]) -> anyhow::Result<Self> {
-        Ok(Self(configured.iter().map(RecordOutput::open).collect::<Result<_, _>>()?))
+    #[must_use]
+    pub fn open(configured: &[RecordsConfig]) -> Self {
+        Self(configured.iter().map(RecordOutput::open).collect())
     }
 
     /// Returns the types of records that at least one output wants.

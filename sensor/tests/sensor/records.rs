@@ -399,3 +399,16 @@ fn an_invalid_configuration_is_refused_with_the_reason() {
     };
     assert!(check(&[long]).unwrap_err().root_cause().to_string().contains("longer than the 107 bytes"));
 }
+
+#[test]
+fn a_file_that_cannot_be_opened_fails_until_it_can() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("later/eve.json");
+    let mut sink = FileSink::open_or_retry(&path, Rotation::default(), Box::new(Unframed));
+    assert_eq!(sink.flush().error.unwrap().kind(), std::io::ErrorKind::NotFound);
+    std::fs::create_dir(path.parent().unwrap()).unwrap();
+    sink.write_line(b"first\n");
+    let outcome = sink.flush();
+    assert_eq!((outcome.written, outcome.error.is_none()), (1, true));
+    assert_eq!(std::fs::read_to_string(&path).unwrap(), "first\n");
+}

@@ -40,7 +40,7 @@ fn a_request_on_the_wire_is_in_every_record_and_in_the_summary() {
     let written = RecordsMetrics::new(DropCounters::unregistered());
     let networks = || monitored_addresses(&["eth0"]).ok().map(|monitored| monitored.networks);
     let writer = inside(&world.host, || {
-        let outputs = RecordOutputs::open(&configured).unwrap();
+        let outputs = RecordOutputs::open(&configured);
         RecordWriter::start(outputs, Box::new(networks), 16 << 20, 1, updates.clone(), written.clone())
             .unwrap()
     });

@@ -239,6 +239,22 @@ fn a_wrong_public_url_is_a_problem_and_a_missing_channel_only_a_notice() -> anyh
 }
 
 #[test]
+fn a_channel_whose_hosts_select_nobody_is_a_problem() -> anyhow::Result<()> {
+    as_root(async |world| {
+        let _receiver = Receiver::start(world)?;
+        let other = CHANNEL.replace("hosts: [local]", "name: shops, hosts: [shop]");
+        let host =
+            Host::start(world, &format!("logs: {{discover: off}}\nalerts: [{CHANNEL}, {other}]\n")).await?;
+        host.wait_until("it is named", || {
+            host.read(&["status"]).contains("channel shops: it gets no alerts")
+        })
+        .await?;
+        assert_eq!(host.read(&["status"]).matches("\n  ! ").count(), 1);
+        Ok(())
+    })
+}
+
+#[test]
 fn people_are_notified_of_a_short_disk_and_before_a_full_one_ends_the_process() -> anyhow::Result<()> {
     as_root(async |world| {
         let receiver = Receiver::start(world)?;
@@ -292,6 +308,16 @@ fn the_self_test_fails_for_a_full_disk_and_for_the_port_of_another_program() -> 
 
 mod long {
     use super::*;
+
+    #[test]
+    fn a_dead_channel_is_a_problem_although_no_alert_is_due() -> anyhow::Result<()> {
+        as_root(async |world| {
+            let host = Host::start(world, &format!("logs: {{discover: off}}\nalerts: [{CHANNEL}]\n")).await?;
+            host.wait_for_problems(&["channel.failing"]).await?;
+            let _receiver = Receiver::start(world)?;
+            host.wait_for_problems(&[]).await
+        })
+    }
 
     #[test]
     fn a_dead_target_and_a_failing_heartbeat_are_problems_until_they_answer() -> anyhow::Result<()> {

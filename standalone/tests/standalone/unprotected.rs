@@ -190,6 +190,84 @@ async fn a_data_path_past_the_firewall_is_named_and_traffic_shaping_is_not() -> 
     .await
 }
 
+/// Starts nginx with its format `combined` and these further settings.
+async fn website(host: &Host<'_>, settings: &str) -> anyhow::Result<Process> {
+    fs::create_dir_all(host.scratch.join("log/nginx/shop"))?;
+    let settings =
+        NGINX.replace("listen 8081;", &format!("listen 8081; {settings} location = / {{ return 200; }}"));
+    let nginx = host.serve("nginx", &["-e", "stderr", "-c"], &settings)?;
+    host.wait_for(&["status"], "/var/log/nginx/shop/access.log", true).await?;
+    Ok(nginx)
+}
+
+/// Sends a request in the name of a client, and returns the status of its answer.
+fn forward(world: &World, target: &str, client: u8) -> anyhow::Result<String> {
+    let url = format!("http://{}:8081{target}", world.hosts[0].address());
+    let (agent, header) = (format!("Firefox/{client}"), format!("X-Forwarded-For: 203.0.113.{client}"));
+    let options = ["-s", "--noproxy", "*", "-m", "5", "-o", "/dev/null", "-w", "%{http_code}"];
+    world.innocent.run("curl", &[&options[..], &["-A", &agent, "-H", &header, &url]].concat())
+}
+
+fn scan(world: &World) -> anyhow::Result<()> {
+    ('a'..='h')
+        .try_for_each(|page| forward(world, &format!("/{page}?file=../../../../etc/passwd"), 7).map(drop))
+}
+
+#[tokio::test]
+async fn a_proxy_is_spared_although_the_log_does_not_name_its_clients() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    in_world(async |world| {
+        let host = Host::start(world, "{}").await?;
+        let _nginx = website(&host, "").await?;
+        (101..=120).try_for_each(|client| forward(world, "/", client).map(drop))?;
+        host.wait_for(&["status"], &format!("many clients come from {}", world.innocent.address()), true)
+            .await?;
+        scan(world)?;
+        let pages = format!("http://{}:8081/[a-h]?file=../../../../etc/passwd", host.namespace.address());
+        // The last of these requests are blocked.
+        let _ = world.attackers[0].run("curl", &["-s", "--noproxy", "*", "-m", "0.5", &pages]);
+        host.wait_for(&["explain", &world.attackers[0].address().to_string()], "effective on 1 of 1", true)
+            .await?;
+        assert_eq!(forward(world, "/", 101)?, "200");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_listed_proxy_is_named_unless_it_enforces_the_blocks_of_its_clients() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    for enforces in [false, true] {
+        in_world(async |world| {
+            let proxy = world.innocent.address();
+            let (setting, check) = match enforces {
+                true => ("forward_auth: {}", "auth_request /netguard;"),
+                false => ("", ""),
+            };
+            let host = Host::start(world, &format!("logs: {{proxies: [{proxy}]}}\n{setting}")).await?;
+            let site = format!(
+                "set_real_ip_from {proxy}; real_ip_header X-Forwarded-For; {check} location = /netguard {{ internal;
+                 proxy_pass http://127.0.0.1:9446/auth; proxy_set_header X-Forwarded-For $remote_addr; }}"
+            );
+            let _nginx = website(&host, &site).await?;
+            scan(world)?;
+            host.wait_for(&["explain", "203.0.113.7"], "effective on 1 of 1", true).await?;
+            assert_eq!(forward(world, "/page", 7)?, if enforces { "403" } else { "404" });
+            if enforces {
+                return host.wait_for(&["status"], "no problems", true).await.map(drop);
+            }
+            host.wait_for(&["status"], "blocks do not stop them", true).await?;
+            host.wait_for(&["alerts"], "proxy.not_enforcing", true).await.map(drop)
+        })
+        .await?;
+    }
+    Ok(())
+}
+
 mod long {
     use super::*;
     use netguard_lab::world::attacker_address;

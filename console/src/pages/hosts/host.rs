@@ -109,6 +109,7 @@ fn logs(logs: &[LogStatus]) -> Markup {
                     code { (text(&log.log)) } ": "
                     @match log.state {
                         LogState::Read => "read",
+                        LogState::BehindProxy => "read, behind a proxy",
                         LogState::Gone => "gone",
                         LogState::Unreadable => strong.bad { "cannot be read" },
                         LogState::NotUnderstood => strong.bad { "not understood" },

@@ -121,6 +121,11 @@ impl ClusterAgents {
         self.agents.get(&(last_requests::ROLE.to_owned(), name.to_owned()))
     }
 
+    /// Whether a reverse proxy can get decisions: from a responder, or as a bouncer.
+    pub(crate) fn serves_proxies(&self) -> bool {
+        self.agents.values().any(|agent| agent.serves_proxies || agent.role == last_requests::ROLE)
+    }
+
     /// Returns the number of agents of a role that are connected to any coordinator.
     #[must_use]
     pub fn connected_count(&self, role: Role) -> usize {

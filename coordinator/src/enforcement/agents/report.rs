@@ -20,6 +20,7 @@ pub struct Report {
     pub digest: Option<(u64, bool)>,
     pub backend: String,
     pub entries: u64,
+    pub serves_proxies: bool,
     pub drift: Vec<Drift>,
     /// Totals since each decision took effect there, not differences.
     pub stopped: Vec<netguard_proto::convert::Stopped>,
@@ -78,7 +79,7 @@ impl Agents {
             agent.digest_equal = equal;
             changes.digest_differs = (!equal).then_some(revision);
         }
-        agent.entries = report.entries;
+        (agent.entries, agent.serves_proxies) = (report.entries, report.serves_proxies);
         agent.stopped.update(&report.stopped);
         changes.drift = report.drift;
         if let Some(probe) = report.probe {

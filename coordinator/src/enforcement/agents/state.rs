@@ -45,6 +45,7 @@ pub(super) struct AgentState {
     pub(super) backend: String,
     pub(super) entries: u64,
     pub(super) digest_equal: bool,
+    pub(super) serves_proxies: bool,
     pub(super) stopped: StoppedTotals,
     pub(super) probe: Option<Probe>,
     pub(super) canary_reports: Vec<CanaryReport>,
@@ -85,6 +86,7 @@ impl AgentState {
                 .chain(self.describe_bypassed_rules())
                 .collect(),
             digest_equal: self.digest_equal,
+            serves_proxies: self.serves_proxies,
             acknowledged: self.acknowledged,
             losses: self.losses.clone(),
             conditions: self.conditions.union(&explained).cloned().collect(),

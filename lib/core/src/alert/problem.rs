@@ -176,6 +176,11 @@ impl Problem {
             remedy: "`netguard-admin content show NAME` lists them; correct the pack, and add it again",
         },
         Self {
+            kind: "proxy.not_enforcing",
+            meaning: "attackers come through a listed proxy that gets no decisions, so blocks do not stop them",
+            remedy: "set `forward_auth` and point the proxy at it, or give the proxy a bouncer; or accept this with `logs.accept_unprotected: [proxies]`",
+        },
+        Self {
             kind: "records.failing",
             meaning: "the sensor cannot write its records, such as `eve.json`",
             remedy: "its log names the file or socket; check the free space and the permissions",

@@ -317,7 +317,7 @@ fn describe_log_source(event: &LogSourceEvent) -> String {
         LogState::NotUnderstood => "is not understood",
         LogState::NotRead => "is not read",
         LogState::HidesClients => "names a proxy instead of its clients",
-        LogState::Read => "is read",
+        LogState::Read | LogState::BehindProxy => "is read",
         LogState::Gone if !the_log.is_empty() => "is not missing any more",
         LogState::Gone => "does not exist any more",
     };

@@ -17,6 +17,9 @@ pub enum LogState {
     /// A listening service or a pack needs a log that is not read.
     NotRead,
     Read,
+    /// The log is read, and shows attacks by clients of a listed proxy. Only the proxy can stop them.
+    #[serde(rename(serialize = "read"))]
+    BehindProxy,
     /// The log no longer exists.
     Gone,
 }
@@ -29,7 +32,7 @@ impl LogState {
             Self::NotUnderstood => "not_understood",
             Self::HidesClients => "hides_clients",
             Self::NotRead => "not_read",
-            Self::Read => "read",
+            Self::Read | Self::BehindProxy => "read",
             Self::Gone => "gone",
         }
     }

@@ -7,8 +7,9 @@
 mod tests;
 
 use crate::lanes::LaneTable;
+use foldhash::quality::FixedState;
 use netguard_core::{forward_auth::client_address, net::Prefix, time::Timestamp};
-use std::{net::IpAddr, time::Duration};
+use std::{hash::BuildHasher as _, net::IpAddr, time::Duration};
 
 /// Most other sources that are remembered, usually at 250 bytes each. They cannot displace a crowd.
 const MAX_SOURCES: usize = 2_048;
@@ -37,6 +38,8 @@ const MAX_AGENTS: usize = 32;
 const AGENT_COUNTS_AFTER: Duration = Duration::from_secs(1_800);
 /// A user agent counts for this time after its last request. Browsers change theirs with each update.
 const AGENT_LASTS: Duration = Duration::from_secs(2 * 86_400);
+/// A source is named as the only way to a site if it had enough user agents within this time. A household does not.
+const AGENTS_AT_ONCE: Duration = Duration::from_secs(3_600);
 /// User agents count only if the source had ordinary requests in this number of periods.
 const MIN_PERIODS: u8 = 3;
 const PERIOD_SECONDS: u64 = 900;
@@ -50,11 +53,19 @@ pub enum NamedClient {
     Address(IpAddr),
     /// The request has no such header, or one with an address that cannot be a client.
     Nobody,
-    /// The log does not show the header.
+    /// The log does not show the header, but a user agent with this digest.
+    Agent(u32),
+    /// Nothing is known about the request.
     Unknown,
 }
 
 impl NamedClient {
+    /// Takes the user agent for the client.
+    #[must_use]
+    pub fn of_agent(agent: &[u8]) -> Self {
+        Self::Agent(digest(FixedState::default().hash_one(agent)))
+    }
+
     /// Reads the last entry of a header, which the nearest proxy wrote. `is_server` recognises the addresses of the
     /// web server.
     #[must_use]
@@ -73,6 +84,8 @@ pub struct Crowds {
     sources: LaneTable<IpAddr, Source, 2>,
     /// Number of ordinary requests of all sources.
     requests: u64,
+    /// Number of sources that had ordinary requests.
+    visitors: usize,
 }
 
 #[derive(Debug, Default)]
@@ -108,7 +121,7 @@ struct Suspect {
 impl Crowds {
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        Self { sources: LaneTable::new(seed), requests: 0 }
+        Self { sources: LaneTable::new(seed), requests: 0, visitors: 0 }
     }
 
     /// Counts a successful request without an attack. Returns whether its source is a proxy of the site.
@@ -119,19 +132,22 @@ impl Crowds {
         agent: &[u8],
         at: Timestamp,
     ) -> bool {
+        let is_unnamed = matches!(client, NamedClient::Agent(_));
         let client = match client {
             NamedClient::Address(client) => {
                 Some((digest(self.sources.hash(&client)), self.suspect_digest(client)))
             }
-            NamedClient::Nobody | NamedClient::Unknown => None,
+            NamedClient::Nobody | NamedClient::Agent(_) | NamedClient::Unknown => None,
         };
         let agent = digest(self.sources.hash(agent));
-        let all_requests = self.requests + 1;
+        let (all_requests, visitors) = (self.requests + 1, self.visitors);
         let Some(source) = self.renew(address, at) else { return false };
+        let visitors = visitors.saturating_add(usize::from(source.requests == 0));
         source.add(client, agent, at);
         let (names_clients, has_agents) = (source.names_clients(), source.has_many_agents(at));
         let is_busy = source.requests.saturating_mul(PROXY_SHARE) >= all_requests - source.requests_before;
-        self.requests = all_requests;
+        let is_gateway = is_unnamed && source.gateway_agents(visitors, AGENTS_AT_ONCE, at) > 0;
+        (self.requests, self.visitors) = (all_requests, visitors);
         if (names_clients || has_agents)
             && let Some(slot) = self.sources.find(&address)
         {
@@ -140,7 +156,7 @@ impl Crowds {
                 self.sources.pop_oldest(CROWDS);
             }
         }
-        names_clients || has_agents && is_busy
+        names_clients || is_gateway || has_agents && is_busy
     }
 
     /// Whether a request is one of a client among many, so that it must not count against its source. `is_attack`
@@ -148,16 +164,23 @@ impl Crowds {
     pub fn spares(&mut self, address: IpAddr, client: NamedClient, is_attack: bool, at: Timestamp) -> bool {
         let suspect = match client {
             NamedClient::Address(client) => Some(self.suspect_digest(client)),
+            NamedClient::Agent(agent) => Some(agent),
             NamedClient::Nobody | NamedClient::Unknown => None,
         };
         // A source without credit is remembered too, so that later credit does not cover this attack.
         if self.sources.find(&address).is_none() && !(is_attack && suspect.is_some()) {
             return false;
         }
+        let visitors = self.visitors;
         let Some(source) = self.renew(address, at) else { return false };
-        let by_clients = match suspect {
-            Some(suspect) => source.spares_client(suspect, is_attack, at),
-            None => client == NamedClient::Unknown && source.allows(source.suspects.len()),
+        let named = source.clients.len();
+        let by_clients = match (client, suspect) {
+            (NamedClient::Address(_), Some(suspect)) => source.spares_client(suspect, named, is_attack, at),
+            (NamedClient::Agent(agent), _) if !source.names_clients() => {
+                let agents = source.gateway_agents(visitors, AGENT_LASTS, at);
+                source.spares_client(agent, agents, is_attack, at)
+            }
+            _ => client != NamedClient::Nobody && allows(named, source.suspects.len()),
         };
         // One client can have any number of user agents, so those of attacks say nothing about a share.
         by_clients || source.has_many_agents(at)
@@ -233,25 +256,31 @@ impl Source {
         self.periods >= MIN_PERIODS && self.agents.iter().filter(counts).count() >= MIN_AGENTS
     }
 
-    /// Whether this number of attacking clients is a small share of the named ones.
-    fn allows(&self, suspects: usize) -> bool {
-        let clients = self.clients.len();
-        self.names_clients() && (clients >= MAX_CLIENTS || suspects * CLIENTS_PER_SUSPECT <= clients)
+    /// Returns the number of its recent user agents if they are many, and no fewer than the sources that the site ever
+    /// had; otherwise 0. Most visitors come through such a source, which an attacker cannot imitate at a visited site.
+    fn gateway_agents(&self, visitors: usize, within: Duration, at: Timestamp) -> usize {
+        let agents = self.agents.iter().filter(|agent| at.since(agent.last) < within).count();
+        if agents >= MIN_CLIENTS.max(visitors) { agents } else { 0 }
     }
 
-    fn spares_client(&mut self, digest: u32, is_attack: bool, at: Timestamp) -> bool {
+    fn spares_client(&mut self, digest: u32, clients: usize, is_attack: bool, at: Timestamp) -> bool {
         if let Some(known) = self.suspects.iter_mut().find(|known| known.digest == digest) {
             if is_attack {
                 known.last = known.last.max(at);
             }
             return known.is_spared;
         }
-        let is_spared = self.allows(self.suspects.len() + usize::from(is_attack));
+        let is_spared = allows(clients, self.suspects.len() + usize::from(is_attack));
         if is_attack && self.suspects.len() < MAX_SUSPECTS {
             self.suspects.push(Suspect { digest, is_spared, last: at });
         }
         is_spared
     }
+}
+
+/// Whether the attacking clients are a small share of the ordinary ones.
+const fn allows(clients: usize, suspects: usize) -> bool {
+    clients >= MIN_CLIENTS && (clients >= MAX_CLIENTS || suspects * CLIENTS_PER_SUSPECT <= clients)
 }
 
 fn digest(hash: u64) -> u32 {

@@ -63,6 +63,10 @@ impl Channel for Alertmanager {
         self.0.reach_object(SERVICE, "api/v2/status").await
     }
 
+    async fn ping(&self) -> Result<(), String> {
+        self.0.ping().await
+    }
+
     async fn send(&self, notice: &Notice) -> Sent {
         self.0.post(SERVICE, "api/v2/alerts", &alerts(notice), &[]).await
     }

@@ -225,6 +225,10 @@ impl Channel for Email {
         self.server.reach(&self.from.email, self.addresses()).await
     }
 
+    async fn ping(&self) -> Result<(), String> {
+        self.server.connector.connect().await.map(drop).map_err(reason)
+    }
+
     async fn send(&self, notice: &Notice) -> Sent {
         let letter = match self.letter(notice) {
             Ok(letter) => letter,

@@ -83,6 +83,10 @@ impl Channel for PagerDuty {
         self.poster.reach(SERVICE).await
     }
 
+    async fn ping(&self) -> Result<(), String> {
+        self.poster.ping().await
+    }
+
     async fn send(&self, notice: &Notice) -> Sent {
         let key = match self.key.get() {
             Ok(key) => key,

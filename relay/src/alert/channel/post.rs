@@ -69,12 +69,21 @@ impl Poster {
     ///
     /// Errors: there is no answer, or one that shows a wrong address or credential.
     pub(super) async fn reach(&self, service: Service) -> Result<(), String> {
-        let (url, secrets) = self.address.get().map_err(|error| format!("{error:#}"))?;
-        let answer = self.http.send(self.http.head(url), &secrets).await.map_err(reason)?;
+        let answer = self.head().await?;
         if answer.status.is_success() && answer.content_type == "text/html" {
             return Err(reason(answer.unexpected(service.name)));
         }
         answer.check_reached()
+    }
+
+    /// Errors: there is no answer.
+    pub(super) async fn ping(&self) -> Result<(), String> {
+        self.head().await.map(drop)
+    }
+
+    async fn head(&self) -> Result<Answer, String> {
+        let (url, secrets) = self.address.get().map_err(|error| format!("{error:#}"))?;
+        self.http.send(self.http.head(url), &secrets).await.map_err(reason)
     }
 
     /// Requests a JSON object at a path below the address.

@@ -64,6 +64,10 @@ impl Channel for Slack {
         self.0.reach(SERVICE).await
     }
 
+    async fn ping(&self) -> Result<(), String> {
+        self.0.ping().await
+    }
+
     async fn send(&self, notice: &Notice) -> Sent {
         self.0.post(SERVICE, "", &message(notice), &[]).await
     }

@@ -13,6 +13,10 @@ impl Channel for Webhook {
         self.reach_server().await
     }
 
+    async fn ping(&self) -> Result<(), String> {
+        self.head().await.map(drop)
+    }
+
     async fn send(&self, notice: &Notice) -> Sent {
         match serde_json::to_vec(notice) {
             Ok(body) => self.post(&notice.id, body).await.into(),

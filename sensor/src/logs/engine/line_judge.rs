@@ -300,6 +300,7 @@ impl LineJudge {
         let mut attribution = Attribution::of(&finding.author, (source, finding.port()), &self.witness, now);
         if self.is_named_by_proxy(&finding, now) {
             attribution = Attribution { standing: Standing::Proven, connection: None };
+            self.witness.proxies().report_attacker(Some(&finding.log));
         } else if (attribution.standing == Standing::Shown || self.may_be_repetition(&finding, now))
             && matches!(finding.author, Author::Service | Author::Anybody)
             && let Some(batch) = batch

@@ -29,6 +29,8 @@ pub struct KnownProxies {
     /// Stands for unencrypted requests among the states of the logs.
     packets: OnceLock<Arc<Log>>,
     has_access_log: AtomicBool,
+    /// Whether the operator accepts that blocks may not stop the clients of listed proxies.
+    is_accepted: AtomicBool,
 }
 
 impl KnownProxies {
@@ -40,6 +42,7 @@ impl KnownProxies {
             crowds: Mutex::new(Crowds::new(seed)),
             packets: OnceLock::new(),
             has_access_log: AtomicBool::new(false),
+            is_accepted: AtomicBool::new(false),
         }
     }
 
@@ -122,10 +125,29 @@ impl KnownProxies {
 
     /// Reports a proxy that packets show, unless an access log shows the requests too.
     pub fn report_in_packets(&self, proxy: IpAddr) {
-        if let Some(log) = self.packets.get().filter(|_| !self.has_access_log.load(Ordering::Relaxed)) {
-            log.set_open();
+        if let Some(log) = self.open_packets() {
             log.set_proxy(HiddenClients::Behind(proxy));
         }
+    }
+
+    /// Records that the operator accepts attackers behind listed proxies that no block may stop.
+    pub fn accept_unprotected(&self) {
+        self.is_accepted.store(true, Ordering::Relaxed);
+    }
+
+    /// Reports that a listed proxy has named an attacker, in a log or else in packets.
+    pub fn report_attacker(&self, log: Option<&Log>) {
+        if !self.is_accepted.load(Ordering::Relaxed)
+            && let Some(log) = log.or_else(|| self.open_packets())
+        {
+            log.set_proxy(HiddenClients::Named);
+        }
+    }
+
+    fn open_packets(&self) -> Option<&Log> {
+        let log = self.packets.get().filter(|_| !self.has_access_log.load(Ordering::Relaxed))?;
+        log.set_open();
+        Some(log)
     }
 
     fn crowds(&self) -> MutexGuard<'_, Crowds> {

@@ -42,6 +42,8 @@ pub struct FileSink {
     checked: Instant,
     /// The next attempt to rotate, after a failure.
     retry_rotation_at: Option<Instant>,
+    /// Whether a file of an earlier run has to be rotated before the first line.
+    needs_new_file: bool,
 }
 
 #[derive(Debug)]
@@ -62,9 +64,24 @@ impl FileSink {
     ///
     /// Errors: the directory is missing, permission is denied, or there is no space for the header.
     pub fn open(path: &Path, rotation: Rotation, framing: Box<dyn Framing>) -> io::Result<Self> {
-        let mut sink = Self {
+        let mut sink = Self::unopened(path, rotation, framing);
+        sink.open_file()?;
+        Ok(sink)
+    }
+
+    /// As [`Self::open`], but an error is that of the first flush, and the file is opened as soon as that is possible.
+    #[must_use]
+    pub fn open_or_retry(path: &Path, rotation: Rotation, framing: Box<dyn Framing>) -> Self {
+        let mut sink = Self::unopened(path, rotation, framing);
+        sink.reopen();
+        sink
+    }
+
+    fn unopened(path: &Path, rotation: Rotation, framing: Box<dyn Framing>) -> Self {
+        Self {
             path: path.to_owned(),
             rotation,
+            needs_new_file: !framing.may_append(),
             framing,
             current: None,
             buffer: Vec::with_capacity(BUFFER),
@@ -72,15 +89,13 @@ impl FileSink {
             outcome: WriteOutcome::default(),
             checked: Instant::now(),
             retry_rotation_at: None,
-        };
-        if !sink.framing.may_append() && std::fs::metadata(path).is_ok_and(|file| file.len() > 0) {
-            sink.rename_files()?;
         }
-        sink.open_file()?;
-        Ok(sink)
     }
 
     fn open_file(&mut self) -> io::Result<&mut OpenFile> {
+        if self.needs_new_file && std::fs::metadata(&self.path).is_ok_and(|file| file.len() > 0) {
+            self.rename_files()?;
+        }
         let mut file = OpenOptions::new().append(true).create(true).open(&self.path)?;
         let metadata = file.metadata()?;
         if !metadata.is_file() {
@@ -97,6 +112,7 @@ impl FileSink {
             header_length = lines.len() as u64;
             length = header_length;
         }
+        self.needs_new_file = false;
         let identity = (metadata.dev(), metadata.ino());
         Ok(self.current.insert(OpenFile {
             file,

@@ -79,3 +79,33 @@ fn other_sources_displace_no_crowd() {
     assert_eq!(crowds.sources.len(), MAX_SOURCES + 1);
     assert!(crowds.spares(SOURCE, client(100), true, NOW));
 }
+
+#[test]
+fn user_agents_spare_at_once_only_the_source_through_which_most_visitors_come() {
+    let agent = |number: u8| NamedClient::of_agent(&[number]);
+    let site = |agents: u8, direct: u8| {
+        let mut crowds = Crowds::new(7);
+        for last in 0..direct {
+            crowds.add_ordinary([192, 0, 2, last].into(), agent(0), &[0], NOW);
+        }
+        let is_named =
+            (0..agents).fold(false, |_, last| crowds.add_ordinary(SOURCE, agent(last), &[last], NOW));
+        (crowds, is_named)
+    };
+    for (agents, direct, is_proxy) in [(20, 3, true), (10, 0, true), (9, 0, false), (250, 40, false)] {
+        let (mut crowds, is_named) = site(agents, direct);
+        assert_eq!(
+            (is_named, crowds.spares(SOURCE, agent(255), true, NOW)),
+            (is_proxy, is_proxy),
+            "{agents}"
+        );
+    }
+    let (mut crowds, _) = site(10, 0);
+    let changing = [251, 252, 253].map(|number| crowds.spares(SOURCE, agent(number), true, NOW));
+    assert_eq!(changing, [true, true, false], "a scanner that changes its user agent");
+
+    let (mut crowds, _) = site(0, 0);
+    assert!(!crowds.spares(SOURCE, agent(255), true, NOW));
+    (0..20).for_each(|last| _ = crowds.add_ordinary(SOURCE, agent(last), &[last], NOW));
+    assert!(!crowds.spares(SOURCE, agent(255), true, NOW), "credit covers no earlier attack");
+}

@@ -146,7 +146,8 @@ fn a_client_that_the_web_server_names_is_blocked_behind_a_listed_range_and_repor
         scene.connect(proxy, 40_000, 443);
         scene.judge(&log, &Author::Service, &requests(ATTACKER, INJECTION, "-"));
         assert_eq!(scene.decisions(), if is_listed { blocked(ATTACKER) } else { Vec::new() });
-        assert_eq!(scene.logs.reports()[0].proxy, (!is_listed).then_some(HiddenClients::Unconnected));
+        let expected = if is_listed { HiddenClients::Named } else { HiddenClients::Unconnected };
+        assert_eq!(scene.logs.reports()[0].proxy, Some(expected));
     }
 }
 
