@@ -14,6 +14,7 @@ mod people;
 mod policy;
 mod preview;
 mod sign_in;
+mod top;
 
 use crate::{parts::asset, problem::Problem, rest, session::EVENTS, state::Console};
 use axum::{
@@ -27,6 +28,7 @@ use http::{StatusCode, Uri};
 pub(crate) fn routes() -> Router<Console> {
     Router::new()
         .route("/ui/", get(now::show))
+        .route("/ui/top", get(top::show))
         .route("/ui/explain", get(explain::show))
         .route("/ui/decisions", get(decisions::show))
         .route("/ui/allowlist", get(allowlist::show))

@@ -2,20 +2,39 @@
 
 mod actor;
 mod assets;
+mod attacks;
+mod badge;
+mod chart;
 mod conversations;
 mod decisions;
 mod link;
 mod missing;
 mod page;
+mod range;
+mod ranking;
 mod shell;
+mod table;
+mod tile;
 mod time;
+mod view;
 
 pub(crate) use actor::{action, actor};
 pub(crate) use assets::asset;
+pub(crate) use attacks::{
+    DECISIONS, Ranks, Shown, attack, attack_title, attacked_hosts, country, describe, latest_attacks,
+    location, location_credit, selection,
+};
+pub(crate) use badge::{Tone, badge, decision_end, state, state_badge};
+pub(crate) use chart::{Bar, Chart, Series, chart};
 pub(crate) use conversations::{affected_peers, conversations, flows_of};
-pub(crate) use decisions::{Enforcement, count, counted, decisions_table, explain_link, state};
+pub(crate) use decisions::{Enforcement, count, counted, decisions_table, explain_link};
 pub(crate) use link::link;
 pub(crate) use missing::{Gap, describe_gap, find_gaps, gap, host_link, notices};
-pub(crate) use page::{Place, page};
+pub(crate) use page::{Place, head, page, prose};
+pub(crate) use range::{Range, range_links};
+pub(crate) use ranking::{Rank, Ranking, ranking};
 pub(crate) use shell::shell;
+pub(crate) use table::{Column, Field, filters, next_page, table};
+pub(crate) use tile::{Tile, change, short_count, tiles};
 pub(crate) use time::{Moment, format_length};
+pub(crate) use view::View;

@@ -5,13 +5,13 @@ use netguard_proto::{
     change::with_id,
     json::{
         AlertDetails, Alerts, AllowlistEntry, AuditEntry, Blocklist, Explanation, Flows, People,
-        PolicyPreview, Rollout, Silence, Status,
+        PolicyPreview, Report, Rollout, Silence, Status,
     },
     v1::{
-        Agent, ApplyPolicyRequest, ExplainRequest, GetPolicyRequest, GetStatusRequest, ListAgentsRequest,
-        ListAlertsRequest, ListAllowlistRequest, ListAuditRequest, ListDecisionsRequest, ListFlowsRequest,
-        ListPeopleRequest, ListRolloutsRequest, ListSilencesRequest, PolicyDocument, PreviewRequest,
-        PreviewResponse, TestPolicyRequest, preview_request::Change as Request,
+        Agent, ApplyPolicyRequest, ExplainRequest, GetPolicyRequest, GetReportRequest, GetStatusRequest,
+        ListAgentsRequest, ListAlertsRequest, ListAllowlistRequest, ListAuditRequest, ListDecisionsRequest,
+        ListFlowsRequest, ListPeopleRequest, ListRolloutsRequest, ListSilencesRequest, PolicyDocument,
+        PreviewRequest, PreviewResponse, TestPolicyRequest, preview_request::Change as Request,
     },
 };
 use std::time::Duration;
@@ -19,6 +19,10 @@ use std::time::Duration;
 impl Visitor {
     pub(crate) async fn status(&self) -> Result<Status, Problem> {
         Ok(self.cluster().get_status(GetStatusRequest {}).await?.into_inner().into())
+    }
+
+    pub(crate) async fn report(&self, request: GetReportRequest) -> Result<Report, Problem> {
+        Ok(self.cluster().get_report(request).await?.into_inner().into())
     }
 
     /// Returns a page of decisions, and where the next one begins. That is empty on the last page.

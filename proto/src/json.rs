@@ -23,6 +23,7 @@ mod outputs;
 mod people;
 mod policy;
 mod preview;
+mod report;
 mod rollouts;
 mod status;
 mod tokens;
@@ -53,6 +54,7 @@ pub use policy::{
     SettingChange,
 };
 pub use preview::{AffectedPeers, Preview, PreviewedDecisions};
+pub use report::{ImportedList, Location, LocationSource, Ranked, Report, Step, Tally};
 pub use rollouts::{CanaryReport, Rollout, Rollouts};
 pub use status::{Coordinator, Coordinators, HostLog, Status};
 pub use tokens::{NewToken, Token, Tokens};

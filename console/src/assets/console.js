@@ -1,4 +1,4 @@
-// Keeps open pages up to date, and sends no form twice. Everything else works without it.
+// Keeps open pages up to date, shows times in the browser's zone, and sends no form twice. Everything else works without it.
 //
 // The console sends which topics have changed. The page then reads itself again, and replaces the parts that differ. A part in which
 // somebody reads, selects or types stays, and a button says that there are changes.
@@ -11,6 +11,70 @@
     if (event.timeStamp - sentAt < DOUBLE_CLICK) event.preventDefault();
     else sentAt = event.timeStamp;
   });
+
+  // ---- the browser's time zone and the names of countries
+
+  const format = (options) => new Intl.DateTimeFormat("en-US", { hourCycle: "h23", ...options });
+  const MINUTE = { hour: "2-digit", minute: "2-digit" };
+  const FORMS = {
+    hour: format(MINUTE),
+    minute: format(MINUTE),
+    seconds: format({ ...MINUTE, second: "2-digit" }),
+    precise: format({ ...MINUTE, second: "2-digit", fractionalSecondDigits: 3 }),
+    day: format({ month: "short", day: "numeric" }),
+  };
+  const COUNTRIES = new Intl.DisplayNames(["en"], { type: "region" });
+
+  function localise(page) {
+    const today = new Date(Number(page.querySelector("main")?.dataset.now) || Date.now());
+    for (const time of page.querySelectorAll("time[data-form]")) {
+      const [at, form] = [new Date(time.dateTime), time.dataset.form];
+      const needsDay = (form === "minute" || form === "seconds") && at.toDateString() !== today.toDateString();
+      const year = Math.abs(at - today) > 300 * 86400e3 ? " " + at.getFullYear() : "";
+      time.textContent = (needsDay ? FORMS.day.format(at) + year + " " : "") + FORMS[form].format(at);
+    }
+    for (const country of page.querySelectorAll("[data-country]")) {
+      if (/^[A-Z]{2}$/.test(country.dataset.country)) country.textContent = COUNTRIES.of(country.dataset.country);
+    }
+    for (const bars of page.querySelectorAll(".bars")) {
+      // A label is at the first bar of a round hour or a day of this zone, whose offset can change within a chart.
+      let last = null;
+      for (const tick of bars.querySelectorAll(".tick")) {
+        const at = new Date(tick.firstElementChild.dateTime);
+        const place = Math.floor((at / 1000 - at.getTimezoneOffset() * 60) / bars.dataset.every);
+        tick.hidden = last === null || place <= last;
+        last = Math.max(place, last);
+      }
+      // A chart is one stop of the tab key, at its newest bar. The arrow keys lead to the others.
+      const links = [...bars.querySelectorAll("a.bar")];
+      links.forEach((bar, at) => (bar.tabIndex = at === links.length - 1 ? 0 : -1));
+    }
+  }
+
+  document.addEventListener("keydown", (event) => {
+    if (event.key === "Escape") document.body.classList.add("no-tips");
+    const links = [...(event.target.closest?.(".bars")?.querySelectorAll("a.bar") ?? [])];
+    const at = links.indexOf(event.target);
+    const next = links[{ ArrowLeft: at - 1, ArrowRight: at + 1, Home: 0, End: links.length - 1 }[event.key]];
+    if (!next) return;
+    event.preventDefault();
+    next.focus();
+  });
+  for (const type of ["focusin", "pointermove"]) document.addEventListener(type, () => document.body.classList.remove("no-tips"));
+
+  // The box in the head of a list selects all its rows.
+  document.addEventListener("change", (event) => {
+    if (!event.target.matches("[data-selects-all]")) return;
+    for (const box of event.target.closest("table").querySelectorAll("tbody input[type=checkbox]")) box.checked = event.target.checked;
+  });
+
+  localise(document);
+  document.documentElement.classList.add("has-script");
+  const zone = document.getElementById("zone");
+  if (zone) zone.textContent = FORMS.day.resolvedOptions().timeZone;
+  // On a phone the menu is wider than the screen.
+  const current = document.querySelector("header nav [aria-current]");
+  if (current) current.parentElement.scrollLeft = current.offsetLeft - innerWidth / 2;
 
   const main = document.querySelector("main[data-topics]");
   if (!main || !main.dataset.topics) return;
@@ -33,7 +97,7 @@
   // ---- times
 
   const now = () => new Date(Date.now() + clockAhead);
-  const clock = (time) => time.toISOString().slice(11, 19) + " UTC";
+  const clock = (time) => FORMS.seconds.format(time);
 
   function setClock(page) {
     const time = Number(page.querySelector("main").dataset.now);
@@ -65,7 +129,7 @@
 
   // Whether somebody reads, selects or types in a part.
   function isInUse(part) {
-    if (part.contains(document.activeElement)) return true;
+    if (part.contains(document.activeElement) || part.querySelector("tbody input:checked")) return true;
     if (matchMedia("(hover: hover)").matches && part.matches(":hover")) return true;
     const selection = getSelection();
     return !selection.isCollapsed && selection.rangeCount > 0 && selection.getRangeAt(0).intersectsNode(part);
@@ -84,6 +148,7 @@
     live.classList.remove("lost");
     live.removeAttribute("role");
     setClock(page);
+    localise(page);
     // Of the same moment, so that the passing of time alone is no difference.
     updateTimes(page);
     updateTimes(document);
@@ -174,5 +239,7 @@
     const isBack = lostAt && source && source.readyState === EventSource.OPEN;
     if (isBack || waiting && ![...document.querySelectorAll("[data-part]")].some(isInUse)) refresh(false);
   }, 5000);
+  // Charts move on with the time, also while nothing changes.
+  if (document.querySelector(".chart")) setInterval(() => document.hidden || refresh(false), 30000);
   follow();
 })();

@@ -1,11 +1,13 @@
-//! `/ui/`: are we attacked, is it handled, what needs a person, and which hosts are not seen?
+//! `/ui/`: is all handled, what needs a person, what happened, is it getting worse, and who attacks most?
 
+mod attention;
+mod numbers;
 mod situation;
 
 use crate::{
     parts::{
-        Enforcement, Gap, Moment, Place, action, actor, counted, decisions_table, describe_gap, find_gaps,
-        host_link, link, notices, page,
+        DECISIONS, Moment, Place, Range, Ranks, Shown, View, action, actor, head, latest_attacks,
+        location_credit, page, range_links,
     },
     problem::Problem,
     session::Visitor,
@@ -14,117 +16,79 @@ use crate::{
 use maud::{Markup, html};
 use netguard_core::identity::{SpiffeId, is_name};
 use netguard_proto::{
-    json::{Alert, AuditEntry, Blocklist, Status},
-    v1::{Agent, ListAlertsRequest, ListAuditRequest, ListDecisionsRequest},
+    json::{AuditEntry, Blocklist},
+    v1::{GetReportRequest, ListAlertsRequest, ListAuditRequest, ListDecisionsRequest},
 };
-use situation::situation;
 
-/// Decisions, alerts and hosts that the page lists. It says how many more there are.
-const MAX_DECISIONS: u32 = 20;
+/// Rows of a ranking, and of the latest attacks.
+const RANKS: u16 = 5;
+const MAX_ATTACKS: u16 = 10;
 const MAX_ALERTS: u32 = 100;
-const MAX_LINES: usize = 8;
 /// Entries of the audit trail that are read, and those of people that are listed.
 const MAX_AUDIT: u32 = 100;
 const MAX_CHANGES: usize = 4;
 
-pub(super) async fn show(visitor: Visitor) -> Result<Markup, Problem> {
-    let newest =
-        ListDecisionsRequest { newest: true, limit: MAX_DECISIONS, ..ListDecisionsRequest::default() };
-    let open = ListAlertsRequest { limit: MAX_ALERTS, ..ListAlertsRequest::default() };
-    let (status, (decisions, _), alerts, agents, changes) = tokio::try_join!(
+pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem> {
+    let (now, range) = (visitor.now, Range::or(&view, visitor.now, "24h")?);
+    let newest = ListDecisionsRequest { newest: true, group_lists: true, ..ListDecisionsRequest::default() };
+    let latest =
+        ListDecisionsRequest { period: Some(range.period()), limit: MAX_ATTACKS.into(), ..newest.clone() };
+    let counts = GetReportRequest {
+        period: Some(range.period()),
+        only: None,
+        step_seconds: range.step_seconds(),
+        top: RANKS.into(),
+        with_previous: true,
+    };
+    // The state of the fleet is shown even if its past cannot be read.
+    let past =
+        async { Ok::<_, Problem>(tokio::try_join!(visitor.report(counts), visitor.decisions(latest))) };
+    let (status, (in_force, _), alerts, agents, changes, past) = tokio::try_join!(
         visitor.status(),
-        visitor.decisions(newest),
-        visitor.alerts(open),
+        visitor.decisions(ListDecisionsRequest { limit: 1, ..newest }),
+        visitor.alerts(ListAlertsRequest { limit: MAX_ALERTS, ..ListAlertsRequest::default() }),
         visitor.agents(),
-        changes_by_people(&visitor)
+        changes_by_people(&visitor),
+        past
     )?;
+    let controls = html! {
+        (range_links(&view, Some(&range), None))
+        a #mode.button href="/ui/policy" data-part { "Mode: " strong { (text(&status.mode)) } }
+    };
     let main = html! {
-        h1.hidden { "Now" }
-        (situation(&status, &decisions, visitor.now))
-        (notices(&status.notices))
-        div.columns {
-            (needs_you(&status, &alerts.alerts, visitor.now))
-            (not_seen(&status, &agents, visitor.now))
+        (head(&html! { "Overview" }, &controls))
+        (attention::verdict(&status, &in_force, &alerts.alerts, &agents, now))
+        @match &past {
+            Ok((report, (latest, _))) => {
+                @let shown = Shown { report, range: &range, only: &[], now };
+                (numbers::numbers(shown, &status, &in_force, &agents))
+                (happened(shown, latest))
+            }
+            Err(problem) => { p.problem role="alert" { "The past cannot be shown. " (problem.explanation()) } }
         }
-        (stopped(&status, &decisions, &agents, visitor.now))
-        (last_changes(&changes, visitor.now))
+        (last_changes(&changes, now))
+        @if let Ok((report, _)) = &past { (location_credit(&report.locations)) }
     };
-    Ok(page(&visitor, Place::Now, "Now", "decisions alerts hosts rollouts policy audit", &main))
+    Ok(page(&visitor, Place::Now, "Overview", "decisions alerts hosts rollouts policy audit", &main))
 }
 
-/// Lists what waits for a person: alerts that nobody has taken, and problems of the cluster.
-fn needs_you(status: &Status, alerts: &[Alert], now: Moment) -> Markup {
-    // An attacker who was blocked is only a notice, and needs nobody.
-    let waits = |alert: &&Alert| {
-        alert.state == "open"
-            && alert.silenced_by.is_none()
-            // The problem names all its hosts, and its remedy.
-            && !status.alert_kinds.contains(&alert.kind)
-            && !matches!(alert.severity.as_str(), "notice" | "informational")
-    };
-    let waiting: Vec<_> = alerts.iter().filter(waits).collect();
-    let problems = &status.attention_besides_agents;
-    let total = waiting.len() + problems.len();
+/// Shows the attacks of the period: over time, by their origins and targets, and the latest ones.
+fn happened(shown: Shown<'_>, latest: &Blocklist) -> Markup {
+    let rankings =
+        |row: [Ranks; 3]| html! { div.cards { @for ranks in row { (shown.ranking(ranks, RANKS.into())) } } };
+    let imports = &shown.report.imports;
     html! {
-        section #needs data-part {
-            h2 { "Needs you (" (total) ")" }
-            @if total == 0 { p.quiet { "Nothing waits for a person." } }
-            ul.lines {
-                @for alert in waiting.iter().take(MAX_LINES) {
-                    li {
-                        strong class=(alert.severity) { (alert.severity) } " "
-                        a href=(link("/ui/alerts", &[("id", &alert.id.to_string())])) { (text(&alert.summary)) } " "
-                        span.quiet { (now.since(alert.last_at_us)) }
-                    }
-                }
-                @for problem in problems.iter().take(MAX_LINES) { li { (text(problem)) } }
-            }
-            @if waiting.len() > MAX_LINES { p { a href="/ui/alerts" { "All " (waiting.len()) " alerts" } } }
-            @if problems.len() > MAX_LINES { p { "And " (problems.len() - MAX_LINES) " more problems of the cluster" } }
-        }
-    }
-}
-
-/// Lists the hosts that are not seen or not protected, so that their silence does not look like peace.
-fn not_seen(status: &Status, agents: &[Agent], now: Moment) -> Markup {
-    let mut gaps = find_gaps(agents);
-    // A host that only has problems which `needs_you` lists is seen.
-    let is_listed = |agent: &Agent| agent.conditions.iter().all(|name| status.alert_kinds.contains(name));
-    gaps.retain(|(agent, gap)| *gap != Gap::Impaired || !is_listed(agent));
-    html! {
-        section #unseen data-part {
-            h2 { "Not seen (" (gaps.len()) ")" }
-            @if gaps.is_empty() {
-                @if status.sensors == 0 {
-                    p { "No sensor has joined yet. " code { "netguard-admin token create --role sensor" } " prints how to add one." }
-                } @else {
-                    p.quiet { (counted(status.sensors, "sensor")) " and " (counted(status.responders, "responder")) " report." }
-                }
-            }
-            ul.lines {
-                @for (agent, gap) in gaps.iter().take(MAX_LINES) {
-                    li { a href=(host_link(&agent.id)) { (text(&agent.id)) } ": " (describe_gap(agent, *gap, now)) }
-                }
-            }
-            @if gaps.len() > MAX_LINES { p { a href="/ui/hosts" { "All " (gaps.len()) " of them" } } }
-        }
-    }
-}
-
-/// Lists the newest decisions.
-fn stopped(status: &Status, decisions: &Blocklist, agents: &[Agent], now: Moment) -> Markup {
-    let caption = html! {
-        "The newest " (decisions.decisions.len()) " of " (counted(status.decisions + status.simulated, "decision")) ". " a href="/ui/decisions" { "Search all" }
-    };
-    html! {
-        section #stopped data-part {
-            h2 { "Stopped now" }
-            @if decisions.decisions.is_empty() {
-                p.quiet { "No decision is in force." }
+        (shown.chart("Attackers over time"))
+        (rankings([Ranks::Sources, Ranks::Networks, Ranks::Hosts]))
+        section #latest data-part {
+            div.head { h2 { "Latest attacks" } a href=(shown.range.link(DECISIONS, &[])) { "All decisions" } }
+            @if latest.decisions.is_empty() && imports.is_empty() {
+                p.empty { "None " (shown.range.words(shown.now)) "." }
             } @else {
-                (decisions_table(&caption, &decisions.decisions, &Enforcement::of(agents), now))
+                (latest_attacks(&latest.decisions, imports, MAX_ATTACKS.into(), shown.now))
             }
         }
+        (rankings([Ranks::Countries, Ranks::Kinds, Ranks::Services]))
     }
 }
 
@@ -145,16 +109,16 @@ async fn changes_by_people(visitor: &Visitor) -> Result<Vec<AuditEntry>, Problem
 fn last_changes(changes: &[AuditEntry], now: Moment) -> Markup {
     html! {
         section #changed data-part {
-            h2 { "Last changes" }
+            div.head { h2 { "Last changes" } a href="/ui/audit" { "Who did what" } }
+            @if changes.is_empty() { p.empty { "Nobody has changed anything lately." } }
             ul.lines {
                 @for entry in changes {
                     li {
-                        (now.clock(entry.at_us)) " " (actor(&entry.actor)) ": " (action(entry)) (text(&entry.subject)) " "
+                        span.quiet { (now.minute(entry.at_us)) } " " (actor(&entry.actor)) ": " (action(entry)) (text(&entry.subject)) " "
                         span.quiet { (text(&entry.outcome)) }
                     }
                 }
             }
-            p { a href="/ui/audit" { "Who did what" } }
         }
     }
 }

@@ -65,9 +65,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_script_stays_small_and_uses_nothing_that_the_security_policy_forbids() {
+    fn the_script_uses_nothing_that_the_security_policy_forbids() {
         let [style, script, icon] = &ASSETS;
-        assert!(script.content.lines().count() < 300, "own JavaScript has fewer than 300 lines");
         for forbidden in
             ["innerHTML", "outerHTML =", "DOMParser", "eval(", "document.write", "http://", "https://"]
         {

@@ -1,6 +1,6 @@
 //! Decisions in a table, each with a link to its explanation.
 
-use super::{Moment, link};
+use super::{Moment, link, state};
 use crate::untrusted::text;
 use maud::{Markup, html};
 use netguard_proto::{json::Decision, v1::Agent};
@@ -28,18 +28,6 @@ impl Enforcement {
     pub(crate) fn at(&self, revision: u64) -> (usize, usize) {
         let behind = self.revisions.partition_point(|effective| *effective < revision);
         (self.revisions.len() - behind, self.hosts)
-    }
-}
-
-/// Returns what a decision does now, in a word or two.
-pub(crate) fn state(decision: &Decision) -> &'static str {
-    match (decision.simulated, decision.held_by_rollout, decision.verb) {
-        (true, ..) => "only shown",
-        (_, 1.., _) => "on canaries",
-        (.., "block") => "blocked",
-        (.., "throttle") => "throttled",
-        (.., "shield") => "shielded",
-        _ => "unknown",
     }
 }
 

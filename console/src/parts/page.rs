@@ -1,7 +1,11 @@
 //! The frame of the pages for a person who is signed in: menu, search, and what keeps the page from being current.
 
 use super::{Moment, shell};
-use crate::{cluster::Outage, session::Visitor, untrusted::text};
+use crate::{
+    cluster::Outage,
+    session::Visitor,
+    untrusted::{sentence, text},
+};
 use maud::{Markup, html};
 
 /// The entry of the menu to which a page belongs.
@@ -11,7 +15,10 @@ pub(crate) enum Place {
     Decisions,
     Alerts,
     Hosts,
+    Events,
+    Traffic,
     Policy,
+    Allowlist,
     Audit,
     People,
     Ask,
@@ -20,46 +27,67 @@ pub(crate) enum Place {
     Other,
 }
 
-/// The menu, with the address of each page.
-const MENU: [(Place, &str, &str); 8] = [
-    (Place::Now, "/ui/", "Now"),
-    (Place::Decisions, "/ui/decisions", "Decisions"),
-    (Place::Alerts, "/ui/alerts", "Alerts"),
-    (Place::Hosts, "/ui/hosts", "Hosts"),
-    (Place::Policy, "/ui/policy", "Policy"),
-    (Place::Audit, "/ui/audit", "Audit"),
-    (Place::People, "/ui/people", "People"),
-    (Place::Ask, "/ui/ask", "Ask"),
+/// The menu, with the address of each page and the heading that comes before it.
+const MENU: [(Place, &str, &str, &str); 11] = [
+    (Place::Now, "/ui/", "Overview", ""),
+    (Place::Decisions, "/ui/decisions", "Decisions", ""),
+    (Place::Alerts, "/ui/alerts", "Alerts", ""),
+    (Place::Hosts, "/ui/hosts", "Hosts", ""),
+    (Place::Events, "/ui/history", "Events", "Investigate"),
+    (Place::Traffic, "/ui/traffic", "Traffic", ""),
+    (Place::Ask, "/ui/ask", "Ask", ""),
+    (Place::Policy, "/ui/policy", "Policy", "Manage"),
+    (Place::Allowlist, "/ui/allowlist", "Never blocked", ""),
+    (Place::Audit, "/ui/audit", "Audit", ""),
+    (Place::People, "/ui/people", "People", ""),
 ];
+const SEARCH: &str = "Address, host, service or word";
 
 /// Returns a whole page. `topics` are the changes after which the script reads it again, such as `decisions alerts`.
 pub(crate) fn page(visitor: &Visitor, place: Place, title: &str, topics: &str, main: &Markup) -> Markup {
     let body = html! {
         a.skip href="#main" { "Skip to the content" }
         header {
-            a.brand href="/ui/" { "NetGuard" }
+            a.brand href="/ui/" { img src=(super::assets::addresses()[2]) alt="" width="24" height="24"; "NetGuard" }
             nav aria-label="Pages" {
-                @for (entry, address, name) in MENU {
+                @for (entry, address, name, heading) in MENU {
+                    @if !heading.is_empty() { span { (heading) } }
                     @if entry != Place::Ask || visitor.console.has_assistant() {
                         a href=(address) aria-current=[(entry == place).then_some("page")] { (name) }
                     }
                 }
             }
-            form.search role="search" action="/ui/explain" {
-                label for="what" { "Explain" }
-                input #what type="search" name="what" placeholder="address, service or id" maxlength="200" required;
-                button { "Search" }
-            }
             a.account href="/ui/account" aria-current=[(place == Place::Account).then_some("page")] { (text(&visitor.name)) }
         }
-        (outage(visitor))
-        main #main tabindex="-1" data-topics=(topics) data-now=(visitor.now.0 / 1_000) { (main) }
-        footer {
-            p #live { "As of " (visitor.now.clock(visitor.now.0)) }
-            button #changes type="button" hidden {}
+        div.content {
+            form.search role="search" action="/ui/search" {
+                label.hidden for="what" { (SEARCH) }
+                input #what type="search" name="what" placeholder=(SEARCH) maxlength="200" required;
+                button { "Search" }
+            }
+            main #main tabindex="-1" data-topics=(topics) data-now=(visitor.now.0 / 1_000) { (outage(visitor)) (main) }
+            footer {
+                p #live { "As of " (visitor.now.clock(visitor.now.0)) }
+                p { "Times are in " span #zone { "UTC" } "." }
+                button #changes type="button" hidden {}
+            }
         }
     };
     shell(title, &body)
+}
+
+/// Returns the heading of a page with the controls beside it, such as its periods.
+pub(crate) fn head(title: &Markup, controls: &Markup) -> Markup {
+    html! { div.head { h1 { (title) } div.controls { (controls) } } }
+}
+
+/// Returns a sentence of the cluster, in which commands and settings are between backticks.
+pub(crate) fn prose(words: &str) -> Markup {
+    html! {
+        @for (number, piece) in words.split('`').enumerate() {
+            @if number % 2 == 1 { code { (sentence(piece)) } } @else if !piece.is_empty() { (sentence(piece)) }
+        }
+    }
 }
 
 /// Says since when no leader has confirmed what pages show.

@@ -6,6 +6,9 @@ use std::time::{Duration, SystemTime};
 
 /// By how much the console may know the cluster's clock wrongly, in microseconds.
 const CLOCK_ERROR: u64 = 2_000_000;
+const DAY: u64 = 86_400_000_000;
+const MONTHS: [&str; 12] =
+    ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
 /// The time at which a page is made, by the cluster's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,14 +55,47 @@ impl Moment {
         let clock = clock.get(..8).unwrap_or(clock);
         let words =
             if today.starts_with(day) { format!("{clock} UTC") } else { format!("{day} {clock} UTC") };
-        time_element(at, "unknown", &words, None)
+        local_time(at, &words, "seconds")
+    }
+
+    /// As [`Self::clock`], to the minute and without the zone: "14:02", or "Dec 24 14:02". The foot of the page names the zone.
+    pub(crate) fn minute(self, at: u64) -> Markup {
+        let is_today = self.0 / DAY == at / DAY;
+        let words =
+            if is_today { hour_and_minute(at) } else { format!("{} {}", day(at), hour_and_minute(at)) };
+        local_time(at, &words, "minute")
+    }
+
+    /// Returns the label of a time on an axis: its day, or its hour and minute.
+    pub(crate) fn tick(at: u64, is_day: bool) -> Markup {
+        if is_day { local_time(at, &day(at), "day") } else { local_time(at, &hour_and_minute(at), "hour") }
     }
 
     /// Returns the whole time with milliseconds, such as "13:59:58.100".
     pub(crate) fn precise(at: u64) -> Markup {
         let iso = format_iso(at).unwrap_or_default();
         let clock = iso.split_once('T').map_or("", |(_, clock)| clock.get(..12).unwrap_or(clock));
-        time_element(at, "unknown", clock, None)
+        local_time(at, clock, "precise")
+    }
+}
+
+fn hour_and_minute(at: u64) -> String {
+    format_iso(at).and_then(|iso| iso.get(11..16).map(str::to_owned)).unwrap_or_default()
+}
+
+fn day(at: u64) -> String {
+    let iso = format_iso(at).unwrap_or_default();
+    let number = |place| iso.get(place).and_then(|digits: &str| digits.parse::<usize>().ok()).unwrap_or(1);
+    format!("{} {}", MONTHS.get(number(5..7) - 1).unwrap_or(&""), number(8..10))
+}
+
+/// Returns a time in UTC, which the script writes again in the browser's zone, in the form with this name.
+fn local_time(at: u64, words: &str, form: &str) -> Markup {
+    html! {
+        @match format_iso(at) {
+            Some(iso) => time datetime=(iso) title=(iso) data-form=(form) { (words) },
+            None => "unknown",
+        }
     }
 }
 

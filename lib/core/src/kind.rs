@@ -2,9 +2,11 @@
 
 mod rule_id;
 mod set;
+mod words;
 
 pub use rule_id::{MAX_RULE_NAME, RuleId};
 pub use set::KindSet;
+pub use words::{Category, kind_title};
 
 use serde::{Deserialize, Serialize};
 use std::{fmt, str::FromStr};

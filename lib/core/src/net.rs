@@ -8,6 +8,7 @@ mod prefix;
 mod prefix_map;
 mod protocol;
 mod public;
+mod service_names;
 
 pub use never_block::{NeverBlock, NeverBlockEntry, builtin_never_block};
 pub use never_block::{is_protected_by, regions_protected_by};
@@ -18,3 +19,4 @@ pub use prefix_map::PrefixLengths;
 pub use prefix_map::PrefixMap;
 pub use protocol::{Protocol, UnknownProtocol};
 pub use public::is_public;
+pub use service_names::{is_service_name, service_name, service_title};

@@ -203,6 +203,9 @@ impl From<Decision> for v1::Decision {
             threshold_at: wire_time(decision.threshold_at),
             held_by_rollout: 0,
             claims: Vec::new(),
+            service: String::new(),
+            location: None,
+            lifted_at: 0,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Decisions, and the results of changes.
 
-use super::format_iso;
+use super::{ImportedList, Location, format_iso};
 use crate::{
     convert,
     v1::{self, Origin, Proof, Verb, target},
@@ -43,6 +43,14 @@ pub struct Decision {
     pub bytes: u64,
     /// The reasons for it, each with its own expiry, if there are several.
     pub claims: Vec<Claim>,
+    /// The attacked service, such as `ssh` or `tcp/8081`, if there is a single one.
+    pub service: Option<String>,
+    /// Where its source is, if that is known.
+    #[serde(flatten)]
+    pub location: Option<Location>,
+    /// In lists of the past: when it was lifted before its end.
+    pub lifted_at: Option<String>,
+    pub lifted_at_us: u64,
 }
 
 /// One of several reasons for a decision.
@@ -76,6 +84,12 @@ pub struct Blocklist {
     /// The number of decisions that match, if it was requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<u64>,
+    /// The imported lists whose decisions are left out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub lists: Vec<ImportedList>,
+    /// What a list of the past lacks, a sentence each.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 /// The result of a change.
@@ -141,6 +155,10 @@ impl From<v1::Decision> for Decision {
             packets: 0,
             bytes: 0,
             claims: decision.claims.into_iter().map(Claim::from).collect(),
+            service: Some(decision.service).filter(|service| !service.is_empty()),
+            location: decision.location.map(Into::into),
+            lifted_at: format_iso(decision.lifted_at),
+            lifted_at_us: decision.lifted_at,
         }
     }
 }
@@ -189,6 +207,8 @@ impl From<v1::ListDecisionsResponse> for Blocklist {
             revision: page.revision,
             more: !page.next_page.is_empty(),
             total: page.total,
+            lists: page.lists.into_iter().map(Into::into).collect(),
+            notes: page.notes,
         }
     }
 }

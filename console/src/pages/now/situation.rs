@@ -6,14 +6,7 @@ use netguard_proto::json::{Blocklist, Status};
 
 /// Says whether there is an attack and whether it is handled. What is missing comes first: without it, quiet would only mean that nobody
 /// looks.
-pub(super) fn situation(status: &Status, newest: &Blocklist, now: Moment) -> Markup {
-    let (tone, sentence) = judge(status, newest, now);
-    html! {
-        section #situation data-part { p.state.(tone) { (sentence) } }
-    }
-}
-
-fn judge(status: &Status, newest: &Blocklist, now: Moment) -> (&'static str, Markup) {
+pub(super) fn judge(status: &Status, newest: &Blocklist, now: Moment) -> (&'static str, Markup) {
     let Status { sensors, sensors_connected, responders, responders_effective, .. } = *status;
     if status.leader.is_none() {
         return ("bad", html! { "Nothing new is decided: the cluster has no leader." });
@@ -35,15 +28,14 @@ fn judge(status: &Status, newest: &Blocklist, now: Moment) -> (&'static str, Mar
     if status.breaker_open {
         return (
             "bad",
-            html! { "Held back: the circuit breaker is open, so new decisions are only shown and stop nobody." },
+            html! { "Held back: the circuit breaker is open, so new decisions are simulated and stop nobody." },
         );
     }
     if status.mode == "simulate" {
         return (
             "warning",
             html! {
-                "Only watching: attacks are shown and not stopped, as the policy says. Shown now: "
-                (counted(status.simulated, "decision")) (decided) "."
+                "Only watching: decisions are simulated and stop nobody, as the " a href="/ui/policy" { "policy" } " says."
             },
         );
     }
@@ -51,10 +43,12 @@ fn judge(status: &Status, newest: &Blocklist, now: Moment) -> (&'static str, Mar
         0 => Markup::default(),
         missing => html! { " Silent: " (missing) " of " (counted(sensors, "sensor")) "." },
     };
-    let is_seen = sensors_connected >= sensors;
+    let down = status.coordinators.iter().filter(|coordinator| !coordinator.live).count();
+    let sight = html! { (sight) @if down > 0 { " Down: " (down) " of " (counted(status.coordinators.len(), "coordinator")) "." } };
+    let is_seen = sensors_connected >= sensors && down == 0;
     if status.decisions == 0 {
         let tone = if is_seen { "good" } else { "warning" };
-        return (tone, html! { "Quiet: no attack is being stopped." (sight) });
+        return (tone, html! { "Protected: no attack is going on now." (sight) });
     }
     if responders == 0 {
         return (
@@ -98,11 +92,11 @@ mod tests {
 
     #[test]
     fn a_fleet_that_nobody_watches_is_never_quiet() {
-        assert_eq!(sentence(|_| ()), ("good", "Quiet: no attack is being stopped.".to_owned()));
+        assert_eq!(sentence(|_| ()), ("good", "Protected: no attack is going on now.".to_owned()));
         let (tone, text) = sentence(|status| status.sensors_connected = 11);
         assert_eq!(
             (tone, &*text),
-            ("warning", "Quiet: no attack is being stopped. Silent: 1 of 12 sensors.")
+            ("warning", "Protected: no attack is going on now. Silent: 1 of 12 sensors.")
         );
         let changes: [fn(&mut v1::Status); 5] = [
             |status| status.sensors_connected = 0,

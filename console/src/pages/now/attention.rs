@@ -1,0 +1,83 @@
+//! The top of the first page: the verdict, what needs a person, and which hosts are not seen.
+
+use super::situation::judge;
+use crate::{
+    parts::{Gap, Moment, Tone, badge, describe_gap, find_gaps, host_link, link, prose},
+    untrusted::text,
+};
+use maud::{Markup, html};
+use netguard_proto::{
+    json::{Alert, Blocklist, Status},
+    v1::Agent,
+};
+
+/// Lines of each list. The page says how many more there are.
+const MAX_LINES: usize = 4;
+
+pub(super) fn verdict(
+    status: &Status,
+    newest: &Blocklist,
+    alerts: &[Alert],
+    agents: &[Agent],
+    now: Moment,
+) -> Markup {
+    let (needs, gaps) = (needs_you(status, alerts, now), not_seen(status, agents, now));
+    let (tone, sentence) = judge(status, newest, now);
+    let tone = if tone == "good" && !(needs.is_empty() && gaps.is_empty()) { "warning" } else { tone };
+    html! {
+        section #situation.verdict.(tone) data-part {
+            p.sentence { (sentence) }
+            @if status.sensors == 0 { p { code { "netguard-admin token create --role sensor" } " prints how to add one." } }
+            (list("Needs you", &needs, "/ui/alerts"))
+            (list("Not seen", &gaps, "/ui/hosts"))
+            @for notice in &status.notices { p.hint { (prose(notice)) } }
+        }
+    }
+}
+
+fn list(title: &str, lines: &[Markup], all: &str) -> Markup {
+    html! {
+        @if !lines.is_empty() {
+            div.attention {
+                h2 { (title) " (" (lines.len()) ")" }
+                ul {
+                    @for line in lines.iter().take(MAX_LINES) { li { (line) } }
+                    @if lines.len() > MAX_LINES { li { a href=(all) { "And " (lines.len() - MAX_LINES) " more" } } }
+                }
+            }
+        }
+    }
+}
+
+/// Lists what waits for a person: problems of the cluster, and alerts that nobody has taken.
+fn needs_you(status: &Status, alerts: &[Alert], now: Moment) -> Vec<Markup> {
+    // An attacker who was blocked is only a notice, and needs nobody.
+    let waits = |alert: &&Alert| {
+        alert.state == "open"
+            && alert.silenced_by.is_none()
+            // The problem names all its hosts, and its remedy.
+            && !status.alert_kinds.contains(&alert.kind)
+            && !matches!(alert.severity.as_str(), "notice" | "informational")
+    };
+    let waiting = alerts.iter().filter(waits).map(|alert| {
+        html! {
+            (badge(Tone::of_severity(&alert.severity), &alert.severity)) " "
+            a href=(link("/ui/alerts", &[("id", &alert.id.to_string())])) { (text(&alert.summary)) } " "
+            span.quiet { (now.since(alert.last_at_us)) }
+        }
+    });
+    status.attention_besides_agents.iter().map(|problem| prose(problem)).chain(waiting).collect()
+}
+
+/// Lists the hosts that are not seen or not protected, so that their silence does not look like peace.
+fn not_seen(status: &Status, agents: &[Agent], now: Moment) -> Vec<Markup> {
+    let mut gaps = find_gaps(agents);
+    // A host that only has problems which `needs_you` lists is seen.
+    let is_listed = |agent: &Agent| agent.conditions.iter().all(|name| status.alert_kinds.contains(name));
+    gaps.retain(|(agent, gap)| *gap != Gap::Impaired || !is_listed(agent));
+    gaps.dedup_by_key(|(agent, gap)| (agent.id.clone(), *gap));
+    let line = |(agent, gap): (&Agent, Gap)| {
+        html! { a href=(host_link(&agent.id)) { (text(&agent.id)) } ": " (describe_gap(agent, gap, now)) }
+    };
+    gaps.into_iter().map(line).collect()
+}
