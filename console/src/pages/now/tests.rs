@@ -4,7 +4,55 @@ use crate::testing::{AT, Browser, FakeCoordinator, HOSTILE, session};
 use netguard_proto::v1::{self, target};
 use tonic::Status;
 
+const HALF_HOUR: u64 = 1_800_000_000;
+
+fn tally(attackers: u64) -> v1::Tally {
+    v1::Tally { decisions: attackers + 1, attackers, packets: attackers * 4_000, ..v1::Tally::default() }
+}
+
+/// Returns a day with 40 guessers and 2 scanners in its last half hour, and markup in every name.
+fn report() -> v1::Report {
+    let step = |before: u64| v1::Step {
+        since: AT - (before + 1) * HALF_HOUR,
+        until: AT - before * HALF_HOUR,
+        is_incomplete: before == 47,
+        ..v1::Step::default()
+    };
+    let mut series: Vec<_> = (0..48).rev().map(step).collect();
+    series[47].total = Some(tally(42));
+    series[47].by_category = [("guessing".to_owned(), tally(40)), ("scans".to_owned(), tally(2))].into();
+    let ranking = |keys: &[&str], total| {
+        let location = v1::Location { country: HOSTILE.into(), asn: 64_500, as_name: HOSTILE.into() };
+        let row = |key: &&str| v1::Ranked {
+            key: (*key).to_owned(),
+            tally: Some(tally(3)),
+            location: Some(location.clone()),
+            service: HOSTILE.into(),
+        };
+        Some(v1::Ranking { rows: keys.iter().map(row).collect(), total })
+    };
+    v1::Report {
+        total: Some(tally(138)),
+        previous: Some(tally(100)),
+        series,
+        categories: ranking(&["guessing", "scans"], 2),
+        sources: ranking(&["192.0.2.1", "192.0.2.2", "192.0.2.3", "192.0.2.4", "192.0.2.5"], 138),
+        networks: ranking(&["64500"], 1),
+        countries: ranking(&[HOSTILE], 1),
+        hosts: ranking(&[HOSTILE], 1),
+        kinds: ranking(&[HOSTILE], 1),
+        services: ranking(&[HOSTILE], 1),
+        imports: vec![v1::ImportedList { name: HOSTILE.into(), actor: "bob".into(), at: AT, decisions: 399 }],
+        locations: Some(v1::LocationSource {
+            credit: "Example Maps".into(),
+            ..v1::LocationSource::default()
+        }),
+        ..v1::Report::default()
+    }
+}
+
 fn cluster(fake: &FakeCoordinator) {
+    fake.answer("GetReport", |_: v1::GetReportRequest| Ok(report()));
     fake.answer("GetStatus", |_: v1::GetStatusRequest| {
         Ok(v1::Status {
             leader: 1,
@@ -124,9 +172,66 @@ async fn a_condition_is_shown_once_and_a_missing_channel_is_a_notice() {
     let page = Browser::open(&fake).await.get("/ui/").await;
     let text = page.text();
     assert_eq!(text.matches(WHAT).count(), 1, "{text}");
-    for expected in ["Needs you (1)", "Not seen (0)", "No alert channel is set up"] {
+    for expected in ["Needs you (1)", "No alert channel is set up"] {
         assert!(text.contains(expected), "{expected}: {text}");
     }
+    assert!(!text.contains("Not seen"), "{text}");
+}
+
+#[tokio::test]
+async fn the_past_is_in_tiles_bars_and_rankings_that_lead_to_their_lists() {
+    let fake = FakeCoordinator::start().await;
+    cluster(&fake);
+    let browser = Browser::open(&fake).await;
+    let page = browser.get("/ui/").await;
+    let text = page.text();
+    for expected in [
+        "Attackers 138 ▲up 38 % against the day before",
+        "Password guessing 40 Scans 2 42 attackers, 43 decisions",
+        "not completely recorded",
+        "All 138",
+        "399 addresses",
+        "Countries and networks: Example Maps",
+    ] {
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+    let bar =
+        "class=\"bar\" href=\"/ui/decisions?from=2023-11-14T21%3A43%3A20Z&amp;to=2023-11-14T22%3A13%3A20Z\"";
+    for address in [bar, "/ui/decisions?range=24h&amp;asn=64500", "/ui/explain?what=192.0.2.1"] {
+        assert!(page.body.contains(address), "{address}: {}", page.body);
+    }
+    assert!(!page.body.contains(" style="), "the security policy forbids it");
+    let all = browser.get("/ui/top?range=7d&by=sources").await;
+    assert!(all.text().contains("The first 5 of 138 rows. 139 decisions"), "{}", all.text());
+    assert!(
+        all.body.contains("/ui/decisions?range=7d&amp;source=192.0.2.5") && !all.body.contains("<script>")
+    );
+}
+
+#[tokio::test]
+async fn an_empty_past_says_so_and_one_that_cannot_be_read_leaves_the_verdict() {
+    let fake = FakeCoordinator::start().await;
+    cluster(&fake);
+    let problem = "install the package `libloc-database`".to_owned();
+    let locations = Some(v1::LocationSource { problem, ..v1::LocationSource::default() });
+    fake.answer("GetReport", move |request: v1::GetReportRequest| {
+        assert_eq!((request.period.unwrap().seconds, request.step_seconds), (7 * 86_400, 10_800));
+        Ok(v1::Report { locations: locations.clone(), ..v1::Report::default() })
+    });
+    let browser = Browser::open(&fake).await;
+    let text = browser.get("/ui/?range=7d").await.text();
+    for expected in [
+        "No attack in the last 7 d.",
+        "no history of the week before",
+        "Install the package libloc-database.",
+    ] {
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+    fake.answer("GetReport", |_: v1::GetReportRequest| -> Result<v1::Report, _> {
+        Err(Status::unimplemented(""))
+    });
+    let text = browser.get("/ui/").await.text();
+    assert!(text.contains("Handled: 1 decision") && text.contains("too old for this page"), "{text}");
 }
 
 #[tokio::test]
