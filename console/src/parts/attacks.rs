@@ -7,6 +7,7 @@ use super::{
 use crate::untrusted::text;
 use maud::{Markup, html};
 use netguard_core::{
+    escape::one_line,
     kind::{Category, kind_title},
     net::service_title,
 };
@@ -156,14 +157,14 @@ pub(crate) fn describe(ranks: Ranks, row: &Ranked) -> (Markup, Markup) {
 
 /// Returns the code of a country, which the script replaces by its name.
 pub(crate) fn country(code: &str) -> Markup {
-    html! { span data-country=(code) { (text(code)) } }
+    html! { span data-country=(one_line(code)) { (text(code)) } }
 }
 
 /// Returns where an address is in a few characters, such as "NL · AS64500".
 pub(crate) fn location(location: Option<&Location>) -> Markup {
     let Some(Location { country, asn, as_name }) = location else { return Markup::default() };
     let words: Vec<_> = country.iter().cloned().chain(asn.map(|asn| format!("AS{asn}"))).collect();
-    html! { small title=[as_name] { (text(&words.join(" · "))) } }
+    html! { small title=[as_name.as_deref().map(one_line)] { (text(&words.join(" · "))) } }
 }
 
 /// Credits the database of countries and networks, as its licence requires.
@@ -206,7 +207,7 @@ pub(crate) fn attacked_hosts(decision: &Decision) -> Markup {
         @match decision.sensors.as_slice() {
             [] => {}
             [host] => { a href=(host_link(host)) { (text(host)) } }
-            hosts => { span title=(hosts.join(", ")) { (counted(hosts.len(), "host")) } }
+            hosts => { span title=(one_line(&hosts.join(", "))) { (counted(hosts.len(), "host")) } }
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     session::Visitor,
     untrusted::{sentence, text},
 };
-use maud::{Markup, html};
+use maud::{Markup, PreEscaped, html};
 
 /// The entry of the menu to which a page belongs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(crate) fn page(visitor: &Visitor, place: Place, title: &str, topics: &str, m
     let body = html! {
         a.skip href="#main" { "Skip to the content" }
         header {
-            a.brand href="/ui/" { img src=(super::assets::addresses()[2]) alt="" width="24" height="24"; "NetGuard" }
+            a.brand href="/ui/" { span aria-hidden="true" { (PreEscaped(include_str!("../assets/icon.svg"))) } "NetGuard" }
             nav aria-label="Pages" {
                 @for (entry, address, name, heading) in MENU {
                     @if !heading.is_empty() { span { (heading) } }
