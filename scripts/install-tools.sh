@@ -12,12 +12,13 @@ declare -A package_of=(
     [haproxy]=haproxy [curl]=curl [logrotate]=logrotate [redis-server]=redis-server
     [iodine]=iodine [dns2tcpc]=dns2tcp [slowhttptest]=slowhttptest [arpspoof]=dsniff [sqlmap]=sqlmap [wapiti]=wapiti
     [git]=git [ssh-copy-id]=openssh-client [rsync]=rsync [rclone]=rclone [wrk]=wrk [dnsperf]=dnsperf [dnsmasq]=dnsmasq-base
-    [openssl]=openssl
+    [openssl]=openssl [location]=location
 )
 missing=()
 # The Lua module of nginx has no command to look for, nor has the JSON library that bouncers use there.
 [ -e /usr/lib/nginx/modules/ngx_http_lua_module.so ] || missing+=(libnginx-mod-http-lua)
 [ -e /usr/share/lua/5.1/cjson ] || missing+=(lua-cjson)
+[ -e /usr/share/libloc-location/location.db ] || missing+=(libloc-database)
 for tool in "${!package_of[@]}"; do
     PATH="$PATH:/usr/sbin:/sbin" command -v "$tool" >/dev/null || missing+=("${package_of[$tool]}")
 done

@@ -76,6 +76,8 @@ mod ledger_snapshot;
 mod line_addresses;
 #[path = "../fuzz_targets/lists.rs"]
 mod lists;
+#[path = "../fuzz_targets/locations.rs"]
+mod locations;
 #[path = "../fuzz_targets/log_expression.rs"]
 mod log_expression;
 #[path = "../fuzz_targets/log_pack.rs"]
@@ -179,6 +181,7 @@ const TARGETS: &[Target] = &[
     ("ledger_snapshot", ledger_snapshot::run),
     ("line_addresses", line_addresses::run),
     ("lists", lists::run),
+    ("locations", locations::run),
     ("log_expression", log_expression::run),
     ("log_pack", log_pack::run),
     ("log_parser", log_parser::run),

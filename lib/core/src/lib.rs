@@ -13,6 +13,7 @@
 //! * [`known_peers`]: peers with which a host has long exchanged data, and the breaker that keeps automatic
 //!   decisions from blocking several of them
 //! * [`event`]: the event stream, its JSON and its words
+//! * [`location`]: the country and the network of an address
 //! * [`alert`]: events → alerts, and which messages about them are due
 //! * [`plan`]: desired and actual firewall state → actions
 //! * [`forward_auth`]: whether a client of a reverse proxy is blocked or throttled
@@ -32,6 +33,7 @@ pub mod forward_auth;
 pub mod identity;
 pub mod kind;
 pub mod known_peers;
+pub mod location;
 pub mod logs;
 pub mod net;
 pub mod output;

@@ -13,7 +13,7 @@ const LAYERS: &[&[&str]] = &[
     &["service"],
     &["evidence", "sign_in", "never_block", "audit_heads"],
     &["alerts"],
-    &["conditions", "content", "coordinator_metrics"],
+    &["conditions", "content", "coordinator_metrics", "geoip"],
     &["enforcement"],
     &["events"],
     &["history"],

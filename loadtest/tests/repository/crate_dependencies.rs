@@ -11,6 +11,7 @@ use std::{
 const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("netguard-core", &[]),
     ("netguard-detect", &["netguard-core"]),
+    ("netguard-intel", &["netguard-core"]),
     ("netguard-judge", &["netguard-core"]),
     ("netguard-ledger", &["netguard-core"]),
     ("netguard-cluster", &["netguard-core", "netguard-ledger", "netguard-proto", "netguard-daemon"]),
@@ -39,6 +40,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "netguard-client",
             "netguard-daemon",
             "netguard-rules",
+            "netguard-intel",
             "netguard-judge",
             "netguard-ledger",
             "netguard-cluster",
