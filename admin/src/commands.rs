@@ -21,6 +21,7 @@ mod explain;
 mod export;
 mod flows;
 mod import;
+mod locations;
 mod outputs;
 mod people;
 mod policy;

@@ -11,7 +11,7 @@ mod tasks;
 
 use crate::{
     caller::Sessions, config::Config, coordinator_metrics::ClusterCollector, events::relay,
-    evidence::evidence_pipeline::EvidencePipeline, history::History, local_agents,
+    evidence::evidence_pipeline::EvidencePipeline, geoip, history::History, local_agents,
 };
 use access::AccessControl;
 use anyhow::Context;
@@ -199,7 +199,17 @@ async fn start_pipeline(
 ) -> anyhow::Result<EvidencePipeline> {
     let history = History::open(config.history, &config.data_dir, consensus.node_id(), metrics).await;
     let archive = (config.evidence_archive, config.data_dir.as_path());
-    let pipeline = EvidencePipeline::start(consensus.clone(), archive, history, metrics, drain.token())?;
+    let locations = geoip::open(&config.geoip).await;
+    let pipeline = EvidencePipeline::start(
+        consensus.clone(),
+        archive,
+        history,
+        locations.clone(),
+        metrics,
+        drain.token(),
+    )?;
+    let components = pipeline.agents().components().clone();
+    drain.spawn_until_drain(geoip::follow(locations, config.geoip.clone(), components, consensus.node_id()));
     let relays = relay::start(&config.events, pipeline.events(), consensus, metrics, &drain.token());
     let (leader, sending) = (consensus.clone(), relays.clone());
     drain.run_before_drain(async move {

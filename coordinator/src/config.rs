@@ -13,6 +13,7 @@ use netguard_daemon::{
     privileges::{Needs, Sandbox},
     telemetry::TelemetryConfig,
 };
+use netguard_intel::Geoip;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::{
@@ -52,6 +53,10 @@ pub struct Config {
     pub evidence_archive: ArchiveConfig,
     /// Events stored on disk, for `netguard-admin watch --since` and for log servers that were away.
     pub history: HistoryConfig,
+    /// Files with the countries and networks of sources, in the format of IPFire or MaxMind: a path, a list, or `off`. The default is
+    /// the database of the package `location` or `libloc-database`, if one is installed.
+    #[schemars(with = "Vec<PathBuf>")]
+    pub geoip: Geoip,
     /// Logs and traces.
     pub telemetry: TelemetryConfig,
     /// Addresses and prefixes that must never be blocked, in addition to those that coordinators detect.
@@ -87,6 +92,7 @@ impl Default for Config {
             raft: RaftConfig::default(),
             evidence_archive: ArchiveConfig::default(),
             history: HistoryConfig::default(),
+            geoip: Geoip::default(),
             telemetry: TelemetryConfig::default(),
             never_block: Vec::new(),
             events: EventsConfig::default(),
@@ -127,7 +133,7 @@ impl Config {
     pub(crate) fn can_read_files(&self) -> bool {
         let tls = self.bouncer_tls.iter().flat_map(|tls| [&tls.certificate, &tls.key]);
         let provider = self.sign_in.oidc.iter().flat_map(|oidc| [&oidc.client_secret_file, &oidc.ca_file]);
-        tls.chain(provider.flatten()).all(|file| File::open(file).is_ok())
+        tls.chain(provider.flatten()).all(|file| File::open(file).is_ok()) && !self.geoip.is_denied()
     }
 }
 
@@ -265,11 +271,26 @@ mod tests {
             ("events: {syslog: \"udp://log.example\"}\n", "unix:///dev/log, udp://HOST:514"),
             ("events: {syslog: \"tls://log.example:6514\"}\n", "unix:///dev/log, udp://HOST:514"),
             ("events: {from: all}\n", "leader"),
+            ("geoip: location.db\n", "absolute paths"),
+            ("geoip: {file: /a}\n", "a path, a list of paths, or `off`"),
             ("data_dir: &a x\n", "anchors"),
             ("", "empty"),
         ] {
             let error = read(text).expect_err(text);
             assert!(error.contains(expected), "{text:?}: {error}");
+        }
+    }
+
+    #[test]
+    fn geoip_is_a_path_a_list_or_off() {
+        let files = |paths: &[&str]| Geoip::Files(paths.iter().map(PathBuf::from).collect());
+        for (text, expected) in [
+            ("/a", files(&["/a"])),
+            ("[/a, /b]", files(&["/a", "/b"])),
+            ("off", Geoip::OFF),
+            ("[]", Geoip::OFF),
+        ] {
+            assert_eq!(read(&format!("geoip: {text}\n")).unwrap().geoip, expected);
         }
     }
 

@@ -7,6 +7,7 @@
 //!
 //! * `hub` emits local events; `local_events` makes them of what this coordinator observes
 //! * `replicated` records the events of the log, which `ledger_events` makes of the ledger's commands
+//! * `located` adds countries and networks to both
 //! * `peer_events` copies the local events of the other coordinators, and `copy` what this one missed
 //! * `stream` sends the history (`crate::history`) to one reader, which gets what is `unread` according to its cursor
 //! * `past` searches the history backwards, for lists
@@ -17,6 +18,7 @@ mod copy;
 mod hub;
 mod ledger_events;
 mod local_events;
+mod located;
 mod past;
 mod peer_events;
 pub mod relay;
@@ -35,6 +37,7 @@ pub use stream::{EventStream, WatchedEvent};
 
 use crate::{history::History, pipeline_metrics::PipelineMetrics};
 use netguard_cluster::raft::Consensus;
+use netguard_intel::Locations;
 use tokio_util::sync::CancellationToken;
 
 /// The cluster's version from which on all coordinators have a history, and can read cursors with the positions of
@@ -45,10 +48,11 @@ pub(crate) const HISTORY_SINCE: u16 = 4;
 pub(crate) fn start(
     consensus: Consensus,
     history: History,
+    locations: Locations,
     metrics: PipelineMetrics,
     stop: CancellationToken,
 ) -> EventHub {
-    let hub = EventHub::new(consensus, history, metrics);
+    let hub = EventHub::new(consensus, history, locations, metrics);
     tokio::spawn(stop.clone().run_until_cancelled_owned(local_events::emit_membership_changes(hub.clone())));
     tokio::spawn(stop.clone().run_until_cancelled_owned(replicated::record_log(hub.clone())));
     tokio::spawn(stop.clone().run_until_cancelled_owned(replicated::release_snapshots(hub.clone())));

@@ -9,6 +9,7 @@
 //! * [`api`] serves people and programs, and checks every call; `service` has the operations behind it
 //! * [`caller`] is the authenticated caller of a request
 //! * [`sign_in`] checks passwords, links and OpenID Connect sign-ins of people
+//! * `geoip` keeps the databases of countries and networks up to date
 //! * [`never_block`] protects the addresses that this coordinator's host needs
 //! * [`self_test`] checks whether a coordinator could run here
 //! * `simulation` runs whole clusters on simulated machines, for the lab
@@ -27,6 +28,7 @@ mod coordinator_metrics;
 pub mod enforcement;
 pub mod events;
 pub mod evidence;
+mod geoip;
 pub mod history;
 mod installation;
 mod local_agents;

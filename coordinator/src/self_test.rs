@@ -6,6 +6,7 @@ use netguard_cluster::{
     node::{DataDir, Node},
 };
 use netguard_daemon::{identity::Identity, ownership, self_test::SelfTestReport};
+use netguard_intel::{Geoip, Locations};
 use std::{fs::File, time::SystemTime};
 
 /// Checks everything that `run` needs.
@@ -39,7 +40,18 @@ pub fn run(config: &Config) -> SelfTestReport {
         let result = opened.map_err(|error| anyhow::anyhow!("{}: {error}", file.display()));
         findings.add("bouncer_tls", result);
     }
+    check_geoip(&config.geoip, &mut findings);
     findings
+}
+
+/// Names the database of countries and networks, if there is one, and warns of files that cannot be read.
+pub fn check_geoip(setting: &Geoip, findings: &mut SelfTestReport) {
+    let source = Locations::open(setting).source();
+    match source.fault {
+        Some(fault) => findings.warn("geoip", &fault),
+        None if source.credit.is_empty() => {}
+        None => findings.add("geoip", Ok(source.credit)),
+    }
 }
 
 #[cfg(test)]
@@ -65,5 +77,11 @@ mod tests {
         let found = run(&config);
         assert!(found.result().is_ok(), "{}", found.text());
         assert!(found.text().contains("node: coordinator 1 of cluster prod"), "{}", found.text());
+        let found = run(&Config { geoip: Geoip::Files(vec![root.path().join("missing.db")]), ..config });
+        assert!(
+            found.result().is_ok() && found.text().contains("missing.db cannot be read"),
+            "{}",
+            found.text()
+        );
     }
 }

@@ -41,6 +41,7 @@ pub(crate) mod freshness;
 pub(crate) mod host_logs;
 pub(crate) mod import;
 mod ledger_copy;
+mod locations;
 pub(crate) mod members;
 mod mode_notes;
 mod not_found;
@@ -66,6 +67,7 @@ use account_changes::AccountChanges;
 use error::ServiceError;
 use ledger_copy::LedgerCopy;
 use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus};
+use netguard_intel::Locations;
 use netguard_ledger::Ledger;
 use std::{sync::Arc, thread::available_parallelism};
 use tokio::{sync::Semaphore, task::spawn_blocking};
@@ -90,6 +92,7 @@ struct ServiceState {
     node: Node,
     ring: Arc<KeyRing>,
     pipeline: EvidencePipeline,
+    locations: Locations,
     watches: Arc<Semaphore>,
     component_watches: Arc<Semaphore>,
     account_changes: AccountChanges,
@@ -112,6 +115,7 @@ impl Service {
             consensus,
             node,
             ring,
+            locations: pipeline.events().locations().clone(),
             pipeline,
             watches,
             component_watches,

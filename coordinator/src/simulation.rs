@@ -291,8 +291,13 @@ async fn start_node(
     let (log, snapshots) = open(&disk, &format!("{CLUSTER}/{node}"))?;
     let consensus = Consensus::start_with(settings, OpenStore::load(log, snapshots)?).await?;
     let history = History::simulated(stored_events, move || disk.sync_delay());
-    let events =
-        events::start(consensus.clone(), history, PipelineMetrics::default(), CancellationToken::new());
+    let events = events::start(
+        consensus.clone(),
+        history,
+        netguard_intel::Locations::default(),
+        PipelineMetrics::default(),
+        CancellationToken::new(),
+    );
     let forwarding =
         ForwardingService { consensus: consensus.clone(), events: Some(Box::new(events.clone())) };
     let forwarding = ClusterServiceServer::new(forwarding);

@@ -64,6 +64,7 @@ pub fn local_config(data_dir: &Path) -> Config {
     Config {
         data_dir: data_dir.to_owned(),
         listen: Listen { agents: FREE_PORT, peers: FREE_PORT, health: FREE_PORT },
+        geoip: netguard_intel::Geoip::OFF,
         ..Config::default()
     }
 }

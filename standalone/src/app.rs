@@ -15,6 +15,7 @@ use netguard_coordinator::{
 };
 use netguard_core::{identity::Role, policy::Mode, trace::TraceParent};
 use netguard_daemon::{BoxFuture, drain::Drain, say, telemetry::TelemetryConfig};
+use netguard_intel::Geoip;
 use netguard_ledger::{Actor, Command, NEWEST_VERSION, RequestId};
 use netguard_relay::{
     alert::{ChannelConfig, HeartbeatConfig, LastMessage},
@@ -52,6 +53,7 @@ pub struct Options {
     pub data_dir: PathBuf,
     pub events: EventsConfig,
     pub history: HistoryConfig,
+    pub geoip: Geoip,
     pub outputs: Vec<OutputConfig>,
     pub alerts: Vec<ChannelConfig>,
     pub heartbeat: Option<HeartbeatConfig>,
@@ -118,6 +120,7 @@ pub fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Res
             advertise: Advertise::default(),
             events: options.events.clone(),
             history: options.history,
+            geoip: options.geoip.clone(),
             telemetry: TelemetryConfig::default(),
             ..Config::default()
         };
@@ -178,7 +181,7 @@ pub fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Res
                 interfaces: options.interfaces,
                 data_dir: sensor_dir,
                 metrics: options.sensor_metrics,
-                logs: LogsConfig { is_only_sensor: true, ..options.logs },
+                logs: sensor_logs(options.logs, &options.geoip),
                 ..SensorConfig::default()
             },
             drain.clone(),
@@ -194,6 +197,16 @@ pub fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Res
             drain,
         })
     })
+}
+
+/// Returns the settings of the sensor's logs. Their rules read only the format of MaxMind.
+fn sensor_logs(mut logs: LogsConfig, geoip: &Geoip) -> LogsConfig {
+    if logs.geoip.is_empty() && logs != LogsConfig::off() {
+        logs.geoip = geoip.paths();
+        // The coordinator reports a missing file already.
+        logs.geoip.retain(|file| file.extension().is_some_and(|end| end == "mmdb") && file.is_file());
+    }
+    LogsConfig { is_only_sensor: true, ..logs }
 }
 
 /// Creates the cluster of this host at the first start. Every start issues a new certificate to its owner.

@@ -195,6 +195,7 @@ impl Run {
             data_dir: self.data_dir.or(file.data_dir).unwrap_or_else(|| PathBuf::from(DATA_DIR)),
             events: file.events,
             history: file.history,
+            geoip: file.geoip,
             outputs: file.outputs,
             alerts: file.alerts,
             heartbeat: file.heartbeat,

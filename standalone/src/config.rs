@@ -4,6 +4,7 @@ use netguard_console::config::{AssistantConfig, ConsoleConfig, TlsFiles};
 use netguard_coordinator::{events::relay::EventsConfig, history::HistoryConfig};
 use netguard_core::net::Prefix;
 use netguard_daemon::{privileges::Sandbox, telemetry::TelemetryConfig};
+use netguard_intel::Geoip;
 use netguard_relay::{
     alert::{ChannelConfig, HeartbeatConfig},
     config::OutputConfig,
@@ -48,6 +49,9 @@ pub struct StandaloneConfig {
     pub heartbeat: Option<HeartbeatConfig>,
     /// Events stored on disk, for `netguard-admin watch --since` and for log servers that were away.
     pub history: HistoryConfig,
+    /// Files with the countries and networks of sources, as in `coordinator.yaml`. Those named `*.mmdb` are the default of `logs.geoip`.
+    #[schemars(with = "Vec<PathBuf>")]
+    pub geoip: Geoip,
     /// The web console.
     pub console: ConsoleOptions,
     /// Whether the program gives up the rights that it does not need while it runs.

@@ -51,7 +51,9 @@ fn needs(options: &Options) -> Needs {
 fn can_read_files(options: &Options) -> bool {
     let secrets = check_targets(&options.outputs, &options.alerts, options.heartbeat.as_ref());
     let mut tls = options.console.tls.iter().flat_map(|tls| [&tls.certificate, &tls.key]);
-    secrets.is_ok_and(|unreadable| unreadable.is_empty()) && tls.all(|file| File::open(file).is_ok())
+    secrets.is_ok_and(|unreadable| unreadable.is_empty())
+        && tls.all(|file| File::open(file).is_ok())
+        && !options.geoip.is_denied()
 }
 
 #[cfg(test)]
@@ -63,7 +65,7 @@ mod tests {
 
     #[test]
     fn every_listener_is_known_so_that_each_may_have_a_port_below_1024() {
-        let StandaloneConfig { events, history, outputs, alerts, heartbeat, console, .. } =
+        let StandaloneConfig { events, history, geoip, outputs, alerts, heartbeat, console, .. } =
             StandaloneConfig::default();
         let address = |port: u16| SocketAddr::from(([127, 0, 0, 1], port));
         let options = Options {
@@ -76,6 +78,7 @@ mod tests {
             data_dir: "/srv/netguard".into(),
             events,
             history,
+            geoip,
             outputs,
             alerts,
             heartbeat,

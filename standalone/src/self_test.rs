@@ -24,6 +24,7 @@ pub(crate) async fn run(options: &Options) -> SelfTestReport {
     netguard_responder::self_test::firewall(options.backend, &mut report).await;
     check_listeners(options, &mut report).await;
     netguard_sensor::logs::check_files(&options.logs, &mut report);
+    netguard_coordinator::self_test::check_geoip(&options.geoip, &mut report);
     netguard_relay::self_test::targets(&options.outputs, &options.alerts, &mut report).await;
     netguard_relay::self_test::heartbeat(options.heartbeat.as_ref(), &mut report);
     report

@@ -1,5 +1,6 @@
 //! `explain`: shows why something is blocked or not, and on which hosts.
 
+use super::locations;
 use crate::{
     Failure,
     cluster::{Cluster, Retry},
@@ -12,6 +13,7 @@ use netguard_proto::{
     json::{Decision, ExplainedDecision, Explanation},
     v1::ExplainRequest,
 };
+use std::net::IpAddr;
 
 /// Formats a technique with the link to its description.
 fn technique(id: &str) -> String {
@@ -127,6 +129,15 @@ impl View for Explanation {
         if parts.is_empty() {
             parts.push(format!("no decision about {}", escape::one_line(&self.query)));
         }
+        if let Some(location) = &self.location {
+            parts.push(pairs(&[
+                ("country", location.country.clone().unwrap_or_default()),
+                ("network", locations::network(location)),
+                ("database", locations::database(&self.locations, now)),
+            ]));
+        } else if !self.locations.problem.is_empty() && self.query.parse::<IpAddr>().is_ok() {
+            parts.push(escape::one_line(&self.locations.problem).into_owned());
+        }
         if !self.notes.is_empty() {
             parts.push(
                 self.notes
@@ -169,6 +180,22 @@ pub(super) async fn show(
 mod tests {
     use super::*;
     use netguard_proto::v1;
+
+    #[test]
+    fn an_address_without_a_decision_has_its_location_with_credit() {
+        let day = 86_400_000_000;
+        let location = v1::Location { country: "NL".into(), asn: 64_500, as_name: "Example\u{1b}".into() };
+        let source = v1::LocationSource { credit: "IPFire".into(), created_at: day, problem: String::new() };
+        let answer = v1::Explanation {
+            location: Some(location),
+            locations: Some(source),
+            ..v1::Explanation::default()
+        };
+        assert_eq!(
+            Explanation::new("192.0.2.7".into(), answer).text(4 * day),
+            "no decision about 192.0.2.7\n\ncountry   NL\nnetwork   AS64500 Example\\u{1b}\ndatabase  IPFire; 3d old"
+        );
+    }
 
     #[test]
     fn the_cluster_says_why_a_decision_is_only_shown() {

@@ -1,5 +1,6 @@
 //! `status`: shows in ten lines whether the cluster works, and what to do about each problem.
 
+use super::locations;
 use crate::{
     Failure,
     cluster::{Cluster, Retry},
@@ -54,7 +55,7 @@ fn describe_logs(logs: &[HostLog]) -> String {
 }
 
 impl View for Status {
-    fn text(&self, _: u64) -> String {
+    fn text(&self, now: u64) -> String {
         let summary = summary(self);
         let attention: String = self
             .attention
@@ -104,6 +105,7 @@ impl View for Status {
                 ),
             ),
             ("logs", describe_logs(&self.logs)),
+            ("locations", locations::database(&self.locations, now)),
             ("decisions", format!("{} enforced, {} simulated", self.decisions, self.simulated)),
             ("rollouts", rollouts),
         ]);

@@ -149,7 +149,12 @@ pub(super) fn explanation() -> Explanation {
         because: "the policy's mode is `enforce`".into(),
         changed_at: Some(at(3)),
     };
-    Explanation { decisions: vec![explained], notes: texts(["a note"]), revision: 13 }
+    Explanation {
+        decisions: vec![explained],
+        notes: texts(["a note"]),
+        revision: 13,
+        ..Explanation::default()
+    }
 }
 
 pub(super) fn written() -> WriteResponse {

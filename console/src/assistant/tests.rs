@@ -56,7 +56,12 @@ fn attack(fake: &FakeCoordinator) {
             techniques: vec![LURE.into()],
             ..v1::ExplainedDecision::default()
         };
-        Ok(v1::Explanation { decisions: vec![explained], notes: vec![LURE.into()], revision: 1 })
+        Ok(v1::Explanation {
+            decisions: vec![explained],
+            notes: vec![LURE.into()],
+            revision: 1,
+            ..v1::Explanation::default()
+        })
     });
     fake.answer("ListAlerts", |_: v1::ListAlertsRequest| {
         let alert = v1::Alert {

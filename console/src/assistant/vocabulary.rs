@@ -236,6 +236,10 @@ pub(super) const FIELDS: &[(&str, Content)] = &[
     ("detected_at", Known),
     ("subject", Known),
     ("seen_from", Known),
+    // countries and networks
+    ("country", Text),
+    ("asn", Known),
+    ("as_name", Text),
     // who communicated
     ("conversations", Known),
     ("sensor", Known),

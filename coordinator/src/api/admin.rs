@@ -96,7 +96,8 @@ impl admin_service_server::AdminService for Admin {
 
     async fn get_status(&self, request: Request<GetStatusRequest>) -> RpcResult<Status> {
         let freshness = self.freshness(&request).await;
-        read(freshness, self.service.status().await)
+        let status = Status::from(self.service.status().await);
+        read(freshness, Status { locations: Some(self.service.location_source()), ..status })
     }
 
     async fn list_decisions(
@@ -109,13 +110,15 @@ impl admin_service_server::AdminService for Admin {
             self.freshness(&request).await
         };
         let query = DecisionQuery::try_from(request.into_inner())?;
-        read(freshness, self.service.decisions(query).await?)
+        let page = self.service.decisions(query).await?;
+        read(freshness, self.service.locate_list(page.into()).await?)
     }
 
     async fn explain(&self, request: Request<ExplainRequest>) -> RpcResult<Explanation> {
         let target = ExplainTarget::parse(&request.get_ref().what)?;
         let freshness = self.freshness(&request).await;
-        read(freshness, self.service.explain(target).await)
+        let explanation = self.service.explain(target).await;
+        read(freshness, self.service.locate_explanation(explanation.into()))
     }
 
     async fn watch(&self, request: Request<WatchRequest>) -> RpcResult<Self::WatchStream> {

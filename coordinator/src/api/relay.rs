@@ -16,6 +16,7 @@ use netguard_core::{
     escape::beginning,
     event::{DecisionEvent, Event, EventContext, EventRecord},
     identity::is_name,
+    location::Location,
     time::Timestamp,
 };
 use netguard_ledger::{OutputActivity, OutputProgress, OutputState, RefusedEvent, RelayAction, RelayRequest};
@@ -112,7 +113,11 @@ impl relay_service_server::RelayService for RelayApi {
 
 /// Describes a decision in force as the event with which it could have begun.
 fn decision_event(decision: &Decision) -> v1::Event {
-    let event = Event::Decision(DecisionEvent { decision: decision.into(), extended: None });
+    let event = Event::Decision(DecisionEvent {
+        decision: decision.into(),
+        extended: None,
+        location: Location::default(),
+    });
     let record = EventRecord::new(decision.created_at, EventContext::default(), event);
     v1::Event {
         cursor: String::new(),

@@ -1,5 +1,6 @@
 //! Emits events and gives them to readers.
 
+use super::located::located;
 use crate::{
     history::{Cursor, EmittedEvent, History, Record},
     pipeline_metrics::PipelineMetrics,
@@ -9,6 +10,7 @@ use netguard_core::{
     event::{Event, EventContext, EventId, EventRecord},
     shard::NodeId,
 };
+use netguard_intel::Locations;
 use std::sync::Arc;
 use tokio::sync::{RwLock, watch};
 
@@ -25,6 +27,7 @@ pub(super) struct HubState {
     /// Grows with each start of this coordinator, so that its events are ordered.
     pub(super) epoch: u32,
     pub(super) history: History,
+    pub(super) locations: Locations,
     /// The log entry up to which the events are in the history.
     pub(super) recorded: watch::Sender<u64>,
     pub(super) copying: Copying,
@@ -41,16 +44,34 @@ pub(super) struct Copying {
 }
 
 impl EventHub {
-    pub(super) fn new(consensus: Consensus, history: History, metrics: PipelineMetrics) -> Self {
+    pub(super) fn new(
+        consensus: Consensus,
+        history: History,
+        locations: Locations,
+        metrics: PipelineMetrics,
+    ) -> Self {
         let node = consensus.node_id();
         let Cursor { log, local } = history.end().before;
         // The history can be newer than the count of starts, or be lost.
         let earlier = local.get(&node).map_or(0, |last| last.epoch);
         let epoch = consensus.start_count().max(earlier.saturating_add(1));
         let recorded = watch::Sender::new(log.last_whole_entry());
-        let shared =
-            HubState { consensus, node, epoch, history, recorded, copying: Copying::default(), metrics };
+        let shared = HubState {
+            consensus,
+            node,
+            epoch,
+            history,
+            locations,
+            recorded,
+            copying: Copying::default(),
+            metrics,
+        };
         Self { shared: Arc::new(shared) }
+    }
+
+    /// Returns the databases from which events get their countries and networks.
+    pub(crate) fn locations(&self) -> &Locations {
+        &self.shared.locations
     }
 
     /// Emits an event that this coordinator observed.
@@ -62,7 +83,7 @@ impl EventHub {
     pub(super) fn emit_with(&self, context: EventContext, event: Event) {
         let HubState { node, epoch, .. } = *self.shared;
         let (at, context) = (now(), EventContext { coordinator: Some(node), ..context });
-        let record = EventRecord::new(at, context, event);
+        let record = located(EventRecord::new(at, context, event), self.locations());
         self.shared.history.add(|end| {
             let last = end.local.get(&node).filter(|last| last.epoch == epoch);
             let sequence = last.map_or(0, |last| last.sequence) + 1;

@@ -10,6 +10,7 @@ use netguard_core::{
         NotEffectiveEvent, ProbeEvent, WarningEvent,
     },
     identity::Role,
+    location::Location,
     logs::LogStatus,
     time::Timestamp,
     trace::TraceParent,
@@ -162,13 +163,18 @@ impl EventHub {
             reason: warning.reason.clone(),
             sensors: warning.sensors.clone(),
             first_packet_at: warning.first_packet_at,
+            location: Location::default(),
         };
         self.emit_with(traced(&warning.trace), Event::Warning(event));
     }
 
     /// Emits that a decision proposed by this coordinator's judge was dropped before it reached the log.
     pub fn emit_held_back(&self, decision: &Decision, why: &str) {
-        let event = HeldBackEvent { decision: decision.into(), held_back_by: why.to_owned() };
+        let event = HeldBackEvent {
+            decision: decision.into(),
+            held_back_by: why.to_owned(),
+            location: Location::default(),
+        };
         self.emit_with(traced(&decision.trace), Event::HeldBack(event));
     }
 }

@@ -3,7 +3,7 @@
 //! A coordinator that restarts applies only the log entries after its last snapshot. So a snapshot waits until the
 //! events of its entries are durable.
 
-use super::{copy::copy_missing, hub::EventHub, ledger_events::events_of};
+use super::{copy::copy_missing, hub::EventHub, ledger_events::events_of, located::located};
 use crate::history::{EmittedEvent, LogPosition, Record};
 use netguard_cluster::{raft::AppliedEvent, wall_clock::now};
 use netguard_core::event::EventId;
@@ -57,7 +57,7 @@ impl EventHub {
     fn record_entry(&self, entry: &AppliedEvent) {
         for (number, record) in (1..).zip(events_of(entry)) {
             let id = EventId::Replicated { log_index: entry.log_index, number };
-            self.record_copy(EmittedEvent::new(Some(id), record));
+            self.record_copy(EmittedEvent::new(Some(id), located(record, self.locations())));
         }
     }
 

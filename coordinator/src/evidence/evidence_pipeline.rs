@@ -31,6 +31,7 @@ use netguard_core::{
     subject::Subject,
 };
 use netguard_daemon::metrics::Metrics;
+use netguard_intel::Locations;
 use netguard_proto::{
     MAX_MESSAGE_BYTES, convert,
     ingest::SensorServiceServer,
@@ -72,13 +73,14 @@ impl EvidencePipeline {
         consensus: Consensus,
         (archive, data_dir): (ArchiveConfig, &Path),
         history: History,
+        locations: Locations,
         metrics: &mut Metrics,
         stop: CancellationToken,
     ) -> anyhow::Result<Self> {
         let node = consensus.cluster().borrow().node_id;
         let metrics = PipelineMetrics::register(metrics);
         let agents = Agents::new(node, metrics.clone()).with_history(history.clone());
-        let events = events::start(consensus.clone(), history, metrics.clone(), stop.clone());
+        let events = events::start(consensus.clone(), history, locations, metrics.clone(), stop.clone());
         let sensor_count = SensorCount::default();
         let archive = Archive::start(archive, data_dir, metrics.clone())?;
         let judge = JudgeHandle::start(

@@ -8,6 +8,7 @@ use crate::enforcement::agents::DecisionEffect;
 use netguard_core::{
     decision::{Decision, DecisionId, Target},
     kind::Kind,
+    location::Location,
     net::Prefix,
     policy,
     rules::RuleSet,
@@ -41,6 +42,8 @@ pub(crate) struct Explanation {
     /// What the judges know about the subject now, and what keeps a decision from being enforced.
     pub(crate) notes: Vec<String>,
     pub(crate) revision: u64,
+    /// Where the source is that was named, or that the named decision is about.
+    pub(crate) location: Location,
 }
 
 #[derive(Debug)]
@@ -183,7 +186,13 @@ impl Service {
             notes.extend(self.shared.pipeline.explain(subject).await);
         }
         notes.extend(reasons_for_inaction(&ledger, &target, &live));
-        Explanation { decisions, notes, revision: ledger.revision() }
+        let source = match (&target, decisions.first().map(|first| first.decision.decision.target)) {
+            (&ExplainTarget::Source(prefix), _)
+            | (&ExplainTarget::Decision(_), Some(Target::Source(prefix))) => Some(prefix),
+            _ => None,
+        };
+        let location = source.map(|prefix| self.shared.locations.lookup_prefix(prefix)).unwrap_or_default();
+        Explanation { decisions, notes, revision: ledger.revision(), location }
     }
 
     /// Returns the effect of each enforced decision on each host. All are requested at once, so that a coordinator

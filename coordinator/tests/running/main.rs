@@ -22,6 +22,7 @@ mod encryption;
 mod enrolment;
 mod firewall_bouncer;
 mod kubernetes;
+mod locations;
 mod log;
 mod long;
 mod messages;

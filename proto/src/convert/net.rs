@@ -5,6 +5,7 @@ use crate::v1;
 use ipnet::IpNet;
 use netguard_core::{
     decision::Target,
+    location::Location,
     net::{Prefix, Protocol, canonical},
     signature::{Flood, LengthRange, Signature},
     subject::{MAX_SUBJECT_NAME, Service, Subject, SubjectName},
@@ -54,6 +55,16 @@ impl TryFrom<v1::Prefix> for Prefix {
 impl From<Prefix> for v1::Prefix {
     fn from(prefix: Prefix) -> Self {
         Self { address: address_bytes(prefix.address()), length: u32::from(prefix.prefix_len()) }
+    }
+}
+
+impl From<Location> for v1::Location {
+    fn from(Location { country, asn, as_name }: Location) -> Self {
+        Self {
+            country: country.unwrap_or_default(),
+            asn: asn.unwrap_or_default(),
+            as_name: as_name.unwrap_or_default(),
+        }
     }
 }
 

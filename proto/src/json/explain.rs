@@ -1,6 +1,6 @@
 //! Why something is blocked or not.
 
-use super::{Decision, format_iso};
+use super::{Decision, Location, LocationSource, format_iso};
 use crate::v1;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -13,6 +13,11 @@ pub struct Explanation {
     pub decisions: Vec<ExplainedDecision>,
     pub notes: Vec<String>,
     pub revision: u64,
+    /// Where the address, the prefix or the source of the decision is, if that is known.
+    #[serde(flatten)]
+    pub location: Option<Location>,
+    /// The database from which that is.
+    pub locations: LocationSource,
 }
 
 #[derive(Debug, Serialize, JsonSchema)]
@@ -96,9 +101,10 @@ impl Explanation {
     /// Converts the response to `query`.
     #[must_use]
     pub fn new(query: String, explanation: v1::Explanation) -> Self {
-        let v1::Explanation { decisions, notes, revision } = explanation;
+        let v1::Explanation { decisions, notes, revision, location, locations } = explanation;
         let decisions = decisions.into_iter().map(ExplainedDecision::from).collect();
-        Self { query, decisions, notes, revision }
+        let (location, locations) = (location.map(Location::from), locations.unwrap_or_default().into());
+        Self { query, decisions, notes, revision, location, locations }
     }
 }
 

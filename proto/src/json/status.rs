@@ -1,5 +1,6 @@
 //! The state of the cluster, and the problems that need attention.
 
+use super::LocationSource;
 use crate::v1;
 use netguard_core::logs::{LogState, LogStatus};
 use schemars::JsonSchema;
@@ -34,6 +35,8 @@ pub struct Status {
     pub cluster_version: u32,
     /// The logs that sensors read, or cannot read.
     pub logs: Vec<HostLog>,
+    /// The database of countries and networks of the coordinator that answered.
+    pub locations: LocationSource,
     /// Problems that need attention, each with what to do; empty if there are none.
     pub attention: Vec<String>,
     /// Those of them that are not about missing sensors and responders, for readers who list these by name.
@@ -98,6 +101,7 @@ impl From<v1::Status> for Status {
             logs: status.logs.iter().filter_map(HostLog::read).collect(),
             // NetGuard 0.1.0 does not send its version, which is 3.
             cluster_version: if status.cluster_version == 0 { 3 } else { status.cluster_version },
+            locations: status.locations.unwrap_or_default().into(),
             cluster: status.cluster,
             version: status.version,
             mode: status.mode,

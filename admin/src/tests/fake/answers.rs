@@ -103,7 +103,12 @@ pub(super) fn explanation() -> Explanation {
         because: HOSTILE.into(),
         changed_at: None,
     };
-    Explanation { decisions: vec![explained], notes: vec![HOSTILE.into()], revision: 5 }
+    Explanation {
+        decisions: vec![explained],
+        notes: vec![HOSTILE.into()],
+        revision: 5,
+        ..Explanation::default()
+    }
 }
 
 /// Returns an event as the coordinators write them.

@@ -31,7 +31,12 @@ fn decision(change: impl FnOnce(&mut v1::ExplainedDecision)) -> v1::Explanation 
         ..v1::ExplainedDecision::default()
     };
     change(&mut explained);
-    v1::Explanation { decisions: vec![explained], notes: vec![HOSTILE.into()], revision: 5 }
+    v1::Explanation {
+        decisions: vec![explained],
+        notes: vec![HOSTILE.into()],
+        revision: 5,
+        ..v1::Explanation::default()
+    }
 }
 
 async fn explain(fake: &FakeCoordinator, what: &str) -> Answer {

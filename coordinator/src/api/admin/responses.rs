@@ -94,8 +94,15 @@ impl From<ExplainedDecision> for v1::ExplainedDecision {
 
 impl From<Explanation> for v1::Explanation {
     fn from(explanation: Explanation) -> Self {
-        let Explanation { decisions, notes, revision } = explanation;
-        Self { decisions: decisions.into_iter().map(Into::into).collect(), notes, revision }
+        let Explanation { decisions, notes, revision, location } = explanation;
+        let location = (!location.is_empty()).then(|| location.into());
+        Self {
+            decisions: decisions.into_iter().map(Into::into).collect(),
+            notes,
+            revision,
+            location,
+            locations: None,
+        }
     }
 }
 
@@ -411,6 +418,7 @@ impl From<ClusterStatus> for v1::Status {
             incomplete_packs: status.incomplete_packs.into_iter().map(Into::into).collect(),
             logs: status.logs.into_iter().map(Into::into).collect(),
             cluster_version: status.cluster_version.into(),
+            locations: None,
         }
     }
 }

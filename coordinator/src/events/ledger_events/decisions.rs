@@ -6,6 +6,7 @@ use netguard_core::{
         DecisionEvent, Event, EventDecision, ExpireEvent, HeldBackEvent, ImportEvent, RefusedEvent,
         RolloutAction, UnblockEvent,
     },
+    location::Location,
 };
 use netguard_ledger::{Change, Command, Outcome, Refusal};
 
@@ -22,13 +23,18 @@ pub(super) fn proposed(proposed: &Decision, outcome: &Outcome) -> Vec<Event> {
         Event::Decision(DecisionEvent {
             decision: decision.into(),
             extended: Some(decision.id != proposed.id),
+            location: Location::default(),
         })
     });
     events.collect()
 }
 
 fn made(decision: &Decision) -> Event {
-    Event::Decision(DecisionEvent { decision: decision.into(), extended: None })
+    Event::Decision(DecisionEvent {
+        decision: decision.into(),
+        extended: None,
+        location: Location::default(),
+    })
 }
 
 /// Returns the events of a block by an admin, which opens a rollout if it is large.
@@ -42,7 +48,11 @@ pub(super) fn blocked(outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
 
 pub(super) fn lifted(outcome: &Outcome, why: &str) -> Vec<Event> {
     let events = decisions_in(outcome).iter().map(|decision| {
-        Event::Unblock(UnblockEvent { decision: decision.into(), lifted_because: Some(why.to_owned()) })
+        Event::Unblock(UnblockEvent {
+            decision: decision.into(),
+            lifted_because: Some(why.to_owned()),
+            location: Location::default(),
+        })
     });
     events.collect()
 }
@@ -69,7 +79,13 @@ pub(super) fn evicted(command: &Command, changes: &[Change]) -> Vec<Event> {
         return Vec::new();
     }
     let why = "the list of decisions was full, and a more important decision needed the room";
-    let event = |decision| Event::Unblock(UnblockEvent { decision, lifted_because: Some(why.to_owned()) });
+    let event = |decision| {
+        Event::Unblock(UnblockEvent {
+            decision,
+            lifted_because: Some(why.to_owned()),
+            location: Location::default(),
+        })
+    };
     removed(changes).map(event).collect()
 }
 
@@ -101,7 +117,7 @@ pub(super) fn imported(outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
                 expires_at: Some(entry.expires_at),
                 ..EventDecision::new(entry.verb, &entry.target)
             };
-            Some(Event::Decision(DecisionEvent { decision, extended: None }))
+            Some(Event::Decision(DecisionEvent { decision, extended: None, location: Location::default() }))
         }
         _ => None,
     });
@@ -115,6 +131,7 @@ pub(super) fn refused(command: &Command, refusal: &Refusal) -> Event {
         Command::Propose { decision } => Event::HeldBack(HeldBackEvent {
             decision: decision.as_ref().into(),
             held_back_by: refused_because,
+            location: Location::default(),
         }),
         Command::AdminBlock { id, verb, prefix, reason, .. } => {
             let decision =

@@ -3,6 +3,7 @@
 use super::decisions;
 use netguard_core::{
     event::{AllowlistEvent, Event, UnblockEvent},
+    location::Location,
     net::{NeverBlockEntry, Prefix},
     time::Timestamp,
 };
@@ -30,8 +31,9 @@ pub(super) fn allowed(allow: &Allow, outcome: &Outcome, changes: &[Change]) -> V
         let AllowEntry { prefix, reason, expires_at } = entry.clone();
         Event::Allowlist(AllowlistEvent::Added { prefix, reason, expires_at })
     });
-    let lifted = decisions::removed(changes)
-        .map(|decision| Event::Unblock(UnblockEvent { decision, lifted_because: None }));
+    let lifted = decisions::removed(changes).map(|decision| {
+        Event::Unblock(UnblockEvent { decision, lifted_because: None, location: Location::default() })
+    });
     added.chain(lifted).collect()
 }
 

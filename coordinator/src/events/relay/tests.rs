@@ -11,6 +11,7 @@ use crate::{
 use netguard_core::{
     decision::{DecisionId, Verb},
     event::{Event, EventContext, EventDecision, EventId, EventRecord, ExpireEvent, LostEvent, UnblockEvent},
+    location::Location,
     time::Timestamp,
 };
 use netguard_daemon::metrics::DropCounters;
@@ -46,7 +47,7 @@ fn event(event_type: &str, target: &str) -> WatchedEvent {
         "expire" => Event::Expire(ExpireEvent::Decision(decision)),
         _ => {
             let lifted_because = Some("two\nlines \"quoted\" ]".to_owned());
-            Event::Unblock(UnblockEvent { decision, lifted_because })
+            Event::Unblock(UnblockEvent { decision, lifted_because, location: Location::default() })
         }
     };
     assert_eq!(event.event_type(), event_type);

@@ -1,7 +1,10 @@
 //! Sample events of every type: the replicated ones come from a real ledger, the local ones from a real event hub.
 
 use crate::{
-    events::{self, EnforcedRevisions, EventHub, ledger_events::events_of, local_events::membership},
+    events::{
+        self, EnforcedRevisions, EventHub, ledger_events::events_of, local_events::membership,
+        located::located,
+    },
     history::{EmittedEvent, History},
     pipeline_metrics::PipelineMetrics,
 };
@@ -29,6 +32,7 @@ use netguard_core::{
     trace::TraceParent,
 };
 use netguard_daemon::{crypto, identity::Identity};
+use netguard_intel::{Locations, made_up};
 use netguard_judge::Warning;
 use netguard_ledger::{
     Actor, Allow, AllowEntry, Change, Command, ContentCommand, Detection, EnrolmentRefusal, Import,
@@ -287,7 +291,7 @@ pub(super) fn replicated() -> Vec<String> {
     let head = (NOON + 31 * 86_400 + 19 * 60, audit_head());
     let day =
         day.chain([a_week_later, clock, a_month_later, detection]).chain(content).chain(people).chain([head]);
-    let mut events = Vec::new();
+    let (mut events, locations) = (Vec::new(), locations(&["198.51.100.20", "203.0.113.8", "203.0.113.77"]));
     for (log_index, (at, command)) in (1..).zip(day) {
         let at = Timestamp::from_secs(at);
         let actor = match &command {
@@ -304,9 +308,16 @@ pub(super) fn replicated() -> Vec<String> {
         let request = Request { id: RequestId(log_index.into()), at, actor, trace: trace(), command };
         let (applied, changes) = ledger.apply(log_index, &request);
         let entry = AppliedEvent { log_index, at, request, applied, changes: changes.into() };
-        events.extend(events_of(&entry).iter().map(EventRecord::to_json));
+        events.extend(events_of(&entry).into_iter().map(|record| located(record, &locations).to_json()));
     }
     events
+}
+
+/// Returns a database that knows only these addresses, so that there are also events without a location.
+fn locations(addresses: &[&str]) -> Locations {
+    let networks: Vec<_> =
+        addresses.iter().map(|address| (address.parse().unwrap(), "NL", 64_500, "Example Hosting")).collect();
+    Locations::from_bytes(made_up::database(&networks)).unwrap()
 }
 
 /// Returns an event hub on a cluster with a single coordinator.
@@ -326,7 +337,13 @@ pub(super) async fn hub(directory: &tempfile::TempDir) -> EventHub {
         clock: MachineClock::default(),
     };
     let consensus = Consensus::start(settings).await.unwrap();
-    events::start(consensus, History::in_memory(), PipelineMetrics::default(), CancellationToken::new())
+    events::start(
+        consensus,
+        History::in_memory(),
+        locations(&["203.0.113.7"]),
+        PipelineMetrics::default(),
+        CancellationToken::new(),
+    )
 }
 
 /// Returns the JSON of the local events of a coordinator, all with the same time.

@@ -112,8 +112,8 @@ impl Problem {
         },
         Self {
             kind: "geoip.unreadable",
-            meaning: "the sensor cannot read a database of countries and networks",
-            remedy: "check the files of `logs.geoip` in its settings",
+            meaning: "a database of countries and networks cannot be read",
+            remedy: "check the files of `geoip` in the settings of a coordinator, or of `logs.geoip` in those of a sensor",
         },
         Self {
             kind: "heartbeat.failing",

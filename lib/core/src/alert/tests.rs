@@ -57,7 +57,11 @@ fn blocked(second: u64, source: u32, kind: &str, sensors: &[&str], extended: boo
         expires_at: Some(at(second + 600)),
         details: Some(Box::new(details)),
     };
-    let event = Event::Decision(DecisionEvent { decision, extended: Some(extended) });
+    let event = Event::Decision(DecisionEvent {
+        decision,
+        extended: Some(extended),
+        location: crate::location::Location::default(),
+    });
     EventRecord::new(at(second), EventContext::default(), event)
 }
 

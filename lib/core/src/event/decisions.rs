@@ -5,6 +5,7 @@
 use super::{EventTarget, as_text};
 use crate::{
     decision::{Decision, DecisionId, Detection, ScorePart, Target, Verb},
+    location::Location,
     time::Timestamp,
 };
 use serde::{Deserialize, Serialize};
@@ -121,6 +122,9 @@ pub struct DecisionEvent {
     /// For decisions of the judge: whether an existing decision was prolonged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extended: Option<bool>,
+    /// Where the source is, according to the coordinator that recorded the event.
+    #[serde(flatten)]
+    pub location: Location,
 }
 
 /// A source or service whose score reached the warning threshold.
@@ -134,6 +138,9 @@ pub struct WarningEvent {
     pub sensors: Vec<String>,
     #[serde(with = "as_text")]
     pub first_packet_at: Timestamp,
+    /// Where the source is, according to the coordinator that recorded the event.
+    #[serde(flatten)]
+    pub location: Location,
 }
 
 /// What reached the score of a decision, but is about something that no firewall can act on.
@@ -171,6 +178,9 @@ pub struct HeldBackEvent {
     #[serde(flatten)]
     pub decision: EventDecision,
     pub held_back_by: String,
+    /// Where the source is, according to the coordinator that recorded the event.
+    #[serde(flatten)]
+    pub location: Location,
 }
 
 /// A decision that was lifted before it expired.
@@ -180,6 +190,9 @@ pub struct UnblockEvent {
     pub decision: EventDecision,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lifted_because: Option<String>,
+    /// Where the source is, according to the coordinator that recorded the event.
+    #[serde(flatten)]
+    pub location: Location,
 }
 
 /// Something that has expired.

@@ -148,8 +148,15 @@ impl Cluster {
         let (archive, mut metrics) = (ArchiveConfig::default(), Metrics::new("coordinator", "test"));
         let history = History::open(HistoryConfig::default(), &data_dir, id, &mut metrics).await;
         let archive = (archive, data_dir.as_path());
-        let flow =
-            EvidencePipeline::start(consensus.clone(), archive, history, &mut metrics, stop.clone()).unwrap();
+        let flow = EvidencePipeline::start(
+            consensus.clone(),
+            archive,
+            history,
+            netguard_intel::Locations::default(),
+            &mut metrics,
+            stop.clone(),
+        )
+        .unwrap();
 
         let peers = server::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
         let socket = peers.local_addr().unwrap();
