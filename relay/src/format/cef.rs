@@ -56,6 +56,9 @@ pub(super) fn extension(
         ("cn1", "cn1Label", "score", fields.score().map(|score| score.to_string())),
         ("cs1", "cs1Label", "kinds", Some(kinds).filter(|kinds| !kinds.is_empty())),
         ("cs2", "cs2Label", "target", inner.target.as_deref().map(str::to_owned)),
+        ("cs3", "cs3Label", "country", inner.country.as_deref().map(str::to_owned)),
+        ("cn2", "cn2Label", "asn", inner.asn.map(|asn| asn.to_string())),
+        ("cs4", "cs4Label", "as_name", inner.as_name.as_deref().map(str::to_owned)),
     ];
     for (key, label, name, value) in labelled {
         if let Some(value) = value {

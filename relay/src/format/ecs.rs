@@ -138,6 +138,17 @@ fn add_observer_and_endpoints(document: &mut JsonObject<'_>, fields: &EventField
         document.object("source", |source| {
             source.text("address", address);
             source.optional_text("ip", fields.source());
+            if let Some(country) = inner.country.as_deref() {
+                source.object("geo", |geo| geo.text("country_iso_code", country));
+            }
+            if inner.asn.is_some() {
+                source.object("as", |system| {
+                    system.number("number", inner.asn.map(u64::from));
+                    if let Some(name) = inner.as_name.as_deref() {
+                        system.object("organization", |organization| organization.text("name", name));
+                    }
+                });
+            }
         });
     }
     if let Some((address, port)) = service {

@@ -103,6 +103,11 @@ pub(crate) struct InnerFields<'a> {
     pub(crate) sensors: Vec<Text<'a>>,
     #[serde(borrow)]
     pub(crate) seen_from: Vec<Text<'a>>,
+    #[serde(borrow)]
+    pub(crate) country: Option<Text<'a>>,
+    pub(crate) asn: Option<u32>,
+    #[serde(borrow)]
+    pub(crate) as_name: Option<Text<'a>>,
     pub(crate) simulated: bool,
     pub(crate) extended: Option<bool>,
     pub(crate) coordinator: Option<u64>,

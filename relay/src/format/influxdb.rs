@@ -37,6 +37,8 @@ impl Encode for LineProtocol {
             ("target", inner.target.as_deref()),
             ("reason", fields.reason()),
             ("actor", inner.actor.as_deref()),
+            ("country", inner.country.as_deref()),
+            ("as_name", inner.as_name.as_deref()),
         ];
         let mut line = MEASUREMENT.to_owned();
         for (name, value) in tags.into_iter().filter_map(|(name, value)| Some((name, value?))) {
@@ -48,7 +50,11 @@ impl Encode for LineProtocol {
             line.extend([",", name, "="]);
             push_text(&mut line, value);
         }
-        let numbers = [("score", fields.score()), ("after_commit_us", inner.after_commit_us)];
+        let numbers = [
+            ("score", fields.score()),
+            ("after_commit_us", inner.after_commit_us),
+            ("asn", inner.asn.map(u64::from)),
+        ];
         for (name, value) in numbers.into_iter().filter_map(|(name, value)| Some((name, value?))) {
             // Writing to a string cannot fail.
             let _ = write!(line, ",{name}={value}i");

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 /// The version of the columns. A later one only adds columns, so that readers can join files of several versions by
 /// name.
-pub(crate) const SCHEMA_VERSION: u32 = 2;
+pub(crate) const SCHEMA_VERSION: u32 = 3;
 
 /// The values of a column: their type, and the function that takes one from a row. Every value can be missing.
 /// Integers are signed and times have microseconds, because Spark reads no others.
@@ -57,6 +57,9 @@ pub(crate) const COLUMNS: &[(&str, Column)] = &[
     ("trace_id", Column::Text(|row| row.trace_id.as_deref())),
     ("event", Column::Text(|row| Some(&row.event))),
     ("installation", Column::Text(|row| row.installation.as_deref())),
+    ("country", Column::Text(|row| row.country.as_deref())),
+    ("asn", Column::Integer(|row| row.asn)),
+    ("as_name", Column::Text(|row| row.as_name.as_deref())),
 ];
 
 /// An event with a field for each column.
@@ -112,6 +115,11 @@ pub(crate) struct EventRow<'a> {
     event: Text<'a>,
     #[serde(borrow)]
     pub(crate) installation: Option<Text<'a>>,
+    #[serde(borrow)]
+    country: Option<Text<'a>>,
+    asn: Option<i64>,
+    #[serde(borrow)]
+    as_name: Option<Text<'a>>,
 }
 
 impl<'a> EventRow<'a> {
@@ -148,6 +156,9 @@ impl<'a> EventRow<'a> {
             trace_id: inner.trace_id.clone(),
             event: escape::json(event.json()).into(),
             installation: event.installation().map(Text::from),
+            country: inner.country.clone(),
+            asn: inner.asn.map(i64::from),
+            as_name: inner.as_name.clone(),
         })
     }
 

@@ -81,6 +81,16 @@ fn every_event_has_a_stream_and_a_prefix_is_no_address() {
 }
 
 #[test]
+fn a_source_has_its_country_and_network() {
+    let netguard = json!({ "verb": "block", "target": "192.0.2.7", "country": "NL", "asn": 64_500, "as_name": "\"Example\"" });
+    let expected = json!({
+        "address": "192.0.2.7", "ip": "192.0.2.7", "geo": { "country_iso_code": "NL" },
+        "as": { "number": 64_500, "organization": { "name": "\"Example\"" } },
+    });
+    assert_eq!(encoded(&samples::event("decision", &netguard)).1["source"], expected);
+}
+
+#[test]
 fn the_template_has_a_type_for_each_field_that_is_no_text() {
     let template: Value = serde_json::from_str(INDEX_TEMPLATE).unwrap();
     assert_eq!(template["index_patterns"], json!(["logs-netguard.*-*"]));
@@ -90,6 +100,7 @@ fn the_template_has_a_type_for_each_field_that_is_no_text() {
         ("/event/properties/severity", "long"),
         ("/event/properties/risk_score", "float"),
         ("/source/properties/ip", "ip"),
+        ("/source/properties/as/properties/number", "long"),
         ("/destination/properties/ip", "ip"),
         ("/destination/properties/port", "long"),
         ("/related/properties/ip", "ip"),

@@ -94,7 +94,7 @@ async fn only_the_failed_events_of_a_request_are_sent_again() {
             return Some(Response(
                 200,
                 "",
-                r#"{"index_templates":[{"index_template":{"version":1}}]}"#.to_owned(),
+                r#"{"index_templates":[{"index_template":{"version":2}}]}"#.to_owned(),
             ));
         }
         Some(bulk(request, |id| match id {
