@@ -39,6 +39,7 @@ clusterName=Prod
 policy.mode=observe
 sensor.interfaces={}
 neverBlock={office}
+geoip.files={location.db}
 agents.metricsAddress=
 console.ingress.enabled=true
 console.publicUrl=netguard.example.org
@@ -49,7 +50,7 @@ bouncers.enabled=true,bouncers.certManager.enabled=true
 EOT
 
 # `helm upgrade --reuse-values` leaves out every value that the installed release did not have, here 0.1.0.
-render --set console=null,relay=null,coordinator.history=null,coordinator.secret=null >"$work/reused.yaml"
+render --set console=null,relay=null,geoip=null,coordinator.history=null,coordinator.secret=null >"$work/reused.yaml"
 
 # Without Helm, these files must also create both namespaces.
 plain=(--set createNamespace=true --skip-tests)

@@ -40,6 +40,12 @@ policy:
 # balancers and monitoring, and the networks of pods and Services if no pod may ever be blocked
 neverBlock: []
 
+geoip:
+  # -- Databases with the countries and networks of sources, in the format of IPFire or MaxMind, by their paths in `volume`
+  files: []
+  # -- The source of a volume that all coordinators can read, such as `persistentVolumeClaim: {claimName: geoip}`
+  volume: {}
+
 coordinator:
   # -- 1, 3 or 5. Coordinators that are removed leave the cluster by themselves
   replicas: 3

@@ -35,6 +35,10 @@ backend: auto
 #  keep: 30d
 #  max_size: 4GiB
 
+# Files with the countries and networks of sources, or `off`. The default is the database of the package libloc-database or location,
+# see /usr/share/doc/netguard/locations.md.
+#geoip: [/var/lib/GeoIP/GeoLite2-Country.mmdb, /var/lib/GeoIP/GeoLite2-ASN.mmdb]
+
 #telemetry:
 #  log: info
 #  log_format: json                       # text

@@ -16,6 +16,10 @@ telemetry:
 policy:
   mode: enforce
 neverBlock: [198.51.100.0/24, "2001:db8:1::/48"]
+geoip:
+  files: [GeoLite2-Country.mmdb, GeoLite2-ASN.mmdb]
+  volume:
+    persistentVolumeClaim: {claimName: geoip, readOnly: true}
 coordinator:
   replicas: 5
   listenAddress: "[::]"

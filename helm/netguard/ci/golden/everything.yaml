@@ -514,6 +514,9 @@ data:
         security-agents/netguard-sensor: sensor
         security-agents/netguard-responder: responder
     history: {"keep":"90d","max_size":"8GiB"}
+    geoip:
+      - "/var/lib/geoip/GeoLite2-Country.mmdb"
+      - "/var/lib/geoip/GeoLite2-ASN.mmdb"
     telemetry:
       log: "info,netguard_coordinator=debug"
       log_format: text
@@ -1666,7 +1669,7 @@ spec:
         team: platform
       annotations:
         # A changed configuration restarts the coordinators one after the other.
-        checksum/config: b5e6031a9a807fd025cb5634e465ed5e1fdf38ac7415a9efcf36ee61b34bd645
+        checksum/config: a4d51b4fe40a12484f7bd1a3f30264f71a0e72e355ec2596415d7408f6492d5e
         example.com/owner: platform
     spec:
       serviceAccountName: netguard
@@ -1786,6 +1789,9 @@ spec:
             - name: secrets
               mountPath: /etc/netguard/secrets
               readOnly: true
+            - name: geoip
+              mountPath: /var/lib/geoip
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -1804,6 +1810,10 @@ spec:
           secret:
             secretName: netguard-sign-in
             defaultMode: 0440
+        - name: geoip
+          persistentVolumeClaim:
+            claimName: geoip
+            readOnly: true
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -36,6 +36,16 @@ kubernetes:
 {{- with .Values.coordinator.history }}
 history: {{ toJson . }}
 {{- end }}
+{{- $geoip := .Values.geoip | default dict }}
+{{- if ne (empty $geoip.files) (empty $geoip.volume) }}
+{{- fail "set both geoip.files and geoip.volume, or neither" }}
+{{- end }}
+{{- with $geoip.files }}
+geoip:
+  {{- range . }}
+  - {{ printf "/var/lib/geoip/%s" . | quote }}
+  {{- end }}
+{{- end }}
 {{ include "netguard.telemetry" . }}
 {{- end }}
 {{- $name := include "netguard.name" . }}

@@ -154,6 +154,11 @@ spec:
               mountPath: /etc/netguard/secrets
               readOnly: true
             {{- end }}
+            {{- if (.Values.geoip).volume }}
+            - name: geoip
+              mountPath: /var/lib/geoip
+              readOnly: true
+            {{- end }}
       volumes:
         - name: config
           configMap:
@@ -175,6 +180,10 @@ spec:
           secret:
             secretName: {{ . }}
             defaultMode: 0440
+        {{- end }}
+        {{- with (.Values.geoip).volume }}
+        - name: geoip
+          {{- toYaml . | nindent 10 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
