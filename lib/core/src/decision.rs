@@ -14,7 +14,7 @@ pub use simulation::SimulationCause;
 
 use crate::{
     kind::Kind,
-    net::{Prefix, Protocol},
+    net::{Prefix, Protocol, ServicePort, service_name},
     signature::Flood,
     subject::Service,
     time::Timestamp,
@@ -219,6 +219,17 @@ pub struct Decision {
     /// the coordinator's clock.
     pub first_packet_at: Option<Timestamp>,
     pub threshold_at: Option<Timestamp>,
+    /// The service that a source attacked, if it is a single one and known. Stored since version 5 of the ledger.
+    pub service: Option<ServicePort>,
+}
+
+impl Decision {
+    /// Returns the name of the attacked service, such as `ssh` or `tcp/8081`. For a shield it is that of the target.
+    #[must_use]
+    pub fn service_name(&self) -> Option<String> {
+        let shielded = self.target.service().and_then(|it| ServicePort::new(it.protocol, it.port));
+        shielded.or(self.service).map(|it| service_name(it.protocol, it.port))
+    }
 }
 
 /// Most sensors named in a decision. The score has the number of all.

@@ -2,6 +2,7 @@
 
 use super::{
     Fleet, JudgeOutput, Proposal, RecordContext, Warning,
+    attacked_service::attacked_service,
     compact_time::CompactTime,
     floods,
     measure::{self, Measurement, measure_rule_matches},
@@ -207,6 +208,7 @@ pub(super) fn propose(
         batches: state.reporters.batches(sensors, case.arrival, leading.window),
         first_packet_at: assessment.first_packet().unwrap_or(case.at),
         threshold_at: case.record.last_packet,
+        service: key.address().and_then(|_| attacked_service(leading, state, case.record, case.arrival.now)),
         score: assessment.score.clone(),
     })
 }

@@ -8,6 +8,7 @@
 //! * Memory is bounded by [`MAX_SUBJECTS`] and [`MAX_BYTES`]; the least suspicious subjects are evicted first.
 //! * `now` and the hash seed are arguments, so a replay always leads to the same decisions.
 
+mod attacked_service;
 mod bitmap;
 mod bucket_filling;
 mod busy_ports;

@@ -3,6 +3,7 @@
 use netguard_core::{
     decision::{Decision, DecisionId, Origin, Proof, Score, SimulationCause, Target, Verb},
     kind::Kind,
+    net::ServicePort,
     time::Timestamp,
     trace::TraceParent,
 };
@@ -44,6 +45,8 @@ pub struct Proposal {
     pub batches: Vec<BatchId>,
     pub first_packet_at: Timestamp,
     pub threshold_at: Timestamp,
+    /// The service that a source attacked, according to the strongest kind.
+    pub service: Option<ServicePort>,
 }
 
 impl Proposal {
@@ -74,6 +77,7 @@ impl Proposal {
             simulated_because: self.simulated_because,
             first_packet_at: Some(self.first_packet_at),
             threshold_at: Some(self.threshold_at),
+            service: self.service,
         }
     }
 }

@@ -17,7 +17,7 @@ use netguard_core::{
     decision::{Target, Verb},
     evidence::EvidenceRecord,
     kind::Kind,
-    net::{Prefix, Protocol},
+    net::{Prefix, Protocol, ServicePort},
     policy::Rule,
     rules::RuleSubject,
     signature::{Flood, Signature},
@@ -257,6 +257,8 @@ pub(super) struct RareState {
     pub(super) last_warning: CompactTime,
     /// The port of the last login service, for the text of a reason.
     pub(super) login_port: u16,
+    /// The last service at which requests were attacks or matched rules.
+    pub(super) attacked: Option<ServicePort>,
 }
 
 static EMPTY_RARE_STATE: RareState = RareState {
@@ -268,6 +270,7 @@ static EMPTY_RARE_STATE: RareState = RareState {
     logs: LogNotes::NONE,
     last_warning: CompactTime::NEVER,
     login_port: 0,
+    attacked: None,
 };
 
 impl SubjectState {
@@ -285,6 +288,9 @@ impl SubjectState {
             && shape.short_sessions > 0
         {
             self.rare_mut().login_port = shape.port;
+        }
+        if record.attacked.is_some() {
+            self.rare_mut().attacked = record.attacked;
         }
         if !record.peer.is_empty() {
             self.rare_mut().last_peers.record(record);

@@ -24,6 +24,7 @@ mod outbound;
 mod properties;
 mod proposing;
 mod recon;
+mod services;
 
 const START: u64 = 1_800_000_000;
 const SCANNER: &str = "198.51.100.7";

@@ -33,7 +33,7 @@ impl Default for CompactDistinct {
 
 impl CompactDistinct {
     /// Returns the values while they are stored exactly.
-    fn exact(&self) -> Option<impl Iterator<Item = u64> + '_> {
+    pub(super) fn exact(&self) -> Option<impl Iterator<Item = u64> + '_> {
         let (short, long): (&[u32], &[u64]) = match self {
             Self::Few(count, few) => (few.get(..usize::from(*count)).unwrap_or_default(), &[]),
             Self::Short(values) => (values, &[]),

@@ -154,6 +154,12 @@ impl<'a> SubjectWindow<'a> {
         })
     }
 
+    /// Returns the port of the failures, if all have the same one.
+    pub(super) fn only_failed_port(&self) -> Option<u16> {
+        let port = self.slots().find_map(|slot| slot.get(ValueSet::Ports)?.exact()?.next())?;
+        u16::try_from(port).ok().filter(|_| self.distinct(ValueSet::Ports) == 1)
+    }
+
     /// Whether a set has any value.
     pub(super) fn has(&self, field: ValueSet) -> bool {
         self.slots().any(|slot| slot.get(field).is_some())

@@ -185,6 +185,7 @@ impl Ledger {
             simulated_because: None,
             first_packet_at: None,
             threshold_at: None,
+            service: None,
         };
         Ok(self.insert_with_rollout(context, decision, rollout))
     }

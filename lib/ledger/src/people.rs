@@ -3,13 +3,15 @@
 //! * [`Person`] has a role, and a password or an account at an OpenID Connect provider
 //! * [`People`] has everybody, and finds out who acts with a secret
 //!
-//! Invariants: a secret itself is never stored, only its [`SecretHash`]; [`People::signed_in`] is the only place that
-//! decides whether a secret is valid, and with which role.
+//! Invariants: a secret itself is never stored, only its [`SecretHash`], except the key of a [`SecondFactor`];
+//! [`People::signed_in`] is the only place that decides whether a secret is valid, and with which role.
 
 mod directory;
+mod second_factor;
 mod secret;
 
 pub use directory::People;
+pub use second_factor::{CodeProof, RECOVERY_CODES, SecondFactor};
 pub use secret::SecretHash;
 
 use netguard_core::{identity::Role, time::Timestamp};
@@ -45,6 +47,8 @@ pub struct Person {
     pub link: Option<SignInLink>,
     /// The browsers that signed in last, oldest first.
     pub browsers: Vec<SecretHash>,
+    /// Only local accounts have one. Since version 5.
+    pub second_factor: Option<SecondFactor>,
 }
 
 /// How a person proves who they are.

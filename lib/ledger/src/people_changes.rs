@@ -5,6 +5,7 @@
 //! coordinator checked.
 
 mod command;
+mod second_factor;
 
 use super::{
     Ledger, Outcome, Refusal,
@@ -12,8 +13,8 @@ use super::{
     clock::ClockStep,
 };
 use crate::people::{
-    Account, ApiToken, MAX_API_TOKENS_OF_PERSON, MAX_BROWSERS, MAX_PEOPLE, People, Person, SecretHash,
-    Session, SignInLink, SignedIn,
+    Account, ApiToken, CodeProof, MAX_API_TOKENS_OF_PERSON, MAX_BROWSERS, MAX_PEOPLE, People, Person,
+    SecretHash, Session, SignInLink, SignedIn,
 };
 use netguard_core::{
     identity::{MAX_NAME_LEN, Role},
@@ -98,7 +99,19 @@ impl Ledger {
                 self.change_person(context, name, *role, *is_disabled, link.as_ref())
             }
             PeopleCommand::Remove { name } => self.remove_person(name),
-            PeopleCommand::SignIn { by, session } => self.sign_in(context, by, session),
+            PeopleCommand::SignIn { by, session } => self.sign_in(context, by, None, session),
+            PeopleCommand::SignInWithCode { by, code, session } => {
+                self.sign_in(context, by, Some(code), session)
+            }
+            PeopleCommand::AddSecondFactor { name, factor, keep } => {
+                self.add_second_factor(name, factor, keep)
+            }
+            PeopleCommand::RenewRecoveryCodes { name, code, recovery_codes } => {
+                self.renew_recovery_codes(name, code, recovery_codes)
+            }
+            PeopleCommand::RemoveSecondFactor { name, code } => {
+                self.remove_second_factor(name, code.as_ref())
+            }
             PeopleCommand::SetPassword { name, previous, password_hash, keep } => {
                 self.set_password(name, previous.as_ref(), password_hash, keep)
             }
@@ -159,6 +172,7 @@ impl Ledger {
             created_at: context.now,
             link,
             browsers: Vec::new(),
+            second_factor: None,
         };
         self.people.by_name.insert_mut(name.to_owned(), person);
         Ok(Outcome::Done)
@@ -209,8 +223,15 @@ impl Ledger {
         &mut self,
         context: &mut Context<'_>,
         by: &SignInProof,
+        code: Option<&CodeProof>,
         session: &NewSession,
     ) -> Result<Outcome, Refusal> {
+        let factor = match by {
+            SignInProof::Password { name, .. } | SignInProof::Link { name, .. } => {
+                self.factor_after_use(name, code)?
+            }
+            SignInProof::Oidc { .. } => None,
+        };
         let name = match by {
             SignInProof::Password { name, password_hash } => {
                 let account = Account::Local { password_hash: Some(password_hash.clone()) };
@@ -226,6 +247,7 @@ impl Ledger {
                 self.sign_in_from_provider(context, (issuer.as_str(), subject.as_str()), name, *role)?
             }
         };
+        self.store_factor(&name, factor);
         self.people.remove_expired(context.now);
         if let (Some(browser), Some(person)) = (session.browser, self.people.by_name.get_mut(&name)) {
             person.browsers.push(browser);

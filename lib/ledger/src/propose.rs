@@ -210,6 +210,7 @@ impl Ledger {
         merged.proof = live.proof.max(newer.proof);
         if merged.kinds != live.kinds || merged.sensors != live.sensors {
             merged.score = newer.score;
+            merged.service = newer.service.or(live.service);
             let replaces_reason =
                 if has_claims { merged.origin == newer.origin } else { live.origin != Origin::Admin };
             if replaces_reason {

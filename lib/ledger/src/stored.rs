@@ -17,7 +17,7 @@ mod encoding;
 mod tests;
 pub mod v3;
 pub mod v4;
-pub(crate) mod v5;
+pub mod v5;
 
 pub use convert::{ByPrefix, Map, NeedsUpgrade, Stored};
 pub use encoding::{EncodingError, decode, encode};

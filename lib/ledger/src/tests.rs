@@ -109,6 +109,7 @@ fn proposal(id: u128, source: &str) -> Decision {
         simulated_because: None,
         first_packet_at: None,
         threshold_at: None,
+        service: None,
     }
 }
 

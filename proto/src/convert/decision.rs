@@ -160,6 +160,8 @@ impl TryFrom<v1::Decision> for Decision {
             simulated_because,
             first_packet_at: optional_time("decision.first_packet_at", wire.first_packet_at)?,
             threshold_at: optional_time("decision.threshold_at", wire.threshold_at)?,
+            // The message has only its name, which stands for several ports.
+            service: None,
         })
     }
 }
@@ -183,6 +185,7 @@ impl From<Claim> for v1::Claim {
 impl From<Decision> for v1::Decision {
     fn from(decision: Decision) -> Self {
         let (reason, simulated) = (decision.reason_text().into_owned(), decision.is_simulated());
+        let service = decision.service_name().unwrap_or_default();
         Self {
             id: decision.id.0.to_be_bytes().to_vec(),
             verb: v1::Verb::from(decision.verb).into(),
@@ -203,7 +206,7 @@ impl From<Decision> for v1::Decision {
             threshold_at: wire_time(decision.threshold_at),
             held_by_rollout: 0,
             claims: Vec::new(),
-            service: String::new(),
+            service,
             location: None,
             lifted_at: 0,
         }

@@ -172,8 +172,13 @@ impl From<EvidenceRecord> for v1::EvidenceRecord {
             rules: record.rules.into_iter().map(Into::into).collect(),
             seen_from: record.seen_from.into_iter().map(address_bytes).collect(),
             logs: record.logs.into_iter().map(Into::into).collect(),
+            attacked: record.attacked.map_or(0, wire_service),
         }
     }
+}
+
+fn wire_service(service: netguard_core::net::ServicePort) -> u32 {
+    (u32::from(service.protocol.0) << 16) | u32::from(service.port)
 }
 
 impl TryFrom<v1::LogSummary> for LogSummary {

@@ -447,6 +447,7 @@ mod tests {
             simulated_because: None,
             first_packet_at: Some(Timestamp::MAX_SANE),
             threshold_at: Some(Timestamp::MAX_SANE),
+            service: None,
         };
         let listed = ListedDecision { decision, held_by: None, claims: Vec::new() };
         let estimated = listed.message_bytes();

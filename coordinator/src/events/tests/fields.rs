@@ -94,6 +94,7 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("seen_from", "Some of the addresses that took part."),
     ("sensor", "The sensor's name."),
     ("sensors", "The sensors that reported evidence."),
+    ("service", "The attacked service, such as `ssh` or `tcp/8081`, if it is a single one."),
     ("simulated", "The decision is only shown, not enforced."),
     ("simulated_decisions", "Number of simulated decisions that expired."),
     ("since", "When the first attempt was made."),

@@ -79,6 +79,7 @@ fn decision(id: u128, source: &str, proof: Proof) -> Decision {
         simulated_because: None,
         first_packet_at: Some(at(28)),
         threshold_at: Some(at(30)),
+        service: None,
     }
 }
 

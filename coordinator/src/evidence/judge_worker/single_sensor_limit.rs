@@ -86,6 +86,7 @@ pub(super) mod tests {
             batches: Vec::new(),
             first_packet_at: NOW,
             threshold_at: NOW,
+            service: None,
         }
     }
 

@@ -215,6 +215,7 @@ pub(super) mod tests {
             simulated_because: None,
             first_packet_at: None,
             threshold_at: None,
+            service: None,
         }
     }
 

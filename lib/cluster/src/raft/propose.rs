@@ -41,9 +41,15 @@ impl Consensus {
         id: RequestId,
         actor: Actor,
         trace: TraceParent,
-        command: Command,
+        mut command: Command,
     ) -> BoxFuture<'_, Result<Applied, ProposeError>> {
         Box::pin(async move {
+            // An older cluster cannot store the attacked service, and has to decide without it.
+            if let Command::Propose { decision } = &mut command
+                && self.inner.published.version() < 5
+            {
+                decision.service = None;
+            }
             // The leader sets the time.
             let request = Request { id, at: Timestamp::default(), actor, trace, command };
             let encoded = self.encode(&request)?;

@@ -46,6 +46,7 @@ fn blocked(second: u64, source: u32, kind: &str, sensors: &[&str], extended: boo
         created_at: at(second),
         first_packet_at: None,
         threshold_at: None,
+        service: None,
         decision_revision: 1,
         decision_trace_id: String::new(),
     };

@@ -46,6 +46,9 @@ pub struct DecisionDetails {
     pub threshold_at: Option<Timestamp>,
     pub decision_revision: u64,
     pub decision_trace_id: String,
+    /// The attacked service, such as `ssh` or `tcp/8081`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<String>,
 }
 
 /// What one kind of detection added to a score.
@@ -89,6 +92,7 @@ impl From<&Decision> for EventDecision {
             threshold_at: decision.threshold_at,
             decision_revision: decision.revision,
             decision_trace_id: decision.trace.trace_id().to_owned(),
+            service: decision.service_name(),
         };
         Self {
             id: Some(decision.id),

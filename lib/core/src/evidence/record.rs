@@ -6,6 +6,7 @@ use super::{
 };
 use crate::{
     decision::{MAX_SAMPLE_FLOWS, Proof},
+    net::{Protocol, ServicePort},
     subject::Subject,
     time::Timestamp,
 };
@@ -75,6 +76,8 @@ pub struct EvidenceRecord {
     pub seen_from: Vec<IpAddr>,
     /// What logs say about the subject, sorted by log and rule, at most [`Self::MAX_LOGS`].
     pub logs: Vec<LogSummary>,
+    /// For a source: the service at which its requests were attacks or matched rules. Of several, the highest.
+    pub attacked: Option<ServicePort>,
 }
 
 impl EvidenceRecord {
@@ -115,6 +118,7 @@ impl EvidenceRecord {
             rules: Vec::new(),
             seen_from: Vec::new(),
             logs: Vec::new(),
+            attacked: None,
         }
     }
 
@@ -143,6 +147,7 @@ impl EvidenceRecord {
         self.rules.clear();
         self.seen_from.clear();
         self.logs.clear();
+        self.attacked = None;
     }
 
     /// Adds the evidence of `other`, which must have the same subject.
@@ -191,6 +196,12 @@ impl EvidenceRecord {
         for summary in &other.logs {
             self.add_log(summary.clone());
         }
+        self.attacked = self.attacked.max(other.attacked);
+    }
+
+    /// Records a service that the source attacked.
+    pub fn add_attacked(&mut self, protocol: Protocol, port: u16) {
+        self.attacked = self.attacked.max(ServicePort::new(protocol, port));
     }
 
     /// Returns the distinct objects of a fact.

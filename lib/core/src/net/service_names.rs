@@ -1,6 +1,22 @@
 //! The names of services by their usual ports.
 
 use super::Protocol;
+use serde::{Deserialize, Serialize};
+
+/// A service on any host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ServicePort {
+    pub protocol: Protocol,
+    pub port: u16,
+}
+
+impl ServicePort {
+    /// Returns `None` for port 0, which stands for a whole host or a protocol without ports.
+    #[must_use]
+    pub const fn new(protocol: Protocol, port: u16) -> Option<Self> {
+        if port == 0 { None } else { Some(Self { protocol, port }) }
+    }
+}
 
 /// The name, the title and the ports of each service. The ports are those of IANA, and customary ones.
 const SERVICES: &[(&str, &str, &[u16])] = &[

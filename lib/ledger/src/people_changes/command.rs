@@ -1,6 +1,6 @@
 //! The commands about people, and their descriptions for the audit trail.
 
-use crate::people::SecretHash;
+use crate::people::{CodeProof, SecondFactor, SecretHash};
 use netguard_core::{
     escape::beginning,
     identity::Role,
@@ -71,6 +71,29 @@ pub enum PeopleCommand {
     /// Records attempts to sign in that were refused, for the audit trail.
     NotSignedIn {
         refused: Vec<RefusedSignIn>,
+    },
+    /// Begins a session of a person who has a second factor.
+    SignInWithCode {
+        by: SignInProof,
+        code: CodeProof,
+        session: NewSession,
+    },
+    /// Turns a second factor on, and ends all sessions except the one with the secret `keep`.
+    AddSecondFactor {
+        name: String,
+        factor: SecondFactor,
+        keep: SecretHash,
+    },
+    /// Replaces all recovery codes.
+    RenewRecoveryCodes {
+        name: String,
+        code: CodeProof,
+        recovery_codes: Vec<SecretHash>,
+    },
+    /// Turns a second factor off. People need a code for their own, and owners none for that of another person.
+    RemoveSecondFactor {
+        name: String,
+        code: Option<CodeProof>,
     },
 }
 
@@ -167,7 +190,10 @@ impl PeopleCommand {
             Self::Add { .. } => "person.add",
             Self::Change { .. } => "person.change",
             Self::Remove { .. } => "person.remove",
-            Self::SignIn { .. } => "session.begin",
+            Self::SignIn { .. } | Self::SignInWithCode { .. } => "session.begin",
+            Self::AddSecondFactor { .. } => "second_factor.add",
+            Self::RenewRecoveryCodes { .. } => "second_factor.renew",
+            Self::RemoveSecondFactor { .. } => "second_factor.remove",
             Self::SetPassword { .. } => "person.password",
             Self::EndSessions { .. } => "session.end",
             Self::RecordUse { .. } => "session.use",
@@ -197,11 +223,19 @@ impl PeopleCommand {
             }
             Self::Remove { name }
             | Self::SetPassword { name, .. }
+            | Self::AddSecondFactor { name, .. }
+            | Self::RenewRecoveryCodes { name, .. }
+            | Self::RemoveSecondFactor { name, .. }
             | Self::EndSessions { name, session: None } => name.clone(),
             Self::SignIn { by, session } => match session.address {
                 Some(address) => format!("{by} from {address}"),
                 None => by.to_string(),
             },
+            Self::SignInWithCode { by, code, session } => {
+                let code = if matches!(code, CodeProof::Step(_)) { "code" } else { "recovery code" };
+                let from = session.address.map(|address| format!(" from {address}")).unwrap_or_default();
+                format!("{by} and {code}{from}")
+            }
             Self::EndSessions { name, session: Some(session) } => format!("{name}: {session}"),
             Self::RecordUse { uses } => format!("{} uses", uses.len()),
             Self::CreateApiToken { name, person, role, ttl_seconds, .. } => {

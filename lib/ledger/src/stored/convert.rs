@@ -53,7 +53,7 @@ macro_rules! stored_as_it_is {
     )* };
 }
 
-stored_as_it_is!(bool, u8, u16, u32, u64, u128, String, Duration, IpAddr, [u8; 16], [u8; 32]);
+stored_as_it_is!(bool, u8, u16, u32, u64, u128, String, Duration, IpAddr, [u8; 16], [u8; 20], [u8; 32]);
 
 impl<S: Stored> Stored for Option<S> {
     type Domain = Option<S::Domain>;

@@ -28,33 +28,42 @@ pub enum EncodingError {
 }
 
 /// Encodes a value in the format of `version`, or in the next one if that cannot represent it. The latter
-/// happens only to the command that raises the version and to what follows it in the log. Version 5 writes the
-/// types of version 4.
+/// happens only to the command that raises the version and to what follows it in the log.
 ///
 /// Errors: none in practice. Those of the encoder are passed on.
-pub fn encode<V3, V4>(value: &V3::Domain, version: u16) -> Result<Vec<u8>, EncodingError>
+pub fn encode<V3, V4, V5>(value: &V3::Domain, version: u16) -> Result<Vec<u8>, EncodingError>
 where
     V3: Stored,
     V4: Stored<Domain = V3::Domain>,
+    V5: Stored<Domain = V3::Domain>,
 {
     if version <= OLDEST_VERSION
         && let Ok(stored) = V3::store(value)
     {
         return Ok(postcard::to_stdvec(&stored)?);
     }
-    let mut bytes = HEADER_START.to_vec();
-    bytes = postcard::to_extend(&version.max(4), bytes)?;
+    if version <= 4
+        && let Ok(stored) = V4::store(value)
+    {
+        return Ok(postcard::to_extend(&stored, header(4)?)?);
+    }
+    Ok(postcard::to_extend(&V5::store(value)?, header(version.max(5))?)?)
+}
+
+fn header(version: u16) -> Result<Vec<u8>, postcard::Error> {
+    let mut bytes = postcard::to_extend(&version, HEADER_START.to_vec())?;
     bytes.extend(HEADER_END);
-    Ok(postcard::to_extend(&V4::store(value)?, bytes)?)
+    Ok(bytes)
 }
 
 /// Decodes what [`encode`] wrote. Returns the value and the version in which it is stored.
 ///
 /// Errors: [`EncodingError::Newer`] for a version that this program does not know, others for damaged data.
-pub fn decode<V3, V4>(bytes: &[u8]) -> Result<(V3::Domain, u16), EncodingError>
+pub fn decode<V3, V4, V5>(bytes: &[u8]) -> Result<(V3::Domain, u16), EncodingError>
 where
     V3: Stored,
     V4: Stored<Domain = V3::Domain>,
+    V5: Stored<Domain = V3::Domain>,
 {
     let Some(rest) = bytes.strip_prefix(&HEADER_START) else {
         return Ok((postcard::from_bytes::<V3>(bytes)?.restore(), OLDEST_VERSION));
@@ -64,5 +73,9 @@ where
         return Err(EncodingError::Newer { found: version });
     }
     let rest = rest.strip_prefix(&HEADER_END).ok_or(postcard::Error::DeserializeBadEncoding)?;
-    Ok((postcard::from_bytes::<V4>(rest)?.restore(), version))
+    let value = match version {
+        ..=4 => postcard::from_bytes::<V4>(rest)?.restore(),
+        _ => postcard::from_bytes::<V5>(rest)?.restore(),
+    };
+    Ok((value, version))
 }

@@ -1,5 +1,7 @@
 //! People who sign in to the console, their sessions and their API tokens.
 
+mod second_factor;
+
 use super::*;
 use crate::people::{Account, MAX_BROWSERS, MAX_SESSIONS_OF_PERSON, SecretHash, SignedIn};
 use netguard_core::identity::Role;

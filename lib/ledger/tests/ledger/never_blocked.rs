@@ -66,6 +66,7 @@ fn proposal(number: u64, source: &str, verb: Verb) -> Decision {
         simulated_because: None,
         first_packet_at: None,
         threshold_at: None,
+        service: None,
     }
 }
 

@@ -19,7 +19,7 @@ use crate::{
 use netguard_core::{
     decision::MAX_SAMPLE_FLOWS,
     evidence::{Distinct, EvidenceRecord, Fact},
-    net::Prefix,
+    net::{Prefix, Protocol, ServicePort},
     subject::{Service, Subject},
     time::Timestamp,
     trace::TraceParent,
@@ -178,6 +178,10 @@ fn read_record(bytes: &[u8], buffer: &mut Vec<u64>) -> Result<EvidenceRecord, Co
             (22, Value::Bytes(bytes)) => {
                 count("record.logs", &mut logs, EvidenceRecord::MAX_LOGS)?;
                 record.add_log(message::<v1::LogSummary>(bytes)?.try_into()?);
+            }
+            (23, Value::Number(number)) => {
+                let [.., protocol, high, low] = number.to_be_bytes();
+                record.attacked = ServicePort::new(Protocol(protocol), u16::from_be_bytes([high, low]));
             }
             _ => {}
         }

@@ -82,6 +82,9 @@ fn write_record(record: &EvidenceRecord, bytes: &mut Vec<u8>, entry: &mut Vec<u8
     record.rules.iter().for_each(|rule| write_message(20, &v1::RuleMatches::from(rule.clone()), bytes));
     record.seen_from.iter().for_each(|address| write_address(21, *address, bytes));
     record.logs.iter().for_each(|summary| write_message(22, &v1::LogSummary::from(summary.clone()), bytes));
+    if let Some(service) = record.attacked {
+        write_number(23, super::wire_service(service).into(), bytes);
+    }
 }
 
 fn write_number(tag: u32, value: u64, bytes: &mut Vec<u8>) {

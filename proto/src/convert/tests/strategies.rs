@@ -124,7 +124,7 @@ prop_compose! {
         Decision {
             id: DecisionId(id), verb, target, origin, kinds, proof, sensors, sample_flows, reason, revision, trace,
             score: Score { total_milli: score.0, parts: score.1 },
-            created_at: a.min(b), expires_at: a.max(b), simulated_because, first_packet_at, threshold_at,
+            created_at: a.min(b), expires_at: a.max(b), simulated_because, first_packet_at, threshold_at, service: None,
         }
     }
 }
@@ -199,6 +199,7 @@ prop_compose! {
         for (rule, is_proven, count, values, cells) in rules {
             record.add_rule_matches(RuleMatches { rule: rule.into(), is_proven, count, values, cells });
         }
+        record.add_attacked(Protocol::TCP, u16::try_from(seen_from.len() * 443).unwrap());
         seen_from.into_iter().for_each(|address| record.add_seen_from(address));
         for (log, rule, lines, last, sample) in logs {
             let samples = vec![sample.into()];

@@ -3,7 +3,7 @@
 use super::line_time::LineTime;
 use crate::logs::{Author, Log};
 use bytes::Bytes;
-use netguard_core::{evidence::EvidenceRecord, kind::RuleId, time::Timestamp};
+use netguard_core::{evidence::EvidenceRecord, kind::RuleId, net::Protocol, time::Timestamp};
 use netguard_detect::logs::{LogFact, Standing};
 use std::{
     net::{IpAddr, Ipv4Addr},
@@ -99,6 +99,10 @@ impl Finding {
             Found::Match { source: Some(_), .. } if standing == Standing::Shown => {}
             Found::Match { rule, value, .. } => {
                 record.add_rule_match_at(rule.name(), standing == Standing::Proven, *value, at);
+                // Without a connection, the port of any other program is only a default.
+                if self.is_web || standing == Standing::Proven {
+                    record.add_attacked(Protocol::TCP, service.1);
+                }
             }
         }
     }

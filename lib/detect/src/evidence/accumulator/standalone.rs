@@ -64,6 +64,7 @@ impl Accumulator {
     pub fn add_rule_match(&mut self, flow: &FiveTuple, found: RuleMatch, at: Timestamp) {
         let is_added = self.add_to_record(flow, at, |record| {
             record.add_rule_match(found.rule.name(), found.is_proven, found.value);
+            record.add_attacked(flow.protocol, flow.destination_port);
         });
         if is_added {
             self.make_hot(flow.source);
@@ -82,6 +83,10 @@ impl Accumulator {
             record.counters.add(fact, count);
             if let Some(object) = object {
                 record.objects_mut(fact).insert(object);
+            }
+            // Probes go to every open port.
+            if fact != Fact::ServiceProbe {
+                record.add_attacked(flow.protocol, flow.destination_port);
             }
             if !fact.is_unproven() {
                 record.proof = record.proof.max(Proof::Handshake);

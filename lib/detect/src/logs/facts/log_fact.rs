@@ -6,6 +6,7 @@ use netguard_core::{
     escape,
     evidence::{EvidenceRecord, Fact, LogSummary, LoginShape},
     kind::RuleId,
+    net::Protocol,
     web::{Attack, AttackSet},
 };
 
@@ -85,6 +86,10 @@ impl LogFact {
         let standing = standing.min(self.most);
         if standing == Standing::Proven {
             record.proof = record.proof.max(Proof::Handshake);
+        }
+        // Proven logins name their port in a shape.
+        if standing != Standing::Proven || !matches!(self.finding, LogFinding::RefusedLogin { .. }) {
+            record.add_attacked(Protocol::TCP, service.1);
         }
         match self.finding {
             LogFinding::RefusedLogin { has_password, .. } if standing == Standing::Proven => {

@@ -5,12 +5,15 @@ use crate::{
 };
 use sha2::{Digest, Sha256};
 
+fn digest(bytes: &[u8]) -> String {
+    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
 /// Compares the SHA-256 of some bytes with that of a release. A failure does not show the new digest, since a
 /// released version never gets one.
 fn assert_unchanged(what: &str, bytes: &[u8], released: &str) {
-    let digest: String = Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect();
     assert!(
-        digest == released,
+        digest(bytes) == released,
         "{what} is stored differently now, so that the data of users would be misread. Undo that, and declare new \
          fields and variants in the next version: see the module `stored`"
     );
@@ -19,13 +22,19 @@ fn assert_unchanged(what: &str, bytes: &[u8], released: &str) {
 /// Checks the bytes of the samples of a type, which contain every variant and field, and reads them back.
 /// Returns the names of the fields and variants in their stored order.
 fn check<S: Stored + Sample>(what: &str, released: &str) -> String {
+    let (bytes, names) = written::<S>(what);
+    assert_unchanged(what, &bytes, released);
+    names
+}
+
+/// Writes the samples of a type and reads them back. Returns their bytes, and the names as [`check`] does.
+fn written<S: Stored + Sample>(what: &str) -> (Vec<u8>, String) {
     let mut numbers = Numbers::default();
     let written = postcard::to_stdvec(&S::samples(&mut numbers)).unwrap();
-    assert_unchanged(what, &written, released);
     let read: Vec<S> = postcard::from_bytes(&written).unwrap();
     let again: Vec<S> = read.into_iter().map(|stored| S::store(&stored.restore()).unwrap()).collect();
     assert!(postcard::to_stdvec(&again).unwrap() == written, "{what} differs after it was read");
-    numbers.names.join(" ")
+    (written, numbers.names.join(" "))
 }
 
 /// Checks the order of all names: two fields or variants of the same type can change places without changing
@@ -74,13 +83,22 @@ fn the_stored_format_of_version_4_is_unchanged() {
     check_order(&names, "697a6ad0c2176ae226513eb5685f221e0017e9e5cd8b23865f24e20038850674");
 }
 
-/// Not released yet: these digests follow the declarations. Requests and outcomes are those of version 4.
+/// Not released yet: these digests follow the declarations, so a failure shows the new ones.
 #[test]
 fn the_stored_format_of_version_5_is_unchanged() {
-    let names = [check::<v5::Ledger>(
-        "a version 5 ledger",
+    let (request, outcome, ledger) = (
+        written::<v5::Request>("a version 5 request"),
+        written::<v5::Applied>("a version 5 outcome"),
+        written::<v5::Ledger>("a version 5 ledger"),
+    );
+    let names = [request.1, outcome.1, ledger.1].join(" ");
+    let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
+    let declared = [
+        "a8cdbb70a2b3cc1c54957a4a02360224c3dd0a4d462da8569385d2d4cd7056f9",
+        "5f5a093ba58cb7511d649468c033a4068a3c8fd9b01c9bb87323bdef650a65d2",
         "649c949fc23d165aa2e1afa2c42fd5065f9acfa9029db8d4bf037802dbac28a2",
-    )];
-    check_order(&names, "1b39e564d7547fbc0aab0554b6f9e823234da7b0239ddba5cd59dcce7bb26b37");
+        "1b39e564d7547fbc0aab0554b6f9e823234da7b0239ddba5cd59dcce7bb26b37",
+    ];
+    assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 5, "add such a test for the newest version");
 }

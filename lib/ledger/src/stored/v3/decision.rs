@@ -96,7 +96,11 @@ impl Stored for Decision {
             simulated_because: _,
             first_packet_at,
             threshold_at,
+            service,
         } = domain;
+        if service.is_some() {
+            return Err(NeedsUpgrade("Decision.service"));
+        }
         Ok(Self {
             id: Stored::store(id)?,
             verb: Stored::store(verb)?,
@@ -139,6 +143,7 @@ impl Stored for Decision {
             simulated_because,
             first_packet_at: self.first_packet_at.restore(),
             threshold_at: self.threshold_at.restore(),
+            service: None,
         }
     }
 }

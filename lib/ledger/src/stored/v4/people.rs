@@ -42,6 +42,7 @@ stored! {
         link: Option<SignInLink>,
         browsers: Vec<SecretHash>,
     }
+    without { second_factor = None::<people::SecondFactor> }
 }
 
 stored! {
@@ -90,6 +91,7 @@ stored! {
         SetConsoleUrl { url: String },
         NotSignedIn { refused: Vec<RefusedSignIn> },
     }
+    without { SignInWithCode, AddSecondFactor, RenewRecoveryCodes, RemoveSecondFactor }
 }
 
 stored! {

@@ -1,5 +1,6 @@
 //! The ledger as version 5 stores it.
 
+use super::{Applied, Decision, People};
 use crate as ledger;
 use crate::{
     parts,
@@ -7,11 +8,10 @@ use crate::{
         ByPrefix, Map,
         v3::{
             AllowlistEntry, Bouncer, Breaker, DecisionId, NeverBlockEntry, Offences, Policies, Prefix,
-            Removals, RolloutId, Rollouts, SetDigest, Timestamp,
+            Removals, RequestId, RolloutId, Rollouts, SetDigest, Timestamp,
         },
         v4::{
-            Admins, AlertState, Audit, AuthorityState, Claims, Clock, Contents, Decision, Detections, People,
-            Registry, Relay, RequestCache,
+            Admins, AlertState, Audit, AuthorityState, Claims, Clock, Contents, Detections, Registry, Relay,
         },
     },
 };
@@ -80,5 +80,13 @@ stored! {
         Replaced { by: DecisionId },
         Reverted { rollout: RolloutId, why: String },
         Evicted,
+    }
+}
+
+stored! {
+    pub(crate) struct RequestCache for parts::RequestCache {
+        answers: Map<RequestId, Applied>,
+        order: Map<u64, RequestId>,
+        next: u64,
     }
 }

@@ -1,0 +1,119 @@
+//! Requests and outcomes as version 5 stores them.
+
+use super::{Decision, PeopleCommand};
+use crate as ledger;
+use crate::stored::{
+    v3::{
+        DecisionId, NeverBlockEntry, Policy, Prefix, RefusedEnrolments, RequestId, Rollout, RolloutId,
+        Timestamp, TokenId, TraceParent, Verb,
+    },
+    v4::{
+        Actor, AlertCommand, Allow, Allowed, AuthorityCommand, ContentCommand, ContentItem, Detection,
+        IdentityCommand, Import, Imported, Refusal, RelayCommand, ReportedNetworks, Role,
+    },
+};
+use std::{collections::BTreeSet, net::IpAddr};
+
+stored! {
+    pub struct Request for ledger::Request {
+        id: RequestId,
+        at: Timestamp,
+        actor: Actor,
+        trace: TraceParent,
+        command: Command,
+    }
+}
+
+stored! {
+    pub enum Command for ledger::Command {
+        Initialise { cluster: String, never_block: Vec<NeverBlockEntry> },
+        Propose { decision: Box<Decision> },
+        AdminBlock {
+            id: DecisionId,
+            verb: Verb,
+            prefix: Prefix,
+            ttl_seconds: u64,
+            reason: String,
+            canary: bool,
+        },
+        UnblockPrefix { prefix: Prefix, reason: String },
+        UnblockDecision { id: DecisionId, reason: String },
+        Expire,
+        AllowlistAdd { prefix: Prefix, reason: String, expires_at: Option<Timestamp> },
+        AllowlistRemove { prefix: Prefix },
+        NeverBlockSet { owner: String, entries: Vec<NeverBlockEntry> },
+        PolicyApply { policy: Box<Policy>, base_version: u64 },
+        TokenCreate {
+            id: TokenId,
+            secret_sha256: [u8; 32],
+            role: Role,
+            name: Option<String>,
+            ttl_seconds: u64,
+        },
+        TokenRevoke { id: TokenId },
+        Enrol {
+            token: TokenId,
+            secret_sha256: [u8; 32],
+            agent: String,
+            certificate_expires_at: Timestamp,
+        },
+        Renewed { role: Role, agent: String, certificate_expires_at: Timestamp },
+        AgentRevoke { role: Role, agent: String, reason: String },
+        MembershipChanged { what: String },
+        NotEnrolled(refused: RefusedEnrolments),
+        Import(import: Box<Import>),
+        BouncerAdd { name: String, key_sha256: [u8; 32] },
+        BouncerRemove { name: String },
+        RolloutStage { id: RolloutId, canaries: Vec<String> },
+        RolloutPromote { id: RolloutId, why: String },
+        RolloutRevert { id: RolloutId, why: String },
+        BreakerTrip { responder: String, resets: u64, why: String },
+        BreakerReset { reason: String },
+        RaiseVersion { to: u16 },
+        SetClock { to: Timestamp },
+        Allow(allow: Box<Allow>),
+        AgentsPrune { at_once: bool },
+        SensorNetworks { sensor: String, from: IpAddr, named: Box<ReportedNetworks> },
+        NetworksAccept { sensor: String, networks: BTreeSet<Prefix> },
+        Release { id: DecisionId, imported_for: String, reason: String },
+        Detect(detection: Box<Detection>),
+        Content(command: ContentCommand),
+        UnblockDecisions { ids: Vec<DecisionId>, reason: String },
+        Alert(command: AlertCommand),
+        Relay(command: RelayCommand),
+        People(command: PeopleCommand),
+        AuditHead { last: u64, head: String },
+        Identity(command: IdentityCommand),
+        Authority(command: AuthorityCommand),
+    }
+}
+
+stored! {
+    pub struct Applied for ledger::Applied {
+        log_index: u64,
+        revision: u64,
+        outcome: Result<Outcome, Refusal>,
+    }
+}
+
+stored! {
+    pub enum Outcome for ledger::Outcome {
+        Decisions(decisions: Vec<Decision>),
+        Unchanged,
+        Done,
+        Token { id: TokenId, expires_at: Timestamp },
+        Enrolled { role: Role, agent: String, node_id: Option<u64> },
+        PolicyVersion(version: u64),
+        Expired { decisions: u64, allowlist: u64, tokens: u64 },
+        Imported(imported: Imported),
+        Rollout(rollout: Box<Rollout>),
+        Breaker { open: bool },
+        Allowed(allowed: Allowed),
+        Pruned(agents: u64),
+        Networks { unconfirmed: ReportedNetworks },
+        Released(decision: Box<Decision>),
+        Content(item: Box<ContentItem>),
+        Lifted { count: u64, first: Vec<Decision> },
+        Created(number: u64),
+    }
+}
