@@ -70,6 +70,7 @@ acts! {
     EnablePerson "enable-person" = people::ENABLE,
     RemovePerson "remove-person" = people::REMOVE,
     SignOutPerson "sign-out-person" = people::SIGN_OUT,
+    RemoveSecondFactor "remove-second-factor" = people::REMOVE_SECOND_FACTOR,
 }
 
 /// A change with its parameters. Those that it does not need are empty.

@@ -19,7 +19,7 @@ mod time;
 mod view;
 
 pub(crate) use actor::{action, actor};
-pub(crate) use assets::asset;
+pub(crate) use assets::{addresses as asset_addresses, asset};
 pub(crate) use attacks::{
     DECISIONS, Ranks, Shown, attack, attack_title, attacked_hosts, country, describe, latest_attacks,
     location, location_credit, selection,

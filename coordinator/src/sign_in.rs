@@ -1,6 +1,7 @@
 //! Signs people in to the console, and out.
 //!
 //! * `passwords` hashes passwords, and `guessing` limits how often they can be tried
+//! * `second_factor` requires a code after the password; `codes` checks it, and `pending` connects the two steps
 //! * [`oidc`] signs people in by their accounts at an OpenID Connect provider
 //! * `refused` writes refused attempts to the audit trail
 //! * `uses` records when sessions and API tokens were last used; `secret` generates their secrets
@@ -8,16 +9,20 @@
 //! Invariants: the ledger checks each sign-in again when it applies the command, so that a link or an account that has changed meanwhile
 //! is refused. A name that does not exist, a disabled account and a wrong password get the same answer after the same time.
 
+mod codes;
 mod error;
 mod guessing;
 pub mod oidc;
 mod passwords;
+mod pending;
 mod refused;
+mod second_factor;
 mod secret;
 pub(crate) mod uses;
 
 pub(crate) use error::SignInError;
 pub(crate) use passwords::{MAX_PASSWORD_BYTES, MIN_PASSWORD_CHARS};
+pub(crate) use second_factor::NewKey;
 pub(crate) use secret::{Secret, SecretKind};
 
 use crate::{caller::Caller, coordinator_metrics::AccessMetrics, log_budget::LogBudget};
@@ -26,7 +31,7 @@ use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::{identity::is_name, trace::TraceParent};
 use netguard_ledger::{
     Command, Ledger, NewSession, PeopleCommand, RequestId, SignInProof,
-    people::{Account, Person, SecretHash, SignedIn},
+    people::{Account, CodeProof, Person, SecretHash, SignedIn},
 };
 use netguard_proto::error::ErrorKind;
 use oidc::{BegunSignIn, OidcProvider, ProvenPerson, SignInConfig};
@@ -57,6 +62,13 @@ pub(crate) struct BegunSession {
     pub(crate) token: Secret,
     /// The secret that identifies the browser at later sign-ins. `None` if it already has one.
     pub(crate) browser: Option<Secret>,
+}
+
+/// What follows from a right password.
+pub(crate) enum AfterPassword {
+    Session(BegunSession),
+    /// A code is needed, with this text for [`SignIn::by_code`].
+    Pending(String),
 }
 
 impl SignIn {
@@ -91,9 +103,11 @@ impl SignIn {
         name: &str,
         password: String,
         browser: &str,
-    ) -> Result<BegunSession, SignInError> {
+    ) -> Result<AfterPassword, SignInError> {
         let result = self.try_password(caller, name, password, browser).await;
-        self.report(caller, name, &result);
+        if !matches!(result, Ok(AfterPassword::Pending(_))) {
+            self.report(caller, name, &result);
+        }
         result
     }
 
@@ -103,7 +117,7 @@ impl SignIn {
         typed: &str,
         password: String,
         browser: &str,
-    ) -> Result<BegunSession, SignInError> {
+    ) -> Result<AfterPassword, SignInError> {
         let SignInState { consensus, passwords, guessing, .. } = self.shared.as_ref();
         let name = to_name(typed);
         let source = caller.client_address.unwrap_or_else(|| caller.remote.ip());
@@ -112,11 +126,16 @@ impl SignIn {
             .count(&name, source, browser, Instant::now())
             .map_err(|wait| SignInError::TooMany { wait })?;
         let person = self.current_ledger().await?.people().get(&name).cloned();
+        let needs_code = person.as_ref().is_some_and(|person| person.second_factor.is_some());
         let hash = person.filter(|person| !person.is_disabled).and_then(|person| password_hash(&person));
         let requester = if browser.is_some() { Requester::Known } else { Requester::Stranger };
         let is_right = passwords.check(requester, password, hash.clone()).await?;
         let password_hash = hash.filter(|_| is_right).ok_or(SignInError::Wrong)?;
-        self.begin(caller, SignInProof::Password { name, password_hash }, browser.is_none()).await
+        if needs_code {
+            return Ok(AfterPassword::Pending(second_factor::pending_sign_in(&name, &password_hash)));
+        }
+        let by = SignInProof::Password { name, password_hash };
+        self.begin(caller, by, None, browser.is_none()).await.map(AfterPassword::Session)
     }
 
     /// Returns the person whom a sign-in link belongs to. The link remains valid.
@@ -142,13 +161,15 @@ impl SignIn {
     }
 
     /// Signs a person in by a link, which becomes invalid. A `password` that is not empty becomes the person's password.
+    /// A person with a second factor needs a `code`.
     pub(crate) async fn by_link(
         &self,
         caller: &Caller,
         link: &str,
         password: String,
+        code: &str,
     ) -> Result<BegunSession, SignInError> {
-        let result = self.try_link(caller, link, password).await;
+        let result = self.try_link(caller, link, password, code).await;
         self.report(caller, "", &result);
         result
     }
@@ -158,14 +179,16 @@ impl SignIn {
         caller: &Caller,
         link: &str,
         password: String,
+        code: &str,
     ) -> Result<BegunSession, SignInError> {
-        let Person { name, .. } = self.read_link(caller, link).await?;
+        let person = self.read_link(caller, link).await?;
+        let code = self.check_code(&person, code, Some(SecretHash::of(link)))?;
         let password_hash = match password.as_str() {
             "" => None,
             _ => Some(self.shared.passwords.hash(password).await?),
         };
         let secret = SecretHash::of(link);
-        self.begin(caller, SignInProof::Link { name, secret, password_hash }, true).await
+        self.begin(caller, SignInProof::Link { name: person.name, secret, password_hash }, code, true).await
     }
 
     /// Begins a sign-in at the OpenID Connect provider.
@@ -197,7 +220,7 @@ impl SignIn {
     ) -> Result<BegunSession, SignInError> {
         self.count_unverified(caller)?;
         let ProvenPerson { issuer, subject, name, role } = provider.finish(code, state, pending).await?;
-        self.begin(caller, SignInProof::Oidc { issuer, subject, name, role }, false).await
+        self.begin(caller, SignInProof::Oidc { issuer, subject, name, role }, None, false).await
     }
 
     /// Sets another password for the signed-in person, whose other sessions end.
@@ -207,22 +230,32 @@ impl SignIn {
         current: String,
         new: String,
     ) -> Result<(), SignInError> {
-        let SignInState { passwords, guessing, .. } = self.shared.as_ref();
         let SignedIn { name, secret, .. } = session_of(caller)?;
         let person = self.current_ledger().await?.people().get(name).cloned().ok_or(SignInError::Wrong)?;
         let previous = password_hash(&person);
-        if previous.is_some() {
-            // Attempts are limited here, too, so that nobody can guess the password at a browser that was left signed in.
-            let source = caller.client_address.unwrap_or_else(|| caller.remote.ip());
-            let counted = guessing.count(name, source, Some(*secret), Instant::now());
-            counted.map_err(|wait| SignInError::TooMany { wait })?;
-            if !passwords.check(Requester::Known, current, previous.clone()).await? {
-                return Err(SignInError::Wrong);
-            }
+        if let Some(hash) = previous.clone() {
+            self.confirm_password(caller, current, hash).await?;
         }
-        let password_hash = passwords.hash(new).await?;
+        let password_hash = self.shared.passwords.hash(new).await?;
         let (name, keep) = (name.clone(), *secret);
         self.commit(caller, PeopleCommand::SetPassword { name, previous, password_hash, keep }).await
+    }
+
+    /// Checks the password of the signed-in person.
+    async fn confirm_password(
+        &self,
+        caller: &Caller,
+        password: String,
+        hash: String,
+    ) -> Result<(), SignInError> {
+        let SignInState { passwords, guessing, .. } = self.shared.as_ref();
+        let SignedIn { name, secret, .. } = session_of(caller)?;
+        // Attempts are limited here, too, so that nobody can guess the password at a browser that was left signed in.
+        let source = caller.client_address.unwrap_or_else(|| caller.remote.ip());
+        let counted = guessing.count(name, source, Some(*secret), Instant::now());
+        counted.map_err(|wait| SignInError::TooMany { wait })?;
+        let is_right = passwords.check(Requester::Known, password, Some(hash)).await?;
+        if is_right { Ok(()) } else { Err(SignInError::Wrong) }
     }
 
     /// Ends the session with which the request was made.
@@ -236,6 +269,7 @@ impl SignIn {
         &self,
         caller: &Caller,
         by: SignInProof,
+        code: Option<CodeProof>,
         is_new_browser: bool,
     ) -> Result<BegunSession, SignInError> {
         let generate = |kind| {
@@ -249,7 +283,11 @@ impl SignIn {
             address: caller.client_address,
             browser: browser.as_ref().map(Secret::hash),
         };
-        self.commit(caller, PeopleCommand::SignIn { by, session }).await?;
+        let command = match code {
+            Some(code) => PeopleCommand::SignInWithCode { by, code, session },
+            None => PeopleCommand::SignIn { by, session },
+        };
+        self.commit(caller, command).await?;
         Ok(BegunSession { token, browser })
     }
 
@@ -266,7 +304,7 @@ impl SignIn {
         Ok(self.shared.consensus.ledger())
     }
 
-    fn report(&self, caller: &Caller, name: &str, result: &Result<BegunSession, SignInError>) {
+    fn report<T>(&self, caller: &Caller, name: &str, result: &Result<T, SignInError>) {
         let label = result.as_ref().map_or_else(SignInError::label, |_| "signed_in");
         self.shared.metrics.count_sign_in(label);
         let Err(error) = result else { return };
@@ -274,7 +312,12 @@ impl SignIn {
         if !matches!(error, SignInError::TooMany { .. }) && self.shared.log.spend(wall_clock::now()) {
             tracing::warn!(person = name, ?address, console = %caller.spiffe, "refused a sign-in: {error}");
         }
-        if matches!(error.kind(), ErrorKind::Unauthenticated | ErrorKind::Forbidden | ErrorKind::Exhausted) {
+        if *error == SignInError::WrongCode
+            || matches!(
+                error.kind(),
+                ErrorKind::Unauthenticated | ErrorKind::Forbidden | ErrorKind::Exhausted
+            )
+        {
             self.shared.refused.add(name, address, 1);
         }
     }

@@ -5,7 +5,7 @@
 use netguard_fuzz::fuzz_target;
 use netguard_ledger::{
     Command, Ledger, OLDEST_VERSION, Request,
-    stored::{Stored as _, v3},
+    stored::{Stored as _, v3, v4},
 };
 
 fuzz_target!(|bytes: &[u8]| {
@@ -17,8 +17,12 @@ fuzz_target!(|bytes: &[u8]| {
             break;
         }
         rest = remaining;
-        // The log of the oldest version cannot hold newer commands, except the one that ends that version.
-        let is_newer = ledger.version() == OLDEST_VERSION && v3::Request::store(&request).is_err();
+        // The log of an older version cannot hold newer commands, except the one that ends that version.
+        let is_newer = match ledger.version() {
+            OLDEST_VERSION => v3::Request::store(&request).is_err(),
+            4 => v4::Request::store(&request).is_err(),
+            _ => false,
+        };
         if is_newer && !matches!(request.command, Command::RaiseVersion { .. }) {
             continue;
         }

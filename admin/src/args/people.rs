@@ -51,6 +51,11 @@ pub enum PeopleCommand {
         #[arg(long, value_parser = parse_seconds, value_name = "DURATION")]
         ttl: Option<u64>,
     },
+    /// Remove the second factor of somebody who lost both the app and the recovery codes
+    RemoveSecondFactor {
+        /// Name of the person
+        name: String,
+    },
     /// Change what a person may do, from this moment on
     Role {
         /// Name of the person

@@ -22,6 +22,7 @@ impl View for People {
             let signs_in = match person {
                 person if person.disabled => "disabled".to_owned(),
                 person if !person.issuer.is_empty() => format!("at {}", person.issuer),
+                person if person.has_second_factor => "by password and code".to_owned(),
                 person if person.has_password => "by password".to_owned(),
                 person if person.link_expires_at_us > now => {
                     format!("by link, {} left", time_left(person.link_expires_at_us, now))
@@ -69,6 +70,9 @@ pub(super) async fn execute(
         }
         PeopleCommand::Link { name, ttl } => {
             with_link(SetPersonRequest { name, ..SetPersonRequest::default() }, ttl)
+        }
+        PeopleCommand::RemoveSecondFactor { name } => {
+            SetPersonRequest { name, remove_second_factor: true, ..SetPersonRequest::default() }
         }
         PeopleCommand::Role { name, role } => {
             SetPersonRequest { name, role: role.name().to_owned(), ..SetPersonRequest::default() }

@@ -79,6 +79,7 @@ fn commands_are_parsed_or_refused() {
         "x people enable alice",
         "x people remove alice",
         "x people sign-out alice",
+        "x people remove-second-factor alice",
         "x api-tokens",
         "x api-tokens create backup --person alice --role operator --ttl 30d",
         "x api-tokens revoke backup --person alice",

@@ -39,9 +39,29 @@ pub(super) const LINK: Action = Action {
     title: |name, _| html! { "Send " (name) " a new sign-in link" },
     request: |input| Ok(Request::SetPerson(SetPersonRequest { link: true, ..unchanged(input) })),
     preview: |trial| {
-        about_person(trial, |name, _, words| {
+        about_person(trial, |name, person, words| {
             words.effects.push(html! { "The next page has a link that works once, within an hour. An earlier link stops working." });
             words.effects.push(html! { "With it, " (name) " can choose a new password." });
+            if person.has_second_factor {
+                words.effects.push(html! { "The second factor stays: the link works only with a code." });
+            }
+        })
+    },
+};
+
+pub(super) const REMOVE_SECOND_FACTOR: Action = Action {
+    place: Place::People,
+    form: Form::SUBJECT,
+    title: |name, _| html! { "Remove the second factor of " (name) },
+    request: |input| {
+        Ok(Request::SetPerson(SetPersonRequest { remove_second_factor: true, ..unchanged(input) }))
+    },
+    preview: |trial| {
+        about_person(trial, |name, _, words| {
+            words.effects.push(
+                html! { "The password alone signs in. The app's codes and all recovery codes stop working." },
+            );
+            words.warnings.push(html! { "Make sure that the request is from " (name) ": somebody who stole the password would send it too." });
         })
     },
 };

@@ -96,6 +96,10 @@ pub(super) fn create_link(_: &Context, PersonName { name }: PersonName) -> Chang
     Change::SetPerson(SetPersonRequest { name, link: true, ..SetPersonRequest::default() })
 }
 
+pub(super) fn remove_second_factor(_: &Context, PersonName { name }: PersonName) -> Change {
+    Change::SetPerson(SetPersonRequest { name, remove_second_factor: true, ..SetPersonRequest::default() })
+}
+
 pub(super) fn remove(_: &Context, PersonName { name }: PersonName) -> Change {
     Change::RemovePerson(RemovePersonRequest { name, ..RemovePersonRequest::default() })
 }

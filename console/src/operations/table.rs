@@ -119,6 +119,8 @@ operations! {
         "Removes a person with all sessions and tokens."
     change_person POST "/people/{name}/link" create_link = people::create_link; SetPerson []
         "Returns a new sign-in link for a person."
+    change_person DELETE "/people/{name}/second-factor" remove_second_factor = people::remove_second_factor; SetPerson []
+        "Removes the second factor of another person, who has lost it."
     change DELETE "/people/{name}/sessions" end_sessions = people::end_sessions; EndSessions []
         "Signs a person out. Only owners sign others out."
 

@@ -1,10 +1,12 @@
-//! `/ui/account`: one's own sessions, password and API tokens. What is changed here concerns nobody else, so it needs no preview.
+//! `/ui/account`: one's own sessions, password, second factor and API tokens. What is changed here concerns nobody else, so it needs no preview.
+
+pub(super) mod second_factor;
 
 use crate::{
-    parts::{Place, page},
+    parts::{Place, Tone, badge, head, page, prose},
     problem::Problem,
     session::Visitor,
-    untrusted::{sentence, text},
+    untrusted::text,
 };
 use axum::{
     Form,
@@ -21,7 +23,7 @@ use netguard_proto::{
     },
 };
 use serde::Deserialize;
-use tonic::Code;
+use tonic::{Code, Status};
 
 /// The roles of API tokens, and for how long they are valid.
 const ROLES: [(&str, &str); 3] =
@@ -36,16 +38,27 @@ pub(super) async fn show(visitor: Visitor) -> Result<Response, Problem> {
 /// Returns the page, with the result of a change at its top.
 async fn account(visitor: &Visitor, result: &Markup) -> Result<Markup, Problem> {
     let (people, tokens) = tokio::try_join!(visitor.people(&visitor.name), visitor.api_tokens())?;
-    let sessions = people.people.into_iter().next().map(|person| person.sessions).unwrap_or_default();
+    let person = people.people.into_iter().next();
+    let person = person.ok_or_else(|| Problem::SignedOut { next: String::new() })?;
+    let title = html! { (text(&visitor.name)) " " (badge(Tone::Info, visitor.role.name().trim_start_matches("admin:"))) };
+    let sign_out = html! { form method="post" action="/ui/sign-out" { button { "Sign out" } } };
     let main = html! {
-        h1 { (text(&visitor.name)) ", " (text(visitor.role.name().trim_start_matches("admin:"))) }
+        (head(&title, &sign_out))
         (result)
-        form method="post" action="/ui/sign-out" { button.primary { "Sign out" } }
-        section #sessions data-part { h2 { "Where you are signed in" } (session_table(visitor, &sessions)) }
-        h2 { "Password" }
-        (password_form())
-        section #tokens data-part { h2 { "API tokens" } (token_table(visitor, &tokens)) }
-        (token_form())
+        @if person.issuer.is_empty() {
+            div.columns {
+                section { h2 { "Password" } (password_form(person.has_password)) }
+                (second_factor::card(&person))
+            }
+        } @else {
+            section { h2 { "Password and second factor" } p { "You sign in at " (text(&person.issuer)) ". Change both there." } }
+        }
+        section #sessions data-part { h2 { "Where you are signed in" } (session_table(visitor, &person.sessions)) }
+        section {
+            h2 { "API tokens" }
+            section #tokens data-part { (token_table(visitor, &tokens)) }
+            (token_form())
+        }
     };
     // The answer to a form has an address that cannot be read again.
     let topics = if result.0.is_empty() { "people" } else { "" };
@@ -55,12 +68,15 @@ async fn account(visitor: &Visitor, result: &Markup) -> Result<Markup, Problem> 
 fn session_table(visitor: &Visitor, sessions: &[Session]) -> Markup {
     let now = visitor.now;
     html! {
-        ul.lines {
+        ul.lines.entries {
             @for session in sessions {
                 li {
-                    @if session.current { strong { "this browser" } } @else { "a browser" }
-                    @if !session.address.is_empty() { " at " (text(&session.address)) }
-                    ", since " (now.clock(session.started_at_us)) ", last used " (now.since(session.last_used_at_us)) " "
+                    div {
+                        strong { @if session.address.is_empty() { "A browser" } @else { (text(&session.address)) } }
+                        @if session.current { " " (badge(Tone::Good, "this browser")) }
+                        br;
+                        small { "Since " (now.clock(session.started_at_us)) ", last used " (now.since(session.last_used_at_us)) }
+                    }
                     @if !session.current { (end_session(&session.id, "Sign out there")) }
                 }
             }
@@ -78,11 +94,13 @@ fn end_session(id: &str, label: &str) -> Markup {
     }
 }
 
-fn password_form() -> Markup {
+fn password_form(has_password: bool) -> Markup {
     html! {
         form.fields method="post" action="/ui/account/password" {
-            label for="current" { "Current password (empty if you have none)" }
-            input #current type="password" name="current" autocomplete="current-password";
+            @if has_password {
+                label for="current" { "Current password" }
+                input #current type="password" name="current" autocomplete="current-password" required;
+            }
             label for="new" { "New password" }
             input #new type="password" name="new" autocomplete="new-password" required;
             label for="repeated" { "Repeat it" }
@@ -96,11 +114,17 @@ fn token_table(visitor: &Visitor, tokens: &[ApiToken]) -> Markup {
     let now = visitor.now;
     html! {
         @if tokens.is_empty() { p.quiet { "You have none. Programs need one for the API." } }
-        ul.lines {
+        ul.lines.entries {
             @for token in tokens {
                 li {
-                    strong { (text(&token.name)) } ", " (text(token.role.trim_start_matches("admin:"))) ", expires " (now.until(token.expires_at_us))
-                    ", " @if token.last_used_at_us > 0 { "last used " (now.since(token.last_used_at_us)) } @else { "never used" } " "
+                    div {
+                        strong { (text(&token.name)) } " " (badge(Tone::Neutral, token.role.trim_start_matches("admin:")))
+                        br;
+                        small {
+                            "Expires " (now.until(token.expires_at_us)) ", "
+                            @if token.last_used_at_us > 0 { "last used " (now.since(token.last_used_at_us)) } @else { "never used" }
+                        }
+                    }
                     form.inline method="post" action="/ui/account/tokens/revoke" {
                         input type="hidden" name="name" value=(token.name);
                         button { "Revoke" span.hidden { " " (text(&token.name)) } }
@@ -129,7 +153,7 @@ fn done(words: &str) -> Markup {
 /// Returns the page with the reason why a form had no effect.
 async fn refused(visitor: &Visitor, problem: Problem) -> Result<Response, Problem> {
     let Problem::Refused(why) = problem else { return Err(problem) };
-    let page = account(visitor, &html! { p.problem role="alert" { (sentence(&why)) "." } }).await?;
+    let page = account(visitor, &html! { p.problem role="alert" { (prose(&why)) "." } }).await?;
     Ok((StatusCode::UNPROCESSABLE_ENTITY, page).into_response())
 }
 
@@ -155,13 +179,16 @@ pub(super) async fn set_password(
             let result = done("Your password is changed, and you are signed out everywhere else.");
             Ok(account(&visitor, &result).await?.into_response())
         }
-        Err(status) => {
-            // If the session has ended meanwhile, the page says so.
-            let wrong = || Problem::Refused("the current password is not right".to_owned());
-            let problem = if status.code() == Code::Unauthenticated { wrong() } else { status.into() };
-            refused(&visitor, problem).await
-        }
+        Err(status) => refused_with_password(&visitor, status).await,
     }
+}
+
+/// As [`refused`], for a form with the current password.
+async fn refused_with_password(visitor: &Visitor, status: Status) -> Result<Response, Problem> {
+    // If the session has ended meanwhile, the page says so.
+    let wrong = || Problem::Refused("the current password is not right".to_owned());
+    let problem = if status.code() == Code::Unauthenticated { wrong() } else { status.into() };
+    refused(visitor, problem).await
 }
 
 #[derive(Default, Deserialize)]

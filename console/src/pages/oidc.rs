@@ -126,7 +126,7 @@ mod tests {
                 return Err(Status::unauthenticated("wrong state"));
             }
             let session = Some(session("admin:viewer"));
-            Ok(v1::SignInResponse { token: "new-session".into(), session, browser: String::new() })
+            Ok(v1::SignInResponse { token: "new-session".into(), session, ..v1::SignInResponse::default() })
         });
         let mut browser = Browser::open(&fake).await;
         browser.set("cookie", "");

@@ -2,7 +2,7 @@
 
 use crate::{
     change::{Act, Change},
-    parts::{Moment, Place, counted, page},
+    parts::{Column, Moment, Place, Tone, badge, counted, head, page, table},
     problem::Problem,
     session::Visitor,
     untrusted::text,
@@ -12,22 +12,26 @@ use netguard_proto::json::Person;
 
 pub(super) async fn show(visitor: Visitor) -> Result<Markup, Problem> {
     let people = visitor.people("").await?.people;
+    let mut columns = vec![
+        Column::new("Name", "", ""),
+        Column::new("Role", "", ""),
+        Column::new("Signs in", "", ""),
+        Column::new("Last use", "", ""),
+        Column::new("Uses", "", "wide"),
+    ];
+    columns.extend(visitor.is_owner().then_some(Column::new("Change", "", "")));
+    let protected = people.iter().filter(|person| person.has_second_factor).count();
+    let local = people.iter().filter(|person| person.issuer.is_empty()).count();
+    let caption = html! { "Local accounts with a second factor: " (protected) " of " (local) };
+    let rows = html! { @for person in &people { (row(&visitor, person)) } };
     let main = html! {
-        h1 { "People (" (people.len()) ")" }
-        @if visitor.is_owner() { (add()) }
-        section #people data-part {
-            table {
-                thead {
-                    tr {
-                        th scope="col" { "Name" }
-                        th scope="col" { "May" }
-                        th.wide scope="col" { "Signs in" }
-                        th scope="col" { "Last use" }
-                        th.wide scope="col" { "Signed in" }
-                        @if visitor.is_owner() { th scope="col" { "Change" } }
-                    }
-                }
-                tbody { @for person in &people { (row(&visitor, person)) } }
+        (head(&html! { "People (" (people.len()) ")" }, &html! { a.button href="/ui/account" { "Your account" } }))
+        section #people data-part { h2 { "Who may sign in" } (table(&caption, &columns, None, &rows)) }
+        @if visitor.is_owner() {
+            section {
+                h2 { "Add a person" }
+                p.hint { "You get a link with which the person signs in once and chooses a password." }
+                (add())
             }
         }
     };
@@ -44,7 +48,7 @@ fn add() -> Markup {
                     @for (value, words) in Change::new(Act::AddPerson, "").choices() { option value=(value) { (words) } }
                 }
             }
-            button { "Add a person …" }
+            button.primary { "Add a person …" }
         }
     }
 }
@@ -53,13 +57,13 @@ fn row(visitor: &Visitor, person: &Person) -> Markup {
     html! {
         tr {
             th scope="row" { (text(&person.name)) @if person.name == visitor.name { " (you)" } }
-            td { (text(person.role.trim_start_matches("admin:"))) }
-            td.wide { (signs_in(person, visitor.now)) }
+            td { (badge(if person.role == "admin:owner" { Tone::Info } else { Tone::Neutral }, person.role.trim_start_matches("admin:"))) }
+            td.grows { (signs_in(person, visitor.now)) }
             td { @if person.last_used_at_us > 0 { (visitor.now.since(person.last_used_at_us)) } @else { "–" } }
             td.wide {
                 (counted(person.session_count, "browser")) ", " (counted(person.token_count, "API token"))
             }
-            @if visitor.is_owner() { td { (changes(person)) } }
+            @if visitor.is_owner() { td { (changes(person, &visitor.name)) } }
         }
     }
 }
@@ -67,16 +71,17 @@ fn row(visitor: &Visitor, person: &Person) -> Markup {
 /// Says how a person proves who they are.
 fn signs_in(person: &Person, now: Moment) -> Markup {
     html! {
-        @if person.disabled { strong.warning { "disabled" } }
+        @if person.disabled { (badge(Tone::Bad, "disabled")) }
         @else if !person.issuer.is_empty() { "at " (text(&person.issuer)) }
+        @else if person.has_second_factor { "with a password " (badge(Tone::Good, "second factor")) }
         @else if person.has_password { "with a password" }
         @else if person.link_expires_at_us > now.0 { "with a link, which ends " (now.until(person.link_expires_at_us)) }
-        @else { "needs a new link" }
+        @else { (badge(Tone::Warning, "needs a new link")) }
     }
 }
 
 /// Returns links to previews of what an owner can do.
-fn changes(person: &Person) -> Markup {
+fn changes(person: &Person, own_name: &str) -> Markup {
     let enabling =
         if person.disabled { (Act::EnablePerson, "Enable") } else { (Act::DisablePerson, "Disable") };
     let acts = [
@@ -86,10 +91,13 @@ fn changes(person: &Person) -> Markup {
         enabling,
         (Act::RemovePerson, "Remove"),
     ];
+    // People turn their own off on the page Account, with a code.
+    let factor = (person.has_second_factor && person.name != own_name)
+        .then_some((Act::RemoveSecondFactor, "Remove second factor"));
     html! {
-        details {
+        details.menu {
             summary { "Change" span.hidden { " " (text(&person.name)) } }
-            @for (act, word) in acts { a href=(Change::new(act, &person.name).preview_link()) { (word) " …" } " " }
+            @for (act, word) in acts.into_iter().chain(factor) { a href=(Change::new(act, &person.name).preview_link()) { (word) " …" } }
         }
     }
 }
@@ -107,6 +115,7 @@ mod tests {
                 name: name.into(),
                 role: "admin:viewer".into(),
                 disabled,
+                has_second_factor: true,
                 ..v1::Person::default()
             };
             let people = vec![person("alice", false), person("bob", true)];
@@ -120,6 +129,8 @@ mod tests {
         let page = get("admin:owner").await;
         assert!(page.text().contains("alice (you)") && page.text().contains("disabled"), "{}", page.text());
         assert!(page.body.contains("/ui/preview?act=enable-person&amp;what=bob"), "{}", page.body);
+        let removes = |name: &str| page.body.contains(&format!("act=remove-second-factor&amp;what={name}"));
+        assert_eq!((removes("alice"), removes("bob")), (false, true), "one's own needs a code");
         assert!(!get("admin:operator").await.body.contains("/ui/preview"));
     }
 }

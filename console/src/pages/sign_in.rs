@@ -1,8 +1,10 @@
 //! `/ui/sign-in`, `/ui/link/…` and signing out.
 
+pub(super) mod second_step;
+
 use crate::{
     credential::Credential,
-    parts::{link, shell},
+    parts::{asset_addresses, link, shell},
     problem::Problem,
     server::Client,
     session::{Visitor, check_origin, cookie},
@@ -44,6 +46,7 @@ pub(super) struct SignInForm {
 pub(super) struct LinkForm {
     password: String,
     repeated: String,
+    code: String,
 }
 
 /// A form that a page of this console sent, before anybody is signed in.
@@ -80,9 +83,10 @@ pub(super) async fn sign_in(
     Form(SignInForm { name, password, next }): Form<SignInForm>,
 ) -> Result<Response, Problem> {
     let browser = cookie::BROWSER.read(&headers).unwrap_or_default().to_owned();
-    let request = SignInRequest { name: name.clone(), password, browser };
+    let request = SignInRequest { name: name.clone(), password, browser, has_second_step: true };
     match console.cluster.without_person(Some(client)).sign_in(request).await {
-        Ok(answer) => signed_in(&answer.into_inner(), client, &next),
+        Ok(answer) if answer.get_ref().pending.is_empty() => signed_in(answer.get_ref(), client, &next),
+        Ok(answer) => Ok(second_step::code_page(&answer.get_ref().pending, &next, None).into_response()),
         Err(status) if matches!(status.code(), Code::Unauthenticated | Code::ResourceExhausted) => {
             let options = options(&console, client).await?;
             let problem = Problem::from(status);
@@ -129,34 +133,43 @@ fn with_retry(problem: &Problem, page: Markup) -> Response {
     }
 }
 
-fn sign_in_page(options: &SignInOptions, name: &str, next: &str, refusal: Option<&Markup>) -> Markup {
+/// Returns a page with one card, for people who are not signed in yet.
+fn card_page(content: &Markup) -> Markup {
+    let [.., icon] = asset_addresses();
     let body = html! {
         main #main.narrow {
-            h1 { "Sign in to NetGuard" }
-            @if let Some(why) = refusal {
-                p.problem role="alert" { (why) }
-            }
-            form method="post" action="/ui/sign-in" {
-                input type="hidden" name="next" value=(next);
-                label for="name" { "Name" }
-                input #name name="name" value=(name) autocomplete="username" autocapitalize="none" spellcheck="false" maxlength="63"
-                    required autofocus[name.is_empty()];
-                label for="password" { "Password" }
-                input #password type="password" name="password" autocomplete="current-password" required
-                    autofocus[!name.is_empty()];
-                button.primary { "Sign in" }
-            }
-            @if !options.oidc_name.is_empty() {
-                // A link, since the security policy stops forms that are redirected to another website.
-                p { a.button href=(link("/ui/oidc", &[("next", next)])) { "Sign in with " (text(&options.oidc_name)) } }
-            }
-            p.hint {
-                "No account yet? An owner creates one with " code { "netguard-admin people add NAME --role viewer" }
-                ", which prints a link for you."
-            }
+            p.logo { img src=(icon) alt="" width="28" height="28"; "NetGuard" }
+            (content)
         }
     };
     shell("Sign in", &body)
+}
+
+fn sign_in_page(options: &SignInOptions, name: &str, next: &str, refusal: Option<&Markup>) -> Markup {
+    card_page(&html! {
+        h1 { "Sign in" span.hidden { " to NetGuard" } }
+        @if let Some(why) = refusal {
+            p.problem role="alert" { (why) }
+        }
+        form method="post" action="/ui/sign-in" {
+            input type="hidden" name="next" value=(next);
+            label for="name" { "Name" }
+            input #name name="name" value=(name) autocomplete="username" autocapitalize="none" spellcheck="false" maxlength="63"
+                required autofocus[name.is_empty()];
+            label for="password" { "Password" }
+            input #password type="password" name="password" autocomplete="current-password" required
+                autofocus[!name.is_empty()];
+            button.primary { "Sign in" }
+        }
+        @if !options.oidc_name.is_empty() {
+            // A link, since the security policy stops forms that are redirected to another website.
+            p.provider { a.button href=(link("/ui/oidc", &[("next", next)])) { "Sign in with " (text(&options.oidc_name)) } }
+        }
+        p.hint {
+            "No account yet? An owner creates one with " code { "netguard-admin people add NAME --role viewer" }
+            ", which prints a link for you."
+        }
+    })
 }
 
 /// Stores the session in the browser, and opens the page that the person wanted.
@@ -200,27 +213,25 @@ async fn link_page(
     };
     let options = options(console, client).await?;
     let chars = options.min_password_chars;
-    let body = html! {
-        main #main.narrow {
-            h1 { "Welcome, " (text(&person.name)) }
-            @if let Some(why) = refusal {
-                p.problem role="alert" { (why) }
-            }
-            p { (role_in_words(&person.role)) }
-            form method="post" {
-                // Lets password managers store the name.
-                input type="hidden" name="username" value=(person.name) autocomplete="username";
-                label for="password" { @if person.has_password { "New password (leave it empty to keep yours)" } @else { "Choose a password" } }
-                input #password type="password" name="password" autocomplete="new-password" minlength=(chars)
-                    required[!person.has_password] aria-describedby="rule" autofocus;
-                p.hint #rule { "At least " (chars) " characters. Several words are easy to remember and hard to guess." }
-                label for="repeated" { "Repeat it" }
-                input #repeated type="password" name="repeated" autocomplete="new-password" required[!person.has_password];
-                button.primary { "Sign in" }
-            }
+    Ok(card_page(&html! {
+        h1 { "Welcome, " (text(&person.name)) }
+        @if let Some(why) = refusal {
+            p.problem role="alert" { (why) }
         }
-    };
-    Ok(shell("Sign in", &body))
+        p { (role_in_words(&person.role)) }
+        form method="post" {
+            // Lets password managers store the name.
+            input type="hidden" name="username" value=(person.name) autocomplete="username";
+            label for="password" { @if person.has_password { "New password (leave it empty to keep yours)" } @else { "Choose a password" } }
+            input #password type="password" name="password" autocomplete="new-password" minlength=(chars)
+                required[!person.has_password] aria-describedby="rule" autofocus;
+            p.hint #rule { "At least " (chars) " characters. Several words are easy to remember and hard to guess." }
+            label for="repeated" { "Repeat it" }
+            input #repeated type="password" name="repeated" autocomplete="new-password" required[!person.has_password];
+            @if person.has_second_factor { (second_step::code_field("code", false)) }
+            button.primary { "Sign in" }
+        }
+    }))
 }
 
 fn invalid_link(status: Status) -> Problem {
@@ -246,14 +257,14 @@ pub(super) async fn use_link(
     Extension(client): Extension<Client>,
     _: OwnForm,
     Path(secret): Path<String>,
-    Form(LinkForm { password, repeated }): Form<LinkForm>,
+    Form(LinkForm { password, repeated, code }): Form<LinkForm>,
 ) -> Result<Response, Problem> {
     if password != repeated {
         let page =
             link_page(&console, client, &secret, Some("The two passwords differ. Type both again.")).await?;
         return Ok((StatusCode::UNPROCESSABLE_ENTITY, page).into_response());
     }
-    let request = UseLinkRequest { link: secret.clone(), password };
+    let request = UseLinkRequest { link: secret.clone(), password, code };
     match console.cluster.without_person(Some(client)).use_link(request).await {
         Ok(answer) => signed_in(&answer.into_inner(), client, ""),
         Err(status) if status.code() == Code::InvalidArgument => {

@@ -43,7 +43,7 @@ static ADDRESSES: LazyLock<[String; 3]> = LazyLock::new(|| {
 });
 
 /// Returns the addresses of the style sheet, the script and the icon.
-pub(super) fn addresses() -> [&'static str; 3] {
+pub(crate) fn addresses() -> [&'static str; 3] {
     let [style, script, icon] = &*ADDRESSES;
     [style, script, icon]
 }

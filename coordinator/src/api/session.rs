@@ -4,7 +4,8 @@ use crate::{
     caller::Caller,
     service::{Service, changes::ChangeReport},
     sign_in::{
-        BegunSession, MAX_PASSWORD_BYTES, MIN_PASSWORD_CHARS, Secret, SignIn, SignInError, oidc::BegunSignIn,
+        AfterPassword, BegunSession, MAX_PASSWORD_BYTES, MIN_PASSWORD_CHARS, NewKey, Secret, SignIn,
+        SignInError, oidc::BegunSignIn,
     },
 };
 use netguard_ledger::people::{Account, Person};
@@ -51,6 +52,7 @@ impl SessionApi {
             token: token.into_text(),
             session: Some(session.into()),
             browser: browser.map(Secret::into_text).unwrap_or_default(),
+            pending: String::new(),
         }))
     }
 }
@@ -73,8 +75,25 @@ impl SessionService for SessionApi {
 
     async fn sign_in(&self, request: Request<v1::SignInRequest>) -> RpcResult<v1::SignInResponse> {
         let caller = Caller::of(&request)?;
-        let v1::SignInRequest { name, password, browser } = request.into_inner();
-        self.begun(self.sign_in.by_password(&caller, &name, password, &browser).await?)
+        let v1::SignInRequest { name, password, browser, has_second_step } = request.into_inner();
+        match self.sign_in.by_password(&caller, &name, password, &browser).await? {
+            AfterPassword::Session(begun) => self.begun(begun),
+            AfterPassword::Pending(pending) if has_second_step => {
+                Ok(Response::new(v1::SignInResponse { pending, ..v1::SignInResponse::default() }))
+            }
+            AfterPassword::Pending(_) => Err(SignInError::Account(
+                "your account has a second factor, and this console is too old to request its code: update the console",
+            ).into()),
+        }
+    }
+
+    async fn finish_sign_in(
+        &self,
+        request: Request<v1::FinishSignInRequest>,
+    ) -> RpcResult<v1::SignInResponse> {
+        let caller = Caller::of(&request)?;
+        let v1::FinishSignInRequest { pending, code, browser } = request.into_inner();
+        self.begun(self.sign_in.by_code(&caller, &pending, &code, &browser).await?)
     }
 
     async fn begin_oidc(&self, request: Request<v1::BeginOidcRequest>) -> RpcResult<v1::BeginOidcResponse> {
@@ -90,20 +109,21 @@ impl SessionService for SessionApi {
 
     async fn read_link(&self, request: Request<v1::ReadLinkRequest>) -> RpcResult<v1::ReadLinkResponse> {
         let caller = Caller::of(&request)?;
-        let Person { name, role, account, link, .. } =
+        let Person { name, role, account, link, second_factor, .. } =
             self.sign_in.read_link(&caller, &request.get_ref().link).await?;
         Ok(Response::new(v1::ReadLinkResponse {
             name,
             role: role.name().to_owned(),
             expires_at: wire_time(link.map(|link| link.expires_at)),
             has_password: matches!(account, Account::Local { password_hash: Some(_) }),
+            has_second_factor: second_factor.is_some(),
         }))
     }
 
     async fn use_link(&self, request: Request<v1::UseLinkRequest>) -> RpcResult<v1::SignInResponse> {
         let caller = Caller::of(&request)?;
-        let v1::UseLinkRequest { link, password } = request.into_inner();
-        self.begun(self.sign_in.by_link(&caller, &link, password).await?)
+        let v1::UseLinkRequest { link, password, code } = request.into_inner();
+        self.begun(self.sign_in.by_link(&caller, &link, password, &code).await?)
     }
 
     async fn watch_changes(
@@ -130,6 +150,46 @@ impl SessionService for SessionApi {
         let v1::SetPasswordRequest { current, new } = request.into_inner();
         self.sign_in.set_password(&caller, current, new).await?;
         Ok(Response::new(v1::SetPasswordResponse {}))
+    }
+
+    async fn begin_second_factor(
+        &self,
+        request: Request<v1::BeginSecondFactorRequest>,
+    ) -> RpcResult<v1::NewSecondFactor> {
+        let caller = Caller::of(&request)?;
+        let password = request.into_inner().password;
+        let NewKey { key, uri, pending } = self.sign_in.begin_second_factor(&caller, password).await?;
+        Ok(Response::new(v1::NewSecondFactor { key, uri, pending }))
+    }
+
+    async fn confirm_second_factor(
+        &self,
+        request: Request<v1::ConfirmSecondFactorRequest>,
+    ) -> RpcResult<v1::RecoveryCodes> {
+        let caller = Caller::of(&request)?;
+        let v1::ConfirmSecondFactorRequest { pending, code } = request.into_inner();
+        let codes = self.sign_in.confirm_second_factor(&caller, &pending, &code).await?;
+        Ok(Response::new(v1::RecoveryCodes { codes }))
+    }
+
+    async fn renew_recovery_codes(
+        &self,
+        request: Request<v1::PasswordAndCode>,
+    ) -> RpcResult<v1::RecoveryCodes> {
+        let caller = Caller::of(&request)?;
+        let v1::PasswordAndCode { password, code } = request.into_inner();
+        let codes = self.sign_in.renew_recovery_codes(&caller, password, &code).await?;
+        Ok(Response::new(v1::RecoveryCodes { codes }))
+    }
+
+    async fn remove_second_factor(
+        &self,
+        request: Request<v1::PasswordAndCode>,
+    ) -> RpcResult<v1::RemoveSecondFactorResponse> {
+        let caller = Caller::of(&request)?;
+        let v1::PasswordAndCode { password, code } = request.into_inner();
+        self.sign_in.remove_second_factor(&caller, password, &code).await?;
+        Ok(Response::new(v1::RemoveSecondFactorResponse {}))
     }
 
     async fn sign_out(&self, request: Request<v1::SignOutRequest>) -> RpcResult<v1::SignOutResponse> {

@@ -139,10 +139,12 @@ impl SignInError {
         match self {
             Self::Wrong | Self::Link | Self::Restart | Self::NotConfirmed(_) => ErrorKind::Unauthenticated,
             Self::TooMany { .. } => ErrorKind::Exhausted,
-            Self::PasswordLength => ErrorKind::Invalid,
+            Self::PasswordLength | Self::WrongCode => ErrorKind::Invalid,
             Self::NoRole(_) => ErrorKind::Forbidden,
             // Other coordinators would fail in the same way, so the kind is not `Unavailable`.
-            Self::NoProvider | Self::Provider(_) | Self::NoSession => ErrorKind::Precondition,
+            Self::NoProvider | Self::Provider(_) | Self::NoSession | Self::Account(_) => {
+                ErrorKind::Precondition
+            }
             Self::Refused(refusal) => ServiceError::from(refusal.clone()).kind(),
             Self::NotCommitted(error) => ServiceError::from(error.clone()).kind(),
             Self::NotRead(error) => ServiceError::from(error.clone()).kind(),

@@ -61,6 +61,8 @@ pub(crate) struct PersonChange {
     pub(crate) is_disabled: Option<bool>,
     /// Whether to create a sign-in link, and for how many seconds. 0 stands for the default.
     pub(crate) link_seconds: Option<u64>,
+    /// If it is set, nothing else changes.
+    pub(crate) removes_second_factor: bool,
 }
 
 /// A person after a change.
@@ -109,7 +111,10 @@ impl Service {
         by: ChangeContext,
         change: PersonChange,
     ) -> Result<ChangedPerson, ServiceError> {
-        let PersonChange { name, adds, role, is_disabled, link_seconds } = change;
+        let PersonChange { name, adds, role, is_disabled, link_seconds, removes_second_factor } = change;
+        if removes_second_factor {
+            return self.remove_second_factor(by, name).await;
+        }
         let is_own = by.caller.person.as_ref().is_some_and(|person| person.name == name);
         if is_own && (is_disabled == Some(true) || role.is_some_and(|role| role < by.caller.role())) {
             return Err(ServiceError::precondition(
@@ -146,6 +151,26 @@ impl Service {
             (_, None) => format!("{shown} was removed meanwhile"),
         };
         Ok(ChangedPerson { outcome, log_index: applied.log_index, link })
+    }
+
+    /// Removes the second factor of a person who has lost it.
+    async fn remove_second_factor(
+        &self,
+        by: ChangeContext,
+        name: String,
+    ) -> Result<ChangedPerson, ServiceError> {
+        if by.caller.person.as_ref().is_some_and(|person| person.name == name) {
+            return Err(ServiceError::precondition(
+                "turn your own second factor off on the page Account, with your password and a code, or ask another owner",
+            ));
+        }
+        let command = Command::People(PeopleCommand::RemoveSecondFactor { name: name.clone(), code: None });
+        let (applied, outcome) = self.writer("second_factor.remove", by).commit(command).await?;
+        let outcome = match outcome {
+            Outcome::Unchanged => format!("{name} has no second factor"),
+            _ => format!("the second factor of {name} is removed: the password alone signs in"),
+        };
+        Ok(ChangedPerson { outcome, log_index: applied.log_index, link: None })
     }
 
     pub(crate) async fn remove_person(

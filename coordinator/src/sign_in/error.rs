@@ -11,6 +11,13 @@ pub(crate) enum SignInError {
     Wrong,
     #[error("this link was used, was replaced or has expired: get a new one from an owner")]
     Link,
+    #[error(
+        "the code of your second factor is wrong or was used before: enter the next one that your app shows, or a recovery code"
+    )]
+    WrongCode,
+    /// The state of the account does not allow this.
+    #[error("{0}")]
+    Account(&'static str),
     #[error("too many attempts to sign in: wait {} s", wait.as_secs() + 1)]
     TooMany { wait: Duration },
     #[error(
@@ -47,11 +54,11 @@ impl SignInError {
     /// Returns the outcome as a label for the metric.
     pub(crate) const fn label(&self) -> &'static str {
         match self {
-            Self::Wrong | Self::Link | Self::Refused(_) => "wrong",
+            Self::Wrong | Self::WrongCode | Self::Link | Self::Refused(_) => "wrong",
             Self::TooMany { .. } => "too_many",
             Self::Restart | Self::NotConfirmed(_) => "not_confirmed",
             Self::NoRole(_) => "no_role",
-            Self::PasswordLength | Self::NoProvider | Self::NoSession => "invalid",
+            Self::PasswordLength | Self::NoProvider | Self::NoSession | Self::Account(_) => "invalid",
             Self::Provider(_) | Self::NotCommitted(_) | Self::NotRead(_) | Self::Internal(_) => "unavailable",
         }
     }

@@ -1,4 +1,4 @@
-//! Limits attempts to guess passwords, and to sign in with forged links or forged answers of a provider.
+//! Limits attempts to guess passwords and codes, and to sign in with forged links or forged answers of a provider.
 //!
 //! Invariant: a browser that signed in before has a limit of its own, so that guessing by others never locks a person out.
 
@@ -18,6 +18,9 @@ const MINUTE: f64 = 60.0;
 const ACCOUNT_RATE: Rate = Rate { burst: 5.0, per_second: 5.0 / MINUTE };
 /// Limit for a name from all sources, and for a source with all names: the people of an office may share one address.
 const WIDE_RATE: Rate = Rate { burst: 60.0, per_second: 60.0 / MINUTE };
+/// Limit for wrong codes of a person, from all sources together. A guess is right three times in a million, so a day of guessing with the
+/// right password succeeds in 0.4 % of the cases.
+const CODE_RATE: Rate = Rate { burst: 5.0, per_second: 1.0 / MINUTE };
 /// Maximum number of names and sources whose attempts are counted. When it is reached, those with all attempts left are removed. If that
 /// is not enough, unknown browsers have to wait.
 const MAX_BUCKETS: usize = 32_768;
@@ -32,6 +35,8 @@ pub(super) struct Guessing {
     browsers: Mutex<Buckets<SecretHash>>,
     /// The remaining attempts with unverified links and provider answers, by source.
     unverified: Mutex<Buckets<Prefix>>,
+    /// The remaining attempts with codes, by person and by known browser, session or link.
+    codes: Mutex<Buckets<(String, Option<SecretHash>)>>,
 }
 
 #[derive(Debug)]
@@ -77,6 +82,23 @@ impl Guessing {
             (Stranger::Name(name.to_owned()), WIDE_RATE),
         ];
         lock(&self.strangers).spend(&limits, now)
+    }
+
+    /// Counts an attempt with a code, after the right password or with a valid link.
+    ///
+    /// Errors: there were too many; returns the time to wait.
+    pub(super) fn count_code(
+        &self,
+        name: &str,
+        client: Option<SecretHash>,
+        now: Instant,
+    ) -> Result<(), Duration> {
+        lock(&self.codes).spend(&[((name.to_owned(), client), CODE_RATE)], now)
+    }
+
+    /// Forgets the attempts of [`Self::count_code`] after a right code.
+    pub(super) fn forget_codes(&self, name: &str, client: Option<SecretHash>) {
+        lock(&self.codes).left.remove(&(name.to_owned(), client));
     }
 
     /// Counts an unknown link, or an answer of a provider that was not verified yet. Anybody can forge these, and each causes a request to

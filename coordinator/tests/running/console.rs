@@ -69,12 +69,17 @@ impl Console {
         password: &str,
         browser: &str,
     ) -> Result<SignInResponse, Status> {
-        let request = SignInRequest { name: name.into(), password: password.into(), browser: browser.into() };
+        let request = SignInRequest {
+            name: name.into(),
+            password: password.into(),
+            browser: browser.into(),
+            has_second_step: true,
+        };
         self.sessions().sign_in(self.request(request)).await.map(tonic::Response::into_inner)
     }
 
     pub(crate) async fn use_link(&self, link: &str, password: &str) -> Result<SignInResponse, Status> {
-        let request = UseLinkRequest { link: link.into(), password: password.into() };
+        let request = UseLinkRequest { link: link.into(), password: password.into(), code: String::new() };
         self.sessions().use_link(self.request(request)).await.map(tonic::Response::into_inner)
     }
 

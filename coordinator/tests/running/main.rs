@@ -35,5 +35,6 @@ mod previews;
 mod process;
 mod raw_http2;
 mod relay;
+mod second_factor;
 mod sign_in;
 mod stale_answers;

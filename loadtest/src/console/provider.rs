@@ -97,6 +97,6 @@ async fn use_provider(stage: &Stage<'_>, browser: &Browser) -> anyhow::Result<()
     // The person's name can differ from that of the account, but the role follows from the provider's claim.
     browser.open(&stage.address("/ui/account")).await?;
     let heading = browser.find("//h1").await?.text().await?;
-    ensure!(heading.ends_with(", owner"), "the person is {heading}");
+    ensure!(heading.to_lowercase().ends_with("owner"), "the person is {heading}");
     Ok(())
 }

@@ -15,6 +15,9 @@ pub struct Person {
     pub issuer: String,
     pub subject: String,
     pub has_password: bool,
+    /// Whether signing in needs a code too.
+    pub has_second_factor: bool,
+    pub recovery_codes_left: u32,
     pub link_expires_at: Option<String>,
     pub link_expires_at_us: u64,
     pub created_by: String,
@@ -140,6 +143,8 @@ impl From<v1::Person> for Person {
             issuer: person.issuer,
             subject: person.subject,
             has_password: person.has_password,
+            has_second_factor: person.has_second_factor,
+            recovery_codes_left: person.recovery_codes_left,
             link_expires_at: format_iso(person.link_expires_at),
             link_expires_at_us: person.link_expires_at,
             created_by: person.created_by,

@@ -22,6 +22,8 @@ pub(in crate::tests) fn people() -> ListPeopleResponse {
         issuer: "https://login.example.org".into(),
         subject: "248289761001".into(),
         has_password: true,
+        has_second_factor: true,
+        recovery_codes_left: 10,
         link_expires_at: at(5),
         created_by: "spiffe://prod/admin:owner/bob".into(),
         created_at: at(6),

@@ -69,3 +69,35 @@ async fn a_password_that_is_refused_says_why() {
     let wrong = browser.post("/ui/account/password", &form).await;
     assert!(wrong.text().contains("the current password is not right"), "{:?}", wrong.headers);
 }
+
+#[tokio::test]
+async fn a_second_factor_is_on_only_after_the_right_code_and_shows_its_recovery_codes_once() {
+    const URI: &str = "otpauth://totp/NetGuard:alice?secret=GEZDGNBV&issuer=NetGuard";
+    let fake = cluster().await;
+    fake.answer("BeginSecondFactor", |request: v1::BeginSecondFactorRequest| {
+        match request.password.as_str() {
+            "right" => {
+                Ok(v1::NewSecondFactor { key: "GEZDGNBV".into(), uri: URI.into(), pending: "signed".into() })
+            }
+            _ => Err(Status::unauthenticated("this name and password do not match")),
+        }
+    });
+    fake.answer("ConfirmSecondFactor", |request: v1::ConfirmSecondFactorRequest| {
+        match request.code.as_str() {
+            "123456" => Ok(v1::RecoveryCodes { codes: vec!["abcd-efgh".into()] }),
+            _ => Err(Status::invalid_argument("wrong code")),
+        }
+    });
+    let browser = Browser::open(&fake).await;
+    let refused = browser.post("/ui/account/second-factor", &[("password", "wrong")]).await;
+    assert!(refused.text().contains("the current password is not right"), "{}", refused.text());
+    let key = browser.post("/ui/account/second-factor", &[("password", "right")]).await;
+    assert!(key.body.contains("<svg class=\"qr\"") && !key.body.contains("style="), "{}", key.body);
+    assert!(key.text().contains(URI) && key.hidden_field("pending") == "signed", "{}", key.text());
+    let form = |code: &'static str| [("pending", "signed"), ("key", HOSTILE), ("uri", URI), ("code", code)];
+    let wrong = browser.post("/ui/account/second-factor/confirm", &form("000000")).await;
+    assert!(wrong.status == 422 && wrong.text().contains(URI) && !wrong.body.contains("<script>alert"));
+    let right = browser.post("/ui/account/second-factor/confirm", &form("123456")).await;
+    assert!(right.text().contains("abcd-efgh"), "{}", right.text());
+    assert!(!browser.get("/ui/account").await.body.contains("abcd-efgh"));
+}

@@ -23,6 +23,7 @@ async fn cluster() -> FakeCoordinator {
             token: "new-session".into(),
             session: Some(session("admin:viewer")),
             browser: "browser".into(),
+            pending: String::new(),
         })
     });
     fake
@@ -136,4 +137,37 @@ fn only_pages_of_this_console_are_opened_after_signing_in() {
     ] {
         assert_eq!(own_page(foreign), "/ui/", "{foreign}");
     }
+}
+
+#[tokio::test]
+async fn a_person_with_a_second_factor_has_no_session_before_the_right_code() {
+    let fake = cluster().await;
+    fake.answer("SignIn", |request: SignInRequest| {
+        assert!(request.has_second_step);
+        Ok(SignInResponse { pending: "signed".into(), ..SignInResponse::default() })
+    });
+    fake.answer("FinishSignIn", |request: v1::FinishSignInRequest| {
+        match (request.pending.as_str(), request.code.as_str()) {
+            ("signed", "123 456") => {
+                Ok(SignInResponse { token: "new-session".into(), ..SignInResponse::default() })
+            }
+            ("signed", _) => Err(Status::invalid_argument("wrong code")),
+            _ => Err(Status::unauthenticated("begin again")),
+        }
+    });
+    let browser = browser(&fake).await;
+    let step = browser.post("/ui/sign-in", &form("right")).await;
+    assert!(step.body.contains("autocomplete=\"one-time-code\""), "{}", step.body);
+    assert_eq!((step.header("set-cookie"), step.hidden_field("pending").as_str()), ("", "signed"));
+    let code = |pending: &'static str, code: &'static str| {
+        [("pending", pending), ("code", code), ("next", "/ui/alerts")]
+    };
+    let wrong = browser.post("/ui/sign-in/code", &code("signed", "000000")).await;
+    assert!(wrong.status == 403 && wrong.text().contains("This code is wrong"), "{}", wrong.text());
+    assert_eq!((wrong.header("set-cookie"), wrong.hidden_field("pending").as_str()), ("", "signed"));
+    let late = browser.post("/ui/sign-in/code", &code("expired", "123 456")).await;
+    assert!(late.text().contains("This sign-in has expired"), "{}", late.text());
+    let right = browser.post("/ui/sign-in/code", &code("signed", "123 456")).await;
+    assert_eq!(right.header("location"), "/ui/alerts");
+    assert!(right.header("set-cookie").starts_with("__Host-netguard=new-session"));
 }

@@ -17,11 +17,29 @@ impl TryFrom<v1::SetPersonRequest> for PersonChange {
     type Error = ServiceError;
 
     fn try_from(request: v1::SetPersonRequest) -> Result<Self, ServiceError> {
-        let v1::SetPersonRequest { name, add, role: role_name, disabled, link, link_ttl_seconds } = request;
+        let v1::SetPersonRequest {
+            name,
+            add,
+            role: role_name,
+            disabled,
+            link,
+            link_ttl_seconds,
+            remove_second_factor,
+        } = request;
         let name = convert::name("name", name)?;
         let role = if role_name.is_empty() { None } else { Some(role(&role_name)?) };
+        if remove_second_factor && (add || link || role.is_some() || disabled.is_some()) {
+            return Err(ServiceError::invalid("remove a second factor without other changes"));
+        }
         let link_seconds = link.then_some(link_ttl_seconds);
-        Ok(Self { name, adds: add, role, is_disabled: disabled, link_seconds })
+        Ok(Self {
+            name,
+            adds: add,
+            role,
+            is_disabled: disabled,
+            link_seconds,
+            removes_second_factor: remove_second_factor,
+        })
     }
 }
 
@@ -53,7 +71,8 @@ impl From<ListedSession> for v1::Session {
 impl From<ListedPerson> for v1::Person {
     fn from(listed: ListedPerson) -> Self {
         let ListedPerson { person, session_count, token_count, last_used_at, sessions } = listed;
-        let Person { name, role, account, is_disabled, created_by, created_at, link, .. } = person;
+        let Person { name, role, account, is_disabled, created_by, created_at, link, second_factor, .. } =
+            person;
         let (issuer, subject, has_password) = match account {
             Account::Local { password_hash } => (String::new(), String::new(), password_hash.is_some()),
             Account::Oidc { issuer, subject } => (issuer, subject, false),
@@ -66,6 +85,8 @@ impl From<ListedPerson> for v1::Person {
             issuer,
             subject,
             has_password,
+            has_second_factor: second_factor.is_some(),
+            recovery_codes_left: second_factor.map_or(0, |factor| count(factor.recovery_codes.len())),
             link_expires_at: wire_time(link.map(|link| link.expires_at)),
             created_by,
             created_at: created_at.as_micros(),

@@ -268,9 +268,7 @@ mod tests {
             }
             "netguard.v1.ResponderService" => role == Responder,
             "netguard.v1.RelayService" | "netguard.v1.AlertService" => role == Relay,
-            "netguard.v1.SessionService" => {
-                role == Console && !matches!(name, "GetSession" | "SetPassword" | "SignOut")
-            }
+            "netguard.v1.SessionService" => role == Console && !PERSONAL.contains(&name),
             "netguard.v1.EnrollService" => name == "Enroll" || !matches!(role, Coordinator | Bouncer),
             "netguard.v1.AdminService" => match name {
                 "Block" | "Unblock" | "AddAllowlist" | "RemoveAllowlist" | "Import" | "ImportAllowlist"
@@ -363,9 +361,19 @@ mod tests {
         assert_eq!(cells, ROLE_TABLE.len() * Role::ALL.len() * 6);
     }
 
+    /// The calls of `SessionService` that need the session of a person.
+    const PERSONAL: [&str; 7] = [
+        "GetSession",
+        "SetPassword",
+        "SignOut",
+        "BeginSecondFactor",
+        "ConfirmSecondFactor",
+        "RenewRecoveryCodes",
+        "RemoveSecondFactor",
+    ];
+
     #[test]
     fn a_console_may_do_what_the_role_of_its_person_includes_and_nothing_else() {
-        const PERSONAL: [&str; 3] = ["GetSession", "SetPassword", "SignOut"];
         for row in ROLE_TABLE.iter().filter(|row| row.access != Access::Anyone) {
             for person in PEOPLE {
                 let secret = SecretHash::of(person.name());

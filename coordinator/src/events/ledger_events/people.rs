@@ -14,7 +14,10 @@ pub(super) fn changed(command: &PeopleCommand) -> Vec<Event> {
             PersonEvent { role, ..event(PersonAction::Changed, name) }
         }
         PeopleCommand::Remove { name } => event(PersonAction::Removed, name),
-        PeopleCommand::SignIn { by, session } => {
+        PeopleCommand::AddSecondFactor { name, .. }
+        | PeopleCommand::RenewRecoveryCodes { name, .. }
+        | PeopleCommand::RemoveSecondFactor { name, .. } => event(PersonAction::Changed, name),
+        PeopleCommand::SignIn { by, session } | PeopleCommand::SignInWithCode { by, session, .. } => {
             let (SignInProof::Password { name, .. }
             | SignInProof::Link { name, .. }
             | SignInProof::Oidc { name, .. }) = by;

@@ -168,6 +168,7 @@ fn state_before(ledger: &Ledger, command: &Command) -> String {
         Command::People(
             PeopleCommand::Change { name, .. }
             | PeopleCommand::Remove { name }
+            | PeopleCommand::RemoveSecondFactor { name, .. }
             | PeopleCommand::EndSessions { name, .. },
         ) => ledger.people().get(name).map(|person| format!("{} {}", person.role, person.is_disabled)),
         _ => None,

@@ -120,7 +120,7 @@ pub struct PersonEvent {
 #[serde(rename_all = "snake_case")]
 pub enum PersonAction {
     Added,
-    /// The person has another role, is disabled or enabled, or has a new link.
+    /// The person has another role, is disabled or enabled, has a new link, or the second factor has changed.
     Changed,
     Removed,
     SignedIn,
