@@ -330,6 +330,9 @@ pub enum Command {
         /// Only flows to this address or prefix
         #[arg(long, value_name = "ADDRESS")]
         destination: Option<String>,
+        /// Only flows from or to this address or prefix
+        #[arg(long, value_name = "ADDRESS")]
+        either: Option<netguard_core::net::Prefix>,
         /// Only flows to this port
         #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
         port: Option<u16>,

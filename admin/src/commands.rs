@@ -119,10 +119,11 @@ pub(crate) async fn execute(
         Command::Allowlist { command } => allowlist::execute(command, cluster, output).await,
         Command::Explain { subject, trace_url } => explain::show(subject, trace_url, cluster, output).await,
         Command::Detections { subject, last } => detections::list(subject, last, cluster, output).await,
-        Command::Flows { source, destination, port, sensor, since, top, by_flows } => {
+        Command::Flows { source, destination, either, port, sensor, since, top, by_flows } => {
             let request = ListFlowsRequest {
                 source: source.unwrap_or_default(),
                 destination: destination.unwrap_or_default(),
+                either: either.map(Into::into),
                 port: port.map_or(0, u32::from),
                 sensor: sensor.unwrap_or_default(),
                 since_seconds: since,

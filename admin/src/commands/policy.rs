@@ -10,12 +10,12 @@ use crate::{
     escape,
     output::{Format, Output, View, table},
 };
-use netguard_client::policy::{difference, parse};
+use netguard_client::policy::{Setting, difference, parse, with_settings};
 use netguard_proto::{
     json::{PolicyDifference, PolicyDocument, PolicyPreview, WriteResult},
     v1::{self, ApplyPolicyRequest, GetPolicyRequest, TestPolicyRequest},
 };
-use serde_norway::{Mapping, Value};
+use serde_norway::Value;
 use std::{
     fs::File,
     io::{self, Read as _},
@@ -171,9 +171,6 @@ fn read(path: &Path) -> Result<String, Failure> {
     String::from_utf8(bytes).map_err(|_| Failure::usage(format!("{}: not UTF-8 text", path.display())))
 }
 
-/// The path of a setting, and its new value.
-type Setting = (Vec<String>, Value);
-
 fn mode_setting(mode: ModeName) -> Setting {
     let mode = match mode {
         ModeName::Simulate => "simulate",
@@ -197,32 +194,6 @@ fn parse_setting(text: &str) -> Result<Setting, Failure> {
     match serde_norway::from_str(value) {
         Ok(Value::Mapping(_) | Value::Tagged(_)) | Err(_) => Err(bad()),
         Ok(value) => Ok((path, value)),
-    }
-}
-
-/// Returns `policy` with `settings` changed, as YAML.
-fn with_settings(mut policy: Mapping, settings: &[Setting]) -> Result<String, Failure> {
-    for (path, value) in settings {
-        set_value(&mut policy, path, value.clone())?;
-    }
-    Ok(serde_norway::to_string(&policy).map_err(io::Error::other)?)
-}
-
-fn set_value(mapping: &mut Mapping, path: &[String], value: Value) -> Result<(), Failure> {
-    match path {
-        [] => Ok(()),
-        [last] => {
-            mapping.insert(last.as_str().into(), value);
-            Ok(())
-        }
-        [first, rest @ ..] => {
-            let inner =
-                mapping.entry(first.as_str().into()).or_insert_with(|| Value::Mapping(Mapping::new()));
-            match inner {
-                Value::Mapping(inner) => set_value(inner, rest, value),
-                _ => Err(Failure::usage(format!("`{first}` has a single value, and no settings below it"))),
-            }
-        }
     }
 }
 

@@ -59,7 +59,7 @@ fn commands_are_parsed_or_refused() {
         "x agents accept-networks web-1 172.16.0.0/12",
         "x explain tcp/10.0.0.1:80",
         "x flows",
-        "x flows --source 10.0.0.0/8 --destination ::1 --port 22 --sensor web-1 --since 15m --top 5 --by-flows",
+        "x flows --source 10.0.0.0/8 --destination ::1 --either ::1 --port 22 --sensor web-1 --since 15m --top 5 --by-flows",
         "x watch --type decision,unblock --count 3 --after 1.0-1.a.1",
         "x watch --since 2d --no-follow",
         "x policy show --version 2",

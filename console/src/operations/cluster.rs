@@ -4,6 +4,7 @@ use super::{
     Context, Failure,
     input::{Limit, Page, number, page_of},
 };
+use netguard_core::net::Prefix;
 use netguard_proto::{
     json::{AuditEntry, Flows, Responder, Rollouts, Sensor, Session, Status},
     v1::{
@@ -78,6 +79,8 @@ pub(super) struct FlowList {
     source: String,
     /// An address or prefix.
     destination: String,
+    /// An address or prefix that is the source or the destination.
+    either: String,
     /// The port of the destination.
     port: u32,
     /// The sensor that saw them.
@@ -91,9 +94,12 @@ pub(super) struct FlowList {
 }
 
 pub(super) async fn list_flows(context: Context, query: FlowList) -> Result<Flows, Failure> {
-    let FlowList { source, destination, port, sensor, since_seconds, by_flows, limit } = query;
+    let FlowList { source, destination, either, port, sensor, since_seconds, by_flows, limit } = query;
     let top = limit.0;
-    let request = ListFlowsRequest { source, destination, port, sensor, since_seconds, by_flows, top };
+    let either = (!either.is_empty()).then(|| either.parse::<Prefix>()).transpose();
+    let either = either.map_err(|_| Failure::at("either", "it is no address or prefix"))?.map(Into::into);
+    let request =
+        ListFlowsRequest { source, destination, either, port, sensor, since_seconds, by_flows, top };
     Ok(context.cluster().list_flows(request).await?.into_inner().into())
 }
 

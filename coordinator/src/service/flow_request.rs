@@ -31,9 +31,11 @@ impl FlowQuery {
         }
         let seconds = if request.since_seconds == 0 { DEFAULT_PERIOD_SECONDS } else { request.since_seconds };
         let since = now.as_micros().saturating_sub(seconds.saturating_mul(1_000_000));
+        let either = request.either.clone().map(Prefix::try_from).transpose();
         Ok(Self {
             source: prefix(&request.source)?,
             destination: prefix(&request.destination)?,
+            either: either.map_err(|error| ServiceError::invalid(error.to_string()))?,
             port: (port > 0).then_some(port),
             sensor: (!request.sensor.is_empty()).then(|| request.sensor.clone()),
             since: Timestamp::from_micros(since),
@@ -50,6 +52,7 @@ impl FlowQuery {
         ListFlowsRequest {
             source: text(self.source),
             destination: text(self.destination),
+            either: self.either.map(Into::into),
             port: self.port.map_or(0, u32::from),
             sensor: self.sensor.clone().unwrap_or_default(),
             since_seconds: now.since(self.since).as_secs(),
@@ -69,6 +72,7 @@ mod tests {
         let request = ListFlowsRequest {
             source: "203.0.113.7".into(),
             destination: "10.0.0.0/8".into(),
+            either: Some("10.0.0.5".parse::<Prefix>().unwrap().into()),
             port: 22,
             sensor: "web-1".into(),
             since_seconds: 900,

@@ -14,7 +14,7 @@ use std::{collections::BTreeSet, fmt::Write as _};
 const MAX_NAMED: usize = 40;
 
 /// Returns the kinds that only report even in the mode `enforce`, and that a mode of their own would enforce.
-fn reporting_kinds(policy: &Policy, rules: &RuleSet) -> Vec<Kind> {
+pub(super) fn reporting_kinds(policy: &Policy, rules: &RuleSet) -> Vec<Kind> {
     let enforcing = Policy { mode: Mode::Enforce, ..policy.clone() };
     let rows = KINDS.iter().chain(rules.rows()).filter(|row| !row.measure.is_report_only());
     let applied = rows.filter_map(|row| enforcing.apply_settings(row, None));

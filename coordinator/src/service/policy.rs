@@ -8,7 +8,7 @@ use super::{
     writer::{ChangeContext, Written},
 };
 use crate::evidence::policy_preview::{PolicyPreview, PreviewRequest, Recording};
-use netguard_core::{policy::Policy, rules::RuleSet, time::Timestamp};
+use netguard_core::{kind::Kind, policy::Policy, rules::RuleSet, time::Timestamp};
 use netguard_ledger::{Command, Ledger, Outcome, Refusal};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -21,6 +21,8 @@ pub(crate) struct PolicyDocument {
     pub(crate) yaml: String,
     pub(crate) applied_by: String,
     pub(crate) applied_at: Timestamp,
+    /// The kinds that only report even in the mode `enforce`.
+    pub(crate) reporting_kinds: Vec<Kind>,
 }
 
 impl Service {
@@ -96,12 +98,14 @@ fn document(ledger: &Ledger, rules: &RuleSet, version: u64) -> Result<PolicyDocu
             kept.last().copied().unwrap_or_default()
         ))
     })?;
-    let comment = mode_notes::comment(&ledger.complete_policy(applied.policy.clone()), rules);
+    let policy = ledger.complete_policy(applied.policy.clone());
+    let comment = mode_notes::comment(&policy, rules);
     Ok(PolicyDocument {
         yaml: write_policy(&applied.policy)? + comment.as_str(),
         version: applied.version,
         applied_by: applied.applied_by.clone(),
         applied_at: applied.applied_at,
+        reporting_kinds: mode_notes::reporting_kinds(&policy, rules),
     })
 }
 

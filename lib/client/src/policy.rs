@@ -1,9 +1,9 @@
-//! Compares the texts of policies. The coordinators check the settings themselves.
+//! Compares and changes the texts of policies. The coordinators check the settings themselves.
 
 use crate::failure::Failure;
 use netguard_proto::json::SettingChange;
 use serde_norway::{Mapping, Value};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, io};
 
 /// Parses a policy and checks only that it is a mapping.
 ///
@@ -16,6 +16,37 @@ pub fn parse(name: &str, yaml: &str) -> Result<Mapping, Failure> {
             "{name}: not a policy: it must consist of lines such as `setting: value`"
         ))),
         Err(error) => Err(Failure::usage(format!("{name}: {error}"))),
+    }
+}
+
+/// The path of a setting, and its value. Null stands for the default of a kind's setting.
+pub type Setting = (Vec<String>, Value);
+
+/// Returns `policy` with `settings` changed, as YAML.
+///
+/// Errors: [`Failure::Usage`] if a path leads below a single value.
+pub fn with_settings(mut policy: Mapping, settings: &[Setting]) -> Result<String, Failure> {
+    for (path, value) in settings {
+        set_value(&mut policy, path, value.clone())?;
+    }
+    Ok(serde_norway::to_string(&policy).map_err(io::Error::other)?)
+}
+
+fn set_value(mapping: &mut Mapping, path: &[String], value: Value) -> Result<(), Failure> {
+    match path {
+        [] => Ok(()),
+        [last] => {
+            mapping.insert(last.as_str().into(), value);
+            Ok(())
+        }
+        [first, rest @ ..] => {
+            let inner =
+                mapping.entry(first.as_str().into()).or_insert_with(|| Value::Mapping(Mapping::new()));
+            match inner {
+                Value::Mapping(inner) => set_value(inner, rest, value),
+                _ => Err(Failure::usage(format!("`{first}` has a single value, and no settings below it"))),
+            }
+        }
     }
 }
 

@@ -80,7 +80,7 @@ pub struct PreviewedDecision {
 impl<Settings> PolicyDocument<Settings> {
     #[must_use]
     pub fn new(document: v1::PolicyDocument, policy: Settings) -> Self {
-        let v1::PolicyDocument { yaml, version, applied_by, applied_at: applied_at_us } = document;
+        let v1::PolicyDocument { yaml, version, applied_by, applied_at: applied_at_us, .. } = document;
         Self { version, applied_by, applied_at: format_iso(applied_at_us), applied_at_us, policy, yaml }
     }
 }

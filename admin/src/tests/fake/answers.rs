@@ -121,6 +121,7 @@ pub(super) fn policy(version: u64) -> PolicyDocument {
         version,
         applied_by: "alice".into(),
         applied_at: AT,
+        reporting_kinds: Vec::new(),
     }
 }
 

@@ -168,8 +168,9 @@ impl From<ImportResult> for v1::ImportResponse {
 
 impl From<PolicyDocument> for v1::PolicyDocument {
     fn from(document: PolicyDocument) -> Self {
-        let PolicyDocument { version, yaml, applied_by, applied_at } = document;
-        Self { yaml, version, applied_by, applied_at: applied_at.as_micros() }
+        let PolicyDocument { version, yaml, applied_by, applied_at, reporting_kinds } = document;
+        let reporting_kinds = reporting_kinds.iter().map(ToString::to_string).collect();
+        Self { yaml, version, applied_by, applied_at: applied_at.as_micros(), reporting_kinds }
     }
 }
 

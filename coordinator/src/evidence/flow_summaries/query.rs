@@ -17,6 +17,8 @@ use std::{cmp::Reverse, collections::HashMap, net::IpAddr, sync::Arc};
 pub struct FlowQuery {
     pub source: Option<Prefix>,
     pub destination: Option<Prefix>,
+    /// Contains the source or the destination.
+    pub either: Option<Prefix>,
     pub port: Option<u16>,
     pub sensor: Option<String>,
     pub since: Timestamp,
@@ -55,7 +57,16 @@ impl FlowQuery {
     fn matches(&self, entry: &FlowEntry) -> bool {
         self.source.is_none_or(|prefix| prefix.contains(entry.source))
             && self.destination.is_none_or(|prefix| prefix.contains(entry.destination))
+            && self
+                .either
+                .is_none_or(|prefix| prefix.contains(entry.source) || prefix.contains(entry.destination))
             && self.port.is_none_or(|port| entry.port == port)
+    }
+
+    /// Returns whether all rows of a result match. Coordinators of NetGuard 0.2.0 ignore `either`.
+    #[must_use]
+    pub fn is_answered_by(&self, result: &FlowQueryResult) -> bool {
+        result.rows.iter().all(|(_, entry)| self.matches(entry))
     }
 
     /// Merges several results, such as those of a sensor that moved from one coordinator to another.

@@ -84,6 +84,19 @@ fn windows_are_summed_by_sensor_and_the_rest_is_counted() {
 }
 
 #[test]
+fn either_finds_both_directions_and_an_answer_that_ignores_it_is_recognised() {
+    let summaries = summaries();
+    let reply = FlowEntry { destination: [192, 0, 2, 1].into(), ..entry([10, 0, 0, 1], 25, 1, 20) };
+    let entries = vec![entry([192, 0, 2, 1], 80, 1, 30), reply, entry([192, 0, 2, 2], 22, 1, 10)];
+    summaries.add_window("s1".into(), window(110, entries), Timestamp::from_secs(300));
+    let all = FlowQuery { top: 9, ..FlowQuery::default() };
+    let either = FlowQuery { either: Some("192.0.2.1".parse().unwrap()), ..all.clone() };
+    let found = summaries.run_query(&either);
+    assert_eq!(found.rows.iter().map(|(_, entry)| entry.port).collect::<Vec<_>>(), [80, 25]);
+    assert!(either.is_answered_by(&found) && !either.is_answered_by(&summaries.run_query(&all)));
+}
+
+#[test]
 fn memory_is_bounded_and_dropped_windows_are_counted() {
     let summaries = summaries();
     let now = Timestamp::from_secs(100_000);
