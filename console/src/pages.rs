@@ -13,6 +13,7 @@ mod oidc;
 mod people;
 mod policy;
 mod preview;
+mod search;
 mod sign_in;
 mod top;
 
@@ -29,12 +30,14 @@ pub(crate) fn routes() -> Router<Console> {
     Router::new()
         .route("/ui/", get(now::show))
         .route("/ui/top", get(top::show))
+        .route("/ui/search", get(search::show))
         .route("/ui/explain", get(explain::show))
         .route("/ui/decisions", get(decisions::show))
         .route("/ui/allowlist", get(allowlist::show))
         .route("/ui/alerts", get(alerts::show))
         .route("/ui/hosts", get(hosts::show))
         .route("/ui/policy", get(policy::show).post(policy::preview))
+        .route("/ui/policy/settings", post(policy::preview_settings))
         .route("/ui/policy/apply", post(policy::apply))
         .route("/ui/preview", get(preview::show).post(preview::confirm))
         .route("/ui/audit", get(audit::show))

@@ -26,7 +26,7 @@ pub(crate) use attacks::{
 };
 pub(crate) use badge::{Tone, badge, decision_end, state, state_badge};
 pub(crate) use chart::{Bar, Chart, Series, chart};
-pub(crate) use conversations::{affected_peers, conversations, flows_of};
+pub(crate) use conversations::{Talks, affected_peers, agent_address, recent_flows};
 pub(crate) use decisions::{Enforcement, count, counted, decisions_table, explain_link};
 pub(crate) use link::link;
 pub(crate) use missing::{Gap, describe_gap, find_gaps, gap, host_link, notices};

@@ -131,10 +131,10 @@ impl IntoResponse for Problem {
             return Redirect::to(&sign_in_address(next)).into_response();
         }
         let body = html! {
-            main #main {
+            main #main.narrow {
                 h1 { (self.title()) }
                 p { (self.explanation()) }
-                p { a href="/ui/" { "Open the first page" } }
+                p { a.button href="/ui/" { "Open the overview" } }
             }
         };
         let mut response = (self.status(), shell(self.title(), &body)).into_response();

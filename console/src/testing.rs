@@ -96,6 +96,18 @@ fn console_certificate() -> CertificateParams {
     parameters
 }
 
+/// Returns a conversation between two addresses of 10.0.0.0/24.
+pub(crate) fn conversation(source: u8, destination: u8) -> v1::SensorConversation {
+    let conversation = v1::Conversation {
+        source: vec![10, 0, 0, source],
+        destination: vec![10, 0, 0, destination],
+        service: HOSTILE.into(),
+        bytes_to_server: 1_536,
+        ..v1::Conversation::default()
+    };
+    v1::SensorConversation { sensor: HOSTILE.into(), conversation: Some(conversation) }
+}
+
 /// Returns the session of a person with this role.
 pub(crate) fn session(role: &str) -> v1::Session {
     v1::Session {

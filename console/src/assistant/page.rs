@@ -104,11 +104,13 @@ fn ask_page(
     let main = html! {
         h1 { "Ask about this cluster" }
         @if let Some(notice) = notice { p.problem role="alert" { (escape::one_line(notice)) } }
-        form.fields method="post" action="/ui/ask" {
-            (sealed.fields())
-            label for="question" { "Question" }
-            input #question name="question" value=(question) maxlength=(MAX_QUESTION) autocomplete="off" required;
-            button.primary { "Ask" }
+        section {
+            form.fields method="post" action="/ui/ask" {
+                (sealed.fields())
+                label for="question" { "Question" }
+                input #question name="question" value=(question) maxlength=(MAX_QUESTION) autocomplete="off" required;
+                button.primary { "Ask" }
+            }
         }
         (answers)
         p.hint {

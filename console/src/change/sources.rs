@@ -115,10 +115,14 @@ fn unblock(Trial { change, preview, .. }: Trial<'_>) -> Words {
     let decisions = &preview.ended.decisions;
     let name = decisions.first().map_or(change.what.trim(), |first| &first.target).to_owned();
     let mut words = Words { name, ..Words::default() };
+    let simulated = decisions.iter().filter(|decision| decision.simulated).count() as u64;
+    let is_simulated = simulated > 0 && simulated == preview.ended.count;
     if preview.staying.count > 0 {
         words
             .warnings
             .push(html! { "It stays stopped by " (counted(preview.staying.count, "other decision")) "." });
+    } else if is_simulated {
+        words.effects.push(html! { "It is simulated and stops nothing, so no traffic changes." });
     } else {
         words.effects.push(html! { "It gets through again on all hosts, within a second." });
     }

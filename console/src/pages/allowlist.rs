@@ -2,7 +2,7 @@
 
 use crate::{
     change::{Act, Change},
-    parts::{Place, actor, explain_link, link, page},
+    parts::{Column, Place, actor, counted, explain_link, link, page, table},
     problem::Problem,
     session::Visitor,
     untrusted::text,
@@ -11,9 +11,10 @@ use axum::extract::Query;
 use maud::{Markup, html};
 use netguard_proto::{json::AllowlistEntry, v1::ListAllowlistRequest};
 use serde::Deserialize;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Entries on a page.
-const PAGE: u32 = 100;
+const PAGE: u32 = 250;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -27,17 +28,22 @@ pub(super) async fn show(
     Query(Selection { page: start }): Query<Selection>,
 ) -> Result<Markup, Problem> {
     let (entries, next) = visitor.allowlist(ListAllowlistRequest { limit: PAGE, page: start }).await?;
+    let (computed, added): (Vec<_>, Vec<_>) = entries.iter().partition(|entry| entry.never_block);
     let main = html! {
         h1 { "Never blocked" }
         @if visitor.may_operate() { (add()) }
         section #allowlist data-part {
-            @if entries.is_empty() { p { "Everything can be blocked." } } @else { (table(&visitor, &entries)) }
-            @if !next.is_empty() {
-                p { a.button rel="next" href=(link("/ui/allowlist", &[("page", &next)])) { "Next page" } }
-            }
+            h2 { "Added by people" }
+            @if added.is_empty() { p.empty { "None on this page." } } @else { (by_people(&visitor, &added)) }
+        }
+        section #computed data-part {
+            @if !computed.is_empty() { h2 { "Needed by the cluster" } (by_cluster(&computed)) }
+        }
+        @if !next.is_empty() {
+            p { a.button rel="next" href=(link("/ui/allowlist", &[("page", &next)])) { "Next page" } }
         }
     };
-    Ok(page(&visitor, Place::Decisions, "Never blocked", "allowlist", &main))
+    Ok(page(&visitor, Place::Allowlist, "Never blocked", "allowlist", &main))
 }
 
 fn add() -> Markup {
@@ -55,42 +61,58 @@ fn add() -> Markup {
     }
 }
 
-fn table(visitor: &Visitor, entries: &[AllowlistEntry]) -> Markup {
-    html! {
-        table {
-            thead {
-                tr {
-                    th scope="col" { "Address or prefix" }
-                    th.wide scope="col" { "Why" }
-                    th.wide scope="col" { "Added by" }
-                    th scope="col" { "Ends" }
-                    @if visitor.may_operate() { th scope="col" { "Change" } }
-                }
-            }
-            tbody { @for entry in entries { (row(visitor, entry)) } }
-        }
-    }
-}
-
-fn row(visitor: &Visitor, entry: &AllowlistEntry) -> Markup {
-    html! {
-        tr {
-            th scope="row" { a href=(explain_link(&entry.prefix)) { (text(&entry.prefix)) } }
-            td.wide { (text(&entry.reason)) }
-            td.wide { (actor(&entry.added_by)) @if entry.added_at_us > 0 { ", " (visitor.now.since(entry.added_at_us)) } }
-            td { (visitor.now.until(entry.expires_at_us)) }
-            @if visitor.may_operate() {
-                td {
-                    // The cluster computes the others again and again, such as the addresses of coordinators.
-                    @if !entry.never_block {
-                        a href=(Change::new(Act::Disallow, &entry.prefix).preview_link()) {
+fn by_people(visitor: &Visitor, entries: &[&AllowlistEntry]) -> Markup {
+    let mut columns = vec![
+        Column::new("Address or prefix", "", ""),
+        Column::new("Why", "", "grows"),
+        Column::new("Added by", "", "wide"),
+        Column::new("Ends", "", ""),
+    ];
+    columns.extend(visitor.may_operate().then_some(Column::new("Change", "", "")));
+    let rows = html! {
+        @for entry in entries {
+            tr {
+                th scope="row" { a href=(explain_link(&entry.prefix)) { (text(&entry.prefix)) } }
+                td.grows { (text(&entry.reason)) }
+                td.wide { (actor(&entry.added_by)) @if entry.added_at_us > 0 { ", " (visitor.now.since(entry.added_at_us)) } }
+                td { (visitor.now.until(entry.expires_at_us)) }
+                @if visitor.may_operate() {
+                    td {
+                        a.button href=(Change::new(Act::Disallow, &entry.prefix).preview_link()) {
                             "Remove" span.hidden { " " (text(&entry.prefix)) } " …"
                         }
                     }
                 }
             }
         }
+    };
+    table(&html! { "No host blocks these, whatever they do." }, &columns, None, &rows)
+}
+
+/// Lists what the cluster computes again and again, such as the addresses of coordinators. An address that several of them name
+/// has one row.
+fn by_cluster(entries: &[&AllowlistEntry]) -> Markup {
+    const COLUMNS: [Column; 3] = [
+        Column::new("Address or prefix", "", ""),
+        Column::new("Why", "", "grows"),
+        Column::new("Named by", "", ""),
+    ];
+    let mut grouped: BTreeMap<&str, (BTreeSet<&str>, Vec<&str>)> = BTreeMap::new();
+    for entry in entries {
+        let (reasons, owners) = grouped.entry(entry.prefix.as_str()).or_default();
+        reasons.insert(entry.reason.as_str());
+        owners.push(entry.added_by.as_str());
     }
+    let rows = html! {
+        @for (prefix, (reasons, owners)) in grouped {
+            tr {
+                th scope="row" { a href=(explain_link(prefix)) { (text(prefix)) } }
+                td.grows { (text(&Vec::from_iter(reasons).join("; "))) }
+                td.quiet { @if let [owner] = owners.as_slice() { (text(owner)) } @else { (counted(owners.len(), "list")) " of coordinators" } }
+            }
+        }
+    };
+    table(&html! { "NetGuard keeps these up to date, and they cannot be removed." }, &COLUMNS, None, &rows)
 }
 
 #[cfg(test)]
@@ -110,7 +132,8 @@ mod tests {
                 never_block,
                 ..v1::AllowlistEntry::default()
             };
-            let entries = vec![entry("198.51.100.0/24", false), entry("10.0.0.1", true)];
+            let entries =
+                vec![entry("198.51.100.0/24", false), entry("10.0.0.1", true), entry("10.0.0.1", true)];
             let next_page = if request.page.is_empty() { "p2".to_owned() } else { String::new() };
             Ok(v1::ListAllowlistResponse { entries, next_page, revision: 5 })
         });
@@ -118,6 +141,7 @@ mod tests {
         let page = browser.get("/ui/allowlist").await;
         assert!(page.body.contains("act=disallow&amp;what=198.51.100.0%2F24"), "{}", page.body);
         assert!(!page.body.contains("what=10.0.0.1\">Remove"), "{}", page.body);
+        assert_eq!(page.text().matches("10.0.0.1").count(), 1, "{}", page.text());
         assert!(page.body.contains("/ui/allowlist?page=p2"), "{}", page.body);
         assert!(!page.body.contains("<script>alert"), "{}", page.body);
         assert!(!browser.get("/ui/allowlist?page=p2").await.text().contains("Next page"));

@@ -1,191 +1,181 @@
-//! `/ui/explain?what=`: why something is blocked or not, since when, where it holds, and how to undo it.
+//! `/ui/explain?what=`: whether an address is blocked, on what evidence, what it did before, and with whom it talks.
 
 mod decision;
+mod verdict;
 
+use super::search;
 use crate::{
-    parts::{Moment, Place, conversations, counted, flows_of, link, page},
+    parts::{
+        Moment, Place, Range, Shown, Talks, View, count, head, latest_attacks, link, location_credit, page,
+        prose, range_links, recent_flows,
+    },
     problem::Problem,
     session::Visitor,
-    untrusted::{sentence, text},
+    untrusted::text,
 };
-use axum::{
-    extract::Query,
-    response::{IntoResponse as _, Response},
-};
-use decision::decision_details;
+use axum::response::{IntoResponse as _, Redirect, Response};
 use http::StatusCode;
 use maud::{Markup, html};
-use netguard_core::{net::Prefix, subject::Subject};
-use netguard_proto::json::{ExplainedDecision, Explanation};
-use serde::Deserialize;
+use netguard_core::{decision::DecisionId, net::Prefix, subject::Service};
+use netguard_proto::{
+    json::{Blocklist, Decision, ExplainedDecision, Explanation, Report},
+    v1::{self, GetReportRequest, ListDecisionsRequest, ListFlowsRequest, Period, Selection},
+};
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(super) struct Question {
-    /// An address, prefix, service, account, host, or the id of a decision.
-    what: String,
+/// Rows of a list of decisions.
+const MAX_LISTED: u16 = 10;
+
+pub(super) async fn show(visitor: Visitor, view: View) -> Result<Response, Problem> {
+    let (what, now) = (view.get("what"), visitor.now);
+    // A mistyped address gets the cluster's reason, and any other word is searched for.
+    let is_numeric = what.contains('.') && what.chars().all(|it| it.is_ascii_digit() || "./".contains(it));
+    if !search::is_explained(what) && !is_numeric {
+        return Ok(Redirect::to(&link("/ui/search", &[("what", what)])).into_response());
+    }
+    let range = Range::or(&view, now, "7d")?;
+    let (target, explanation) = match explain(&visitor, what).await {
+        Err(Problem::Refused(why)) => return Ok(not_understood(&visitor, &why)),
+        found => found?,
+    };
+    let source = target.parse::<Prefix>().ok();
+    let address = source.or_else(|| target.parse::<Service>().ok().map(|it| Prefix::host(it.address)));
+    let flows = async {
+        let own = address?;
+        let mut flows = visitor.flows(ListFlowsRequest { either: Some(own.into()), ..recent_flows() }).await;
+        // Coordinators of NetGuard 0.2.0 ignore the filter.
+        let is_own = |end: &str| end.parse().is_ok_and(|end| own.contains(end));
+        if let Ok(flows) = &mut flows {
+            flows.conversations.retain(|row| is_own(&row.source) || is_own(&row.destination));
+        }
+        Some((own, flows))
+    };
+    let past = async { Some(read_past(&visitor, source?, &range).await) };
+    let (agents, flows, past) = tokio::join!(visitor.agents(), flows, past);
+    let agents = agents.unwrap_or_default();
+
+    let asked = explanation.decisions.iter().find(|it| it.decision.id.eq_ignore_ascii_case(what));
+    let known = asked.or_else(|| verdict::leading(&target, &explanation)).or(explanation.decisions.first());
+    let listed = past.as_ref().and_then(|past| past.as_ref().ok()).map(|(_, list)| list);
+    let remembered = listed.and_then(|list| list.decisions.first()).cloned().map(ended);
+    let shown = known.or(remembered.as_ref());
+    // The list of the past has the ended ones.
+    let is_other = |it: &&ExplainedDecision| {
+        (it.active || listed.is_none()) && shown.is_none_or(|shown| shown.decision.id != it.decision.id)
+    };
+    let others: Vec<_> =
+        explanation.decisions.iter().filter(is_other).map(|it| it.decision.clone()).collect();
+    let title =
+        html! { (text(&target)) " " span #state data-part { (verdict::state(&target, &explanation)) } };
+    let main = html! {
+        (head(&title, &html! { @if source.is_some() { (range_links(&view, Some(&range), None)) } }))
+        (verdict::card(&visitor, &target, &explanation, address, &agents))
+        (decision::evidence(shown, &explanation, now))
+        section #others data-part {
+            @if !others.is_empty() { h2 { "Further decisions" } (latest_attacks(&others, &[], others.len(), now)) }
+        }
+        @if let Some(past) = &past { (timeline(past, &target, &range, now)) }
+        @if let Some((own, flows)) = &flows {
+            @let name = own.to_string();
+            @let all = link("/ui/traffic", &[("address", name.as_str()), ("range", "24h")]);
+            @let talks = Talks { name: &name, flows, own: std::slice::from_ref(own), agents: &agents, all, now };
+            (talks.card())
+        }
+        (decision::enforcement(shown))
+        (location_credit(&explanation.locations))
+    };
+    let topics = "decisions allowlist hosts rollouts policy";
+    Ok(page(&visitor, Place::Other, &target, topics, &main).into_response())
 }
 
-pub(super) async fn show(
-    visitor: Visitor,
-    Query(Question { what }): Query<Question>,
-) -> Result<Response, Problem> {
-    let what = what.trim();
-    let explanation = match visitor.explain(what).await {
-        Ok(explanation) => explanation,
-        Err(Problem::Refused(why)) => return Ok(not_understood(&visitor, what, &why)),
-        Err(other) => return Err(other),
+/// Returns what a text is about, and its explanation. The id of a decision stands for its target, about which there may be
+/// newer decisions.
+async fn explain(visitor: &Visitor, what: &str) -> Result<(String, Explanation), Problem> {
+    let mut explanation = visitor.explain(what).await?;
+    if what.parse::<DecisionId>().is_err() {
+        return Ok((what.to_owned(), explanation));
+    }
+    let asked = match explanation.decisions.pop() {
+        Some(asked) => Some(asked),
+        None => find_in_history(visitor, what).await.map(ended),
     };
-    let target = target(what, &explanation);
-    // Only sources have flows of their own.
-    let flows = match target.parse::<Prefix>() {
-        Ok(_) => Some(visitor.flows(flows_of(target)).await),
-        Err(_) => None,
+    let asked =
+        asked.ok_or_else(|| Problem::Refused(format!("no decision with the id `{what}` is known")))?;
+    // The signature of a shield follows its service.
+    let target = asked.decision.target.split(' ').next().unwrap_or_default().to_owned();
+    let mut explanation = match visitor.explain(&target).await {
+        // Only decisions name services of some protocols.
+        Err(Problem::Refused(_)) => explanation,
+        found => found?,
     };
-    let main = html! {
-        section #explanation data-part {
-            (headline(target, &explanation, visitor.now))
-            (actions(&visitor, target, &explanation))
-            @if !explanation.notes.is_empty() {
-                ul { @for note in &explanation.notes { li { (text(note)) } } }
+    if explanation.decisions.iter().all(|it| it.decision.id != asked.decision.id) {
+        explanation.decisions.push(asked);
+    }
+    Ok((target, explanation))
+}
+
+/// Finds a decision that ended too long ago for the ledger to have it.
+async fn find_in_history(visitor: &Visitor, id: &str) -> Option<Decision> {
+    let (period, search) = (Some(Period::default()), id.to_owned());
+    let request = ListDecisionsRequest { period, search, limit: 1, ..ListDecisionsRequest::default() };
+    let (list, _) = visitor.decisions(request).await.ok()?;
+    list.decisions.into_iter().find(|decision| decision.id.eq_ignore_ascii_case(id))
+}
+
+fn ended(decision: Decision) -> ExplainedDecision {
+    let mut explained = ExplainedDecision::from(v1::ExplainedDecision::default());
+    explained.decision = decision;
+    explained
+}
+
+async fn read_past(visitor: &Visitor, source: Prefix, range: &Range) -> Result<(Report, Blocklist), Problem> {
+    let only = Selection { source: source.to_string(), ..Selection::default() };
+    let counts = GetReportRequest {
+        period: Some(range.period()),
+        only: Some(only.clone()),
+        step_seconds: range.step_seconds(),
+        ..GetReportRequest::default()
+    };
+    let latest = ListDecisionsRequest {
+        period: Some(range.period()),
+        only: Some(only),
+        newest: true,
+        limit: MAX_LISTED.into(),
+        ..ListDecisionsRequest::default()
+    };
+    let (report, (list, _)) = tokio::try_join!(visitor.report(counts), visitor.decisions(latest))?;
+    Ok((report, list))
+}
+
+/// Shows when a source attacked, and the latest decisions about it.
+fn timeline(past: &Result<(Report, Blocklist), Problem>, source: &str, range: &Range, now: Moment) -> Markup {
+    let (report, list) = match past {
+        Ok(past) => past,
+        Err(problem) => return html! { p.problem { "Its past cannot be shown. " (problem.explanation()) } },
+    };
+    let only = [("source", source)];
+    let shown = Shown { report, range, only: &only, now };
+    html! {
+        (shown.chart("Timeline"))
+        section #latest data-part {
+            @if !list.decisions.is_empty() {
+                div.head {
+                    h2 { "Decisions " (range.words(now)) }
+                    a href=(shown.list(&[])) { "All " (count(report.total.decisions)) }
+                }
+                (latest_attacks(&list.decisions, &[], MAX_LISTED.into(), now))
             }
-            @for explained in &explanation.decisions { (decision_details(explained, visitor.now)) }
         }
-        @if let Some(flows) = &flows {
-            section #flows data-part {
-                h2 { "Who talked with " (text(target)) }
-                (conversations(flows, visitor.now))
-            }
-        }
-    };
-    Ok(page(&visitor, Place::Other, target, "decisions allowlist hosts rollouts policy", &main)
-        .into_response())
+    }
 }
 
 /// Returns the page for a text that names nothing.
-fn not_understood(visitor: &Visitor, what: &str, why: &str) -> Response {
+fn not_understood(visitor: &Visitor, why: &str) -> Response {
     let main = html! {
-        h1 { "What do you want to know about?" }
-        @if !what.is_empty() { p.problem role="alert" { (sentence(why)) "." } }
-        ul {
-            li { "an address or prefix, such as " code { "203.0.113.7" } " or " code { "198.51.100.0/24" } }
-            li { "a service, such as " code { "tcp/10.0.0.24:80" } }
-            li { "a host or an account, such as " code { "host:web-1" } " or " code { "account:alice" } }
-            li { "the id of a decision" }
-        }
-        p { "Type it into the field at the top of the page." }
+        h1 { "Nothing was found" }
+        p.problem role="alert" { (prose(why)) "." }
+        (search::examples())
     };
-    let status = if what.is_empty() { StatusCode::OK } else { StatusCode::UNPROCESSABLE_ENTITY };
-    (status, page(visitor, Place::Other, "Explain", "", &main)).into_response()
-}
-
-/// Returns what the explanation is about. For the id of a decision, that is the decision's target.
-fn target<'a>(what: &'a str, explanation: &'a Explanation) -> &'a str {
-    let is_id = what.len() == 32 && what.bytes().all(|byte| byte.is_ascii_hexdigit());
-    match explanation.decisions.first() {
-        Some(explained) if is_id => &explained.decision.target,
-        _ => what,
-    }
-}
-
-fn active(explanation: &Explanation) -> impl Iterator<Item = &ExplainedDecision> {
-    explanation.decisions.iter().filter(|explained| explained.active)
-}
-
-/// Returns the active decision about the whole target that matters most: one that is enforced, else one that is only shown.
-fn leading<'a>(target: &str, explanation: &'a Explanation) -> Option<&'a ExplainedDecision> {
-    let whole = || active(explanation).filter(|explained| includes(&explained.decision.target, target));
-    whole().find(|explained| !explained.decision.simulated).or_else(|| whole().next())
-}
-
-/// Returns whether a decision about `decided` holds for the whole target. That of a prefix may be about a few of its addresses.
-fn includes(decided: &str, target: &str) -> bool {
-    match (decided.parse::<Prefix>(), target.parse::<Prefix>()) {
-        (Ok(decided), Ok(target)) => {
-            decided.prefix_len() <= target.prefix_len() && decided.contains(target.address())
-        }
-        _ => true,
-    }
-}
-
-/// Returns whether the subject is an account or a host.
-fn is_named(target: &str) -> bool {
-    matches!(target.parse(), Ok(Subject::Account(_) | Subject::Host(_)))
-}
-
-/// Answers the question in one sentence.
-fn headline(target: &str, explanation: &Explanation, now: Moment) -> Markup {
-    html! {
-        h1 {
-            (text(target))
-            @match (leading(target, explanation), active(explanation).count()) {
-                (Some(explained), _) => (describe(explained, now)),
-                (None, 0) if is_named(target) => ": no firewall can act on this, so nothing is blocked.",
-                (None, 0) => {
-                    " is not blocked."
-                    @if !explanation.decisions.is_empty() { " An earlier decision has ended." }
-                }
-                (None, parts) => { " is not blocked as a whole. In force within it: " (counted(parts, "decision")) "." }
-            }
-        }
-    }
-}
-
-fn describe(explained: &ExplainedDecision, now: Moment) -> Markup {
-    let decision = &explained.decision;
-    let effective = explained.hosts.iter().filter(|host| host.effective).count();
-    html! {
-        @if decision.simulated {
-            " would be " (done(decision.verb)) ", but that is only shown"
-        } @else {
-            " is " (done(decision.verb))
-            @if explained.hosts.is_empty() { ", although no host enforces decisions yet," }
-            @else { " on " (effective) " of " (counted(explained.hosts.len(), "host")) }
-            @if decision.held_by_rollout > 0 { ", its canaries" }
-        }
-        " until " (now.clock(decision.expires_at_us))
-        @if !decision.reason.is_empty() { ": " (text(&decision.reason)) }
-        "."
-    }
-}
-
-/// Returns the participle of a verb.
-fn done(verb: &str) -> &'static str {
-    match verb {
-        "block" => "blocked",
-        "throttle" => "throttled",
-        "shield" => "shielded",
-        _ => "decided about",
-    }
-}
-
-/// Returns links to previews of what the person can do about it.
-fn actions(visitor: &Visitor, target: &str, explanation: &Explanation) -> Markup {
-    let preview = |act: &str, what: &str| link("/ui/preview", &[("act", act), ("what", what)]);
-    let is_source = target.parse::<Prefix>().is_ok();
-    let leading = leading(target, explanation);
-    // The address of a shield is that of the attacked host.
-    let is_shielded = leading.is_some_and(|explained| explained.decision.verb == "shield");
-    html! {
-        @if visitor.may_operate() && (is_source || leading.is_some()) {
-            p.actions {
-                @if let Some(explained) = leading {
-                    a.button.primary href=(preview("unblock", &explained.decision.id)) { "Unblock …" }
-                } @else if active(explanation).next().is_some() {
-                    a.button href=(preview("unblock", target)) { "Unblock all within it …" }
-                }
-                @if is_source && !is_shielded {
-                    a.button href=(preview("allow", target)) { "Allow …" }
-                    @if leading.is_some() {
-                        a.button href=(preview("block", target)) { "Block longer …" }
-                    } @else {
-                        a.button href=(preview("block", target)) { "Block …" }
-                        a.button href=(preview("throttle", target)) { "Throttle …" }
-                    }
-                }
-            }
-        }
-    }
+    (StatusCode::UNPROCESSABLE_ENTITY, page(visitor, Place::Other, "Search", "", &main)).into_response()
 }
 
 #[cfg(test)]

@@ -1,34 +1,49 @@
-//! `/ui/hosts`: which host is silent, behind, or refuses rules, and why.
+//! `/ui/hosts`: which host is attacked, silent, behind, or refuses rules, and why.
 
+mod cluster;
 mod host;
 mod rollouts;
 
 use crate::{
-    parts::{Gap, Moment, Place, counted, describe_gap, gap, host_link, link, page},
+    parts::{
+        Column, DECISIONS, Field, Gap, Moment, Place, Range, Tile, Tone, View, agent_address, badge, count,
+        counted, describe_gap, filters, gap, head, host_link, page, range_links, table, tiles,
+    },
     problem::Problem,
     session::Visitor,
     untrusted::text,
 };
-use axum::extract::Query;
 use maud::{Markup, html};
 use netguard_core::alert::FIREWALL_BYPASSED;
-use netguard_proto::v1::Agent;
-use serde::Deserialize;
-use std::collections::BTreeMap;
+use netguard_proto::{
+    json::{Report, Status},
+    v1::{Agent, GetReportRequest},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+};
 
 /// Hosts on a page.
 const PAGE: usize = 100;
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(super) struct Selection {
-    /// Only this host, with its details.
-    name: String,
-    /// A part of the name.
-    q: String,
-    /// The number of the page, from 0.
-    page: usize,
-}
+/// Hosts whose attacks are counted: the most rows of a ranking.
+const MAX_RANKED: u32 = 1_000;
+const FILTERS: [Field<'static>; 2] = [
+    Field::Text("q", "Name, address or version"),
+    Field::Choice(
+        "state",
+        "State",
+        &[("", "All"), ("attention", "Need attention"), ("reporting", "Reporting")],
+    ),
+];
+const COLUMNS: [Column; 6] = [
+    Column::new("Host", "name", ""),
+    Column::new("State", "state", "grows"),
+    Column::new("Address", "", "wide"),
+    Column::new("Decisions", "-decisions", "number"),
+    Column::new("Rules", "", "wide"),
+    Column::new("Version", "version", "wide"),
+];
 
 /// A host with its agents.
 struct Host<'a> {
@@ -36,86 +51,186 @@ struct Host<'a> {
     agents: Vec<&'a Agent>,
     /// The worst problem of its agents.
     gap: Option<Gap>,
+    /// The decisions about attacks on it, if they are known.
+    decisions: Option<u64>,
 }
 
-pub(super) async fn show(visitor: Visitor, Query(selection): Query<Selection>) -> Result<Markup, Problem> {
-    if !selection.name.is_empty() {
-        return host::show(&visitor, &selection.name).await;
+impl<'a> Host<'a> {
+    fn new(id: &'a str, agents: Vec<&'a Agent>) -> Self {
+        let gap = agents.iter().filter_map(|agent| gap(agent)).min();
+        Self { id, agents, gap, decisions: None }
     }
-    let (agents, rollouts, status) =
-        tokio::try_join!(visitor.agents(), visitor.rollouts(), visitor.status())?;
-    let hosts = group(&agents, &selection.q);
-    let with_gaps = hosts.iter().filter(|host| host.gap.is_some()).count();
-    let shown = hosts.iter().skip(selection.page.saturating_mul(PAGE)).take(PAGE);
-    let main = html! {
-        h1 {
-            @if agents.is_empty() { "No host has joined yet" }
-            @else if with_gaps == 0 { (counted(hosts.len(), "host")) ", no problems" }
-            @else { "Attention: " (with_gaps) " of " (counted(hosts.len(), "host")) }
+
+    fn addresses(&self) -> BTreeSet<IpAddr> {
+        self.agents.iter().filter_map(|agent| agent_address(agent)).collect()
+    }
+
+    fn versions(&self) -> String {
+        let versions: BTreeSet<&str> = self.agents.iter().map(|agent| agent.version.as_str()).collect();
+        Vec::from_iter(versions.into_iter().filter(|version| !version.is_empty())).join(", ")
+    }
+
+    fn state(&self) -> (Tone, &'static str) {
+        match self.gap {
+            None if self.agents.iter().all(|agent| agent.revoked) => (Tone::Neutral, "revoked"),
+            None => (Tone::Good, "reporting"),
+            Some(Gap::Silent) => (Tone::Bad, "silent"),
+            Some(Gap::Quarantined) => (Tone::Bad, "ignored"),
+            Some(Gap::NotEffective) => (Tone::Bad, "not effective"),
+            Some(Gap::Impaired) => (Tone::Warning, "impaired"),
+            Some(Gap::Gone) => (Tone::Neutral, "gone"),
         }
-        form.filter role="search" {
-            label { "Name" input type="search" name="q" value=(selection.q) maxlength="63"; }
-            button { "Search" }
-        }
-        section #hosts data-part {
-            @if agents.is_empty() {
-                p { "Create a token with " code { "netguard-admin token create --role sensor" } ", and enrol a host with it." }
-            } @else {
-                (table(shown, status.revision, visitor.now))
+    }
+
+    fn badge(&self) -> Markup {
+        let (tone, word) = self.state();
+        badge(tone, word)
+    }
+
+    fn problems(&self, now: Moment) -> Markup {
+        html! {
+            @for agent in &self.agents {
+                @if let Some(gap) = gap(agent) { div.capital { (describe_gap(agent, gap, now)) } }
             }
-            (pages(&selection, hosts.len()))
         }
-        (rollouts::list(&visitor, &rollouts))
-    };
-    Ok(page(&visitor, Place::Hosts, "Hosts", "hosts rollouts", &main))
+    }
+
+    /// Returns whether it matches the filters of a page.
+    fn matches(&self, view: &View) -> bool {
+        let word = view.get("q").to_lowercase();
+        let has_state = match view.get("state") {
+            "attention" => self.gap.is_some(),
+            "reporting" => self.gap.is_none(),
+            _ => true,
+        };
+        has_state
+            && (self.id.to_lowercase().contains(&word)
+                || self.versions().contains(&word)
+                || self.addresses().iter().any(|address| address.to_string().contains(&word)))
+    }
 }
 
-/// Groups agents by their hosts. Those with the worst problems come first.
-fn group<'a>(agents: &'a [Agent], filter: &str) -> Vec<Host<'a>> {
+pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem> {
+    let (now, range) = (visitor.now, Range::or(&view, visitor.now, "24h")?);
+    if !view.get("name").is_empty() {
+        return host::show(&visitor, &view, &range).await;
+    }
+    let counts =
+        GetReportRequest { period: Some(range.period()), top: MAX_RANKED, ..GetReportRequest::default() };
+    let fleet = async { tokio::try_join!(visitor.agents(), visitor.rollouts(), visitor.status()) };
+    let (fleet, report) = tokio::join!(fleet, visitor.report(counts));
+    let (agents, rollouts, status) = fleet?;
+    let all = group(&agents, report.as_ref().ok());
+    let mut hosts: Vec<&Host<'_>> = all.iter().filter(|host| host.matches(&view)).collect();
+    // The default order is marked in the table like a chosen one.
+    let sort = if view.get("sort").is_empty() { "state" } else { view.get("sort") };
+    let address = view.with(&[("sort", sort)]);
+    let sorted = View::new(&view.path, address.split_once('?').unwrap_or_default().1);
+    order(&mut hosts, sorted.order());
+    let number: usize = view.get("page").parse().unwrap_or_default();
+    let shown = hosts.iter().skip(number.saturating_mul(PAGE)).take(PAGE);
+    let rows = html! { @for host in shown { (row(host, &range, status.revision, now)) } };
+    let caption = html! {
+        @if hosts.len() < all.len() { (count(hosts.len() as u64)) " of " } (counted(all.len(), "host"))
+        ", with the decisions about attacks on them " (range.words(now)) "."
+        @if report.as_ref().is_ok_and(|report| report.cut.contains_key("top_hosts")) {
+            " Only those of the " (count(MAX_RANKED.into())) " most attacked hosts are counted."
+        }
+    };
+    let main = html! {
+        (head(&html! { "Hosts" }, &range_links(&view, Some(&range), None)))
+        (numbers(&all, &status, report.as_ref().ok(), &range))
+        @if !all.is_empty() { (filters(&view, &FILTERS)) }
+        section #hosts data-part {
+            @if all.is_empty() { p.empty { "No host has joined yet." } }
+            @else if hosts.is_empty() { p.empty { "No host matches." } }
+            @else { (table(&caption, &COLUMNS, Some(&sorted), &rows)) }
+            @if let Err(problem) = &report { p.hint { "Attacks cannot be counted. " (problem.explanation()) } }
+            (pages(&view, number, hosts.len()))
+        }
+        div.columns { (cluster::coordinators(&status)) (rollouts::list(&visitor, &rollouts)) }
+        (cluster::add_host(&status, all.is_empty()))
+    };
+    Ok(page(&visitor, Place::Hosts, "Hosts", "hosts rollouts decisions", &main))
+}
+
+/// Groups agents by their hosts, in the order of the names.
+fn group<'a>(agents: &'a [Agent], report: Option<&Report>) -> Vec<Host<'a>> {
     let mut by_id: BTreeMap<&str, Vec<&Agent>> = BTreeMap::new();
-    for agent in agents.iter().filter(|agent| !agent.revoked && agent.id.contains(filter.trim())) {
+    for agent in agents.iter().filter(|agent| !agent.revoked) {
         by_id.entry(&agent.id).or_default().push(agent);
     }
-    let hosts = by_id.into_iter().map(|(id, agents)| {
-        let gap = agents.iter().filter_map(|agent| gap(agent)).min();
-        Host { id, agents, gap }
+    let ranked = report.into_iter().flat_map(|report| &report.top_hosts);
+    let ranked: BTreeMap<&str, u64> = ranked.map(|row| (row.key.as_str(), row.tally.decisions)).collect();
+    let unranked = report.filter(|report| !report.cut.contains_key("top_hosts")).map(|_| 0);
+    let host = |(id, agents): (&'a str, Vec<&'a Agent>)| Host {
+        decisions: ranked.get(id).copied().or(unranked),
+        ..Host::new(id, agents)
+    };
+    by_id.into_iter().map(host).collect()
+}
+
+/// Sorts hosts. Equal ones stay in the order of their names.
+fn order(hosts: &mut [&Host<'_>], (column, is_ascending): (&str, bool)) {
+    hosts.sort_by(|a, b| {
+        let order = match column {
+            "name" => a.id.cmp(b.id),
+            "decisions" => a.decisions.cmp(&b.decisions),
+            "version" => a.versions().cmp(&b.versions()),
+            _ => (a.gap.is_none(), a.gap).cmp(&(b.gap.is_none(), b.gap)),
+        };
+        if is_ascending { order } else { order.reverse() }
     });
-    let mut hosts: Vec<Host<'a>> = hosts.collect();
-    // The sort is stable, so that hosts with the same problem stay in the order of their names.
-    hosts.sort_by_key(|host| (host.gap.is_none(), host.gap));
-    hosts
 }
 
-fn table<'a>(hosts: impl Iterator<Item = &'a Host<'a>>, revision: u64, now: Moment) -> Markup {
-    html! {
-        table {
-            thead {
-                tr {
-                    th scope="col" { "Host" }
-                    th scope="col" { "State" }
-                    th.wide scope="col" { "Agents" }
-                    th.wide scope="col" { "Rules" }
-                }
-            }
-            tbody {
-                @for host in hosts {
-                    tr {
-                        th scope="row" { a href=(host_link(host.id)) { (text(host.id)) } }
-                        td { (problems(host, now)) }
-                        td.wide { @for agent in &host.agents { (text(&agent.role)) " " (text(&agent.version)) " " } }
-                        td.wide { (rules(host, revision)) }
-                    }
-                }
-            }
-        }
-    }
+fn numbers(hosts: &[Host<'_>], status: &Status, report: Option<&Report>, range: &Range) -> Markup {
+    let tile = |label, value, note: &str, parameters: &[(&str, &str)]| Tile {
+        label,
+        value,
+        note: html! { (note) },
+        href: range.link("/ui/hosts", parameters),
+        trend: Vec::new(),
+    };
+    let with_gaps = hosts.iter().filter(|host| host.gap.is_some()).count() as u64;
+    let attacked = report.map_or_else(
+        || "?".to_owned(),
+        |report| {
+            let listed = report.top_hosts.iter().filter(|row| row.tally.decisions > 0).count() as u64;
+            count(report.cut.get("top_hosts").copied().unwrap_or(listed))
+        },
+    );
+    let agents =
+        format!("{}, {}", counted(status.sensors, "sensor"), counted(status.responders, "responder"));
+    let enforcing = format!("{} of {}", status.responders_effective, status.responders);
+    let all = [
+        tile("Hosts", count(hosts.len() as u64), &agents, &[]),
+        tile(
+            "Need attention",
+            count(with_gaps),
+            "silent, impaired or not effective",
+            &[("state", "attention")],
+        ),
+        tile("Enforcing", enforcing, "responders have all decisions in force", &[]),
+        tile("Attacked", attacked, "hosts in this period", &[("sort", "-decisions")]),
+    ];
+    html! { div #numbers data-part { (tiles(&all)) } }
 }
 
-fn problems(host: &Host<'_>, now: Moment) -> Markup {
+fn row(host: &Host<'_>, range: &Range, revision: u64, now: Moment) -> Markup {
     html! {
-        @if host.gap.is_none() { span.good { "reports" } }
-        @for agent in &host.agents {
-            @if let Some(gap) = gap(agent) { div.bad[gap != Gap::Impaired].warning[gap == Gap::Impaired] { (describe_gap(agent, gap, now)) } }
+        tr {
+            th.short scope="row" { a href=(host_link(host.id)) { (text(host.id)) } }
+            td.grows { (host.badge()) div.hint { (host.problems(now)) } }
+            td.wide { @for address in host.addresses() { div.short { (address.to_string()) } } }
+            td.number {
+                @match host.decisions {
+                    None => { span.quiet { "–" } }
+                    Some(0) => { span.quiet { "0" } }
+                    Some(number) => { a href=(range.link(DECISIONS, &[("host", host.id)])) { (count(number)) } }
+                }
+            }
+            td.wide.short { (rules(host, revision)) }
+            td.wide { (text(&host.versions())) }
         }
     }
 }
@@ -132,16 +247,17 @@ fn rules(host: &Host<'_>, revision: u64) -> Markup {
     }
 }
 
-fn pages(selection: &Selection, hosts: usize) -> Markup {
+/// Returns the links to other pages than that with this number, which counts from 0.
+fn pages(view: &View, number: usize, hosts: usize) -> Markup {
     let last = hosts.saturating_sub(1) / PAGE;
-    let address = |page: usize| link("/ui/hosts", &[("q", &selection.q), ("page", &page.to_string())]);
+    let address = |page: usize| view.with(&[("page", &page.to_string())]);
     html! {
         @if last > 0 {
             p.actions {
-                "Page " (selection.page.saturating_add(1)) " of " (last + 1)
+                "Page " (number.saturating_add(1)) " of " (last + 1)
                 // There may be fewer pages than when the address was made.
-                @if selection.page > 0 { a.button rel="prev" href=(address(last.min(selection.page - 1))) { "Previous" } }
-                @if selection.page < last { a.button rel="next" href=(address(selection.page + 1)) { "Next" } }
+                @if number > 0 { a.button rel="prev" href=(address(last.min(number - 1))) { "Previous" } }
+                @if number < last { a.button rel="next" href=(address(number + 1)) { "Next" } }
             }
         }
     }

@@ -1,11 +1,13 @@
 //! `/ui/policy`: what holds, and how it is changed: edit, see the difference and whom it would stop, apply.
 
 mod change;
+mod kinds;
 
 pub(super) use change::{apply, preview};
+pub(super) use kinds::preview_settings;
 
 use crate::{
-    parts::{Place, actor, link, page},
+    parts::{Place, actor, head, link, page},
     problem::Problem,
     session::Visitor,
     untrusted::text,
@@ -36,7 +38,7 @@ pub(super) async fn show(visitor: Visitor, Query(selection): Query<Selection>) -
     if selection.edit {
         let main = html! {
             h1 { "Change the policy" }
-            (editor(&current.yaml, current.version))
+            section { (editor(&current.yaml, current.version)) }
         };
         return Ok(page(&visitor, Place::Policy, "Change the policy", "", &main));
     }
@@ -45,26 +47,30 @@ pub(super) async fn show(visitor: Visitor, Query(selection): Query<Selection>) -
         version => Some(visitor.policy(version).await?),
     };
     let shown = earlier.as_ref().unwrap_or(&current);
+    let settings = match &earlier {
+        None => kinds::cards(&visitor, &current).await,
+        Some(earlier) => html! {
+            section { h2 { "What has changed since" } (changes(&settings_changed(&earlier.yaml, &current.yaml))) }
+        },
+    };
     let main = html! {
+        (head(&html! { "Policy" }, &Markup::default()))
+        @if selection.applied > 0 && selection.applied == current.version {
+            p.done role="status" {
+                "Policy " (current.version) " holds now. "
+                @if current.version > 1 { a href=(version_link(current.version - 1)) { "Undo: look at the one before …" } }
+            }
+        }
+        (settings)
         section #policy data-part {
-            h1 {
-                "Policy " (shown.version)
+            h2 {
+                "All settings of version " (shown.version)
                 @if earlier.is_some() { ", which does not hold any more" }
             }
-            @if selection.applied > 0 && selection.applied == current.version {
-                p.done role="status" {
-                    "Policy " (current.version) " holds now. "
-                    @if current.version > 1 { a href=(version_link(current.version - 1)) { "Undo: look at the one before …" } }
-                }
-            }
             p.quiet { (author(&visitor, shown)) }
+            details open[earlier.is_some()] { summary { "As YAML" } pre tabindex="0" { (escape::lines(&shown.yaml)) } }
             @if visitor.is_owner() { (buttons(&current, earlier.as_ref())) }
-            @if earlier.is_some() {
-                h2 { "What has changed since" }
-                (changes(&settings_changed(&shown.yaml, &current.yaml)))
-            }
-            pre { (escape::lines(&shown.yaml)) }
-            (versions(current.version))
+            (versions(current.version, shown.version))
         }
     };
     Ok(page(&visitor, Place::Policy, "Policy", "policy", &main))
@@ -85,7 +91,7 @@ fn author(visitor: &Visitor, policy: &PolicyDocument) -> Markup {
 fn buttons(current: &PolicyDocument, earlier: Option<&PolicyDocument>) -> Markup {
     html! {
         div.actions {
-            a.button href="/ui/policy?edit=true" { "Change …" }
+            a.button href="/ui/policy?edit=true" { "Edit the YAML …" }
             @if let Some(earlier) = earlier {
                 form.inline method="post" action="/ui/policy" {
                     input type="hidden" name="yaml" value=(earlier.yaml);
@@ -97,11 +103,15 @@ fn buttons(current: &PolicyDocument, earlier: Option<&PolicyDocument>) -> Markup
     }
 }
 
-fn versions(current: u64) -> Markup {
+fn versions(current: u64, shown: u64) -> Markup {
     let first = current.saturating_sub(STORED_VERSIONS - 1).max(1);
     html! {
-        h2 { "Versions" }
-        p.actions { @for version in (first..=current).rev() { a.button href=(version_link(version)) { (version) } } }
+        h3 { "Versions" }
+        nav.choices aria-label="Versions" {
+            @for version in (first..=current).rev() {
+                a href=(version_link(version)) aria-current=[(version == shown).then_some("true")] { (version) }
+            }
+        }
     }
 }
 

@@ -7,7 +7,7 @@ mod outcome;
 
 use crate::{
     change::{Act, Change, Done},
-    parts::{Place, link, page},
+    parts::{Place, link, page, prose},
     problem::Problem,
     session::{
         Visitor,
@@ -58,18 +58,20 @@ async fn preview(visitor: &Visitor, change: Change, notice: Option<&str>) -> Res
         let main = html! {
             h1 { (change.title("")) }
             p.note { (missing) }
-            (options(&change, true))
+            section { (options(&change, true)) }
         };
         return Ok(page(visitor, change.act.action().place, "Preview", "", &main).into_response());
     }
     let request: [u8; 16] = rand::random();
     let outcome = Outcome::of(visitor, &change, &request).await?;
     let main = html! {
-        h1 { (change.title(outcome.name())) "." span.quiet { " Nothing has been changed yet." } }
+        h1 { (change.title(outcome.name())) "." small.below { " Nothing has been changed yet." } }
         @if let Some(notice) = notice { p.note role="alert" { (notice) } }
-        (outcome.explain(visitor.now))
-        @if outcome.has_effect() { (confirmation(visitor, &change, request, &outcome)?) }
-        (options(&change, !outcome.has_effect()))
+        section {
+            (outcome.explain(visitor.now))
+            @if outcome.has_effect() { (confirmation(visitor, &change, request, &outcome)?) }
+            (options(&change, !outcome.has_effect()))
+        }
     };
     let status = if outcome.is_refused() { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
     Ok((status, page(visitor, change.act.action().place, "Preview", "", &main)).into_response())
@@ -172,15 +174,17 @@ pub(super) async fn confirm(visitor: Visitor, Form(form): Form<ConfirmForm>) -> 
 fn result(visitor: &Visitor, change: &Change, name: &str, done: &Done, undo: Option<&Change>) -> Markup {
     let main = html! {
         h1 { "Done: " (change.title(name)) }
-        p.done role="status" { (text(&done.outcome)) }
-        @for note in &done.notes { p.note { (text(note)) } }
-        @if let Some(link) = &done.link {
-            p { "Send this link to " (text(&change.what)) ". It works once, within an hour, and is not shown again:" }
-            p { code { (text(link)) } }
-        }
-        p.actions {
-            @if let Some(undo) = undo { a.button href=(undo.preview_link()) { "Undo …" } }
-            a.button.primary href=(back(change)) { "Go on" }
+        section {
+            p.done role="status" { (text(&done.outcome)) }
+            @for note in &done.notes { p.note { (prose(note)) } }
+            @if let Some(link) = &done.link {
+                p { "Send this link to " (text(&change.what)) ". It works once, within an hour, and is not shown again:" }
+                p { code { (text(link)) } }
+            }
+            p.actions {
+                @if let Some(undo) = undo { a.button href=(undo.preview_link()) { "Undo …" } }
+                a.button.primary href=(back(change)) { "Go on" }
+            }
         }
     };
     page(visitor, change.act.action().place, "Done", "", &main)

@@ -1,24 +1,67 @@
-//! A decision with all that is known about it.
+//! The evidence for a decision, and where it holds.
 
 use crate::{
-    parts::{Moment, count, format_length, host_link, state},
+    parts::{
+        Column, Moment, Tone, attack_title, badge, count, counted, format_length, host_link, prose,
+        state_badge, table,
+    },
     untrusted::text,
 };
 use maud::{Markup, html};
-use netguard_proto::json::{Decision, ExplainedDecision};
+use netguard_core::kind::{Category, kind_title};
+use netguard_proto::json::{Decision, ExplainedDecision, Explanation};
 
-/// Returns the details of a decision. Those of one that has ended are folded.
-pub(super) fn decision_details(explained: &ExplainedDecision, now: Moment) -> Markup {
-    let decision = &explained.decision;
-    let word = if explained.active { state(decision) } else { "ended" };
+/// Hosts that are listed for a decision.
+const MAX_HOSTS: usize = 50;
+
+/// Returns two cards: the evidence at the time of a decision, and what the judges know now.
+pub(super) fn evidence(shown: Option<&ExplainedDecision>, explanation: &Explanation, now: Moment) -> Markup {
+    let is_about_end =
+        |note: &&String| explanation.decisions.iter().any(|it| !it.active && note.contains(&it.decision.id));
+    let (ends, notes): (Vec<&String>, Vec<&String>) = explanation.notes.iter().partition(is_about_end);
     html! {
-        details open[explained.active] {
-            summary { (text(&decision.target)) ": " (word) ", decided " (now.since(decision.created_at_us)) }
+        div.columns {
+            section #evidence data-part {
+                @if let Some(explained) = shown { (decided(explained, now)) }
+                @else { h2 { "Evidence" } p.empty { "There is no recent decision about it." } }
+            }
+            section #current data-part {
+                h2 { "What is known now" }
+                @if shown.is_some_and(|it| it.decision.score > 0.0) {
+                    p.hint { "Points fade as evidence gets older, so those of now differ from the score at the decision." }
+                }
+                @if notes.is_empty() { p.empty { "There is no recent evidence." } }
+                ul.lines { @for note in notes { li { (prose(note)) } } }
+                @if !ends.is_empty() {
+                    details { summary { "How earlier decisions ended" } ul.lines { @for note in ends { li { (prose(note)) } } } }
+                }
+            }
+        }
+    }
+}
+
+fn decided(explained: &ExplainedDecision, now: Moment) -> Markup {
+    let decision = &explained.decision;
+    html! {
+        div.head {
+            h2 { "Evidence: " (text(&attack_title(decision))) }
+            span { (state_badge(decision)) @if !explained.active { " " (badge(Tone::Neutral, "ended")) } }
+        }
+        @if !decision.reason.is_empty() { p { (prose(&decision.reason)) } }
+        @if !decision.score_parts.is_empty() { (score(decision)) }
+        (facts(explained, now))
+        @if !decision.claims.is_empty() { (claims(decision, now)) }
+        details {
+            summary { "Timing, trace and flows" }
             (timeline(explained))
-            (facts(explained, now))
-            @if !decision.score_parts.is_empty() { (score(decision)) }
-            @if !decision.claims.is_empty() { (claims(decision, now)) }
-            @if !explained.hosts.is_empty() { (hosts(explained)) }
+            dl {
+                dt { "Id" } dd { code { (text(&decision.id)) } }
+                dt { "Origin" } dd { (decision.origin) }
+                @if let Some(trace) = &decision.trace_id { dt { "Trace" } dd { code { (text(trace)) } } }
+                @if !decision.sample_flows.is_empty() {
+                    dt { "Flows" } dd { @for flow in &decision.sample_flows { code { (text(flow)) } " " } }
+                }
+            }
         }
     }
 }
@@ -45,23 +88,23 @@ fn timeline(explained: &ExplainedDecision) -> Markup {
 
 fn facts(explained: &ExplainedDecision, now: Moment) -> Markup {
     let decision = &explained.decision;
-    let texts = [
-        ("Reason", decision.reason.clone()),
-        ("Why in force", explained.because.clone()),
-        ("Kinds", decision.kinds.join(", ")),
-        ("Seen by", decision.sensors.join(", ")),
-        ("Flows", decision.sample_flows.join(", ")),
-        ("Origin", decision.origin.to_owned()),
-        ("Proof", proof(decision.proof).to_owned()),
-        ("Trace", decision.trace_id.clone().unwrap_or_default()),
-        ("Id", decision.id.clone()),
-    ];
     html! {
         dl {
-            dt { "Ends" } dd { (now.clock(decision.expires_at_us)) ", " (now.until(decision.expires_at_us)) }
-            @for (name, value) in texts.iter().filter(|(_, value)| !value.is_empty()) {
-                dt { (name) } dd { (text(value)) }
+            dt { "About" } dd { (text(&decision.target)) }
+            dt { "Decided" } dd { (now.minute(decision.created_at_us)) ", " (now.since(decision.created_at_us)) }
+            @if explained.active { dt { "Ends" } dd { (now.until(decision.expires_at_us)) } }
+            @if !explained.because.is_empty() {
+                dt { @if decision.simulated { "Why simulated" } @else { "Why in force" } } dd { (prose(&explained.because)) }
             }
+            @if !decision.sensors.is_empty() {
+                dt { "Seen by" }
+                dd {
+                    @for (number, host) in decision.sensors.iter().enumerate() {
+                        @if number > 0 { ", " } a href=(host_link(host)) { (text(host)) }
+                    }
+                }
+            }
+            @if !proof(decision.proof).is_empty() { dt { "Proof" } dd { (proof(decision.proof)) } }
             @if !explained.techniques.is_empty() {
                 dt { "Techniques" }
                 dd {
@@ -88,33 +131,31 @@ fn proof(name: &str) -> &'static str {
 }
 
 fn score(decision: &Decision) -> Markup {
-    html! {
-        table {
-            caption { "Score " (format!("{:.0}", decision.score)) " of 100" }
-            thead {
-                tr {
-                    th scope="col" { "Kind" }
-                    th.number scope="col" { "Measured" }
-                    th.number scope="col" { "Threshold" }
-                    th.wide.number scope="col" { "Weight" }
-                    th.wide.number scope="col" { "Sensors" }
-                    th.number scope="col" { "Points" }
-                }
-            }
-            tbody {
-                @for part in &decision.score_parts {
-                    tr {
-                        th scope="row" { (text(&part.kind)) }
-                        td.number { (count(part.measured)) }
-                        td.number { (count(part.threshold)) }
-                        td.wide.number { (part.weight) }
-                        td.wide.number { (part.sensors) }
-                        td.number { (format!("{:.1}", part.points)) }
-                    }
-                }
+    const COLUMNS: [Column; 5] = [
+        Column::new("Kind", "", ""),
+        Column::new("Measured", "", "number"),
+        Column::new("Threshold", "", "number"),
+        Column::new("Sensors", "", "number wide"),
+        Column::new("Points", "", "number"),
+    ];
+    let rows = html! {
+        @for part in &decision.score_parts {
+            @let class = Category::of_kinds(&[&part.kind]).name();
+            tr {
+                th scope="row" { span.key.(class) {} (text(kind_title(&part.kind))) }
+                td.number { (count(part.measured)) }
+                td.number { (count(part.threshold)) }
+                td.number.wide { (part.sensors) }
+                td.number { (format!("{:.1}", part.points)) }
             }
         }
-    }
+    };
+    table(
+        &html! { "Score at the decision: " (format!("{:.0}", decision.score)) " of 100" },
+        &COLUMNS,
+        None,
+        &rows,
+    )
 }
 
 fn claims(decision: &Decision, now: Moment) -> Markup {
@@ -128,34 +169,40 @@ fn claims(decision: &Decision, now: Moment) -> Markup {
     }
 }
 
-fn hosts(explained: &ExplainedDecision) -> Markup {
-    let effective = explained.hosts.iter().filter(|host| host.effective).count();
+/// Returns a card that says on which hosts a decision holds. Those on which it does not come first.
+pub(super) fn enforcement(shown: Option<&ExplainedDecision>) -> Markup {
+    const COLUMNS: [Column; 3] = [
+        Column::new("Host", "", ""),
+        Column::new("In force", "", ""),
+        Column::new("Packets stopped", "", "number"),
+    ];
+    let Some(explained) = shown.filter(|explained| !explained.hosts.is_empty()) else {
+        return html! { section #holds data-part {} };
+    };
+    let mut hosts: Vec<_> = explained.hosts.iter().collect();
+    hosts.sort_by_key(|host| (host.effective, std::cmp::Reverse(host.packets)));
+    let effective = hosts.iter().filter(|host| host.effective).count();
+    let caption = html! { @if hosts.len() > MAX_HOSTS { "The first " (MAX_HOSTS) " of " } (counted(hosts.len(), "host")) };
+    let rows = html! {
+        @for host in hosts.iter().take(MAX_HOSTS) {
+            tr {
+                th scope="row" { a href=(host_link(&host.responder)) { (text(&host.responder)) } }
+                td {
+                    @if host.effective {
+                        (badge(Tone::Good, "yes"))
+                        @if let Some(after) = explained.effective_after(host) { " after " (format_length(after)) }
+                    } @else { (badge(Tone::Bad, "no")) " " (prose(&host.why_not)) }
+                }
+                td.number { (count(host.packets)) }
+            }
+        }
+    };
     html! {
-        details open[effective < explained.hosts.len()] {
-            summary { "In force on " (effective) " of " (explained.hosts.len()) " hosts" }
-            table {
-                thead {
-                    tr {
-                        th scope="col" { "Host" }
-                        th scope="col" { "In force" }
-                        th.number scope="col" { "Packets stopped" }
-                    }
-                }
-                tbody {
-                    @for host in &explained.hosts {
-                        tr {
-                            th scope="row" { a href=(host_link(&host.responder)) { (text(&host.responder)) } }
-                            td {
-                                @match (host.effective, explained.effective_after(host)) {
-                                    (true, Some(after)) => { "after " (format_length(after)) }
-                                    (true, None) => "yes",
-                                    (false, _) => { strong.bad { "no" } " " (text(&host.why_not)) }
-                                }
-                            }
-                            td.number { (count(host.packets)) }
-                        }
-                    }
-                }
+        section #holds data-part {
+            h2 { "Where it holds" }
+            details open[effective < hosts.len()] {
+                summary { "In force on " (effective) " of " (counted(hosts.len(), "host")) }
+                (table(&caption, &COLUMNS, None, &rows))
             }
         }
     }

@@ -1,29 +1,124 @@
-//! One host with its sensor and its responder.
+//! One host: its attacks, its traffic, its logs, its sensor and its responder.
 
+use super::Host;
 use crate::{
-    parts::{Moment, Place, count, counted, describe_gap, gap, page},
+    parts::{
+        DECISIONS, Moment, Place, Range, Ranks, Shown, Talks, Tile, Tone, View, badge, change, count,
+        counted, describe_gap, gap, head, latest_attacks, link, location_credit, page, prose, range_links,
+        recent_flows, short_count, tiles,
+    },
     problem::Problem,
     session::Visitor,
     untrusted::text,
 };
 use maud::{Markup, html};
-use netguard_core::logs::LogState;
-use netguard_proto::v1::{Agent, LogStatus};
+use netguard_core::{logs::LogState, net::Prefix};
+use netguard_proto::{
+    json::{Blocklist, Tally},
+    v1::{Agent, GetReportRequest, ListDecisionsRequest, ListFlowsRequest, LogStatus, Selection},
+};
 use std::collections::BTreeMap;
 
-pub(super) async fn show(visitor: &Visitor, name: &str) -> Result<Markup, Problem> {
+/// Rows of a ranking, and of the latest attacks.
+const RANKS: u16 = 5;
+const MAX_ATTACKS: u16 = 8;
+
+pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Result<Markup, Problem> {
+    let (name, now) = (view.get("name"), visitor.now);
     let (agents, status) = tokio::try_join!(visitor.agents(), visitor.status())?;
-    let own: Vec<&Agent> = agents.iter().filter(|agent| agent.id == name).collect();
-    if own.is_empty() {
+    let host = Host::new(name, agents.iter().filter(|agent| agent.id == name).collect());
+    if host.agents.is_empty() {
         return Err(Problem::NotFound);
     }
-    let main = html! {
-        section #host data-part {
-            h1 { (text(name)) }
-            @for agent in own { (details(agent, status.revision, visitor.now)) }
-        }
+    let selection = Selection { host: name.to_owned(), ..Selection::default() };
+    let counts = GetReportRequest {
+        period: Some(range.period()),
+        only: Some(selection.clone()),
+        step_seconds: range.step_seconds(),
+        top: RANKS.into(),
+        with_previous: true,
     };
-    Ok(page(visitor, Place::Hosts, name, "hosts", &main))
+    let latest = ListDecisionsRequest {
+        period: Some(range.period()),
+        only: Some(selection),
+        newest: true,
+        limit: MAX_ATTACKS.into(),
+        ..ListDecisionsRequest::default()
+    };
+    let seen = ListFlowsRequest { sensor: name.to_owned(), ..recent_flows() };
+    let (report, latest, flows) =
+        tokio::join!(visitor.report(counts), visitor.decisions(latest), visitor.flows(seen));
+    let networks = host.agents.iter().flat_map(|agent| &agent.networks).filter_map(|it| it.parse().ok());
+    let own: Vec<Prefix> = host.addresses().into_iter().map(Prefix::host).chain(networks).collect();
+    let only = [("host", name)];
+    let all = link("/ui/traffic", &[("host", name), ("range", "24h")]);
+    let talks = Talks { name, flows: &flows, own: &own, agents: &agents, all, now };
+    let title = html! { (text(name)) " " span #state data-part { (host.badge()) } };
+    let main = html! {
+        (head(&title, &range_links(view, Some(range), None)))
+        section #host.verdict.(host.state().0.class()) data-part { @if host.gap.is_some() { (host.problems(now)) } }
+        @match &report {
+            Ok(report) => {
+                @let shown = Shown { report, range, only: &only, now };
+                (numbers(shown, &talks))
+                (shown.chart("Attackers over time"))
+                div.cards {
+                    (shown.ranking(Ranks::Sources, RANKS.into()))
+                    (shown.ranking(Ranks::Services, RANKS.into()))
+                    (talks.peer_ranking(RANKS.into()))
+                }
+            }
+            Err(problem) => { p.problem { "Its attacks cannot be shown. " (problem.explanation()) } }
+        }
+        (talks.card())
+        @if let Ok((latest, _)) = &latest { (attacks(latest, &range.link(DECISIONS, &only), now)) }
+        div #agents.columns data-part {
+            @for agent in &host.agents { section { (details(agent, status.revision, now)) } }
+        }
+        section #logs data-part { @for agent in &host.agents { @if !agent.logs.is_empty() { (logs(&agent.logs)) } } }
+        @if let Ok(report) = &report { (location_credit(&report.locations)) }
+    };
+    Ok(page(visitor, Place::Hosts, name, "hosts decisions", &main))
+}
+
+fn numbers(shown: Shown<'_>, talks: &Talks<'_>) -> Markup {
+    let Shown { report, range, only, .. } = shown;
+    let counts = |label, href, of: fn(&Tally) -> u64| Tile {
+        label,
+        value: short_count(of(&report.total)),
+        note: change(of(&report.total), report.previous.as_ref().map(of), range.before()),
+        href,
+        trend: report.series.iter().map(|step| of(&step.total)).collect(),
+    };
+    let peers = count(talks.peers().len() as u64);
+    let all = [
+        counts("Attackers", range.link("/ui/top", only), |tally| tally.attackers),
+        counts("Decisions", shown.list(&[]), |tally| tally.decisions),
+        counts("Packets stopped", shown.list(&[("sort", "-packets")]), |tally| tally.packets),
+        Tile {
+            label: "Peers",
+            value: match talks.flows {
+                Ok(flows) if flows.rest.flows > 0 => format!("{peers}+"),
+                Ok(_) => peers,
+                Err(_) => "?".to_owned(),
+            },
+            note: html! { "addresses that it talked with in 24 h" },
+            href: talks.all.clone(),
+            trend: Vec::new(),
+        },
+    ];
+    html! { div #numbers data-part { (tiles(&all)) } }
+}
+
+fn attacks(latest: &Blocklist, all: &str, now: Moment) -> Markup {
+    html! {
+        section #latest data-part {
+            @if !latest.decisions.is_empty() {
+                div.head { h2 { "Latest attacks" } a href=(all) { "All decisions" } }
+                (latest_attacks(&latest.decisions, &[], MAX_ATTACKS.into(), now))
+            }
+        }
+    }
 }
 
 fn details(agent: &Agent, revision: u64, now: Moment) -> Markup {
@@ -37,10 +132,10 @@ fn details(agent: &Agent, revision: u64, now: Moment) -> Markup {
     let state = match gap(agent) {
         _ if agent.revoked => html! { "revoked: it may not connect any more" },
         Some(gap) => html! { strong.bad { (describe_gap(agent, gap, now)) } },
-        None => html! { span.good { "reports" } },
+        None => badge(Tone::Good, "reporting"),
     };
     html! {
-        h2 { (text(&agent.role)) }
+        h2.capital { (text(&agent.role)) }
         dl {
             dt { "State" } dd { (state) }
             dt { "Last seen" } dd { (now.since(agent.last_seen)) " at " (text(&agent.address)) ", by coordinator " (agent.coordinator) }
@@ -61,13 +156,12 @@ fn details(agent: &Agent, revision: u64, now: Moment) -> Markup {
         }
         @if !agent.explained.is_empty() {
             h3 { "To be solved" }
-            ul { @for condition in &agent.explained { li { code { (condition.name) } ": " (text(&condition.what)) } } }
+            ul { @for condition in &agent.explained { li { code { (condition.name) } ": " (prose(&condition.what)) } } }
         }
         @if !agent.not_effective.is_empty() {
             h3 { "Rules that are not effective" }
             ul { @for why in &agent.not_effective { li { (text(why)) } } }
         }
-        @if !agent.logs.is_empty() { (logs(&agent.logs)) }
     }
 }
 
@@ -102,22 +196,22 @@ fn responder_facts(agent: &Agent, revision: u64) -> Markup {
 
 fn logs(logs: &[LogStatus]) -> Markup {
     html! {
-        h3 { "Logs" }
+        h2 { "Logs" }
         ul.lines {
             @for log in logs.iter().filter_map(|log| netguard_core::logs::LogStatus::try_from(log.clone()).ok()) {
                 li {
-                    code { (text(&log.log)) } ": "
-                    @match log.state {
-                        LogState::Read => "read",
-                        LogState::BehindProxy => "read, behind a proxy",
-                        LogState::Gone => "gone",
-                        LogState::Unreadable => strong.bad { "cannot be read" },
-                        LogState::NotUnderstood => strong.bad { "not understood" },
-                        LogState::NotRead => strong.warning { "not read" },
-                        LogState::HidesClients => strong.warning { "names a proxy instead of its clients" },
-                    }
-                    @if !log.why.is_empty() { ", " (text(&log.why)) }
-                    @if !log.remedy.is_empty() { " (" (text(&log.remedy)) ")" }
+                    @let (tone, state) = match log.state {
+                        LogState::Read => (Tone::Good, "read"),
+                        LogState::BehindProxy => (Tone::Good, "read, behind a proxy"),
+                        LogState::Gone => (Tone::Neutral, "gone"),
+                        LogState::Unreadable => (Tone::Bad, "cannot be read"),
+                        LogState::NotUnderstood => (Tone::Bad, "not understood"),
+                        LogState::NotRead => (Tone::Warning, "not read"),
+                        LogState::HidesClients => (Tone::Warning, "names a proxy, not its clients"),
+                    };
+                    code { (text(&log.log)) } " " (badge(tone, state))
+                    @if !log.why.is_empty() { " " (prose(&log.why)) }
+                    @if !log.remedy.is_empty() { " (" (prose(&log.remedy)) ")" }
                 }
             }
         }

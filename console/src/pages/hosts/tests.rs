@@ -1,7 +1,10 @@
 //! The list of hosts, and a host, as a browser receives them.
 
-use super::{Selection, pages};
-use crate::testing::{AT, Answer, Browser, FakeCoordinator, HOSTILE};
+use super::pages;
+use crate::{
+    parts::View,
+    testing::{AT, Answer, Browser, FakeCoordinator, HOSTILE, conversation},
+};
 use netguard_proto::v1;
 
 fn agent(id: &str, role: &str, change: impl FnOnce(&mut v1::Agent)) -> v1::Agent {
@@ -19,14 +22,17 @@ fn agent(id: &str, role: &str, change: impl FnOnce(&mut v1::Agent)) -> v1::Agent
     agent
 }
 
-async fn get(path: &str) -> Answer {
+async fn cluster() -> FakeCoordinator {
     let fake = FakeCoordinator::start().await;
     fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
         let agents = vec![
             agent("db-1", "sensor", |_| ()),
             agent("db-1", "responder", |agent| agent.not_effective = vec![HOSTILE.into()]),
             agent("web-1", "sensor", |agent| agent.connected = false),
-            agent("app-1", "sensor", |_| ()),
+            agent("app-1", "sensor", |agent| {
+                agent.address = "10.0.0.2:4711".into();
+                agent.networks = vec!["10.0.0.0/24".into()];
+            }),
         ];
         Ok(v1::ListAgentsResponse { agents, revision: 7 })
     });
@@ -54,14 +60,28 @@ async fn get(path: &str) -> Answer {
             revision: 7,
         })
     });
+    fake
+}
+
+async fn get(path: &str) -> Answer {
+    let fake = cluster().await;
     Browser::open(&fake).await.get(path).await
+}
+
+/// Lets the history have seven decisions about attacks on app-1.
+fn answer_report(fake: &FakeCoordinator) {
+    fake.answer("GetReport", |_: v1::GetReportRequest| {
+        let total = Some(v1::Tally { decisions: 7, attackers: 3, ..v1::Tally::default() });
+        let rows = vec![v1::Ranked { key: "app-1".into(), tally: total, ..v1::Ranked::default() }];
+        Ok(v1::Report { total, hosts: Some(v1::Ranking { rows, total: 1 }), ..v1::Report::default() })
+    });
 }
 
 #[tokio::test]
 async fn hosts_with_problems_come_first() {
     let page = get("/ui/hosts").await;
     let text = page.text();
-    assert!(text.contains("Attention: 2 of 3 hosts"), "{text}");
+    assert!(text.contains("Need attention 2"), "{text}");
     let at = |part: &str| text.find(part).unwrap_or_else(|| panic!("{part} is missing: {text}"));
     assert!(at("no data from its sensor since") < at("not effective: 1 rule"), "{text}");
     assert!(at("2 revisions behind") < at("app-1"), "{text}");
@@ -76,13 +96,48 @@ async fn a_host_has_its_details_and_an_unknown_one_does_not_exist() {
     assert!(page.text().contains("Rules that are not effective"), "{}", page.text());
     assert!(!page.body.contains("<script>alert"), "{}", page.body);
     assert_eq!(get("/ui/hosts?name=db-9").await.status, 404);
-    assert!(get("/ui/hosts?q=web").await.text().contains("Attention: 1 of 1 host"));
+    let found = get("/ui/hosts?q=WEB").await.text();
+    assert!(found.contains("1 of 3 hosts") && !found.contains("app-1"), "{found}");
 }
 
 #[test]
 fn a_page_after_the_last_one_leads_back_to_it() {
     for page in [3, usize::MAX] {
-        let links = pages(&Selection { page, ..Selection::default() }, 250).into_string();
+        let links = pages(&View::new("/ui/hosts", ""), page, 250).into_string();
         assert!(links.contains("page=2\"") && !links.contains("Next"), "{links}");
     }
+}
+
+#[tokio::test]
+async fn hosts_are_sorted_by_their_attacks_and_an_empty_fleet_says_how_to_add_one() {
+    let fake = cluster().await;
+    answer_report(&fake);
+    let browser = Browser::open(&fake).await;
+    let page = browser.get("/ui/hosts?sort=-decisions").await;
+    let rows = page.body.split_once("<tbody>").unwrap().1;
+    assert!(rows.find("app-1").unwrap() < rows.find("db-1").unwrap(), "{rows}");
+    assert!(rows.contains("range=24h&amp;host=app-1\">7<") && rows.contains("10.0.0.2"), "{rows}");
+    fake.answer("ListAgents", |_: v1::ListAgentsRequest| Ok(v1::ListAgentsResponse::default()));
+    let text = browser.get("/ui/hosts").await.text();
+    assert!(text.contains("No host has joined yet") && text.contains("token create"), "{text}");
+}
+
+#[tokio::test]
+async fn a_host_shows_its_attacks_and_whom_it_talks_to_in_both_directions() {
+    let fake = cluster().await;
+    answer_report(&fake);
+    fake.answer("ListFlows", |request: v1::ListFlowsRequest| {
+        assert_eq!(request.sensor, "app-1");
+        let conversations = vec![conversation(2, 53), conversation(77, 2), conversation(88, 99)];
+        Ok(v1::ListFlowsResponse { conversations, since: AT, ..Default::default() })
+    });
+    let page = Browser::open(&fake).await.get("/ui/hosts?name=app-1").await;
+    let text = page.text();
+    assert!(text.contains("Attackers 3") && text.contains("Peers 2"), "{text}");
+    let traffic = text.split_once("Connections to app-1").unwrap().1;
+    let order = ["10.0.0.77", "Connections from app-1", "10.0.0.53", "Within its networks", "10.0.0.88"];
+    assert!(order.map(|part| traffic.find(part).unwrap()).is_sorted(), "{traffic}");
+    assert!(page.body.contains("/ui/traffic?host=app-1") && !page.body.contains("<script>alert"));
+    let requests = fake.requests::<v1::GetReportRequest>("GetReport");
+    assert_eq!(requests[0].only.as_ref().unwrap().host, "app-1");
 }

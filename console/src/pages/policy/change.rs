@@ -2,13 +2,13 @@
 
 use super::{changes, editor, settings_changed};
 use crate::{
-    parts::{Place, counted, explain_link, page},
+    parts::{Place, counted, explain_link, page, prose},
     problem::Problem,
     session::{
         Visitor,
         seal::{SealError, Sealed},
     },
-    untrusted::{sentence, text},
+    untrusted::text,
 };
 use axum::{
     Form,
@@ -47,7 +47,7 @@ pub(in crate::pages) async fn preview(
     show_preview(&visitor, &yaml.replace("\r\n", "\n"), base, None).await
 }
 
-async fn show_preview(
+pub(super) async fn show_preview(
     visitor: &Visitor,
     yaml: &str,
     base: u64,
@@ -62,8 +62,8 @@ async fn show_preview(
         let Problem::Refused(why) = problem else { return Err(problem) };
         let main = html! {
             h1 { "This policy cannot be applied" }
-            p.problem role="alert" { (sentence(&why)) ". Nothing has been changed." }
-            (editor(yaml, current.version))
+            p.problem role="alert" { (prose(&why)) ". Nothing has been changed." }
+            section { (editor(yaml, current.version)) }
         };
         let page = page(visitor, Place::Policy, "Change the policy", "", &main);
         return Ok((StatusCode::UNPROCESSABLE_ENTITY, page).into_response());
@@ -81,23 +81,28 @@ async fn show_preview(
         visitor.console.cluster.now(),
     );
     let main = html! {
-        h1 { "What would change. Nothing has been changed yet." }
+        h1 { "What would change." small.below { " Nothing has been changed yet." } }
         @if let Some(notice) = notice { p.note role="alert" { (notice) } }
-        (changes(&settings_changed(&current.yaml, yaml)))
-        @for note in &notes { p.note { (sentence(note)) "." } }
-        h2 { "Whom it would stop" }
-        @match &tested {
-            Ok(tested) => (decisions(tested)),
-            Err(problem) => p.note { "This could not be tried out. " (problem.explanation()) },
+        section {
+            h2 { "Settings" }
+            (changes(&settings_changed(&current.yaml, yaml)))
+            @for note in &notes { p.note { (prose(note)) "." } }
         }
-        form method="post" action="/ui/policy/apply" {
-            (sealed.fields())
-            p.actions {
-                button.primary { "Apply this policy" }
-                a.button href="/ui/policy" { "Back" }
+        section {
+            h2 { "Whom it would stop" }
+            @match &tested {
+                Ok(tested) => (decisions(tested)),
+                Err(problem) => p.note { "This could not be tried out. " (problem.explanation()) },
             }
+            form method="post" action="/ui/policy/apply" {
+                (sealed.fields())
+                p.actions {
+                    button.primary { "Apply this policy" }
+                    a.button href="/ui/policy" { "Back" }
+                }
+            }
+            details { summary { "Go on editing" } (editor(yaml, current.version)) }
         }
-        details { summary { "Go on editing" } (editor(yaml, current.version)) }
     };
     Ok(page(visitor, Place::Policy, "Change the policy", "", &main).into_response())
 }
@@ -119,7 +124,7 @@ fn decisions(tested: &PolicyPreview) -> Markup {
             @for trial in changed.iter().take(MAX_LISTED) {
                 li {
                     @if trial.effect == "gained" { strong { "new: " } } @else { strong { "no longer: " } }
-                    @if trial.simulated { "would only show " }
+                    @if trial.simulated { "simulated " }
                     (text(&trial.verb)) " " a href=(explain_link(&trial.target)) { (text(&trial.target)) } ", " (text(&trial.reason))
                 }
             }

@@ -2,7 +2,7 @@
 
 use crate::{
     session::seal::Sealed,
-    testing::{Answer, Browser, FakeCoordinator, HOSTILE, visitor_credential},
+    testing::{Answer, Browser, FakeCoordinator, HOSTILE, session, visitor_credential},
 };
 use netguard_proto::v1;
 use std::{
@@ -79,7 +79,7 @@ async fn a_wrong_policy_and_one_that_is_out_of_date_are_not_applied() {
     let fake = cluster().await;
     let browser = Browser::open(&fake).await;
     let wrong = browser.post("/ui/policy", &[("yaml", "bad: 1\n"), ("base", "3")]).await;
-    assert!(wrong.status == 422 && wrong.text().contains("unknown setting `bad`"), "{}", wrong.text());
+    assert!(wrong.status == 422 && wrong.text().contains("unknown setting bad"), "{}", wrong.text());
     let preview = browser.post("/ui/policy", &[("yaml", "act_score: 9\n"), ("base", "3")]).await;
     let fields = ["made", "about", "seal"].map(|name| (name, preview.hidden_field(name)));
     let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
@@ -112,4 +112,60 @@ async fn an_earlier_version_can_be_applied_again() {
         "{}",
         page.text()
     );
+}
+
+/// Lets the cluster have a policy with settings that the table does not show. Version 2 had another threshold.
+fn answer_settings(fake: &FakeCoordinator) {
+    fake.answer("GetPolicy", |request: v1::GetPolicyRequest| {
+        let (version, threshold) = if request.version == 2 { (2, 20) } else { (3, 30) };
+        let yaml = format!(
+            "mode: simulate\nact_score: 70\nkinds:\n  port_scan: {{threshold: {threshold}, weight: 9}}\n  acme/bot: {{mode: observe}}\n"
+        );
+        Ok(v1::PolicyDocument { yaml, version, reporting_kinds: vec!["web_scan".into()], ..Default::default() })
+    });
+}
+
+#[tokio::test]
+async fn the_switch_and_the_table_change_only_what_a_person_has_changed() {
+    let fake = cluster().await;
+    answer_settings(&fake);
+    let browser = Browser::open(&fake).await;
+    let changed = async |fields: &[(&str, &str)]| {
+        let preview = browser.post("/ui/policy/settings", fields).await;
+        assert!(preview.text().contains("Nothing has been changed yet"), "{}", preview.text());
+        let request = fake.requests::<v1::ApplyPolicyRequest>("ApplyPolicy").pop().unwrap();
+        assert!(request.dry_run && request.base_version == 3);
+        let before = "mode: simulate\nact_score: 70\nkinds: {port_scan: {threshold: 30, weight: 9}, acme/bot: {mode: observe}}";
+        let changes = super::settings_changed(before, &request.yaml).into_iter();
+        changes.map(|it| format!("{}={}", it.setting, it.to.unwrap_or_default())).collect::<Vec<_>>()
+    };
+    assert_eq!(changed(&[("base", "3"), ("mode", "enforce")]).await, ["mode=enforce"]);
+    let table = [("base", "3"), ("threshold.port_scan", "45"), ("mode.port_scan", ""), ("mode.acme/bot", "")];
+    assert_eq!(changed(&table).await, ["kinds.acme/bot.mode=", "kinds.port_scan.threshold=45"]);
+    // A form of version 2 does not take back the threshold that somebody else has set since.
+    let outdated = [("base", "2"), ("threshold.port_scan", "20"), ("mode.web_sqli", "enforce")];
+    assert_eq!(changed(&outdated).await, ["kinds.web_sqli.mode=enforce"]);
+    let wrong = browser.post("/ui/policy/settings", &[("base", "3"), ("threshold.port_scan", HOSTILE)]).await;
+    assert!(wrong.status == 422 && !wrong.body.contains("<script>alert"), "{}", wrong.body);
+}
+
+#[tokio::test]
+async fn kinds_have_their_thresholds_and_hits_and_only_owners_get_fields() {
+    let fake = cluster().await;
+    answer_settings(&fake);
+    let browser = Browser::open(&fake).await;
+    let page = browser.get("/ui/policy").await;
+    assert_eq!(page.hidden_field("threshold.port_scan"), "30");
+    assert!(page.text().contains("acme/bot") && page.text().contains("cannot be counted"), "{}", page.text());
+    fake.answer("GetReport", |_: v1::GetReportRequest| {
+        let tally = Some(v1::Tally { decisions: 12, ..v1::Tally::default() });
+        let rows =
+            ["port_scan", HOSTILE].map(|key| v1::Ranked { key: key.into(), tally, ..Default::default() });
+        Ok(v1::Report { kinds: Some(v1::Ranking { rows: rows.into(), total: 2 }), ..v1::Report::default() })
+    });
+    fake.answer("GetSession", |_: v1::GetSessionRequest| Ok(session("admin:viewer")));
+    let page = browser.get("/ui/policy").await;
+    assert!(page.text().contains("30 in 5 min") && page.text().contains("only reports by default"));
+    assert!(page.body.contains("range=7d&amp;kind=port_scan\">12<"), "{}", page.body);
+    assert!(!page.body.contains("<select") && !page.body.contains("<script>alert"), "{}", page.body);
 }

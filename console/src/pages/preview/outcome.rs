@@ -2,10 +2,9 @@
 
 use crate::{
     change::{Act, Change, Trial, Words},
-    parts::{Enforcement, Moment, affected_peers, counted, decisions_table},
+    parts::{Enforcement, Moment, affected_peers, counted, decisions_table, prose},
     problem::Problem,
     session::Visitor,
-    untrusted::{sentence, text},
 };
 use maud::{Markup, html};
 use netguard_proto::json::{Preview, PreviewedDecisions};
@@ -83,14 +82,14 @@ impl Outcome {
         let Self { preview, words, .. } = self;
         html! {
             @if let Some(why) = &preview.refused {
-                p.problem role="alert" { "The cluster would refuse this: " (sentence(why)) "." }
+                p.problem role="alert" { "The cluster would refuse this: " (prose(why)) "." }
             } @else if !self.has_effect() {
                 p.note { "Everything is like that already, so there is nothing to do." }
             }
-            ul.lines {
+            ul.lines.effects {
                 @for effect in &words.effects { li { span.good aria-hidden="true" { "✓ " } (effect) } }
                 @for warning in &words.warnings { li { strong.warning { "! " } (warning) } }
-                @for note in &preview.notes { li { (text(note)) } }
+                @for note in &preview.notes { li { (prose(note)) } }
             }
             (self.decisions("It ends", &preview.ended, now))
             (self.decisions("In force besides, and unchanged", &preview.staying, now))

@@ -1,0 +1,181 @@
+//! The top of the page: the state of an address, whose it is, and what a person can do about it.
+
+use crate::{
+    parts::{
+        DECISIONS, Moment, Tone, agent_address, badge, counted, country, host_link, link, prose, state_badge,
+    },
+    session::Visitor,
+    untrusted::text,
+};
+use maud::{Markup, html};
+use netguard_core::{
+    net::{Prefix, is_public},
+    subject::Subject,
+};
+use netguard_proto::{
+    json::{ExplainedDecision, Explanation},
+    v1::Agent,
+};
+use std::collections::BTreeSet;
+
+/// Hosts of ours that are named. A prefix can contain thousands.
+const MAX_HOSTS: usize = 5;
+/// Sites that know more about an address, which follows their links.
+const LOOK_UPS: [(&str, &str); 2] =
+    [("RIPEstat", "https://stat.ripe.net/"), ("AbuseIPDB", "https://www.abuseipdb.com/check/")];
+
+fn active(explanation: &Explanation) -> impl Iterator<Item = &ExplainedDecision> {
+    explanation.decisions.iter().filter(|explained| explained.active)
+}
+
+/// Returns the active decision about the whole target that matters most: one that is enforced, else one that is simulated.
+pub(super) fn leading<'a>(target: &str, explanation: &'a Explanation) -> Option<&'a ExplainedDecision> {
+    let whole = || active(explanation).filter(|explained| includes(&explained.decision.target, target));
+    whole().find(|explained| !explained.decision.simulated).or_else(|| whole().next())
+}
+
+/// Returns whether a decision about `decided` holds for the whole target. That of a prefix may be about a few of its addresses.
+fn includes(decided: &str, target: &str) -> bool {
+    match (decided.parse::<Prefix>(), target.parse::<Prefix>()) {
+        (Ok(decided), Ok(target)) => {
+            decided.prefix_len() <= target.prefix_len() && decided.contains(target.address())
+        }
+        _ => true,
+    }
+}
+
+/// Returns whether the subject is an account or a host.
+fn is_named(target: &str) -> bool {
+    matches!(target.parse(), Ok(Subject::Account(_) | Subject::Host(_)))
+}
+
+/// Returns the badge that follows the address in the heading.
+pub(super) fn state(target: &str, explanation: &Explanation) -> Markup {
+    html! {
+        span.hidden { "is " }
+        @match leading(target, explanation) {
+            Some(explained) => { (state_badge(&explained.decision)) }
+            None => {
+                @if active(explanation).any(|it| !it.decision.simulated) { (badge(Tone::Warning, "partly blocked")) }
+                @else { (badge(Tone::Good, "not blocked")) }
+            }
+        }
+    }
+}
+
+/// Returns the state in a sentence, the owner of the address, and the actions.
+pub(super) fn card(
+    visitor: &Visitor,
+    target: &str,
+    explanation: &Explanation,
+    address: Option<Prefix>,
+    agents: &[Agent],
+) -> Markup {
+    let is_within = |agent: &&Agent| {
+        !agent.revoked && agent_address(agent).zip(address).is_some_and(|(own, all)| all.contains(own))
+    };
+    let hosts: BTreeSet<&str> = agents.iter().filter(is_within).map(|agent| agent.id.as_str()).collect();
+    let leading = leading(target, explanation);
+    html! {
+        section #explanation data-part {
+            p.sentence {
+                @match (leading, active(explanation).count()) {
+                    (Some(explained), _) => { (describe(explained, visitor.now)) }
+                    (None, 0) if is_named(target) => { "No firewall can act on this, so nothing is blocked." }
+                    (None, 0) => {
+                        "No decision about it is in force."
+                        @if !explanation.decisions.is_empty() { " An earlier one has ended." }
+                    }
+                    (None, parts) => { "It is not blocked as a whole. Within it: " (counted(parts, "decision")) "." }
+                }
+            }
+            div.facts {
+                @if !hosts.is_empty() {
+                    span {
+                        @if hosts.len() == 1 { "This is your host" } @else { "These are your hosts" }
+                        @for host in hosts.iter().take(MAX_HOSTS) { " " a href=(host_link(host)) { (text(host)) } }
+                        @if hosts.len() > MAX_HOSTS { " and " (hosts.len() - MAX_HOSTS) " more" }
+                    }
+                }
+                @if let Ok(source) = target.parse::<Prefix>() { (whereabouts(source, explanation)) }
+            }
+            @if visitor.may_operate() { (actions(target, explanation)) }
+        }
+    }
+}
+
+/// Returns country and network, each with a link to its decisions, and links to other sites.
+fn whereabouts(source: Prefix, explanation: &Explanation) -> Markup {
+    let location = explanation.location.clone().unwrap_or_default();
+    let decisions = |name: &str, value: &str| link(DECISIONS, &[("range", "7d"), (name, value)]);
+    let problem = explanation.locations.problem.trim_end_matches('.');
+    html! {
+        @if let Some(code) = &location.country {
+            span { span.quiet { "Country " } a href=(decisions("country", code)) { (country(code)) } }
+        }
+        @if let Some(asn) = location.asn {
+            span {
+                span.quiet { "Network " } a href=(decisions("asn", &asn.to_string())) { "AS" (asn) } " "
+                (text(location.as_name.as_deref().unwrap_or_default()))
+            }
+        }
+        @if is_public(source.address()) {
+            span {
+                span.quiet { "Look it up at" }
+                @for (site, start) in LOOK_UPS { " " a rel="noreferrer" href={ (start) (source.address().to_string()) } { (site) } }
+            }
+        }
+        @if !problem.is_empty() { span.hint { "Countries and networks: " (prose(problem)) "." } }
+    }
+}
+
+fn describe(explained: &ExplainedDecision, now: Moment) -> Markup {
+    let decision = &explained.decision;
+    let effective = explained.hosts.iter().filter(|host| host.effective).count();
+    let done = match decision.verb {
+        "block" => "Blocked",
+        "throttle" => "Throttled",
+        "shield" => "Shielded",
+        _ => "In force",
+    };
+    html! {
+        @if decision.simulated {
+            "Nothing is stopped: the " (decision.verb) " is simulated"
+        } @else {
+            (done)
+            @if explained.hosts.is_empty() { ", although no host enforces decisions yet," }
+            @else { " on " (effective) " of " (counted(explained.hosts.len(), "host")) }
+            @if decision.held_by_rollout > 0 { ", its canaries," }
+        }
+        @if decision.expires_at_us > 0 { " until " (now.minute(decision.expires_at_us)) }
+        "."
+    }
+}
+
+/// Returns links to previews of what the person can do about it.
+fn actions(target: &str, explanation: &Explanation) -> Markup {
+    let preview = |act: &str, what: &str| link("/ui/preview", &[("act", act), ("what", what)]);
+    let is_source = target.parse::<Prefix>().is_ok();
+    let leading = leading(target, explanation).map(|explained| &explained.decision);
+    let enforced = leading.filter(|decision| !decision.simulated).map(|decision| decision.verb);
+    // The address of a shield is that of the attacked host.
+    let is_shielded = leading.is_some_and(|decision| decision.verb == "shield");
+    html! {
+        @if is_source || leading.is_some() {
+            p.actions {
+                @if let Some(decision) = leading {
+                    a.button.primary[!decision.simulated] href=(preview("unblock", &decision.id)) {
+                        @if decision.simulated { "Discard the decision …" } @else if is_shielded { "Lift the shield …" } @else { "Unblock …" }
+                    }
+                } @else if active(explanation).next().is_some() {
+                    a.button href=(preview("unblock", target)) { "Unblock all within it …" }
+                }
+                @if is_source && !is_shielded {
+                    a.button href=(preview("block", target)) { @if enforced == Some("block") { "Block longer …" } @else { "Block …" } }
+                    @if enforced.is_none() { a.button href=(preview("throttle", target)) { "Throttle …" } }
+                    a.button href=(preview("allow", target)) { "Never block …" }
+                }
+            }
+        }
+    }
+}
