@@ -148,7 +148,7 @@ fn alerts(all: &Result<Alerts, Problem>, word: &str, now: Moment) -> Markup {
             }
         }
     };
-    results("Alerts", found.len() as u64, &link("/ui/alerts", &[("q", word)]), &rows)
+    results("Alerts", found.len() as u64, &link("/ui/alerts", &[("q", word), ("state", "all")]), &rows)
 }
 
 fn decisions(title: &str, found: &Result<(Blocklist, String), Problem>, all: &str, now: Moment) -> Markup {
