@@ -217,8 +217,9 @@ pub(super) async fn show(
 ) -> Result<(), Failure> {
     let mut audit = Audit { next: after, ..Audit::default() };
     loop {
-        let request = ListAuditRequest { after: audit.next, limit: PAGE_SIZE, before: None };
-        let page = cluster.call(Retry::Safe, async |mut client| client.list_audit(request).await).await?;
+        let request = ListAuditRequest { after: audit.next, limit: PAGE_SIZE, ..ListAuditRequest::default() };
+        let page =
+            cluster.call(Retry::Safe, async |mut client| client.list_audit(request.clone()).await).await?;
         let (before, empty) = (audit.next, page.entries.is_empty());
         // Numbers only increase. A faulty coordinator must not keep this loop running for ever.
         audit.next = page.entries.iter().map(|entry| entry.number).max().unwrap_or(before).max(before);

@@ -312,7 +312,7 @@ pub(super) fn audit(after: u64) -> ListAuditResponse {
         outcome: "done".into(),
         traceparent: "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01".into(),
     };
-    ListAuditResponse { entries: if after < 9 { vec![entry] } else { vec![] }, next: 9 }
+    ListAuditResponse { entries: if after < 9 { vec![entry] } else { vec![] }, next: 9, matches: None }
 }
 
 pub(super) fn imported() -> ImportResponse {

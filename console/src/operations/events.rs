@@ -46,6 +46,7 @@ pub(super) async fn list(context: Context, query: EventList) -> Result<Page<Even
         since_seconds: query.since_seconds,
         limit: query.limit.0,
         page: query.next,
+        ..ListEventsRequest::default()
     };
     let found = context.cluster().list_events(request).await?.into_inner();
     let events = found.events.iter().map(Event::from).collect();

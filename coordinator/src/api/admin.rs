@@ -312,10 +312,11 @@ impl admin_service_server::AdminService for Admin {
 
     async fn list_audit(&self, request: Request<ListAuditRequest>) -> RpcResult<ListAuditResponse> {
         let freshness = self.freshness(&request).await;
-        let ListAuditRequest { after, limit, before } = request.into_inner();
-        let page = match before {
-            Some(before) => self.service.latest_audit(before, limit),
-            None => self.service.audit(after, limit),
+        let ListAuditRequest { after, limit, before, only } = request.into_inner();
+        let page = match (only, before) {
+            (Some(only), _) => self.service.search_audit(&only.try_into()?, after, before, limit),
+            (None, Some(before)) => self.service.latest_audit(before, limit),
+            (None, None) => self.service.audit(after, limit),
         };
         read(freshness, page)
     }

@@ -5,7 +5,7 @@
 
 use super::{hub::EventHub, stream::WatchedEvent};
 use crate::history::{Cursor, EmittedEvent, Place, ReadRecords};
-use netguard_core::time::Timestamp;
+use netguard_core::{event::Severity, time::Timestamp};
 use serde_json::Value;
 use std::collections::VecDeque;
 use tokio::task::yield_now;
@@ -25,6 +25,10 @@ pub(crate) struct EventFilter {
     /// A text that occurs in a value, in lower case. Empty: all events match.
     pub(crate) text: String,
     pub(crate) since: Option<Timestamp>,
+    /// The first moment after the period. Later records are searched too, since an event can be recorded long after it happened.
+    pub(crate) until: Option<Timestamp>,
+    /// The lowest severity.
+    pub(crate) severity: Option<Severity>,
     /// Only events before this position.
     pub(crate) before: Option<Cursor>,
 }
@@ -65,6 +69,8 @@ impl EventFilter {
         is_before
             && event.is_selected(&self.types)
             && self.since.is_none_or(|since| event.happened_at() >= since)
+            && self.until.is_none_or(|until| event.happened_at() < until)
+            && self.severity.is_none_or(|lowest| event.is_at_least(lowest))
             && (self.text.is_empty() || has_text(event.json(), &self.text))
     }
 }

@@ -2,11 +2,11 @@
 
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
-    event::{Event, EventContext, EventId, EventRecord, InvalidEvent, LostEvent},
+    event::{Event, EventContext, EventId, EventRecord, InvalidEvent, LostEvent, Severity},
     shard::NodeId,
     time::Timestamp,
 };
-use netguard_proto::v1;
+use netguard_proto::{convert, v1};
 use std::{ops::Deref, sync::OnceLock};
 
 /// An event that was emitted here or at another coordinator.
@@ -94,6 +94,12 @@ impl EmittedEvent {
     pub fn is_selected(&self, types: &[String]) -> bool {
         let event_type = self.event_type();
         types.is_empty() || event_type == "lost" || types.iter().any(|selected| selected == event_type)
+    }
+
+    /// Returns whether a reader that selected a lowest severity gets the event. A gap concerns every reader.
+    pub(crate) fn is_at_least(&self, lowest: Severity) -> bool {
+        let stored = self.summary.as_ref().and_then(|summary| convert::severity(summary.severity));
+        self.event_type() == "lost" || stored.unwrap_or_else(|| self.severity()) >= lowest
     }
 
     /// Returns the message for another program. `cursor` is empty between coordinators.

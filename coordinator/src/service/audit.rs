@@ -1,5 +1,7 @@
 //! Pages of the audit trail.
 
+pub(crate) mod search;
+
 use super::{Service, decisions::page_size};
 use netguard_core::audit_chain::AuditChain;
 use netguard_ledger::{AuditEntry, Ledger};
@@ -14,6 +16,8 @@ pub(crate) struct AuditPage {
     pub(crate) entries: Vec<AuditEntry>,
     /// The number after or before which the next page begins.
     pub(crate) next: u64,
+    /// For a search: the number of entries that match, on this page and the following ones.
+    pub(crate) matches: Option<u64>,
 }
 
 impl Service {
@@ -51,7 +55,7 @@ fn page(ledger: &Ledger, after: u64, limit: u32) -> AuditPage {
     let limit = page_size(limit, DEFAULT_PAGE, MAX_PAGE);
     let entries: Vec<AuditEntry> = ledger.audit(after, limit).cloned().collect();
     let next = entries.last().map_or(after, |entry| entry.number);
-    AuditPage { entries, next }
+    AuditPage { entries, next, matches: None }
 }
 
 fn latest(ledger: &Ledger, before: u64, limit: u32) -> AuditPage {
@@ -59,7 +63,7 @@ fn latest(ledger: &Ledger, before: u64, limit: u32) -> AuditPage {
     let before = if before == 0 { u64::MAX } else { before };
     let entries: Vec<AuditEntry> = ledger.latest_audit(before, limit).cloned().collect();
     let next = entries.last().map_or(before, |entry| entry.number);
-    AuditPage { entries, next }
+    AuditPage { entries, next, matches: None }
 }
 
 #[cfg(test)]

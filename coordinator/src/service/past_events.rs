@@ -5,7 +5,7 @@ use crate::{
     events::{EventFilter, FoundEvents},
     history::Cursor,
 };
-use netguard_core::time::Timestamp;
+use netguard_core::{event::Severity, time::Timestamp};
 
 /// Number of events on a page: by default, and at most.
 const DEFAULT_PAGE: usize = 100;
@@ -21,6 +21,10 @@ pub(crate) struct EventQuery {
     /// A text that occurs in a value of the event, whatever its case. Empty: all events match.
     pub(crate) search: String,
     pub(crate) since: Option<Timestamp>,
+    /// The first moment after the period.
+    pub(crate) until: Option<Timestamp>,
+    /// The lowest severity.
+    pub(crate) severity: Option<Severity>,
     /// 0: the default.
     pub(crate) limit: u32,
     /// The end of the previous page.
@@ -30,12 +34,13 @@ pub(crate) struct EventQuery {
 impl Service {
     /// Returns a page of the events that have happened. Its search is limited, so it can be short although there are more.
     pub(crate) async fn past_events(&self, query: EventQuery) -> Result<FoundEvents, ServiceError> {
-        let EventQuery { types, search, since, limit, before } = query;
+        let EventQuery { types, search, since, until, severity, limit, before } = query;
         check_types(&types)?;
         if search.len() > MAX_SEARCH_BYTES {
             return Err(ServiceError::invalid(format!("a search has at most {MAX_SEARCH_BYTES} bytes")));
         }
-        let filter = EventFilter { types, text: search.trim().to_lowercase(), since, before };
+        let filter =
+            EventFilter { types, text: search.trim().to_lowercase(), since, until, severity, before };
         // The semaphore is never closed.
         let _permit = self.shared.searches.acquire().await.ok();
         let limit = page_size(limit, DEFAULT_PAGE, MAX_PAGE);

@@ -257,6 +257,16 @@ async fn past_events_are_found_newest_first_also_after_a_restart() {
     let search = |text: &str| ListEventsRequest { search: text.to_owned(), ..decisions() };
     assert_eq!(list(&cluster, search("203.0.113")).await.events.len(), 2);
     assert_eq!(list(&cluster, search("revision")).await.events, [], "names of fields are no values");
+    let at = netguard_core::event::EventRecord::try_from(oldest).unwrap().at.as_micros();
+    assert_eq!(list(&cluster, ListEventsRequest { until: at, ..decisions() }).await.events, []);
+    let first_only = list(&cluster, ListEventsRequest { until: at + 1, ..decisions() }).await;
+    assert_eq!(first_only.events.last().map(|event| &event.id), Some(&oldest.id));
+    let at_least = |severity: netguard_proto::v1::Severity| ListEventsRequest {
+        severity: severity.into(),
+        ..decisions()
+    };
+    assert_eq!(list(&cluster, at_least(newest.severity())).await.events.len(), 3);
+    assert_eq!(list(&cluster, at_least(netguard_proto::v1::Severity::Critical)).await.events, []);
     // A reader continues after what it was shown.
     let (after, types) = (before.cursor.clone(), vec!["decision".to_owned()]);
     let watch = WatchRequest { after, types, until_now: true, ..WatchRequest::default() };

@@ -205,7 +205,7 @@ fn list_audit(request: ListAuditRequest) -> Answer<ListAuditResponse> {
     let until = (request.after + u64::from(request.limit)).min(ENTRIES);
     let entries =
         (request.after + 1..=until).map(|number| AuditEntry { number, at: AT, ..Default::default() });
-    Ok(ListAuditResponse { entries: entries.collect(), next: until })
+    Ok(ListAuditResponse { entries: entries.collect(), next: until, matches: None })
 }
 
 /// Returns two events on each of two pages.

@@ -44,7 +44,7 @@ fn cluster(fake: &FakeCoordinator) {
     fake.answer("ListAudit", |_: v1::ListAuditRequest| {
         let entry = |actor: &str| v1::AuditEntry { actor: actor.into(), at: AT, ..v1::AuditEntry::default() };
         let entries = vec![entry("spiffe://c/sensor/web-1"), entry("judge@1"), entry("bob (token backup)")];
-        Ok(v1::ListAuditResponse { entries, next: 1 })
+        Ok(v1::ListAuditResponse { entries, next: 1, matches: None })
     });
     fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
         let agent = |id: &str, role: &str, connected| v1::Agent {

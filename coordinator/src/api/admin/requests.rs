@@ -25,6 +25,7 @@ use netguard_core::{
     identity::{Role, is_name},
     kind::Kind,
     net::Prefix,
+    time::Timestamp,
 };
 use netguard_daemon::telemetry::TRACEPARENT;
 use netguard_ledger::MAX_UNBLOCK;
@@ -225,13 +226,15 @@ pub(super) fn watch_query(request: v1::WatchRequest) -> Result<WatchQuery, Servi
 
 /// Reads which past events a client wants.
 pub(super) fn event_query(request: v1::ListEventsRequest) -> Result<EventQuery, ServiceError> {
-    let v1::ListEventsRequest { types, search, since_seconds, limit, page } = request;
+    let severity = netguard_proto::convert::severity(request.severity());
+    let v1::ListEventsRequest { types, search, since_seconds, limit, page, until, .. } = request;
     let before = match page.as_str() {
         "" => None,
         page => Some(page.parse::<Cursor>().map_err(|_| text::not_a_page(page))?),
     };
     let since = (since_seconds > 0).then(|| now().saturating_sub(Duration::from_secs(since_seconds)));
-    Ok(EventQuery { types, search, since, limit, before })
+    let until = (until > 0).then_some(Timestamp::from_micros(until));
+    Ok(EventQuery { types, search, since, until, severity, limit, before })
 }
 
 /// Returns the roles of the agents to list; an empty name stands for sensors and responders.

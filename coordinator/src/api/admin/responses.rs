@@ -335,7 +335,11 @@ impl From<ChainedPage> for v1::AuditChain {
 
 impl From<AuditPage> for v1::ListAuditResponse {
     fn from(page: AuditPage) -> Self {
-        Self { entries: page.entries.iter().map(Into::into).collect(), next: page.next }
+        Self {
+            entries: page.entries.iter().map(Into::into).collect(),
+            next: page.next,
+            matches: page.matches,
+        }
     }
 }
 
