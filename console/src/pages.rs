@@ -7,6 +7,7 @@ mod audit;
 mod decisions;
 mod events;
 mod explain;
+mod history;
 mod hosts;
 mod now;
 mod oidc;
@@ -15,6 +16,7 @@ mod policy;
 mod preview;
 mod sign_in;
 mod top;
+mod traffic;
 
 use crate::{parts::asset, problem::Problem, rest, session::EVENTS, state::Console};
 use axum::{
@@ -33,10 +35,14 @@ pub(crate) fn routes() -> Router<Console> {
         .route("/ui/decisions", get(decisions::show))
         .route("/ui/allowlist", get(allowlist::show))
         .route("/ui/alerts", get(alerts::show))
+        .route("/ui/alerts/test", post(alerts::test_channel))
+        .route("/ui/history", get(history::show))
+        .route("/ui/traffic", get(traffic::show))
         .route("/ui/hosts", get(hosts::show))
         .route("/ui/policy", get(policy::show).post(policy::preview))
         .route("/ui/policy/apply", post(policy::apply))
-        .route("/ui/preview", get(preview::show).post(preview::confirm))
+        .route("/ui/preview", get(preview::several::show).post(preview::confirm))
+        .route(preview::several::CONFIRM, post(preview::several::confirm))
         .route("/ui/audit", get(audit::show))
         .route("/ui/people", get(people::show))
         .route("/ui/account", get(account::show))

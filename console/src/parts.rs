@@ -1,13 +1,16 @@
 //! Parts that several pages share.
 
 mod actor;
+mod alerts;
 mod assets;
 mod attacks;
 mod badge;
 mod chart;
 mod conversations;
 mod decisions;
+mod export;
 mod link;
+mod list;
 mod missing;
 mod page;
 mod range;
@@ -19,6 +22,7 @@ mod time;
 mod view;
 
 pub(crate) use actor::{action, actor};
+pub(crate) use alerts::alert_title;
 pub(crate) use assets::asset;
 pub(crate) use attacks::{
     DECISIONS, Ranks, Shown, attack, attack_title, attacked_hosts, country, describe, latest_attacks,
@@ -28,7 +32,11 @@ pub(crate) use badge::{Tone, badge, decision_end, state, state_badge};
 pub(crate) use chart::{Bar, Chart, Series, chart};
 pub(crate) use conversations::{affected_peers, conversations, flows_of};
 pub(crate) use decisions::{Enforcement, count, counted, decisions_table, explain_link};
+pub(crate) use export::{Batch, Row};
 pub(crate) use link::link;
+pub(crate) use list::{
+    Listing, MAX_SELECTED, checkbox, choices, export_link, list_page, page_links, page_of, selectable,
+};
 pub(crate) use missing::{Gap, describe_gap, find_gaps, gap, host_link, notices};
 pub(crate) use page::{Place, head, page, prose};
 pub(crate) use range::{Range, range_links};

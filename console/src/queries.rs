@@ -109,8 +109,12 @@ impl Visitor {
         Ok(self.cluster().list_people(request).await?.into_inner().into())
     }
 
-    pub(crate) async fn audit(&self, request: ListAuditRequest) -> Result<Vec<AuditEntry>, Problem> {
-        let entries = self.cluster().list_audit(request).await?.into_inner().entries;
-        Ok(entries.into_iter().map(AuditEntry::from).collect())
+    /// Returns a page of the audit trail, and the number of entries that match from there on, if the cluster has searched.
+    pub(crate) async fn audit(
+        &self,
+        request: ListAuditRequest,
+    ) -> Result<(Vec<AuditEntry>, Option<u64>), Problem> {
+        let page = self.cluster().list_audit(request).await?.into_inner();
+        Ok((page.entries.into_iter().map(AuditEntry::from).collect(), page.matches))
     }
 }

@@ -46,6 +46,11 @@ impl FakeCoordinator {
         Self { server, ca }
     }
 
+    /// From now on, the person who is signed in may only read.
+    pub(crate) fn sign_in_viewer(&self) {
+        self.answer("GetSession", |_: v1::GetSessionRequest| Ok(session("admin:viewer")));
+    }
+
     /// From now on, no leader confirms the answers.
     pub(crate) fn mark_stale(&self) {
         self.add_metadata(STALE_METADATA, "1");

@@ -1,7 +1,11 @@
 //! Changes about alerts and silences.
 
 use super::action::{Action, Choices, Form, Input, Trial, Words};
-use crate::{parts::Place, problem::Problem, untrusted::text};
+use crate::{
+    parts::{Place, alert_title},
+    problem::Problem,
+    untrusted::text,
+};
 use maud::{Markup, html};
 use netguard_proto::v1::{
     AcknowledgeAlertRequest, EndSilenceRequest, ResolveAlertRequest, SilenceAlertsRequest,
@@ -92,7 +96,7 @@ async fn alert(Trial { visitor, change, .. }: Trial<'_>, effects: Vec<Markup>) -
     let id = change.what.trim().parse().unwrap_or_default();
     let alert = visitor.alert(id).await?.alert;
     let alert = alert.ok_or_else(|| Problem::Refused(format!("there is no alert {id}")))?;
-    let mut words = Words { name: alert.summary.clone(), effects, ..Words::default() };
+    let mut words = Words { name: alert_title(&alert), effects, ..Words::default() };
     if let Some(person) = alert.acknowledged_by.filter(|person| *person != visitor.name) {
         words.warnings.push(html! { (text(&person)) " takes care of it already." });
     }

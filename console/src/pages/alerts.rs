@@ -1,98 +1,222 @@
-//! `/ui/alerts`: what waits for a person, who took it, and what nobody is notified of.
+//! `/ui/alerts`: what waits for a person, who took it, and who is notified. A cluster has few alerts, so the page filters them itself.
+
+mod notifying;
+mod one;
+
+pub(super) use notifying::test_channel;
 
 use crate::{
-    parts::{Moment, Place, count, counted, explain_link, host_link, link, notices, page},
+    change::Act,
+    parts::{
+        Batch, Column, Field, Listing, Moment, Place, Row, Tone, View, actor, alert_title, badge, checkbox,
+        choices, count, counted, export_link, filters, head, host_link, link, list_page, notices, page_links,
+        page_of, prose, selectable, table,
+    },
     problem::Problem,
     session::Visitor,
     untrusted::text,
 };
-use axum::extract::Query;
+use axum::response::{IntoResponse as _, Response};
 use maud::{Markup, html};
-use netguard_core::alert;
-use netguard_proto::{
-    json::{Alert, AlertDetails, Silence},
-    v1::ListAlertsRequest,
-};
-use serde::Deserialize;
+use netguard_core::{alert, event::Severity, kind::kind_title};
+use netguard_proto::{json::Alert, v1::ListAlertsRequest};
+use std::collections::BTreeSet;
 
-/// Alerts that the page lists, which are the most that a cluster has.
+/// Alerts that are read, which are the most that a cluster has, and those on a page.
 const MAX_ALERTS: u32 = 2_000;
+const PAGE: usize = 100;
+const STATES: [(&str, &str); 5] = [
+    ("open", "open"),
+    ("acknowledged", "acknowledged"),
+    ("silenced", "silenced"),
+    ("ended", "over or resolved"),
+    ("all", "any"),
+];
+const CHANGES: [(&str, &str); 2] =
+    [(Act::Acknowledge.name(), "Acknowledge"), (Act::Resolve.name(), "Resolve")];
+const COLUMNS: [Column; 6] = [
+    Column::SELECT,
+    Column::new("Severity", "-severity", ""),
+    Column::new("What happened", "title", "grows"),
+    Column::new("Where", "host", ""),
+    Column::new("State", "state", ""),
+    Column::new("Last", "-time", ""),
+];
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(super) struct Selection {
-    /// Only this alert, with its details. 0: all.
-    id: u64,
-    /// Also those that are over.
-    all: bool,
-}
-
-pub(super) async fn show(
-    visitor: Visitor,
-    Query(Selection { id, all }): Query<Selection>,
-) -> Result<Markup, Problem> {
-    if id > 0 {
-        return details(&visitor, id).await;
-    }
-    let request = ListAlertsRequest { with_ended: all, limit: MAX_ALERTS, ..ListAlertsRequest::default() };
-    let (found, silences) = tokio::try_join!(visitor.alerts(request), visitor.silences())?;
-    // The alerts are worth showing without the notices.
-    let standing = visitor.status().await.map(|status| status.notices).unwrap_or_default();
-    let (waiting, others): (Vec<&Alert>, Vec<&Alert>) =
-        found.alerts.iter().partition(|alert| alert.state == "open" && alert.silenced_by.is_none());
-    let main = html! {
-        h1 { "Alerts" }
-        (notices(&standing))
-        section #waiting data-part {
-            @if waiting.is_empty() {
-                p { "Nothing waits for a person." }
-            } @else {
-                (table(&html! { (counted(waiting.len(), "alert")) " that nobody has taken yet" }, &waiting, visitor.now))
-            }
-        }
-        section #others data-part {
-            @if !others.is_empty() {
-                (table(&html! { (counted(others.len(), "alert")) " that somebody has taken, that are silenced or over" }, &others, visitor.now))
-            }
-            @let listed = found.alerts.len();
-            @if (found.count as usize) > listed {
-                p { "This list is cut: there are " (found.count) " alerts, and the " (listed) " most severe are shown." }
-            }
-            @if !all { p { a href="/ui/alerts?all=true" { "Also show those that are over" } } }
-        }
-        (silence_list(&visitor, &silences))
+pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response, Problem> {
+    let view = match listing.view.get("all") {
+        "true" => listing.view.changed(&[("all", ""), ("state", "all")]),
+        _ => listing.view.clone(),
     };
-    Ok(page(&visitor, Place::Alerts, "Alerts", "alerts", &main))
+    if !matches!(view.get("id"), "" | "0") {
+        let id = view.get("id").parse().map_err(|_| Problem::NotFound)?;
+        return Ok(one::show(&visitor, id).await?.into_response());
+    }
+    let with_ended = matches!(view.get("state"), "ended" | "all");
+    let all = visitor.alerts(ListAlertsRequest { id: 0, with_ended, limit: MAX_ALERTS }).await?;
+    let is_cut = all.count as usize > all.alerts.len();
+    let found = select(&all.alerts, &view);
+    let batch =
+        |_: String| std::future::ready(Ok(Batch { rows: found.clone(), next: String::new(), is_cut }));
+    if let Some(answer) = listing.answer(batch).await? {
+        return Ok(answer);
+    }
+    // The alerts are worth showing without the notices.
+    let (status, notifying) = tokio::join!(visitor.status(), notifying::cards(&visitor));
+    let top = html! {
+        (head(&html! { "Alerts" }, &export_link(&view)))
+        (notices(&status.map(|status| status.notices).unwrap_or_default()))
+        (form(&view, &all.alerts))
+    };
+    let (shown, next) = page_of(&view, &found, PAGE);
+    let waiting = found.iter().filter(|alert| rank(alert) == 0).count();
+    let caption = html! {
+        @if found.len() > shown.len() { (shown.len()) " of " }
+        (counted(found.len(), "alert")) ", " (count(waiting as u64)) " waiting for a person"
+    };
+    let rows = html! { @for alert in shown { (row(alert, visitor.now)) } };
+    let list = html! {
+        section #alerts data-part {
+            h2.hidden { "List" }
+            @if shown.is_empty() {
+                p.empty {
+                    @if all.alerts.is_empty() && !with_ended { "Nothing waits for a person. " } @else { "No alert matches. " }
+                    @if !with_ended { a href=(view.with(&[("state", "all")])) { "Also show those that are over" } }
+                }
+            } @else {
+                (selectable(&visitor, &view, &CHANGES, &table(&caption, &COLUMNS, Some(&view), &rows)))
+            }
+            @if is_cut { p.hint { "This list is cut: there are " (all.count) " alerts, and the " (all.alerts.len()) " most severe were read." } }
+            (page_links(&view, &next))
+        }
+        (notifying?)
+    };
+    list_page(&visitor, (Place::Alerts, "Alerts"), "alerts", &top, Ok(list))
 }
 
-fn table(caption: &Markup, alerts: &[&Alert], now: Moment) -> Markup {
+/// Returns the alerts that the filters select, in the chosen order.
+fn select(alerts: &[Alert], view: &View) -> Vec<Alert> {
+    let severity = |alert: &Alert| alert.severity.parse::<Severity>().ok();
+    let (lowest, words) = (view.get("severity").parse::<Severity>().ok(), view.get("q").to_lowercase());
+    let matches = |alert: &&Alert| {
+        let has_state = match view.get("state") {
+            "" | "all" => true,
+            "ended" => has_ended(alert),
+            "silenced" => alert.silenced_by.is_some(),
+            state => alert.state == state,
+        };
+        let all = format!(
+            "{} {} {} {} {}",
+            alert_title(alert),
+            alert.kind,
+            alert.summary,
+            place_name(alert),
+            alert.named_sources.join(" ")
+        );
+        let all = all.to_lowercase();
+        has_state
+            && severity(alert) >= lowest
+            && ["", alert.kind.as_str()].contains(&view.get("kind"))
+            && (view.get("host").is_empty() || concerns(alert, view.get("host")))
+            && words.split_whitespace().all(|word| all.contains(word))
+    };
+    let mut found: Vec<Alert> = alerts.iter().filter(matches).cloned().collect();
+    let (column, is_ascending) = view.order();
+    found.sort_by(|a, b| {
+        let order = match column {
+            "time" => a.last_at_us.cmp(&b.last_at_us),
+            "title" => alert_title(a).cmp(&alert_title(b)),
+            "host" => place_name(a).cmp(place_name(b)),
+            "state" => rank(a).cmp(&rank(b)),
+            _ => severity(a).cmp(&severity(b)),
+        };
+        let order = if is_ascending { order } else { order.reverse() };
+        order.then(rank(a).cmp(&rank(b))).then(b.last_at_us.cmp(&a.last_at_us))
+    });
+    found
+}
+
+/// Returns whether an alert is about a host, or about the group of hosts to which its name belongs.
+fn concerns(alert: &Alert, host: &str) -> bool {
+    let is_in = |group: &str| host.strip_prefix(group).is_some_and(|rest| rest.starts_with('-'));
+    place_name(alert) == host || alert.group.as_deref().is_some_and(is_in)
+}
+
+fn has_ended(alert: &Alert) -> bool {
+    matches!(alert.state.as_str(), "over" | "resolved")
+}
+
+/// Returns how little an alert needs a person. 0: it waits for one.
+fn rank(alert: &Alert) -> u8 {
+    match alert.state.as_str() {
+        "open" if alert.silenced_by.is_none() => 0,
+        "open" | "acknowledged" => 1,
+        _ => 2,
+    }
+}
+
+fn form(view: &View, alerts: &[Alert]) -> Markup {
+    let kinds: BTreeSet<&str> = alerts.iter().map(|alert| alert.kind.as_str()).collect();
+    let hosts: BTreeSet<&str> = alerts.iter().map(place_name).filter(|name| !name.is_empty()).collect();
+    let states = choices("not ended", STATES, view.get("state"));
+    let severities = choices(
+        "any",
+        Severity::ALL.map(|severity| (severity.name(), severity.name())),
+        view.get("severity"),
+    );
+    let kinds = choices("any", kinds.into_iter().map(|kind| (kind, kind_title(kind))), view.get("kind"));
+    let hosts = choices("any", hosts.into_iter().map(|host| (host, host)), view.get("host"));
+    let fields = [
+        Field::Text("q", "Address or word"),
+        Field::Choice("state", "State", &states),
+        Field::Choice("severity", "At least", &severities),
+        Field::Choice("kind", "Kind", &kinds),
+        Field::Choice("host", "Host", &hosts),
+    ];
+    filters(view, &fields)
+}
+
+fn row(alert: &Alert, now: Moment) -> Markup {
+    let title = alert_title(alert);
+    // The summary of a problem says which part has it, unless it only repeats its meaning.
+    let has_detail =
+        alert::Problem::of_kind(&alert.kind).is_some_and(|problem| problem.meaning != alert.summary);
+    let person = if has_ended(alert) { &alert.resolved_by } else { &alert.acknowledged_by };
     html! {
-        table {
-            caption { (caption) }
-            thead {
-                tr {
-                    th scope="col" { "Severity" }
-                    th scope="col" { "What happened" }
-                    th.wide scope="col" { "Where" }
-                    th scope="col" { "Last" }
-                    th.wide scope="col" { "State" }
-                }
+        tr {
+            (checkbox(alert, &title))
+            td { (severity_badge(alert)) }
+            td.grows {
+                a href=(link("/ui/alerts", &[("id", &alert.id.to_string())])) { (text(&title)) }
+                @if has_detail { " " small { (prose(&alert.summary)) } }
             }
-            tbody {
-                @for alert in alerts {
-                    tr {
-                        td { span class=(alert.severity) { (alert.severity) } }
-                        th scope="row" {
-                            a href=(link("/ui/alerts", &[("id", &alert.id.to_string())])) { (text(&alert.summary)) }
-                        }
-                        td.wide { (place(alert)) }
-                        td { (now.since(alert.last_at_us)) }
-                        td.wide { (state(alert, now)) }
-                    }
-                }
+            td.short { (place(alert)) }
+            td {
+                (state_badges(alert))
+                @if let Some(person) = person.as_ref().filter(|_| alert.state != "open") { " " small { "by " (actor(person)) } }
             }
+            td { (now.since(alert.last_at_us)) }
         }
     }
+}
+
+fn severity_badge(alert: &Alert) -> Markup {
+    badge(Tone::of_severity(&alert.severity), &alert.severity)
+}
+
+fn state_badges(alert: &Alert) -> Markup {
+    let tone = match alert.state.as_str() {
+        "open" => Tone::Warning,
+        "acknowledged" => Tone::Info,
+        "resolved" => Tone::Good,
+        _ => Tone::Neutral,
+    };
+    html! { (badge(tone, &alert.state)) @if alert.silenced_by.is_some() { " " (badge(Tone::Neutral, "silenced")) } }
+}
+
+/// Returns the host or group that an alert concerns, or an empty text for the cluster.
+fn place_name(alert: &Alert) -> &str {
+    alert.host.as_deref().or(alert.group.as_deref()).unwrap_or_default()
 }
 
 /// Returns what of ours an alert concerns.
@@ -106,163 +230,52 @@ fn place(alert: &Alert) -> Markup {
     }
 }
 
-/// Says who takes care of an alert, or how it ended.
-fn state(alert: &Alert, now: Moment) -> Markup {
-    html! {
-        @match (alert.state.as_str(), &alert.acknowledged_by, &alert.resolved_by) {
-            ("acknowledged", Some(person), _) => {
-                "taken by " (text(person))
-                @if alert.acknowledged_until_us > 0 { " until " (now.clock(alert.acknowledged_until_us)) }
-            }
-            ("resolved", _, Some(person)) => {
-                "resolved by " (text(person)) @if let Some(verdict) = &alert.verdict { " as " (text(verdict)) }
-            }
-            ("over", ..) => { "over since " (now.clock(alert.ended_at_us)) }
-            _ => (text(&alert.state)),
-        }
-        @if alert.silenced_by.is_some() { ", silenced" }
+impl Row for Alert {
+    const LIST: &'static str = "alerts";
+    const COLUMNS: &'static [&'static str] = &[
+        "id",
+        "first",
+        "last",
+        "ended",
+        "severity",
+        "state",
+        "silenced",
+        "kind",
+        "host",
+        "title",
+        "summary",
+        "sources",
+        "named_sources",
+        "acknowledged_by",
+        "resolved_by",
+        "verdict",
+    ];
+
+    fn key(&self) -> String {
+        self.id.to_string()
     }
-}
 
-async fn details(visitor: &Visitor, id: u64) -> Result<Markup, Problem> {
-    let AlertDetails { alert, channels } = visitor.alert(id).await?;
-    let alert = alert.ok_or(Problem::NotFound)?;
-    let now = visitor.now;
-    let main = html! {
-        section #alert data-part {
-            h1 { span class=(alert.severity) { (alert.severity) } " " (text(&alert.summary)) }
-            (actions(visitor, &alert))
-            dl {
-                dt { "State" } dd { (state(&alert, now)) }
-                dt { "Where" } dd { (place(&alert)) }
-                dt { "Kind" } dd { (text(&alert.kind)) }
-                @if let Some(known) = alert::Problem::of_kind(&alert.kind) {
-                    dt { "What to do" }
-                    dd {
-                        // Commands and settings are between backticks.
-                        @for (index, part) in known.remedy.split('`').enumerate() {
-                            @if index.is_multiple_of(2) { (part) } @else { code { (part) } }
-                        }
-                    }
-                }
-                dt { "First" } dd { (now.clock(alert.first_at_us)) }
-                dt { "Last" } dd { (now.clock(alert.last_at_us)) ", " (now.since(alert.last_at_us)) }
-                @if alert.sources > 0 {
-                    dt { "Attackers" }
-                    dd {
-                        (count(alert.sources)) " in total, such as "
-                        @for source in &alert.named_sources { a href=(explain_link(source)) { (text(source)) } " " }
-                    }
-                }
-            }
-            h2 { "Who was notified" }
-            @if channels.is_empty() { p.quiet { "Nobody. Channels are in the settings of the relay." } }
-            ul.lines {
-                @for notice in &channels {
-                    li {
-                        (text(&notice.channel)) ": "
-                        @if notice.delivered { "notified " (now.since(notice.first_at_us)) } @else { strong.bad { "not delivered yet" } }
-                        @if notice.end_delivered { ", also that it is over" }
-                    }
-                }
-            }
-        }
-    };
-    Ok(page(visitor, Place::Alerts, "Alert", "alerts", &main))
-}
-
-/// Returns links to previews of what the person can do about an alert.
-fn actions(visitor: &Visitor, alert: &Alert) -> Markup {
-    let id = alert.id.to_string();
-    let preview = |act: &str| link("/ui/preview", &[("act", act), ("what", &id)]);
-    let is_open = matches!(alert.state.as_str(), "open" | "acknowledged");
-    html! {
-        @if visitor.may_operate() && is_open {
-            p.actions {
-                @if alert.state == "open" { a.button.primary href=(preview("acknowledge")) { "I take care of it …" } }
-                a.button href=(preview("resolve")) { "Resolve …" }
-                a.button href=(link("/ui/preview", &[("act", "silence"), ("what", &alert.kind), ("host", alert.host.as_deref().unwrap_or_default())])) {
-                    "Silence …"
-                }
-            }
-        }
-    }
-}
-
-fn silence_list(visitor: &Visitor, silences: &[Silence]) -> Markup {
-    let now = visitor.now;
-    html! {
-        section #silences data-part {
-            h2 { "Silences" }
-            @if silences.is_empty() { p.quiet { "No alert is silenced." } }
-            ul.lines {
-                @for silence in silences {
-                    li {
-                        "Nobody is notified of "
-                        @match &silence.kind { Some(kind) => (text(kind)), None => "anything" }
-                        @if let Some(source) = &silence.source { " from " (text(source)) }
-                        @if let Some(host) = &silence.host { " on " (text(host)) }
-                        " until " (now.clock(silence.until_us)) ", as " (text(&silence.by)) " decided: " (text(&silence.reason)) " "
-                        @if visitor.may_operate() {
-                            a href=(link("/ui/preview", &[("act", "unsilence"), ("what", &silence.id.to_string())])) { "End it …" }
-                        }
-                    }
-                }
-            }
-        }
+    fn cells(&self) -> Vec<String> {
+        vec![
+            self.id.to_string(),
+            self.first_at.clone().unwrap_or_default(),
+            self.last_at.clone().unwrap_or_default(),
+            self.ended_at.clone().unwrap_or_default(),
+            self.severity.clone(),
+            self.state.clone(),
+            self.silenced_by.is_some().to_string(),
+            self.kind.clone(),
+            place_name(self).to_owned(),
+            alert_title(self),
+            self.summary.clone(),
+            self.sources.to_string(),
+            self.named_sources.join(" "),
+            self.acknowledged_by.clone().unwrap_or_default(),
+            self.resolved_by.clone().unwrap_or_default(),
+            self.verdict.clone().unwrap_or_default(),
+        ]
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use crate::testing::{AT, Answer, Browser, FakeCoordinator, HOSTILE};
-    use netguard_proto::v1;
-
-    fn alert(id: u64, state: &str) -> v1::Alert {
-        let acknowledged =
-            v1::Acknowledgement { by: HOSTILE.into(), at: AT, ..v1::Acknowledgement::default() };
-        v1::Alert {
-            id,
-            state: state.into(),
-            severity: v1::Severity::Warning.into(),
-            summary: HOSTILE.into(),
-            host: "web-1".into(),
-            sources: 1,
-            named_sources: vec!["203.0.113.7".into()],
-            acknowledged: (state == "acknowledged").then_some(acknowledged),
-            ..v1::Alert::default()
-        }
-    }
-
-    async fn get(path: &str) -> Answer {
-        let fake = FakeCoordinator::start().await;
-        fake.answer("ListSilences", |_: v1::ListSilencesRequest| Ok(v1::ListSilencesResponse::default()));
-        fake.answer("ListAlerts", |request: v1::ListAlertsRequest| {
-            let alerts = match request.id {
-                0 => vec![alert(1, "open"), alert(2, "acknowledged")],
-                7 => vec![],
-                id => vec![alert(id, "open")],
-            };
-            Ok(v1::ListAlertsResponse { alerts, count: 2_500 })
-        });
-        Browser::open(&fake).await.get(path).await
-    }
-
-    #[tokio::test]
-    async fn what_waits_comes_before_what_somebody_has_taken() {
-        let page = get("/ui/alerts").await;
-        let text = page.text();
-        let at = |part: &str| text.find(part).unwrap_or_else(|| panic!("{part} is missing: {text}"));
-        assert!(at("1 alert that nobody has taken yet") < at("1 alert that somebody has taken"));
-        assert!(at("This list is cut: there are 2500 alerts") > at("taken by <script>"));
-        assert!(!page.body.contains("<script>alert"), "{}", page.body);
-    }
-
-    #[tokio::test]
-    async fn an_alert_has_its_attackers_and_its_buttons() {
-        let page = get("/ui/alerts?id=3").await;
-        assert!(page.body.contains("/ui/explain?what=203.0.113.7"), "{}", page.body);
-        assert!(page.body.contains("/ui/preview?act=resolve&amp;what=3"), "{}", page.body);
-        assert_eq!(get("/ui/alerts?id=7").await.status, 404);
-    }
-}
+mod tests;

@@ -1,70 +1,130 @@
-//! `/ui/audit`: who did what, newest first.
+//! `/ui/audit`: who did what. The cluster searches, and by default only for what people did.
 
 use crate::{
-    parts::{Place, action, actor, explain_link, link, page},
+    parts::{
+        Batch, Column, Field, Listing, Moment, Place, Range, Row, Tone, View, action, actor, badge, checkbox,
+        count, explain_link, export_link, filters, head, list_page, page_links, prose, range_links,
+        selectable, table,
+    },
     problem::Problem,
     session::Visitor,
     untrusted::text,
 };
-use axum::extract::Query;
+use axum::response::Response;
 use maud::{Markup, html};
 use netguard_core::{net::Prefix, subject::Service};
-use netguard_proto::{json::AuditEntry, v1::ListAuditRequest};
-use serde::Deserialize;
+use netguard_proto::{
+    json::AuditEntry,
+    v1::{AuditFilter, ListAuditRequest},
+};
 
-/// Entries on a page.
+/// Entries on a page, and in a batch of a file.
 const PAGE: u32 = 100;
+const BATCH: u32 = 1_000;
+const FILTERS: [Field<'static>; 4] = [
+    Field::Text("q", "Address or word"),
+    Field::Text("actor", "Who"),
+    Field::Text("action", "Action, such as block"),
+    Field::Choice("by", "Done by", &[("", "people"), ("all", "people and programs")]),
+];
+const COLUMNS: [Column; 5] = [
+    Column::SELECT,
+    Column::new("When", "-time", ""),
+    Column::new("Who", "", ""),
+    Column::new("What", "", "grows"),
+    Column::new("Result", "", ""),
+];
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(super) struct Selection {
-    /// The number of the entry before which the page begins. 0: the newest.
-    before: u64,
-}
-
-pub(super) async fn show(
-    visitor: Visitor,
-    Query(Selection { before }): Query<Selection>,
-) -> Result<Markup, Problem> {
-    let request = ListAuditRequest { limit: PAGE, before: Some(before), ..ListAuditRequest::default() };
-    let entries = visitor.audit(request).await?;
-    // Only the newest page changes.
-    let topics = if before == 0 { "audit" } else { "" };
-    let main = html! {
-        h1 { "Who did what" }
-        section #audit data-part {
-            @if entries.is_empty() { p { "There are no " @if before > 0 { "earlier " } "entries." } }
-            @else { (table(&visitor, &entries)) }
-            p.actions {
-                @if before > 0 { a.button href="/ui/audit" { "Newest" } }
-                @if let Some(last) = entries.last().filter(|last| last.number > 1) {
-                    a.button rel="next" href=(link("/ui/audit", &[("before", &last.number.to_string())])) { "Earlier" }
-                }
-            }
-        }
+pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response, Problem> {
+    let view = match listing.view.get("before") {
+        "" => listing.view.clone(),
+        before => listing.view.changed(&[("before", ""), ("by", "all"), ("page", before)]),
     };
-    Ok(page(&visitor, Place::Audit, "Audit", topics, &main))
+    let (visitor, view) = (&visitor, &view);
+    let range = Range::of(view, visitor.now)?;
+    let range = range.as_ref();
+    let batch = move |page: String| async move {
+        read(visitor, view, range, &page, BATCH).await.map(|(batch, _)| batch)
+    };
+    if let Some(answer) = listing.answer(batch).await? {
+        return Ok(answer);
+    }
+    let controls = html! { (range_links(view, range, Some("All"))) (export_link(view)) };
+    let top = html! { (head(&html! { "Audit" }, &controls)) (filters(view, &FILTERS)) };
+    let found = read(visitor, view, range, view.get("page"), PAGE).await;
+    let list = found.map(|(batch, matches)| list(visitor, view, range, &batch, matches));
+    // Only the first page changes.
+    let topics = if view.get("page").is_empty() { "audit" } else { "" };
+    list_page(visitor, (Place::Audit, "Audit"), topics, &top, list)
 }
 
-fn table(visitor: &Visitor, entries: &[AuditEntry]) -> Markup {
+/// Returns the entries behind the one with the number `page`, and how many match from there on. Older coordinators do not count.
+async fn read(
+    visitor: &Visitor,
+    view: &View,
+    range: Option<&Range>,
+    page: &str,
+    limit: u32,
+) -> Result<(Batch<AuditEntry>, Option<u64>), Problem> {
+    let (since, until) = range.map_or((0, 0), |range| range.limits(visitor.now));
+    let [actor, action, search] = ["actor", "action", "q"].map(|name| view.get(name).to_owned());
+    let only = Some(AuditFilter { by_people: view.get("by") != "all", actor, action, search, since, until });
+    let number: u64 = page.parse().unwrap_or_default();
+    let (after, before) = if view.order().1 { (number, None) } else { (0, Some(number)) };
+    let (rows, matches) = visitor.audit(ListAuditRequest { after, limit, before, only }).await?;
+    let listed = rows.len() as u64;
+    let has_more = matches.map_or(listed >= u64::from(limit), |matches| matches > listed);
+    let next = rows.last().filter(|_| has_more).map(Row::key).unwrap_or_default();
+    Ok((Batch { rows, next, is_cut: false }, matches))
+}
+
+fn list(
+    visitor: &Visitor,
+    view: &View,
+    range: Option<&Range>,
+    batch: &Batch<AuditEntry>,
+    matches: Option<u64>,
+) -> Markup {
+    let (listed, is_by_people) = (batch.rows.len() as u64, view.get("by") != "all");
+    let total = matches.unwrap_or(listed);
+    let which = html! {
+        @if is_by_people { " by people" }
+        @if let Some(range) = range { " " (range.words(visitor.now)) }
+    };
+    let caption = html! {
+        @if total > listed { (count(listed)) " of " }
+        (count(total)) @if !view.get("page").is_empty() { " further" } @if total == 1 { " entry" } @else { " entries" }
+        (which) @if view.order().1 { ", oldest first" } @else { ", newest first" }
+    };
+    let rows = html! { @for entry in &batch.rows { (row(entry, visitor.now)) } };
     html! {
-        table {
-            thead {
-                tr {
-                    th scope="col" { "When" }
-                    th scope="col" { "Who" }
-                    th scope="col" { "What" }
-                    th.wide scope="col" { "Result" }
+        section #audit data-part {
+            h2.hidden { "Who did what" }
+            @if matches.is_none() { p.note { "The coordinator that answered is too old to filter, so these are all entries." } }
+            @if batch.rows.is_empty() {
+                p.empty {
+                    "No entry" (which) " matches. "
+                    @if is_by_people { a href=(view.with(&[("by", "all")])) { "Also show what programs did" } }
                 }
+            } @else {
+                (selectable(visitor, view, &[], &table(&caption, &COLUMNS, Some(view), &rows)))
             }
-            tbody {
-                @for entry in entries {
-                    tr {
-                        td { (visitor.now.clock(entry.at_us)) }
-                        td { (actor(&entry.actor)) }
-                        td { (action(entry)) (subject(&entry.subject)) }
-                        td.wide { (text(&entry.outcome)) }
-                    }
+            (page_links(view, &batch.next))
+        }
+    }
+}
+
+fn row(entry: &AuditEntry, now: Moment) -> Markup {
+    html! {
+        tr {
+            (checkbox(entry, &format!("entry {}", entry.number)))
+            td { (now.clock(entry.at_us)) }
+            th scope="row" { (actor(&entry.actor)) }
+            td.grows { (action(entry)) (subject(&entry.subject)) }
+            td.quiet {
+                @match entry.outcome.strip_prefix("refused: ") {
+                    Some(why) => { (badge(Tone::Bad, "refused")) " " (prose(why)) }
+                    None => { (text(&entry.outcome)) }
                 }
             }
         }
@@ -82,33 +142,19 @@ fn subject(subject: &str) -> Markup {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use crate::testing::{AT, Browser, FakeCoordinator, HOSTILE};
-    use netguard_proto::v1;
+impl Row for AuditEntry {
+    const LIST: &'static str = "audit";
+    const COLUMNS: &'static [&'static str] = &["number", "time", "actor", "action", "subject", "outcome"];
 
-    #[tokio::test]
-    async fn the_newest_entries_come_first_and_lead_to_earlier_ones() {
-        let fake = FakeCoordinator::start().await;
-        fake.answer("ListAudit", |request: v1::ListAuditRequest| {
-            let newest = if request.before == Some(0) { 9 } else { 2 };
-            let entry = |number| v1::AuditEntry {
-                number,
-                at: AT,
-                actor: HOSTILE.into(),
-                action: format!("act-{number}"),
-                subject: format!("block 203.0.113.7 for 60 s: {HOSTILE}"),
-                ..v1::AuditEntry::default()
-            };
-            let entries = vec![entry(newest), entry(newest - 1)];
-            Ok(v1::ListAuditResponse { entries, next: newest - 1 })
-        });
-        let browser = Browser::open(&fake).await;
-        let page = browser.get("/ui/audit").await;
-        assert!(page.body.contains("/ui/audit?before=8") && page.text().contains("act-9"), "{}", page.body);
-        assert!(page.body.contains("/ui/explain?what=203.0.113.7"), "{}", page.body);
-        assert!(!page.body.contains("<script>alert"), "{}", page.body);
-        let last = browser.get("/ui/audit?before=8").await;
-        assert!(last.text().contains("act-1") && !last.text().contains("Earlier"), "{}", last.text());
+    fn key(&self) -> String {
+        self.number.to_string()
+    }
+
+    fn cells(&self) -> Vec<String> {
+        let Self { at, actor, action, subject, outcome, .. } = self.clone();
+        vec![self.key(), at.unwrap_or_default(), actor, action, subject, outcome]
     }
 }
+
+#[cfg(test)]
+mod tests;

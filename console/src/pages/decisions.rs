@@ -1,174 +1,211 @@
-//! `/ui/decisions`: all that is in force, searched by the cluster.
+//! `/ui/decisions`: what is in force, or what was decided in a period. The cluster searches, sorts and counts.
+
+mod rows;
 
 use crate::{
-    parts::{Enforcement, Place, count, counted, decisions_table, link, page},
+    change::{Act, Change},
+    parts::{
+        Batch, DECISIONS, Enforcement, Field, Listing, Place, Range, Shown, View, choices, count, counted,
+        export_link, filters, head, list_page, location_credit, page_links, range_links, selectable,
+        selection,
+    },
     problem::Problem,
     session::Visitor,
     untrusted::sentence,
 };
-use axum::{
-    extract::Query,
-    response::{IntoResponse as _, Response},
-};
-use http::StatusCode;
+use axum::response::Response;
 use maud::{Markup, html};
-use netguard_proto::v1::{ListDecisionsRequest, Origin, Verb};
-use serde::Deserialize;
+use netguard_core::kind::Category;
+use netguard_proto::{
+    json::Blocklist,
+    v1::{DecisionOrder, GetReportRequest, ListDecisionsRequest, Origin, Period, Selection, Verb},
+};
+use tonic::Status;
 
-/// Decisions on a page.
+/// Decisions on a page, and in a batch of a file.
 const PAGE: u32 = 50;
+const BATCH: u32 = 2_000;
+/// The parameters that [`selection`] reads.
+const SELECTING: [&str; 8] = ["source", "kind", "category", "country", "asn", "host", "service", "simulated"];
+const CHANGES: [(&str, &str); 3] =
+    [(Act::Unblock.name(), "Unblock"), (Act::Allow.name(), "Never block"), (Act::Block.name(), "Block")];
 
-/// The filter, as parameters of the address.
-#[derive(Debug, Default, Clone, Deserialize)]
-#[serde(default)]
-pub(super) struct Filter {
-    /// Words that occur in the decisions. An address or prefix also finds what overlaps it.
-    q: String,
-    verb: String,
-    origin: String,
-    /// Where the page begins, as the page before it says.
-    page: String,
-}
-
-/// The choices of a field: the value in the address, the word on the page, and the value for the cluster.
-const VERBS: [(&str, &str, Verb); 4] = [
-    ("", "everything", Verb::Unspecified),
-    ("block", "blocked", Verb::Block),
-    ("throttle", "throttled", Verb::Throttle),
-    ("shield", "shielded", Verb::Shield),
-];
-const ORIGINS: [(&str, &str, Origin); 6] = [
-    ("", "anybody", Origin::Unspecified),
-    ("detector", "detection", Origin::Detector),
-    ("admin", "a person", Origin::Admin),
-    ("feed", "a feed", Origin::Feed),
-    ("decoy", "a decoy", Origin::Decoy),
-    ("import", "an import", Origin::Import),
-];
-
-pub(super) async fn show(visitor: Visitor, Query(filter): Query<Filter>) -> Result<Response, Problem> {
-    let ((found, next), agents) =
-        match tokio::try_join!(visitor.decisions(request(&filter)), visitor.agents()) {
-            Err(Problem::Refused(why)) => {
-                let main = html! {
-                    h1 { "Decisions" }
-                    (form(&filter))
-                    p.problem role="alert" { (sentence(&why)) "." }
-                };
-                let page = page(&visitor, Place::Decisions, "Decisions", "", &main);
-                return Ok((StatusCode::UNPROCESSABLE_ENTITY, page).into_response());
-            }
-            found => found?,
+pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response, Problem> {
+    let (visitor, view) = (&visitor, &listing.view);
+    let range = Range::of(view, visitor.now)?;
+    let range = range.as_ref();
+    let batch = move |page: String| async move {
+        // A file of what is in force has each entry of an import.
+        let request = ListDecisionsRequest {
+            page,
+            limit: BATCH,
+            group_lists: false,
+            with_total: false,
+            ..request(view, range)
         };
-    let (listed, has_more) = (found.decisions.len() as u64, !next.is_empty());
-    let total = found.total.unwrap_or(listed);
-    let caption = html! {
-        @if total > listed { (count(listed)) " of " }
-        (counted(total, "decision")) ", newest first"
+        let (found, next) = read(visitor, request).await?;
+        Ok::<_, Problem>(Batch { rows: found.decisions, next, is_cut: false })
     };
-    let main = html! {
-        h1 { "Decisions" }
-        (form(&filter))
-        p { a href="/ui/allowlist" { "What is never blocked" } }
-        section #decisions data-part {
-            @if found.decisions.is_empty() {
-                p { "No decision in force matches. " a href="/ui/decisions" { "Show all" } }
-            } @else {
-                (decisions_table(&caption, &found.decisions, &Enforcement::of(&agents), visitor.now))
-            }
-            @if has_more {
-                p { a.button rel="next" href=(filter.address(&next)) { "Next page" } }
-            }
-        }
+    if let Some(answer) = listing.answer(batch).await? {
+        return Ok(answer);
+    }
+    let controls = html! {
+        (range_links(view, range, Some("In force")))
+        (export_link(view))
+        @if visitor.may_operate() { (block_form()) }
     };
-    Ok(page(&visitor, Place::Decisions, "Decisions", "decisions rollouts hosts", &main).into_response())
+    let top = html! { (head(&html! { "Decisions" }, &controls)) (form(view)) };
+    let list = list(visitor, view, range).await;
+    list_page(visitor, (Place::Decisions, "Decisions"), "decisions rollouts hosts", &top, list)
 }
 
 /// Returns what the cluster has to list.
-fn request(filter: &Filter) -> ListDecisionsRequest {
-    let verb =
-        VERBS.iter().find(|(name, ..)| *name == filter.verb).map_or(Verb::Unspecified, |(.., verb)| *verb);
-    let origin = ORIGINS.iter().find(|(name, ..)| *name == filter.origin);
+fn request(view: &View, range: Option<&Range>) -> ListDecisionsRequest {
+    let verb = Verb::from_str_name(&format!("VERB_{}", view.get("verb").to_ascii_uppercase()));
+    let origin = Origin::from_str_name(&format!("ORIGIN_{}", view.get("origin").to_ascii_uppercase()));
+    let (order, ascending, _) = order(view);
     ListDecisionsRequest {
-        search: filter.q.clone(),
-        verb: verb.into(),
-        origin: origin.map_or(Origin::Unspecified, |(.., origin)| *origin).into(),
+        search: view.get("q").to_owned(),
+        verb: verb.unwrap_or_default().into(),
+        origin: origin.unwrap_or_default().into(),
+        period: range.map(Range::period),
+        only: Some(selection(view)).filter(|only| *only != Selection::default()),
+        order: order.into(),
+        ascending,
+        // A search for an address also has to find it in a list.
+        group_lists: ["q", "source", "origin"].iter().all(|name| view.get(name).is_empty()),
         newest: true,
         with_total: true,
         limit: PAGE,
-        page: filter.page.clone(),
+        page: view.get("page").to_owned(),
         ..ListDecisionsRequest::default()
     }
 }
 
-impl Filter {
-    /// Returns the address of the page that begins at `page`.
-    fn address(&self, page: &str) -> String {
-        let Self { q, verb, origin, .. } = self;
-        link("/ui/decisions", &[("q", q), ("verb", verb), ("origin", origin), ("page", page)])
+/// Returns the order, whether it is ascending, and its words.
+fn order(view: &View) -> (DecisionOrder, bool, &'static str) {
+    match view.order() {
+        ("source", ascending) => (DecisionOrder::Target, ascending, "by source"),
+        ("kind", ascending) => (DecisionOrder::Kind, ascending, "by kind of attack"),
+        ("ends", ascending) => (DecisionOrder::End, ascending, "by their end"),
+        ("packets", ascending) => (DecisionOrder::Packets, ascending, "by packets stopped"),
+        ("time", true) => (DecisionOrder::Unspecified, true, "oldest first"),
+        _ => (DecisionOrder::Unspecified, false, "newest first"),
     }
 }
 
-fn form(filter: &Filter) -> Markup {
-    html! {
-        form.filter role="search" {
-            label { "Address, reason, kind or host" input type="search" name="q" value=(filter.q) maxlength="200"; }
-            label { "What" (options("verb", VERBS.map(|(value, word, _)| (value, word)), &filter.verb)) }
-            label { "Decided by" (options("origin", ORIGINS.map(|(value, word, _)| (value, word)), &filter.origin)) }
-            button { "Search" }
+/// Returns a page of decisions, and where the next one begins.
+async fn read(visitor: &Visitor, request: ListDecisionsRequest) -> Result<(Blocklist, String), Problem> {
+    let is_past = request.period.is_some();
+    let found = visitor.cluster().list_decisions(request).await?.into_inner();
+    if is_past && found.period.is_none() {
+        // An older coordinator has listed what is in force instead.
+        return Err(Status::unimplemented("").into());
+    }
+    let next = found.next_page.clone();
+    Ok((found.into(), next))
+}
+
+async fn list(visitor: &Visitor, view: &View, range: Option<&Range>) -> Result<Markup, Problem> {
+    let now = visitor.now;
+    // A report knows none of these filters. Without a chart, it only has to name the database of locations.
+    let charted = range.filter(|_| ["q", "verb", "origin"].iter().all(|name| view.get(name).is_empty()));
+    let counts = GetReportRequest {
+        period: Some(charted.map_or(Period { seconds: 1, ..Period::default() }, Range::period)),
+        only: charted.map(|_| selection(view)),
+        step_seconds: charted.map_or(0, Range::step_seconds),
+        top: 1,
+        with_previous: false,
+    };
+    let (found, agents, report) =
+        tokio::join!(read(visitor, request(view, range)), visitor.agents(), visitor.report(counts));
+    let ((found, next), enforcement, report) = (found?, Enforcement::of(&agents?), report.ok());
+    let only: Vec<_> = view.parameters().filter(|(name, _)| SELECTING.contains(name)).collect();
+    let chart = report
+        .as_ref()
+        .zip(charted)
+        .map(|(report, range)| Shown { report, range, only: &only, now }.chart("Attackers over time"));
+    let when = range.map_or_else(|| html! { "in force" }, |range| range.words(now));
+    let listed = found.decisions.len() as u64;
+    let total = found.total.unwrap_or(listed);
+    let imported: u64 = found.lists.iter().map(|list| list.decisions).sum();
+    let caption = html! {
+        @if total > listed { (count(listed)) " of " }
+        (counted(total, "decision")) " " (when) ", " (order(view).2)
+        @if imported > 0 { ", and " (count(imported)) " from " (counted(found.lists.len(), "imported list")) }
+    };
+    let is_filtered = view.parameters().any(|(name, _)| !["range", "from", "to", "sort"].contains(&name));
+    Ok(html! {
+        @if let Some(chart) = &chart { (chart) }
+        section #decisions data-part {
+            h2.hidden { "List" }
+            @if found.decisions.is_empty() && found.lists.is_empty() {
+                p.empty {
+                    "No decision " (when) @if is_filtered { " matches" } ". "
+                    @match range {
+                        None => { a href=(view.with(&[("range", "7d")])) { "Show those of the last 7 days" } }
+                        Some(range) => { @if is_filtered { a href=(range.link(DECISIONS, &[])) { "Remove the filters" } } }
+                    }
+                }
+            } @else {
+                (selectable(visitor, view, &CHANGES, &rows::list(&caption, &found, &enforcement, view, now)))
+            }
+            // A chart has the same notes.
+            @if chart.is_none() { @for note in &found.notes { p.hint { "Note: " (sentence(note.trim_end_matches('.'))) "." } } }
+            (page_links(view, &next))
         }
-    }
+        @if let Some(report) = &report { (location_credit(&report.locations)) }
+    })
 }
 
-fn options<const N: usize>(name: &str, choices: [(&str, &str); N], chosen: &str) -> Markup {
+fn form(view: &View) -> Markup {
+    let categories = choices(
+        "any",
+        Category::ALL.map(|category| (category.name(), category.title())),
+        view.get("category"),
+    );
+    let verbs = choices(
+        "any",
+        [("block", "blocked"), ("throttle", "throttled"), ("shield", "shielded")],
+        view.get("verb"),
+    );
+    let modes = choices("any", [("false", "enforced"), ("true", "simulated")], view.get("simulated"));
+    let origins = [("detector", "detection"), ("admin", "a person"), ("import", "an import")];
+    let origins = choices("anybody", origins, view.get("origin"));
+    let fields = [
+        Field::Text("q", "Address, service, host or word"),
+        Field::Choice("category", "Attack", &categories),
+        Field::Choice("verb", "State", &verbs),
+        Field::Choice("simulated", "Mode", &modes),
+        Field::Choice("origin", "Decided by", &origins),
+        Field::Linked("source", "Source"),
+        Field::Linked("kind", "Kind"),
+        Field::Linked("country", "Country"),
+        Field::Linked("asn", "AS"),
+        Field::Linked("host", "Host"),
+        Field::Linked("service", "Service"),
+    ];
+    filters(view, &fields)
+}
+
+/// Returns the button that opens the form for a block.
+fn block_form() -> Markup {
     html! {
-        select name=(name) {
-            @for (value, word) in choices { option value=(value) selected[value == chosen] { (word) } }
+        details.popup {
+            summary { "Block …" }
+            form.fields action="/ui/preview" {
+                input type="hidden" name="act" value=(Act::Block.name());
+                label for="block" { "Address or prefix" }
+                input #block name="what" required maxlength="64" spellcheck="false" autocomplete="off";
+                label for="ttl" { "For how long" }
+                select #ttl name="ttl" {
+                    @for (value, words) in Change::new(Act::Block, "").durations() { option value=(value) { (words) } }
+                }
+                button { "Show what it would do" }
+            }
         }
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::testing::{Browser, FakeCoordinator};
-    use netguard_proto::v1;
-
-    #[tokio::test]
-    async fn the_cluster_searches_and_counts_and_the_next_page_keeps_the_filter() {
-        let fake = FakeCoordinator::start().await;
-        fake.answer("ListAgents", |_: v1::ListAgentsRequest| Ok(v1::ListAgentsResponse::default()));
-        fake.answer("ListDecisions", |request: ListDecisionsRequest| {
-            assert_eq!((request.search.as_str(), request.verb), ("ssh 198.51.100.0/24", Verb::Block.into()));
-            assert!(request.newest && request.with_total);
-            let next_page = if request.page.is_empty() { "n&2".to_owned() } else { String::new() };
-            let decisions = vec![v1::Decision::default(); 3];
-            let total = Some(4_321);
-            Ok(v1::ListDecisionsResponse {
-                decisions,
-                next_page,
-                total,
-                ..v1::ListDecisionsResponse::default()
-            })
-        });
-        let browser = Browser::open(&fake).await;
-        let first = browser.get("/ui/decisions?q=ssh+198.51.100.0/24&verb=block").await;
-        assert!(first.text().contains("3 of 4,321 decisions, newest first"), "{}", first.text());
-        let next = "/ui/decisions?q=ssh+198.51.100.0%2F24&verb=block&page=n%262";
-        assert!(first.body.contains(&next.replace('&', "&amp;")), "{}", first.body);
-        let last = browser.get(next).await;
-        assert!(last.text().contains("3 of 4,321 decisions") && !last.text().contains("Next page"));
-    }
-
-    #[tokio::test]
-    async fn a_search_that_the_cluster_refuses_is_explained_and_stays_in_the_field() {
-        let fake = FakeCoordinator::start().await;
-        fake.answer("ListAgents", |_: v1::ListAgentsRequest| Ok(v1::ListAgentsResponse::default()));
-        fake.answer("ListDecisions", |_: ListDecisionsRequest| -> Result<v1::ListDecisionsResponse, _> {
-            Err(tonic::Status::invalid_argument("a search has at most 200 bytes"))
-        });
-        let page = Browser::open(&fake).await.get("/ui/decisions?q=x%22").await;
-        assert!(page.status == 422 && page.text().contains("at most 200 bytes"), "{}", page.text());
-        assert!(page.body.contains("value=\"x&quot;\""), "{}", page.body);
-    }
-}
+mod tests;

@@ -4,6 +4,7 @@
 //! the change is carried out, and else the new outcome is shown.
 
 mod outcome;
+pub(super) mod several;
 
 use crate::{
     change::{Act, Change, Done},

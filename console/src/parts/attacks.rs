@@ -133,7 +133,7 @@ fn summarise(tally: &Tally) -> String {
     format!("{}{floods}, {}", counted(tally.attackers, "attacker"), counted(tally.decisions, "decision"))
 }
 
-fn capitalised(sentence: &str) -> String {
+pub(super) fn capitalised(sentence: &str) -> String {
     let mut characters = sentence.trim_end_matches('.').chars();
     characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }

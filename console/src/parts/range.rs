@@ -63,6 +63,19 @@ impl Range {
         }
     }
 
+    /// Returns its first moment and the first one after it, which is 0 if it ends now.
+    pub(crate) fn limits(&self, now: Moment) -> (u64, u64) {
+        match *self {
+            Self::Last { seconds, .. } => (now.0.saturating_sub(seconds.saturating_mul(MICROS)), 0),
+            Self::Between { since, until } => (since, until),
+        }
+    }
+
+    /// Returns the number of seconds from its first moment until now.
+    pub(crate) fn seconds_until(&self, now: Moment) -> u64 {
+        now.0.saturating_sub(self.limits(now).0).div_ceil(MICROS).max(1)
+    }
+
     /// Returns the length of the steps in its chart.
     pub(crate) fn step_seconds(&self) -> u64 {
         let seconds = match *self {

@@ -15,6 +15,9 @@ pub(crate) struct Column {
 }
 
 impl Column {
+    /// The column of the boxes that select rows.
+    pub(crate) const SELECT: Self = Self::new("Select", "", "select");
+
     pub(crate) const fn new(title: &'static str, sort: &'static str, class: &'static str) -> Self {
         Self { title, sort, class }
     }
@@ -34,6 +37,10 @@ pub(crate) enum Field<'a> {
 pub(crate) fn table(caption: &Markup, columns: &[Column], view: Option<&View>, rows: &Markup) -> Markup {
     let default = columns.iter().map(|column| column.sort).find(|sort| !sort.is_empty()).unwrap_or_default();
     let title = |column: &Column| {
+        if column.class == Column::SELECT.class {
+            let all = html! { input type="checkbox" data-selects-all aria-label="All rows"; };
+            return html! { th.select scope="col" { span.hidden { (column.title) } (all) } };
+        }
         let Some(view) = view.filter(|_| !column.sort.is_empty()) else {
             return html! { th class=(column.class) scope="col" { (column.title) } };
         };

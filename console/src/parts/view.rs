@@ -42,6 +42,11 @@ impl View {
         link(&self.path, &all)
     }
 
+    /// Returns the view at the address that [`Self::with`] returns.
+    pub(crate) fn changed(&self, changes: &[(&str, &str)]) -> Self {
+        Self::new(&self.path, self.with(changes).split_once('?').map_or("", |(_, query)| query))
+    }
+
     /// Returns the column by which the list is sorted, or an empty text, and whether the order is ascending. `sort=ends` is
     /// ascending, and `sort=-ends` descending.
     pub(crate) fn order(&self) -> (&str, bool) {

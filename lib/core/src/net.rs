@@ -19,4 +19,4 @@ pub use prefix_map::PrefixLengths;
 pub use prefix_map::PrefixMap;
 pub use protocol::{Protocol, UnknownProtocol};
 pub use public::is_public;
-pub use service_names::{is_service_name, service_name, service_title};
+pub use service_names::{is_service_name, service_name, service_ports, service_title};

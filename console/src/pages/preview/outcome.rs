@@ -78,6 +78,19 @@ impl Outcome {
         format!("{}{}", self.preview.fingerprint, self.preview.refused.as_deref().unwrap_or_default())
     }
 
+    /// Returns the outcome for a row of a table.
+    pub(super) fn brief(&self) -> Markup {
+        html! {
+            @if let Some(why) = &self.preview.refused { (crate::parts::prose(why)) "." }
+            @else if !self.has_effect() { "It is like that already." }
+            @else {
+                @for effect in &self.words.effects { (effect) " " }
+                @for note in &self.preview.notes { (crate::parts::prose(note)) " " }
+                @for warning in &self.words.warnings { div.warning { strong { "! " } (warning) } }
+            }
+        }
+    }
+
     /// Returns the outcome for a page.
     pub(super) fn explain(&self, now: Moment) -> Markup {
         let Self { preview, words, .. } = self;

@@ -40,6 +40,12 @@ pub fn service_title(name: &str) -> &str {
     SERVICES.iter().find(|(known, ..)| *known == name).map_or(name, |(_, title, _)| title)
 }
 
+/// Returns the usual ports of the service with this name, or none if it is not known.
+#[must_use]
+pub fn service_ports(name: &str) -> &'static [u16] {
+    SERVICES.iter().find(|(known, ..)| *known == name).map(|(.., ports)| *ports).unwrap_or_default()
+}
+
 /// Whether a text in lower case is the name of a known service.
 #[must_use]
 pub fn is_service_name(name: &str) -> bool {

@@ -1,0 +1,101 @@
+//! `/ui/alerts?id=…`: one alert, what to do about it, and who was notified.
+
+use super::{has_ended, place, severity_badge, state_badges};
+use crate::{
+    change::{Act, Change},
+    parts::{DECISIONS, Moment, Place, Range, actor, alert_title, count, explain_link, page, prose},
+    problem::Problem,
+    session::Visitor,
+    untrusted::text,
+};
+use maud::{Markup, html};
+use netguard_core::alert;
+use netguard_proto::json::{Alert, AlertDetails};
+
+/// By how much the period of an alert's decisions is widened at both ends, in microseconds.
+const MARGIN: u64 = 60_000_000;
+
+pub(super) async fn show(visitor: &Visitor, id: u64) -> Result<Markup, Problem> {
+    let AlertDetails { alert, channels } = visitor.alert(id).await?;
+    let alert = alert.ok_or(Problem::NotFound)?;
+    let (now, problem) = (visitor.now, alert::Problem::of_kind(&alert.kind));
+    let main = html! {
+        h1 #title data-part { (text(&alert_title(&alert))) }
+        section #alert data-part {
+            p { (severity_badge(&alert)) " " (state_badges(&alert)) " " span.quiet { (handling(&alert, now)) } }
+            dl {
+                dt { "Latest report" } dd { (prose(&alert.summary)) }
+                @if let Some(problem) = problem { dt { "What to do" } dd { (prose(problem.remedy)) } }
+                dt { "Where" } dd { (place(&alert)) }
+                dt { "Kind" } dd { code { (text(&alert.kind)) } }
+                dt { "First" } dd { (now.clock(alert.first_at_us)) }
+                dt { "Last" } dd { (now.clock(alert.last_at_us)) ", " (now.since(alert.last_at_us)) }
+            }
+            @if visitor.may_operate() && !has_ended(&alert) { (actions(&alert)) }
+        }
+        div.columns {
+            @if alert.sources > 0 { (attackers(&alert)) }
+            section #notified data-part {
+                div.head { h2 { "Who was notified" } a href="/ui/alerts#channels" { "Channels" } }
+                @if channels.is_empty() { p.empty { "Nobody." } }
+                ul.lines {
+                    @for notice in &channels {
+                        li {
+                            (text(&notice.channel)) ": "
+                            @if notice.delivered { "notified " (now.since(notice.first_at_us)) } @else { strong.bad { "not delivered yet" } }
+                            @if notice.end_delivered { ", also that it is over" }
+                        }
+                    }
+                }
+            }
+        }
+    };
+    Ok(page(visitor, Place::Alerts, "Alert", "alerts", &main))
+}
+
+/// Says who takes care of an alert, or how it ended.
+fn handling(alert: &Alert, now: Moment) -> Markup {
+    html! {
+        @match (alert.state.as_str(), &alert.acknowledged_by, &alert.resolved_by) {
+            ("acknowledged", Some(person), _) => {
+                "by " (actor(person))
+                @if alert.acknowledged_until_us > 0 { " until " (now.clock(alert.acknowledged_until_us)) }
+            }
+            ("resolved", _, Some(person)) => {
+                "by " (actor(person)) @if let Some(verdict) = &alert.verdict { " as " (text(verdict)) }
+            }
+            ("over", ..) => { "since " (now.clock(alert.ended_at_us)) }
+            _ => {}
+        }
+    }
+}
+
+fn attackers(alert: &Alert) -> Markup {
+    let since = alert.first_at_us.saturating_sub(MARGIN).max(1);
+    let period = Range::Between { since, until: alert.last_at_us.saturating_add(MARGIN) };
+    let only = [("kind", alert.kind.as_str()), ("host", alert.host.as_deref().unwrap_or_default())];
+    let others = alert.sources.saturating_sub(alert.named_sources.len() as u64);
+    html! {
+        section #sources data-part {
+            div.head { h2 { "Attackers" } a href=(period.link(DECISIONS, &only)) { "Decisions" } }
+            ul.lines {
+                @for source in &alert.named_sources { li { a href=(explain_link(source)) { (text(source)) } } }
+                @if others > 0 { li.quiet { "and " (count(others)) " more" } }
+            }
+        }
+    }
+}
+
+/// Returns links to previews of what the person can do about an alert.
+fn actions(alert: &Alert) -> Markup {
+    let preview = |act| Change::new(act, alert.id.to_string()).preview_link();
+    let silence =
+        Change { host: alert.host.clone().unwrap_or_default(), ..Change::new(Act::Silence, &alert.kind) };
+    html! {
+        p.actions {
+            @if alert.state == "open" { a.button.primary href=(preview(Act::Acknowledge)) { "Acknowledge …" } }
+            a.button href=(preview(Act::Resolve)) { "Resolve …" }
+            a.button href=(silence.preview_link()) { "Silence …" }
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Decisions as the rows of the page and of its file.
+
+use crate::{
+    change::Act,
+    parts::{
+        Column, Enforcement, Moment, Row, Tone, View, actor, attack, attack_title, attacked_hosts, badge,
+        checkbox, count, counted, decision_end, explain_link, location, state, state_badge, table,
+    },
+    untrusted::text,
+};
+use maud::{Markup, html};
+use netguard_proto::json::{Blocklist, Decision, ImportedList};
+
+const COLUMNS: [Column; 9] = [
+    Column::SELECT,
+    Column::new("Start", "-time", ""),
+    Column::new("Source", "source", ""),
+    Column::new("State", "", ""),
+    Column::new("Attack", "kind", "grows"),
+    Column::new("Host", "", "wide"),
+    Column::new("Effective on", "", "wide"),
+    Column::new("Ends", "ends", ""),
+    Column::new("Packets", "-packets", "number wide"),
+];
+
+/// Returns the table. Imported lists come first, since they have no place in its order.
+pub(super) fn list(
+    caption: &Markup,
+    found: &Blocklist,
+    enforcement: &Enforcement,
+    view: &View,
+    now: Moment,
+) -> Markup {
+    let rows = html! {
+        @for list in &found.lists { (imported(list, view, now)) }
+        @for decision in &found.decisions { (row(decision, enforcement, now)) }
+    };
+    table(caption, &COLUMNS, Some(view), &rows)
+}
+
+fn row(decision: &Decision, enforcement: &Enforcement, now: Moment) -> Markup {
+    let (holds, hosts) = enforcement.at(decision.revision);
+    let has_ended = decision.lifted_at_us > 0 || (1..=now.0).contains(&decision.expires_at_us);
+    html! {
+        tr {
+            (checkbox(decision, &decision.target))
+            td { (now.minute(decision.created_at_us)) }
+            th scope="row" {
+                // The cluster forgets the ids of decisions that ended long ago.
+                a href=(explain_link(if has_ended { subject(decision) } else { decision.id.as_str() })) { (text(&decision.target)) }
+                " " (location(decision.location.as_ref()))
+            }
+            td { (state_badge(decision)) }
+            td.grows { (attack(decision)) }
+            td.wide.short { (attacked_hosts(decision)) }
+            td.wide.short {
+                @if has_ended || decision.simulated || decision.held_by_rollout > 0 { "–" }
+                @else { span.warning[holds < hosts] { (holds) " of " (hosts) } }
+            }
+            td { (decision_end(decision, now)) }
+            td.number.wide { (count(decision.packets)) }
+        }
+    }
+}
+
+fn imported(list: &ImportedList, view: &View, now: Moment) -> Markup {
+    // Only entries that are in force have the name of their list.
+    let is_in_force = ["range", "from"].iter().all(|name| view.get(name).is_empty());
+    let entries = view
+        .with(&[("origin", "import"), ("q", if is_in_force { list.name.as_str() } else { view.get("q") })]);
+    html! {
+        tr {
+            td.select {}
+            td { (now.minute(list.at_us)) }
+            th scope="row" { a href=(entries) { (counted(list.decisions, "address")) } }
+            td { (badge(Tone::Info, "imported")) }
+            td.grows { "List " (text(&list.name)) @if !list.actor.is_empty() { span.quiet { " by " (actor(&list.actor)) } } }
+            td.wide {}
+            td.wide {}
+            td {}
+            td.wide {}
+        }
+    }
+}
+
+/// Returns the source or service of a decision, without the words about the packets of a flood.
+fn subject(decision: &Decision) -> &str {
+    decision.target.split(' ').next().unwrap_or_default()
+}
+
+impl Row for Decision {
+    const LIST: &'static str = "decisions";
+    const COLUMNS: &'static [&'static str] = &[
+        "start", "source", "country", "asn", "as_name", "state", "verb", "attack", "kinds", "service",
+        "reason", "hosts", "origin", "ends", "lifted", "packets", "bytes", "id",
+    ];
+
+    fn key(&self) -> String {
+        format!("{} {}", self.id, subject(self))
+    }
+
+    fn cells(&self) -> Vec<String> {
+        let location = self.location.clone().unwrap_or_default();
+        vec![
+            self.created_at.clone().unwrap_or_default(),
+            self.target.clone(),
+            location.country.unwrap_or_default(),
+            location.asn.map(|asn| asn.to_string()).unwrap_or_default(),
+            location.as_name.unwrap_or_default(),
+            state(self).to_owned(),
+            self.verb.to_owned(),
+            attack_title(self),
+            self.kinds.join(" "),
+            self.service.clone().unwrap_or_default(),
+            self.reason.clone(),
+            self.sensors.join(" "),
+            self.origin.to_owned(),
+            self.expires_at.clone().unwrap_or_default(),
+            self.lifted_at.clone().unwrap_or_default(),
+            self.packets.to_string(),
+            self.bytes.to_string(),
+            self.id.clone(),
+        ]
+    }
+
+    fn subject<'a>(key: &'a str, act: &str) -> &'a str {
+        key.split_once(' ').map_or(key, |(id, source)| if act == Act::Unblock.name() { id } else { source })
+    }
+}

@@ -1,0 +1,67 @@
+use crate::testing::{AT, Browser, FakeCoordinator, HOSTILE};
+use netguard_proto::v1;
+use serde_json::{Value, json};
+
+fn event(id: &str, event_type: &str, body: &Value) -> v1::Event {
+    let json =
+        json!({ "timestamp": "2023-11-14T22:13:20.000000+0000", "event_type": event_type, "netguard": body });
+    v1::Event { id: id.into(), json: json.to_string(), ..v1::Event::default() }
+}
+
+/// Starts a cluster whose first search finds nothing. That for `rare` never ends.
+async fn cluster() -> (FakeCoordinator, Browser) {
+    let fake = FakeCoordinator::start().await;
+    fake.answer("ListEvents", |request: v1::ListEventsRequest| {
+        if request.page.is_empty() || request.search == "rare" {
+            return Ok(v1::ListEventsResponse { events: vec![], next_page: "older".into(), searched_to: AT });
+        }
+        let events = vec![
+            event("a", "newer", &json!({ "target": "203.0.113.7", "reason": HOSTILE })),
+            event("", "lost", &json!({ "what": "events that are not replicated", "count": 17 })),
+            event("b", "alarming", &json!({ "sensor": "web-1", "alarm": true })),
+        ];
+        Ok(v1::ListEventsResponse { events, next_page: String::new(), searched_to: AT })
+    });
+    let browser = Browser::open(&fake).await;
+    (fake, browser)
+}
+
+#[tokio::test]
+async fn events_are_in_words_with_their_links_and_a_gap_is_visible() {
+    let (_fake, browser) = cluster().await;
+    let page = browser.get("/ui/history").await;
+    for expected in ["3 events, newest first", "Gap: ", "\"count\": 17", "where the history begins"] {
+        assert!(page.text().contains(expected), "{expected}: {}", page.text());
+    }
+    assert!(
+        page.body.contains("/ui/explain?what=203.0.113.7") && page.body.contains("/ui/hosts?name=web-1"),
+        "{}",
+        page.body
+    );
+    assert!(!page.body.contains("<script>alert"), "{}", page.body);
+    assert_eq!(browser.get("/ui/history?sort=-severity").await.hidden_field("row"), "b");
+    assert_eq!(browser.get("/ui/history?format=csv").await.body.lines().count(), 4);
+    assert_eq!(browser.get("/ui/history?row=b&act=export").await.body.lines().count(), 2);
+}
+
+#[tokio::test]
+async fn filters_reach_the_cluster_and_a_search_says_how_far_it_went() {
+    let (fake, browser) = cluster().await;
+    let page = browser
+        .get("/ui/history?type=decision&severity=error&q=rare&from=2023-11-14&to=2023-11-14T22:13:20")
+        .await;
+    let requests = fake.requests::<v1::ListEventsRequest>("ListEvents");
+    assert_eq!(
+        (requests.len(), requests[0].until, requests[0].severity()),
+        (super::MAX_SEARCHES, AT, v1::Severity::Error)
+    );
+    assert!(requests[0].types == ["decision"] && requests[0].since_seconds > 0, "{requests:?}");
+    for expected in ["matches so far", "Searched back to 2023-11-14 22:13:20 UTC", "Next page"] {
+        assert!(page.text().contains(expected), "{expected}: {}", page.text());
+    }
+    let severe = browser.get("/ui/history?severity=error").await.text();
+    assert!(
+        severe.contains("2 events") && severe.contains("Gap: "),
+        "an older coordinator does not select: {severe}"
+    );
+}
