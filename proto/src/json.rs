@@ -11,6 +11,7 @@ mod allowlist;
 mod audit;
 mod authorities;
 mod bouncers;
+mod channels;
 mod content;
 mod decisions;
 mod detections;
@@ -35,6 +36,7 @@ pub use allowlist::{AllowResult, Allowlist, AllowlistCheck, AllowlistEntry};
 pub use audit::{Audit, AuditCheck, AuditEntry};
 pub use authorities::{Authorities, AuthorityRotation};
 pub use bouncers::{Bouncer, Bouncers, NewBouncer};
+pub use channels::{Channel, Channels};
 pub use content::{Content, ContentDetails, ContentList, ContentVersion, SensorContent};
 pub use decisions::{
     Blocklist, Claim, Decision, ScorePart, WriteResult, format_prefix, format_target, with_stopped,

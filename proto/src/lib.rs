@@ -10,6 +10,7 @@ pub mod error;
 pub mod ingest;
 pub mod json;
 pub mod methods;
+pub mod report;
 
 // Generated code refers to other packages by their paths, so the modules have the same structure as the
 // packages.

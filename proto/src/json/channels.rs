@@ -1,0 +1,40 @@
+//! The channels through which people are notified.
+
+use crate::{convert, v1};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+/// A channel, and the alerts that it gets.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct Channel {
+    pub name: String,
+    /// The lowest severity.
+    pub severity: String,
+    /// Only these kinds. Empty: all.
+    pub kinds: Vec<String>,
+    /// Only these hosts and groups of hosts. Empty: all.
+    pub hosts: Vec<String>,
+    /// Only alerts that nobody has acknowledged for this time.
+    pub after_seconds: u64,
+}
+
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct Channels {
+    /// In the order in which they take over from a channel that fails.
+    pub channels: Vec<Channel>,
+}
+
+impl From<v1::ListChannelsResponse> for Channels {
+    fn from(listed: v1::ListChannelsResponse) -> Self {
+        let channel = |route: v1::AlertRoute| Channel {
+            severity: convert::severity(route.severity())
+                .map(|severity| severity.name().to_owned())
+                .unwrap_or_default(),
+            name: route.channel,
+            kinds: route.kinds,
+            hosts: route.hosts,
+            after_seconds: route.after / 1_000_000,
+        };
+        Self { channels: listed.channels.into_iter().map(channel).collect() }
+    }
+}
