@@ -7,6 +7,7 @@ mod content;
 mod members;
 mod names;
 mod outputs;
+mod past;
 mod people;
 mod rules;
 
@@ -20,6 +21,7 @@ pub(crate) use members::{
 };
 pub(crate) use names::{ModeName, OriginName, Shell, VerbName};
 pub(crate) use outputs::OutputCommand;
+pub(crate) use past::{BlocklistArgs, ReportArgs, ReportFormat};
 pub(crate) use people::{ApiTokenCommand, PeopleCommand};
 pub(crate) use rules::{AllowlistCommand, BreakerCommand, PolicyCommand, RolloutCommand};
 
@@ -42,6 +44,7 @@ use std::path::PathBuf;
         netguard-admin status\n  \
         netguard-admin block 203.0.113.7 --ttl 4h --reason 'seen in the mail log'\n  \
         netguard-admin explain 203.0.113.7\n  \
+        netguard-admin report --since 7d\n  \
         netguard-admin -o json blocklist | jq -r '.decisions[].target'\n  \
         netguard-admin policy apply --mode enforce\n\n\
         Exit codes: 0 done, 1 refused by the cluster (doctor and status --check: something needs attention), 2 wrong usage, 3 no coordinator reached."
@@ -225,41 +228,16 @@ pub enum Command {
         #[arg(long, value_name = "REASON", requires = "what")]
         only: Vec<String>,
     },
-    /// List the decisions in force
+    /// List the decisions in force, or with --since those of the past, newest first
     #[command(
-        after_help = "Examples:\n  netguard-admin blocklist\n  netguard-admin blocklist 10.0.0.0/8 --enforced\n  netguard-admin blocklist --search 'ssh 198.51.100.0/24'\n  netguard-admin blocklist --kind port_scan --count\n  netguard-admin -o json blocklist --verb throttle"
+        after_help = "Examples:\n  netguard-admin blocklist\n  netguard-admin blocklist --since 7d --service ssh\n  netguard-admin blocklist 10.0.0.0/8 --enforced\n  netguard-admin blocklist --search 'ssh 198.51.100.0/24'\n  netguard-admin blocklist --kind port_scan --count\n  netguard-admin -o json blocklist --verb throttle"
     )]
-    Blocklist {
-        /// Only decisions that overlap this address or prefix
-        prefix: Option<String>,
-        /// Only decisions with this verb
-        #[arg(long, value_enum)]
-        verb: Option<VerbName>,
-        /// Only decisions from this origin
-        #[arg(long, value_enum)]
-        origin: Option<OriginName>,
-        /// Leave out simulated decisions
-        #[arg(long)]
-        enforced: bool,
-        /// Only decisions in which all these words occur, in any case: in the target, reasons, kinds, sensors or id
-        #[arg(long, default_value = "", value_name = "WORDS")]
-        search: String,
-        /// Only decisions with evidence of this kind, such as port_scan
-        #[arg(long, default_value = "")]
-        kind: String,
-        /// Only decisions with evidence of this sensor
-        #[arg(long, default_value = "", value_name = "ID")]
-        sensor: String,
-        /// Print only the number of decisions
-        #[arg(long)]
-        count: bool,
-        /// Maximum number of decisions to show
-        #[arg(long, default_value_t = 10_000)]
-        limit: usize,
-        /// Include every write that was acknowledged before, even if that takes longer
-        #[arg(long)]
-        linearizable: bool,
-    },
+    Blocklist(BlocklistArgs),
+    /// Count the attackers and decisions of a period, including simulated and ended ones
+    #[command(
+        after_help = "Examples:\n  netguard-admin report --since 7d\n  netguard-admin report --since 2026-01-01 --until 2026-02-01 --format markdown\n  netguard-admin -o json report --service ssh --top 100\n\n`netguard-admin blocklist --since 7d` lists the decisions one by one."
+    )]
+    Report(ReportArgs),
     /// Manage rollouts: large changes that are enforced on a few hosts, the canaries, before all others
     Rollouts {
         #[command(subcommand)]
@@ -369,7 +347,7 @@ pub enum Command {
     },
     /// Find events that have happened
     #[command(
-        after_help = "Examples:\n  netguard-admin events\n  netguard-admin events 203.0.113.7 --since 2d\n  netguard-admin -o json events --type decision,unblock --last 1000"
+        after_help = "Examples:\n  netguard-admin events\n  netguard-admin events 203.0.113.7 --since 2d\n  netguard-admin -o json events --type decision --since 1d --last 0\n\nIf older events are left out, standard error says so, and in JSON the first event has the field `more`."
     )]
     Events {
         /// Only events in which this text occurs, in any case
@@ -381,8 +359,8 @@ pub enum Command {
         /// Only these event types
         #[arg(long = "type", value_name = "TYPE", value_delimiter = ',')]
         types: Vec<String>,
-        /// Number of most recent events to show
-        #[arg(long, default_value_t = 50)]
+        /// Number of most recent events to show; 0 for all
+        #[arg(long, visible_alias = "limit", default_value_t = 50)]
         last: usize,
     },
     /// Manage the policy: thresholds, scores, durations and the mode
@@ -398,8 +376,8 @@ pub enum Command {
         /// Only entries after this number
         #[arg(long, default_value_t = 0)]
         after: u64,
-        /// Number of most recent entries to show
-        #[arg(long, default_value_t = 50)]
+        /// Number of most recent entries to show; 0 for all
+        #[arg(long, visible_alias = "limit", default_value_t = 50)]
         last: usize,
     },
     /// Manage clients that read decisions with an API key, such as CrowdSec's bouncers

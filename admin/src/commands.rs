@@ -27,6 +27,7 @@ mod policy;
 mod preview;
 mod registry;
 mod relays;
+mod report;
 mod request;
 mod rollouts;
 mod snapshot;
@@ -88,25 +89,8 @@ pub(crate) async fn execute(
         Command::Unblock { target: Some(target), reason, only, .. } => {
             decisions::unblock_imported(&target, reason, &only, cluster, output).await
         }
-        Command::Blocklist {
-            prefix,
-            verb,
-            origin,
-            enforced,
-            search,
-            kind,
-            sensor,
-            count,
-            limit,
-            linearizable,
-        } => {
-            let filter = decisions::BlocklistFilter { prefix, verb, origin, enforced, search, kind, sensor };
-            let request = filter.request(linearizable)?;
-            if count {
-                return decisions::count(request, cluster, output).await;
-            }
-            decisions::list(request, limit, cluster, output).await
-        }
+        Command::Blocklist(args) => decisions::list(args, cluster, output).await,
+        Command::Report(args) => report::show(args, cluster, output).await,
         Command::Rollouts { command } => rollouts::execute(command, cluster, output).await,
         Command::Content { command } => content::execute(command, cluster, output).await,
         Command::People { command } => people::execute(command, cluster, output).await,

@@ -25,6 +25,25 @@ pub(crate) trait View: Serialize {
     fn text(&self, now: u64) -> String;
 }
 
+/// A list, and whether it is cut.
+#[derive(Serialize)]
+struct List<'a, T> {
+    #[serde(flatten)]
+    list: &'a T,
+    more: bool,
+}
+
+impl<T: View> View for List<'_, T> {
+    fn text(&self, now: u64) -> String {
+        self.list.text(now)
+    }
+}
+
+/// Returns the most entries of a list for an option in which 0 stands for all.
+pub(crate) const fn limit_or_all(limit: usize) -> usize {
+    if limit == 0 { usize::MAX } else { limit }
+}
+
 /// The destinations of results and of messages to the user.
 pub(crate) struct Output<'a> {
     pub(crate) format: Format,
@@ -66,6 +85,20 @@ impl<'a> Output<'a> {
             Format::Yaml => yaml(view)?,
         };
         self.write(&text)
+    }
+
+    /// Shows a list with the field `more`. If it is cut, `remedy` says how to see the rest.
+    pub(crate) fn show_list(&mut self, list: &impl View, more: bool, remedy: &str) -> Result<(), Failure> {
+        self.show(&List { list, more })?;
+        if more {
+            self.remark_cut(remedy);
+        }
+        Ok(())
+    }
+
+    /// Says that a list is cut, where people see it even if the result goes to another program.
+    pub(crate) fn remark_cut(&mut self, remedy: &str) {
+        self.remark(&format!("the list is cut: {remedy}"));
     }
 
     /// Writes one line and flushes it immediately, for streams.

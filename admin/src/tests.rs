@@ -6,6 +6,7 @@ mod changes;
 mod connection;
 mod detailed;
 mod fake;
+mod past;
 mod policy;
 mod reading;
 mod samples;

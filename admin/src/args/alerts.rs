@@ -54,6 +54,9 @@ pub enum AlertCommand {
     Test {
         /// Name of the channel in the relay's configuration
         name: String,
+        /// Send the report of the last day or week instead
+        #[arg(long)]
+        report: bool,
     },
 }
 

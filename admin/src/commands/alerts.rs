@@ -12,6 +12,7 @@ use clap::ValueEnum as _;
 use netguard_core::alert::Problem;
 use netguard_proto::{
     json::{Alert, AlertDetails, Alerts, ChannelNotice, Silences, WriteResult},
+    report::REPORT_PREFIX,
     v1::{
         AcknowledgeAlertRequest, EndSilenceRequest, ListAlertsRequest, ListSilencesRequest,
         ResolveAlertRequest, SilenceAlertsRequest, TestChannelRequest, preview_request::Change,
@@ -131,7 +132,8 @@ pub(super) async fn execute(
             let request = ListAlertsRequest { id: 0, with_ended: all, limit };
             let listed =
                 cluster.call(Retry::Safe, async |mut client| client.list_alerts(request).await).await?;
-            output.show(&Alerts::from(listed))
+            let more = listed.count as usize > listed.alerts.len();
+            output.show_list(&Alerts::from(listed), more, "`alerts list --limit 2000` shows all")
         }
         AlertCommand::Show { id } => {
             let request = ListAlertsRequest { id, with_ended: true, limit: 0 };
@@ -169,7 +171,8 @@ pub(super) async fn execute(
             let request = EndSilenceRequest { id };
             change::make(Retry::Never, Change::EndSilence(request), cluster, output).await
         }
-        AlertCommand::Test { name } => {
+        AlertCommand::Test { name, report } => {
+            let name = if report { format!("{REPORT_PREFIX}{name}") } else { name };
             let request = TestChannelRequest { name };
             let test = async |mut client: Client| client.test_channel(request.clone()).await;
             output.show(&WriteResult::from(cluster.call_within(TEST_TIMEOUT, Retry::Never, test).await?))

@@ -5,7 +5,7 @@ mod witnesses;
 use crate::{
     Failure,
     cluster::{Cluster, Retry},
-    output::{Output, View, table},
+    output::{Output, View, limit_or_all, table},
 };
 use netguard_client::identity::is_signed_by_ca;
 use netguard_core::audit_chain::{self, AuditChain, AuditHead, AuditLeaf};
@@ -215,7 +215,7 @@ pub(super) async fn show(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
-    let mut audit = Audit { next: after, ..Audit::default() };
+    let (mut audit, mut more) = (Audit { next: after, ..Audit::default() }, false);
     loop {
         let request = ListAuditRequest { after: audit.next, limit: PAGE_SIZE, before: None };
         let page = cluster.call(Retry::Safe, async |mut client| client.list_audit(request).await).await?;
@@ -223,14 +223,15 @@ pub(super) async fn show(
         // Numbers only increase. A faulty coordinator must not keep this loop running for ever.
         audit.next = page.entries.iter().map(|entry| entry.number).max().unwrap_or(before).max(before);
         audit.entries.extend(page.entries.into_iter().map(AuditEntry::from));
-        while audit.entries.len() > last {
+        while audit.entries.len() > limit_or_all(last) {
             audit.entries.pop_front();
+            more = true;
         }
         if empty || audit.next == before {
             break;
         }
     }
-    output.show(&audit)
+    output.show_list(&audit, more, "there are older entries; --last 0 shows all")
 }
 
 #[cfg(test)]

@@ -49,6 +49,35 @@ pub(super) fn decisions_table(decisions: &[Decision], now: u64) -> String {
     table([target, verb, state, left, "PACKETS", "BYTES", origin, kinds, id, reason], rows)
 }
 
+/// Formats decisions that may have ended, with the times at which they were made.
+pub(super) fn past_table(decisions: &[Decision], now: u64) -> String {
+    let rows = decisions.iter().map(|decision| {
+        let end = match (decision.lifted_at_us, decision.expires_at_us) {
+            (1.., _) => ",lifted",
+            (0, end) if end <= now => ",ended",
+            _ => "",
+        };
+        let at = decision.created_at.as_deref().and_then(|at| at.split_once('.'));
+        let location = decision.location.clone().unwrap_or_default();
+        [
+            at.map(|(second, _)| format!("{second}Z")).unwrap_or_default(),
+            decision.target.clone(),
+            decision.verb.to_owned(),
+            format!("{}{end}", state(decision)),
+            decision.kinds.join(","),
+            decision.service.clone().unwrap_or_default(),
+            decision.sensors.join(","),
+            location.country.unwrap_or_default(),
+            location.asn.map(|asn| format!("AS{asn}")).unwrap_or_default(),
+            reasons(decision),
+        ]
+    });
+    table(
+        ["AT", "TARGET", "VERB", "STATE", "KINDS", "SERVICE", "HOSTS", "COUNTRY", "NETWORK", "REASON"],
+        rows,
+    )
+}
+
 impl View for WriteResult {
     fn text(&self, now: u64) -> String {
         let outcome = if self.outcome.is_empty() { "done" } else { &self.outcome };

@@ -2,20 +2,22 @@
 
 use super::{
     change,
-    decision_table::decisions_table,
+    decision_table::{decisions_table, past_table},
+    report::period,
     request::{new_request_id, parse_prefix},
 };
 use crate::{
     Failure,
-    args::{OriginName, VerbName},
+    args::{BlocklistArgs, OriginName, VerbName},
     cluster::{Cluster, Retry},
-    output::{Output, View},
+    output::{Output, View, limit_or_all},
 };
+use netguard_core::kind::Category;
 use netguard_proto::{
     json::{Blocklist, WriteResult, format_prefix},
     v1::{
-        BlockRequest, ListDecisionsRequest, Origin, UnblockRequest, Verb, WriteResponse,
-        preview_request::Change,
+        BlockRequest, Decision, ListDecisionsRequest, ListDecisionsResponse, Origin, Selection,
+        UnblockRequest, Verb, WriteResponse, preview_request::Change,
     },
 };
 use serde::Serialize;
@@ -112,40 +114,45 @@ pub(super) async fn unblock_imported(
     Ok(())
 }
 
-/// The filters of `blocklist`.
-#[derive(Debug)]
-pub(super) struct BlocklistFilter {
-    pub(super) prefix: Option<String>,
-    pub(super) verb: Option<VerbName>,
-    pub(super) origin: Option<OriginName>,
-    pub(super) enforced: bool,
-    pub(super) search: String,
-    pub(super) kind: String,
-    pub(super) sensor: String,
+/// Returns the request for the first page of `blocklist`.
+///
+/// Errors: the prefix or the period is not valid.
+async fn first_request(args: BlocklistArgs, cluster: &mut Cluster) -> Result<ListDecisionsRequest, Failure> {
+    let verb = args.verb.map_or(Verb::Unspecified, |verb| match verb {
+        VerbName::Block => Verb::Block,
+        VerbName::Throttle => Verb::Throttle,
+        VerbName::Shield => Verb::Shield,
+    });
+    let overlapping = args.prefix.as_deref().or(args.only.source.as_deref()).map(parse_prefix).transpose()?;
+    let period =
+        if args.since.is_some() { Some(period(args.since, args.until, cluster).await?) } else { None };
+    let only = Selection::from(args.only);
+    Ok(ListDecisionsRequest {
+        overlapping,
+        verb: verb.into(),
+        origin: origin(args.origin).into(),
+        // Older coordinators know these two only outside the selection.
+        without_simulated: only.simulated == Some(false),
+        kind: only.kind.clone(),
+        search: args.search,
+        sensor: args.sensor,
+        linearizable: args.linearizable,
+        newest: true,
+        with_total: true,
+        period,
+        only: Some(only),
+        ..ListDecisionsRequest::default()
+    })
 }
 
-impl BlocklistFilter {
-    /// Returns the request for the first page.
-    ///
-    /// Errors: the prefix is not valid.
-    pub(super) fn request(self, linearizable: bool) -> Result<ListDecisionsRequest, Failure> {
-        let verb = self.verb.map_or(Verb::Unspecified, |verb| match verb {
-            VerbName::Block => Verb::Block,
-            VerbName::Throttle => Verb::Throttle,
-            VerbName::Shield => Verb::Shield,
-        });
-        Ok(ListDecisionsRequest {
-            overlapping: self.prefix.as_deref().map(parse_prefix).transpose()?,
-            verb: verb.into(),
-            origin: origin(self.origin).into(),
-            without_simulated: self.enforced,
-            search: self.search,
-            kind: self.kind,
-            sensor: self.sensor,
-            linearizable,
-            with_total: true,
-            ..ListDecisionsRequest::default()
-        })
+/// Decisions of the past.
+#[derive(Debug, Serialize)]
+#[serde(transparent)]
+struct PastDecisions<'a>(&'a Blocklist);
+
+impl View for PastDecisions<'_> {
+    fn text(&self, now: u64) -> String {
+        past_table(&self.0.decisions, now)
     }
 }
 
@@ -172,32 +179,66 @@ impl View for DecisionCount {
     }
 }
 
-pub(super) async fn list(
-    request: ListDecisionsRequest,
-    limit: usize,
-    cluster: &mut Cluster,
-    output: &mut Output<'_>,
-) -> Result<(), Failure> {
-    output.show(&fetch(request, limit, cluster).await?)
-}
-
-/// Shows how many decisions match.
+/// Shows the decisions that match, or their number.
 ///
-/// Errors: the coordinator is too old to filter and count them.
-pub(super) async fn count(
-    request: ListDecisionsRequest,
+/// Errors: the coordinator is too old to select or count them.
+pub(super) async fn list(
+    args: BlocklistArgs,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
-    let request = ListDecisionsRequest { limit: 1, ..request };
-    let page =
-        cluster.call(Retry::Safe, async |mut client| client.list_decisions(request.clone()).await).await?;
-    output.show(&DecisionCount { count: page.total.ok_or_else(too_old)? })
+    let (is_count, is_past, limit) = (args.count, args.since.is_some(), limit_or_all(args.limit));
+    let request = first_request(args, cluster).await?;
+    let list = fetch(request, if is_count { 1 } else { limit }, cluster).await?;
+    if is_count {
+        output.show(&DecisionCount { count: list.total.ok_or_else(|| too_old("count decisions"))? })?;
+    } else if is_past {
+        output.show(&PastDecisions(&list))?;
+    } else {
+        output.show(&list)?;
+    }
+    for note in &list.notes {
+        output.remark(note);
+    }
+    if !list.lists.is_empty() {
+        output.remark("the entries of imported lists are left out: --origin import shows them");
+    }
+    if list.more && !is_count {
+        let total = list.total.map(|total| format!(" of {total}")).unwrap_or_default();
+        output.remark_cut(&format!("these are the newest {limit}{total} decisions; --limit 0 shows all"));
+    }
+    Ok(())
 }
 
 /// Returns the error for a coordinator that ignores what it does not know.
-fn too_old() -> Failure {
-    Failure::Refused("the coordinator is too old to search or count decisions: upgrade it".to_owned())
+fn too_old(what: &str) -> Failure {
+    Failure::Refused(format!("the coordinator is too old to {what}: upgrade it"))
+}
+
+/// Errors: the page shows that the coordinator has ignored a part of the request.
+fn check_understood(request: &ListDecisionsRequest, page: &ListDecisionsResponse) -> Result<(), Failure> {
+    if request.period.is_some() {
+        return page.period.as_ref().map(|_| ()).ok_or_else(|| too_old("list the decisions of the past"));
+    }
+    let is_searched = !(request.search.is_empty() && request.kind.is_empty() && request.sensor.is_empty());
+    let is_ignored = |only: &Selection| page.decisions.iter().any(|decision| is_outside(only, decision));
+    if (is_searched && request.with_total && page.total.is_none())
+        || request.only.as_ref().is_some_and(is_ignored)
+    {
+        return Err(too_old("search or select decisions"));
+    }
+    Ok(())
+}
+
+/// Returns whether a decision certainly does not belong to a selection.
+fn is_outside(only: &Selection, decision: &Decision) -> bool {
+    let has_host = only.host == "local" || decision.sensors.contains(&only.host);
+    ((!only.country.is_empty() || only.asn != 0) && decision.location.is_none())
+        || (!only.service.is_empty() && decision.service.is_empty())
+        || (!only.host.is_empty() && !has_host)
+        || (only.simulated == Some(true) && !decision.simulated)
+        || Category::from_name(&only.category)
+            .is_some_and(|it| it != Category::of_kinds(decision.kinds.as_slice()))
 }
 
 pub(super) fn origin(name: Option<OriginName>) -> Origin {
@@ -227,15 +268,16 @@ pub(super) async fn fetch(
         let page = cluster
             .call(Retry::Safe, async |mut client| client.list_decisions(request.clone()).await)
             .await?;
-        let is_searched =
-            !(request.search.is_empty() && request.kind.is_empty() && request.sensor.is_empty());
-        if is_searched && request.with_total && page.total.is_none() {
-            return Err(too_old());
-        }
+        check_understood(&request, &page)?;
+        // A period such as the last week would move from page to page.
+        request.period = request.period.and(page.period);
         let next_page = page.next_page.clone();
         let page = Blocklist::from(page);
         list.revision = page.revision;
         list.total = list.total.or(page.total);
+        if request.page.is_empty() {
+            (list.lists, list.notes) = (page.lists, page.notes);
+        }
         // The first page has the number of all.
         request.with_total = false;
         list.decisions.extend(page.decisions.into_iter().take(missing));

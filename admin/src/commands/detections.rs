@@ -31,8 +31,11 @@ pub(super) async fn list(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
-    let request = ListDetectionsRequest { subject: subject.unwrap_or_default(), limit: last };
-    let listed =
+    // One further detection shows whether the list is cut.
+    let request = ListDetectionsRequest { subject: subject.unwrap_or_default(), limit: last + 1 };
+    let mut listed =
         cluster.call(Retry::Safe, async |mut client| client.list_detections(request.clone()).await).await?;
-    output.show(&Detections::from(listed))
+    let more = listed.detections.len() > last as usize;
+    listed.detections.truncate(last as usize);
+    output.show_list(&Detections::from(listed), more, "--last 1000 shows all")
 }

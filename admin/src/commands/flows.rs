@@ -85,7 +85,9 @@ pub(super) async fn show(
 ) -> Result<(), Failure> {
     let answer =
         cluster.call(Retry::Safe, async |mut client| client.list_flows(request.clone()).await).await?;
-    output.show(&Flows::from(answer))
+    let flows = Flows::from(answer);
+    let more = flows.rest.flows > 0 || flows.rest.bytes() > 0;
+    output.show_list(&flows, more, "raise --top, or select fewer flows")
 }
 
 #[cfg(test)]

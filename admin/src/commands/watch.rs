@@ -7,7 +7,7 @@ use crate::{
     cluster::{Cluster, Retry},
     escape,
     failure::{failure_from_status, is_unreachable},
-    output::{Format, Output, json, yaml},
+    output::{Format, Output, json, limit_or_all, yaml},
 };
 use netguard_core::event::{Event as KnownEvent, EventRecord};
 use netguard_proto::{
@@ -68,7 +68,7 @@ pub(super) async fn follow(
             match stream.message().await {
                 Ok(Some(event)) => {
                     lost_since = None;
-                    output.line(&render(&event, output.format)?)?;
+                    output.line(&render(&event, output.format, false)?)?;
                     remaining = remaining.map(|remaining| remaining.saturating_sub(1));
                     if !event.cursor.is_empty() {
                         request.after = event.cursor;
@@ -104,9 +104,11 @@ pub(super) async fn list(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     warn_of_unknown_types(&request.types, output);
-    let mut found = Vec::new();
-    while found.len() < last {
-        request.limit = u32::try_from(last - found.len()).map_or(PAGE_SIZE, |missing| missing.min(PAGE_SIZE));
+    let (mut found, last) = (Vec::new(), limit_or_all(last));
+    // One further event shows whether the list is cut.
+    while found.len() <= last {
+        request.limit =
+            u32::try_from(last - found.len()).map_or(PAGE_SIZE, |missing| missing.min(PAGE_SIZE - 1) + 1);
         let page =
             cluster.call(Retry::Safe, async |mut client| client.list_events(request.clone()).await).await?;
         found.extend(page.events);
@@ -116,14 +118,19 @@ pub(super) async fn list(
         }
         request.page = page.next_page;
     }
+    let more = found.len() > last;
     found.truncate(last);
-    for event in found.iter().rev() {
-        output.line(&render(event, output.format)?)?;
+    for (place, event) in found.iter().rev().enumerate() {
+        output.line(&render(event, output.format, more && place == 0)?)?;
+    }
+    if more {
+        output.remark_cut(&format!("these are the last {last} events; --last 0 shows all"));
     }
     Ok(())
 }
 
-fn render(event: &Event, format: Format) -> Result<String, Failure> {
+/// `more` marks an event before which others are left out. A line of its own would be counted as an event.
+fn render(event: &Event, format: Format, more: bool) -> Result<String, Failure> {
     if format == Format::Table {
         // An event that cannot be parsed is printed too, since something did happen.
         return Ok(EventRecord::try_from(event).map_or_else(
@@ -131,7 +138,10 @@ fn render(event: &Event, format: Format) -> Result<String, Failure> {
             |record| record.line(),
         ));
     }
-    let event = JsonEvent::from(event);
+    let mut event = JsonEvent::from(event);
+    if more {
+        event.0.insert("more".to_owned(), true.into());
+    }
     if format == Format::Json {
         json(&event, serde_json::to_string)
     } else {
@@ -162,10 +172,11 @@ mod tests {
             "responder": "web-1", "what": "set block4 was missing", "noticed_at": null, "repaired_at": null,
             "repaired_after_us": null, "new_field": [1] } });
         assert_eq!(
-            render(&event(&drift), Format::Table).unwrap(),
+            render(&event(&drift), Format::Table, false).unwrap(),
             "22:13:20.123 drift         web-1: set block4 was missing (NOT repaired)"
         );
-        let shown: Value = serde_json::from_str(&render(&event(&drift), Format::Json).unwrap()).unwrap();
+        let shown: Value =
+            serde_json::from_str(&render(&event(&drift), Format::Json, false).unwrap()).unwrap();
         let mut expected = drift;
         expected["cursor"] = "1.0-1.a.2".into();
         expected["event_id"] = "1.2".into();
@@ -177,12 +188,12 @@ mod tests {
     fn hostile_and_malformed_events_are_escaped() {
         for timestamp in ["2023-11-14T22:13:20.123456+0000", "\u{1b}]0;x\u{7}"] {
             let hostile = json!({ "timestamp": timestamp, "event_type": "a\u{1b}", "netguard": { "target": "a\nb\u{202e}" } });
-            let shown = render(&event(&hostile), Format::Table).unwrap();
+            let shown = render(&event(&hostile), Format::Table, false).unwrap();
             assert!(!shown.contains(['\u{1b}', '\n', '\u{7}', '\u{202e}']), "{shown}");
         }
         let malformed = Event { cursor: "c".into(), json: "{".into(), ..Event::default() };
-        assert!(render(&malformed, Format::Table).is_ok());
-        let json: Value = serde_json::from_str(&render(&malformed, Format::Json).unwrap()).unwrap();
+        assert!(render(&malformed, Format::Table, false).is_ok());
+        let json: Value = serde_json::from_str(&render(&malformed, Format::Json, false).unwrap()).unwrap();
         assert_eq!(json, json!({ "unreadable": "{", "cursor": "c" }));
     }
 }
