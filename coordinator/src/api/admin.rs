@@ -59,7 +59,7 @@ impl Admin {
     /// Returns the service for relays, which share the operations of admins.
     #[must_use]
     pub fn relay_api(&self) -> RelayApi {
-        RelayApi::new(self.service.clone())
+        RelayApi::new(self.service.clone(), self.clone())
     }
 
     /// Waits until reads are current, unless the client does not want that.
@@ -413,6 +413,12 @@ impl admin_service_server::AdminService for Admin {
     async fn end_silence(&self, request: Request<EndSilenceRequest>) -> RpcResult<WriteResponse> {
         let (by, EndSilenceRequest { id }) = split(request)?;
         written(self.service.end_silence(by, SilenceId(id)).await)
+    }
+
+    async fn list_channels(&self, request: Request<ListChannelsRequest>) -> RpcResult<ListChannelsResponse> {
+        let freshness = self.freshness(&request).await;
+        let channels = self.service.channels().iter().map(Into::into).collect();
+        read(freshness, ListChannelsResponse { channels })
     }
 
     async fn test_channel(&self, request: Request<TestChannelRequest>) -> RpcResult<WriteResponse> {

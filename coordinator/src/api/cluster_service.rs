@@ -260,9 +260,13 @@ impl ClusterService for ClusterServer {
         request: Request<peer::GetStoppedRequest>,
     ) -> Result<Response<peer::GetStoppedResponse>, Status> {
         self.consensus.check_peer(request.extensions())?;
-        let decision_ids = request.into_inner().decision_ids;
+        let peer::GetStoppedRequest { decision_ids, most } = request.into_inner();
         let decisions = decision_ids.iter().map(|id| convert::decision_id("decision_ids", id));
-        let stopped = self.agents.stopped(&decisions.collect::<Result<_, _>>()?);
+        let stopped = if most {
+            self.agents.most_stopped()
+        } else {
+            self.agents.stopped(&decisions.collect::<Result<_, _>>()?)
+        };
         Ok(Response::new(peer::GetStoppedResponse { stopped: stopped.into_iter().map(Into::into).collect() }))
     }
 

@@ -1,6 +1,7 @@
 //! `RelayService`: the calls of relays. It only converts.
 
 use crate::{
+    api::admin::Admin,
     caller::Caller,
     enforcement::agents::ComponentCondition,
     events::{EventStream, StreamStart, WatchedEvent},
@@ -21,7 +22,10 @@ use netguard_core::{
 use netguard_ledger::{OutputActivity, OutputProgress, OutputState, RefusedEvent, RelayAction, RelayRequest};
 use netguard_proto::{
     convert::{Condition, ConvertError, request_id},
-    v1::{self, output_activity::State, relay_request::Action, relay_service_server},
+    v1::{
+        self, admin_service_server::AdminService as _, output_activity::State, relay_request::Action,
+        relay_service_server,
+    },
 };
 use std::{pin::Pin, time::Duration};
 use tokio::sync::mpsc;
@@ -41,11 +45,13 @@ const MAX_QUEUED: usize = 2;
 #[derive(Debug, Clone)]
 pub struct RelayApi {
     service: Service,
+    /// Counts reports, so that channels get the same ones as admins.
+    admin: Admin,
 }
 
 impl RelayApi {
-    pub(crate) const fn new(service: Service) -> Self {
-        Self { service }
+    pub(crate) const fn new(service: Service, admin: Admin) -> Self {
+        Self { service, admin }
     }
 }
 
@@ -93,6 +99,13 @@ impl relay_service_server::RelayService for RelayApi {
         let found = self.service.find_events(&request.get_ref().ids).await?;
         let events = found.iter().map(|event| event.to_wire(String::new())).collect();
         Ok(Response::new(v1::FindEventsResponse { events, installation: self.service.installation() }))
+    }
+
+    async fn read_report(
+        &self,
+        request: Request<v1::GetReportRequest>,
+    ) -> Result<Response<v1::Report>, Status> {
+        self.admin.get_report(request).await
     }
 
     async fn read_decisions(

@@ -7,7 +7,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use netguard_ledger::{COORDINATOR_OUTPUTS, Ledger, OutputActivity, OutputState};
-use netguard_proto::convert::Condition;
+use netguard_proto::{convert::Condition, report::REPORT_PREFIX};
 use std::{collections::BTreeSet, time::Duration};
 
 /// Time for which a missing relay is reported. After that, it was probably removed intentionally.
@@ -88,7 +88,9 @@ pub(crate) fn has_channels(ledger: &Ledger, now: Timestamp) -> bool {
         && ledger.agents().any(|agent| agent.role == Role::Relay && agent.revoked.is_none());
     // A relay registers its channels shortly after it has taken the lease, unless their settings are too long.
     let recently = if ledger.relay().lease(now).is_some() { REMOVED_AFTER } else { REMIND_FOR };
-    is_registered || ledger.sent_messages().messages().any(|(_, _, message)| now.since(message.at) < recently)
+    let mut about_alerts =
+        ledger.sent_messages().messages().filter(|(_, kind, _)| !kind.starts_with(REPORT_PREFIX));
+    is_registered || about_alerts.any(|(_, _, message)| now.since(message.at) < recently)
 }
 
 /// Returns the channels that do not accept their last message.

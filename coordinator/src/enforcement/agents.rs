@@ -163,6 +163,16 @@ impl Agents {
         stopped::sum_by_decision(connected.flat_map(|agent| agent.stopped.of_decisions(decisions)))
     }
 
+    /// Returns the same for the decisions that stopped the most packets.
+    #[must_use]
+    pub fn most_stopped(&self) -> Vec<netguard_proto::convert::Stopped> {
+        let table = self.table();
+        let connected = table.agents.values().filter(|agent| agent.connection.is_some());
+        let all: Vec<_> = connected.flat_map(|agent| agent.stopped.all()).collect();
+        drop(table);
+        stopped::most(all)
+    }
+
     fn table(&self) -> MutexGuard<'_, AgentTable> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -10,7 +10,9 @@ use super::{
 use crate::single_host;
 use netguard_cluster::wall_clock;
 use netguard_core::{
-    alert::{Alert, AlertId, AlertSent, Concern, Silence, SilenceId, SilenceMatch, Verdict, is_known_kind},
+    alert::{
+        Alert, AlertId, AlertSent, Concern, Route, Silence, SilenceId, SilenceMatch, Verdict, is_known_kind,
+    },
     time::Timestamp,
 };
 use netguard_ledger::{AlertCommand, Command, Ledger, Outcome, RelayAction};
@@ -129,6 +131,11 @@ impl Service {
             )
         };
         self.writer("alerts.unsilence", by).commit_and_describe(command, describe).await
+    }
+
+    /// Returns the channels for alerts of the relay that sends, or that sent last.
+    pub(crate) fn channels(&self) -> Vec<Route> {
+        self.ledger().alert_routes().to_vec()
     }
 
     /// Makes the relay send a marked message to a channel, and returns the channel's answer.

@@ -1,21 +1,31 @@
 //! Pages of decisions.
 
+mod lists;
+mod only;
+mod order;
 mod search;
+#[cfg(test)]
+mod selecting;
 
+pub(crate) use lists::ListInForce;
+pub(crate) use only::Only;
+pub(crate) use order::Order;
 pub(crate) use search::Search;
 
 use super::{Service, error::ServiceError};
+use crate::single_host;
 use netguard_core::{
     decision::{Decision, DecisionId, Origin, Verb},
     net::Prefix,
     rollout::RolloutId,
     time::Timestamp,
 };
+use netguard_intel::Locations;
 use netguard_ledger::{Claim, Ledger, Recency};
 use netguard_proto::convert::Stopped;
+use order::{Position, Rank};
 use std::{
-    cmp::Reverse,
-    collections::{BinaryHeap, HashSet},
+    collections::{HashMap, HashSet},
     fmt,
     ops::ControlFlow,
     str::FromStr,
@@ -52,6 +62,15 @@ pub(crate) struct DecisionQuery {
     pub(crate) newest: bool,
     /// Whether to count all decisions that match.
     pub(crate) with_total: bool,
+    pub(crate) only: Only,
+    /// With `newest`: the order, which is descending unless `ascending` is set.
+    pub(crate) order: Order,
+    pub(crate) ascending: bool,
+    /// Whether imported lists stand in the place of their decisions.
+    pub(crate) group_lists: bool,
+    /// Where sources are, and for [`Order::Packets`] what decisions have stopped. The service adds both.
+    pub(crate) locations: Locations,
+    pub(crate) packets: HashMap<DecisionId, u64>,
 }
 
 /// The last decision of a page, behind which the next one begins.
@@ -59,6 +78,7 @@ pub(crate) struct DecisionQuery {
 pub(crate) enum PageEnd {
     Id(DecisionId),
     Recency(Recency),
+    Ranked(Rank, Recency),
 }
 
 /// A decision with what the ledger knows besides.
@@ -81,6 +101,9 @@ pub(crate) struct DecisionPage {
     pub(crate) total: Option<usize>,
     /// What these decisions have stopped, summed over the connected responders.
     pub(crate) stopped: Vec<Stopped>,
+    /// On the first page: the lists whose decisions are left out, and a note if not all of them are named.
+    pub(crate) lists: Vec<ListInForce>,
+    pub(crate) note: Option<String>,
 }
 
 impl fmt::Display for PageEnd {
@@ -90,6 +113,7 @@ impl fmt::Display for PageEnd {
             Self::Recency(Recency { created_at, revision, id }) => {
                 write!(f, "{}.{revision}.{id}", created_at.as_micros())
             }
+            Self::Ranked([high, low], recency) => write!(f, "{high:x}-{low:x}-{}", Self::Recency(*recency)),
         }
     }
 }
@@ -98,6 +122,11 @@ impl FromStr for PageEnd {
     type Err = NoPageEnd;
 
     fn from_str(text: &str) -> Result<Self, NoPageEnd> {
+        if let [high, low, rest] = text.split('-').take(4).collect::<Vec<_>>().as_slice() {
+            let half = |text: &str| u128::from_str_radix(text, 16).map_err(|_| NoPageEnd);
+            let Self::Recency(recency) = rest.parse::<Self>()? else { return Err(NoPageEnd) };
+            return Ok(Self::Ranked([half(high)?, half(low)?], recency));
+        }
         let Some((at, rest)) = text.split_once('.') else {
             return text.parse().map(Self::Id).map_err(|_| NoPageEnd);
         };
@@ -114,15 +143,21 @@ impl FromStr for PageEnd {
 pub(crate) struct NoPageEnd;
 
 impl DecisionQuery {
-    /// Returns whether a decision matches. `buffer` is reused for all decisions.
+    /// Returns whether a decision is listed by itself. `buffer` is reused for all decisions.
     fn matches(&self, ledger: &Ledger, decision: &Decision, buffer: &mut String) -> bool {
+        !(self.group_lists && lists::is_entry(ledger, decision)) && self.selects(ledger, decision, buffer)
+    }
+
+    /// Returns whether a decision passes all filters.
+    fn selects(&self, ledger: &Ledger, decision: &Decision, buffer: &mut String) -> bool {
         self.verb.is_none_or(|verb| decision.verb == verb)
             && self.origin.is_none_or(|origin| decision.origin == origin)
             && !(self.without_simulated && decision.is_simulated())
             && self.kind.as_ref().is_none_or(|kind| decision.kinds.iter().any(|known| known.name() == kind))
             && self.sensor.as_ref().is_none_or(|sensor| decision.sensors.contains(sensor))
             && self.overlapping.is_none_or(|prefix| search::overlaps(&decision.target, &prefix))
-            && self.search.matches(ledger, decision, buffer)
+            && self.only.matches(decision, &self.locations)
+            && self.search.matches(ledger, &self.locations, decision, buffer)
     }
 
     /// Returns whether the query has no filter.
@@ -139,6 +174,12 @@ impl DecisionQuery {
             after: _,
             newest: _,
             with_total: _,
+            only,
+            order: _,
+            ascending: _,
+            group_lists,
+            locations: _,
+            packets: _,
         } = self;
         overlapping.is_none()
             && verb.is_none()
@@ -147,6 +188,8 @@ impl DecisionQuery {
             && kind.is_none()
             && sensor.is_none()
             && search.is_empty()
+            && *only == Only::default()
+            && !group_lists
     }
 
     /// Returns the number of decisions that match.
@@ -196,6 +239,18 @@ pub(super) fn page_size(requested: u32, default: usize, max: usize) -> usize {
     }
 }
 
+/// Returns one page. The first one also has the lists, if the query groups them.
+fn page_with_lists(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
+    let mut page = page(ledger, query);
+    if query.group_lists && query.after.is_none() {
+        let mut buffer = String::new();
+        let entries = ledger.decisions().filter(|decision| lists::is_entry(ledger, decision));
+        let entries = entries.filter(|decision| query.selects(ledger, decision, &mut buffer));
+        (page.lists, page.note) = lists::group(ledger, entries);
+    }
+    page
+}
+
 /// Returns one page, in the order of the decisions' ids or, if the query says so, newest first.
 fn page(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
     // An older coordinator that sorts by id made the previous page.
@@ -205,7 +260,9 @@ fn page(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
     }
     let limit = page_size(query.limit, DEFAULT_PAGE, MAX_PAGE);
     let after = match query.after {
-        Some(PageEnd::Id(id) | PageEnd::Recency(Recency { id, .. })) => Some(id),
+        Some(
+            PageEnd::Id(id) | PageEnd::Recency(Recency { id, .. }) | PageEnd::Ranked(_, Recency { id, .. }),
+        ) => Some(id),
         None => None,
     };
     let (mut decisions, mut bytes): (Vec<ListedDecision>, usize) = (Vec::new(), 0);
@@ -223,21 +280,23 @@ fn page(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
     });
     let next = decisions.last().map(|last| PageEnd::Id(last.decision.id)).filter(|_| rest.is_break());
     let total = query.with_total.then(|| query.count(ledger));
-    DecisionPage { decisions, revision: ledger.revision(), next, total, stopped: Vec::new() }
+    DecisionPage { decisions, revision: ledger.revision(), next, total, ..DecisionPage::default() }
 }
 
-/// Returns the newest decisions that are older than the previous page, newest first.
+/// Returns the decisions behind the previous page in the order of the query, by default newest first.
 fn newest(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
     let limit = page_size(query.limit, DEFAULT_PAGE, MAX_PAGE);
-    let before = match query.after {
-        Some(PageEnd::Recency(last)) => Some(last),
+    let after: Option<Position> = match query.after {
+        Some(PageEnd::Recency(last)) => Some(([0, 0], last)),
+        Some(PageEnd::Ranked(rank, last)) => Some((rank, last)),
         Some(PageEnd::Id(_)) | None => None,
     };
     // The extra decision shows whether another page follows.
-    let (found, total) = if query.is_unfiltered() {
+    let (found, total) = if query.is_unfiltered() && query.order == Order::Time && !query.ascending {
+        let before = after.map(|(_, last)| last);
         (ledger.newest_decisions(before).take(limit + 1).collect(), ledger.decision_count())
     } else {
-        search_newest(ledger, query, before, limit + 1)
+        search_in_order(ledger, query, after, limit + 1)
     };
     let (mut decisions, mut bytes) = (Vec::new(), 0);
     for decision in found.iter().take(limit) {
@@ -248,53 +307,47 @@ fn newest(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
         }
         decisions.push(listed);
     }
-    let last = decisions.last().map(|last| PageEnd::Recency(Recency::from(&last.decision)));
+    let last = decisions.last().map(|last| match query.order.position(&last.decision, &query.packets) {
+        ([0, 0], recency) => PageEnd::Recency(recency),
+        (rank, recency) => PageEnd::Ranked(rank, recency),
+    });
     DecisionPage {
         next: last.filter(|_| found.len() > decisions.len()),
         decisions,
         revision: ledger.revision(),
         total: query.with_total.then_some(total),
-        stopped: Vec::new(),
+        ..DecisionPage::default()
     }
 }
 
-/// Returns up to `limit` matching decisions older than `before`, newest first, and the number of all matches. Scans by
-/// id, since the order of recency would cost a lookup for each decision.
-fn search_newest<'a>(
+/// Returns up to `limit` matching decisions behind `after`, and the number of all matches. Scans by id, since the order of
+/// recency would cost a lookup for each decision.
+fn search_in_order<'a>(
     ledger: &'a Ledger,
     query: &DecisionQuery,
-    before: Option<Recency>,
+    after: Option<Position>,
     limit: usize,
 ) -> (Vec<&'a Decision>, usize) {
-    // The heap has the oldest kept decision on top, which makes space for a newer one: the ledger may contain
-    // thousands of times as many decisions as the response.
-    let mut kept = BinaryHeap::with_capacity(limit.min(ledger.decision_count()));
-    let (mut total, mut buffer) = (0, String::new());
-    for decision in ledger.decisions().filter(|decision| query.matches(ledger, decision, &mut buffer)) {
-        total += 1;
-        let recency = Recency::from(decision);
-        if before.is_some_and(|before| recency >= before) {
-            continue;
-        }
-        if kept.len() < limit {
-            kept.push(Reverse(recency));
-        } else if let Some(mut oldest) = kept.peek_mut()
-            && oldest.0 < recency
-        {
-            oldest.0 = recency;
-        }
-    }
-    let newest_first = kept.into_sorted_vec().into_iter();
-    (newest_first.filter_map(|Reverse(recency)| ledger.decision(recency.id)).collect(), total)
+    let mut buffer = String::new();
+    let matching = ledger.decisions().filter(|decision| query.matches(ledger, decision, &mut buffer));
+    let positions = matching.map(|decision| query.order.position(decision, &query.packets));
+    let (first, total) = order::first(positions, after, query.ascending, limit);
+    (first.into_iter().filter_map(|(_, recency)| ledger.decision(recency.id)).collect(), total)
 }
 
 impl Service {
     /// Returns a page of decisions with what they have stopped.
     ///
     /// Errors: the coordinator is stopping.
-    pub(crate) async fn decisions(&self, query: DecisionQuery) -> Result<DecisionPage, ServiceError> {
+    pub(crate) async fn decisions(&self, mut query: DecisionQuery) -> Result<DecisionPage, ServiceError> {
         let shared = &self.shared;
-        let mut page = self.search(move |ledger| page(ledger, &query)).await?;
+        query.locations = shared.locations.clone();
+        query.only.host = query.only.host.take().map(|host| single_host::resolve(&self.ledger(), host));
+        if query.order == Order::Packets {
+            let most = shared.pipeline.agents().query_most_stopped(&shared.consensus).await;
+            query.packets = most.into_iter().map(|stopped| (stopped.decision, stopped.packets)).collect();
+        }
+        let mut page = self.search(move |ledger| page_with_lists(ledger, &query)).await?;
         let ids: HashSet<DecisionId> = page.decisions.iter().map(|listed| listed.decision.id).collect();
         if !ids.is_empty() {
             page.stopped = shared.pipeline.agents().query_stopped(&shared.consensus, &ids).await;

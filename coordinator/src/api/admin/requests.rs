@@ -7,7 +7,7 @@ use crate::{
     service::{
         allowlist::AllowRequest,
         blocking::{Block, UnblockTarget},
-        decisions::{DecisionQuery, Search},
+        decisions::{DecisionQuery, Order, Search},
         error::ServiceError,
         import::{BlocklistImport, EntryDuration, ListEntry},
         past_events::EventQuery,
@@ -144,6 +144,13 @@ impl TryFrom<v1::ListDecisionsRequest> for DecisionQuery {
             page => Some(page.parse().map_err(|_| text::not_a_page(page))?),
         };
         let given = |text: String| Some(text).filter(|text| !text.is_empty());
+        let order = match request.order() {
+            v1::DecisionOrder::Unspecified => Order::Time,
+            v1::DecisionOrder::Target => Order::Target,
+            v1::DecisionOrder::Kind => Order::Kind,
+            v1::DecisionOrder::End => Order::End,
+            v1::DecisionOrder::Packets => Order::Packets,
+        };
         Ok(Self {
             overlapping: request.overlapping.map(Prefix::try_from).transpose()?,
             verb: (request.verb != 0).then(|| convert::verb(request.verb)).transpose()?,
@@ -156,6 +163,11 @@ impl TryFrom<v1::ListDecisionsRequest> for DecisionQuery {
             after,
             newest: request.newest,
             with_total: request.with_total,
+            only: request.only.unwrap_or_default().try_into()?,
+            order,
+            ascending: request.ascending,
+            group_lists: request.group_lists,
+            ..Self::default()
         })
     }
 }

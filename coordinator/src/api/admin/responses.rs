@@ -15,7 +15,7 @@ use crate::{
         authorities::AuthorityStatus,
         bouncers::ListedBouncer,
         content::{ContentList, ListedContent, SensorContent},
-        decisions::{DecisionPage, ListedDecision},
+        decisions::{DecisionPage, ListInForce, ListedDecision},
         explain::{ExplainedDecision, Explanation},
         flows::FlowList,
         host_logs::HostLog,
@@ -66,7 +66,16 @@ impl From<DecisionPage> for v1::ListDecisionsResponse {
             next_page: page.next.map_or_else(String::new, |last| last.to_string()),
             stopped: page.stopped.into_iter().map(Into::into).collect(),
             total: page.total.map(|total| total as u64),
+            period: None,
+            lists: page.lists.into_iter().map(Into::into).collect(),
+            notes: page.note.into_iter().collect(),
         }
+    }
+}
+
+impl From<ListInForce> for v1::ImportedList {
+    fn from(ListInForce { name, at, decisions }: ListInForce) -> Self {
+        Self { name, actor: String::new(), at: at.as_micros(), decisions }
     }
 }
 

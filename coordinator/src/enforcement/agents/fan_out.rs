@@ -195,18 +195,16 @@ impl Agents {
         consensus: &Consensus,
         decisions: &HashSet<DecisionId>,
     ) -> Vec<convert::Stopped> {
-        let request = peer::GetStoppedRequest {
-            decision_ids: decisions.iter().map(|id| id.0.to_be_bytes().to_vec()).collect(),
-        };
-        let responses = query_peers(consensus, move |mut client| {
-            let request = request.clone();
-            async move { client.get_stopped(request).await }
-        });
-        let remote = responses.await.into_iter().filter_map(|(_, response)| response);
-        let remote = remote
-            .flat_map(|response| response.stopped)
-            .filter_map(|wire| convert::Stopped::try_from(wire).ok());
+        let decision_ids = decisions.iter().map(|id| id.0.to_be_bytes().to_vec()).collect();
+        let remote = stopped_at_peers(consensus, peer::GetStoppedRequest { decision_ids, most: false }).await;
         stopped::sum_by_decision(self.stopped(decisions).into_iter().chain(remote))
+    }
+
+    /// Returns the totals of the decisions that stopped the most packets, from all coordinators.
+    pub(crate) async fn query_most_stopped(&self, consensus: &Consensus) -> Vec<convert::Stopped> {
+        let request = peer::GetStoppedRequest { decision_ids: Vec::new(), most: true };
+        let remote = stopped_at_peers(consensus, request).await;
+        stopped::sum_by_decision(self.most_stopped().into_iter().chain(remote))
     }
 
     /// Requests the number of connected sensors from every live coordinator. Those that do not respond count as 0.
@@ -219,6 +217,18 @@ impl Agents {
             sum.saturating_add(usize::try_from(state.sensors_connected).unwrap_or(usize::MAX))
         })
     }
+}
+
+async fn stopped_at_peers(consensus: &Consensus, request: peer::GetStoppedRequest) -> Vec<convert::Stopped> {
+    let responses = query_peers(consensus, move |mut client| {
+        let request = request.clone();
+        async move { client.get_stopped(request).await }
+    });
+    let remote = responses.await.into_iter().filter_map(|(_, response)| response);
+    remote
+        .flat_map(|response| response.stopped)
+        .filter_map(|wire| convert::Stopped::try_from(wire).ok())
+        .collect()
 }
 
 fn effect_from_wire(wire: peer::ResponderEffect) -> Option<DecisionEffect> {

@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 /// The most decisions stored for a responder, which reports at most a thousand. Beyond that, those that stopped the
 /// fewest packets are removed.
 const MAX_DECISIONS: usize = 2_048;
+/// The most decisions that a coordinator names as those that stopped the most: a page of the longest list.
+const MAX_RANKED: usize = 10_000;
 
 /// The totals that one responder reported.
 #[derive(Debug, Clone, Default)]
@@ -27,6 +29,10 @@ impl StoppedTotals {
     /// Returns the packets and bytes that a decision stopped.
     pub(super) fn of_decision(&self, decision: DecisionId) -> (u64, u64) {
         self.0.get(&decision).map_or((0, 0), |stopped| (stopped.packets, stopped.bytes))
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = Stopped> {
+        self.0.values().copied()
     }
 
     /// Returns the totals of `decisions`. Iterates over the smaller of the two collections.
@@ -52,6 +58,14 @@ pub(super) fn sum_by_decision(all: impl IntoIterator<Item = Stopped>) -> Vec<Sto
         sum.bytes = sum.bytes.saturating_add(one.bytes);
     }
     sums.into_values().collect()
+}
+
+/// Sums the totals by decision, and returns those with the most packets.
+pub(super) fn most(all: Vec<Stopped>) -> Vec<Stopped> {
+    let mut sums = sum_by_decision(all);
+    sums.sort_by_key(|stopped| std::cmp::Reverse(stopped.packets));
+    sums.truncate(MAX_RANKED);
+    sums
 }
 
 #[cfg(test)]

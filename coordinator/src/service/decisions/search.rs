@@ -1,10 +1,14 @@
 //! Finds decisions by words that occur in them.
 
+use super::only::locate;
 use crate::service::error::ServiceError;
 use netguard_core::{
     decision::{Decision, DecisionId, Target},
-    net::Prefix,
+    kind::kind_title,
+    location::Location,
+    net::{Prefix, is_service_name, service_title},
 };
+use netguard_intel::Locations;
 use netguard_ledger::Ledger;
 use std::fmt::Write as _;
 
@@ -29,6 +33,8 @@ struct Word {
     prefix: Option<Prefix>,
     /// The word as the beginning of an id: its value and its number of digits.
     id: Option<(u128, usize)>,
+    /// Whether the word could name a country or a network. If not, none is looked up for each of very many decisions.
+    may_be_place: bool,
 }
 
 impl Search {
@@ -48,7 +54,13 @@ impl Search {
     }
 
     /// Returns whether all words occur in a decision. `buffer` is reused, since there can be very many decisions.
-    pub(super) fn matches(&self, ledger: &Ledger, decision: &Decision, buffer: &mut String) -> bool {
+    pub(super) fn matches(
+        &self,
+        ledger: &Ledger,
+        locations: &Locations,
+        decision: &Decision,
+        buffer: &mut String,
+    ) -> bool {
         buffer.clear();
         self.words.iter().all(|word| {
             if word.overlaps(&decision.target) || word.begins(decision.id) {
@@ -58,6 +70,7 @@ impl Search {
                 self.write_text(ledger, decision, buffer);
             }
             buffer.contains(&word.lowercase)
+                || (word.may_be_place && word.names(&locate(decision, locations)))
         })
     }
 
@@ -69,9 +82,11 @@ impl Search {
             let _ = write!(text, " {}", decision.target);
         }
         let reason = decision.reason_text();
-        let kinds = decision.kinds.iter().map(|kind| kind.name());
+        let service = decision.service_name();
+        let service = service.iter().flat_map(|name| [name.as_str(), service_title(name)]);
+        let kinds = decision.kinds.iter().flat_map(|kind| [kind.name(), kind_title(kind.name())]);
         let others = decision.sensors.iter().map(String::as_str).chain(ledger.claim_reasons(decision.id));
-        for part in [decision.origin.name(), &*reason].into_iter().chain(kinds).chain(others) {
+        for part in [decision.origin.name(), &*reason].into_iter().chain(kinds).chain(service).chain(others) {
             text.push(' ');
             text.push_str(part);
         }
@@ -88,11 +103,19 @@ impl Word {
         let is_id = (MIN_ID_DIGITS..=ID_DIGITS).contains(&text.len())
             && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         let id = u128::from_str_radix(text, 16).ok().filter(|_| is_id);
-        Self {
-            lowercase: text.to_lowercase(),
-            prefix: text.parse().ok(),
-            id: id.map(|value| (value, text.len())),
-        }
+        let (lowercase, prefix) = (text.to_lowercase(), text.parse::<Prefix>().ok());
+        let may_be_place =
+            prefix.is_none() && !is_service_name(&lowercase) && text.contains(char::is_alphabetic);
+        Self { lowercase, prefix, id: id.map(|value| (value, text.len())), may_be_place }
+    }
+
+    /// Returns whether the word is the code of a country, a network such as `as64500`, or a part of its name.
+    fn names(&self, location: &Location) -> bool {
+        let word = self.lowercase.as_str();
+        let asn = word.strip_prefix("as").and_then(|number| number.parse::<u32>().ok());
+        location.country.as_ref().is_some_and(|country| country.eq_ignore_ascii_case(word))
+            || (asn.is_some() && asn == location.asn)
+            || location.as_name.as_ref().is_some_and(|name| name.to_lowercase().contains(word))
     }
 
     fn overlaps(&self, target: &Target) -> bool {
@@ -179,8 +202,35 @@ mod tests {
             ("22", false),
         ] {
             let words = Search::parse(search).unwrap();
-            assert_eq!(words.matches(&ledger, decision, &mut String::new()), is_found, "{search:?}");
+            assert_eq!(
+                words.matches(&ledger, &Locations::default(), decision, &mut String::new()),
+                is_found,
+                "{search:?}"
+            );
         }
         assert!(Search::parse(&"x".repeat(MAX_BYTES + 1)).is_err());
+    }
+
+    #[test]
+    fn a_decision_is_found_by_its_service_the_title_of_its_kind_and_its_network() {
+        let ledger = ledger();
+        let decision = Decision {
+            verb: Verb::Shield,
+            target: Target::Service("tcp/10.0.0.1:22".parse().unwrap()),
+            kinds: vec![netguard_core::kind::Kind::BruteForce],
+            ..ledger.decisions().next().unwrap().clone()
+        };
+        for (search, is_found) in [("SSH", true), ("password guessing", true), ("smtp", false)] {
+            let words = Search::parse(search).unwrap();
+            assert_eq!(
+                words.matches(&ledger, &Locations::default(), &decision, &mut String::new()),
+                is_found,
+                "{search}"
+            );
+        }
+        let location =
+            Location { country: Some("NL".into()), asn: Some(64_500), as_name: Some("Acme Hosting".into()) };
+        let found = ["nl", "AS64500", "hosting", "AS6450", "de"].map(|word| Word::new(word).names(&location));
+        assert_eq!(found, [true, true, true, false, false]);
     }
 }
