@@ -16,6 +16,7 @@ mod input;
 mod people;
 mod policy;
 mod preview;
+mod report;
 mod table;
 #[cfg(test)]
 mod tests;

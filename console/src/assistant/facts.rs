@@ -5,7 +5,11 @@
 
 use super::vocabulary::{Content, DETAILS, WORDS, find_field};
 use crate::Untrusted;
-use netguard_core::{kind::Kind, net::Prefix, subject::Service};
+use netguard_core::{
+    kind::Kind,
+    net::{Prefix, is_service_name},
+    subject::Service,
+};
 use netguard_proto::v1::Agent;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value, json};
@@ -146,7 +150,7 @@ impl FactReader {
     fn known(&self, text: &str) -> Option<String> {
         let host = text.strip_prefix("host:").unwrap_or(text);
         let is_listed = WORDS.contains(&text) || Kind::built_in(text).is_some() || self.hosts.contains(host);
-        if is_listed || is_code(text) {
+        if is_listed || is_code(text) || is_service_name(text) {
             return Some(text.to_owned());
         }
         // The target of a flood has a description of its packets in brackets.

@@ -9,11 +9,16 @@ use crate::{
 };
 use axum::response::{IntoResponse as _, Response};
 use http::{HeaderValue, StatusCode, header::CONTENT_TYPE};
+use netguard_core::{
+    alert::Problem,
+    kind::{Kind, kind_title},
+    policy::first_row,
+};
 use netguard_proto::{
-    json::{Blocklist, Event, Responders, Sensors, WriteResult, format_iso},
+    json::{Blocklist, Channels, Event, Responders, Sensors, WriteResult, format_iso},
     v1::{
-        self, ListAgentsRequest, ListDecisionsRequest, ListEventsRequest, ListFlowsRequest,
-        TestChannelRequest, WatchRequest,
+        self, ListAgentsRequest, ListChannelsRequest, ListDecisionsRequest, ListEventsRequest,
+        ListFlowsRequest, TestChannelRequest, WatchRequest,
     },
 };
 use serde::Serialize;
@@ -159,6 +164,39 @@ pub(super) fn history(context: Context, _: Fields) -> Answering {
             &context,
             &json!({ "oldest_event": oldest, "newest_event": newest, "flows_since": flows_since }),
         )
+    })
+}
+
+pub(super) fn stats(context: Context, _: Fields) -> Answering {
+    Box::pin(async move {
+        let mut stats = run(context.clone(), "get_status", &[]).await?;
+        // Older coordinators have no reports.
+        stats["last_day"] = run(context.clone(), "get_report", &[]).await.unwrap_or_default();
+        respond(&context, &stats)
+    })
+}
+
+pub(super) fn rules(context: Context, _: Fields) -> Answering {
+    Box::pin(async move {
+        let listed = context.cluster().list_channels(ListChannelsRequest {}).await?.into_inner();
+        let rules = Channels::from(listed).channels;
+        respond(&context, &json!({ "count": rules.len(), "rules": rules }))
+    })
+}
+
+pub(super) fn templates(context: Context, _: Fields) -> Answering {
+    Box::pin(async move {
+        // Only the cluster can check the token.
+        context.cluster().list_channels(ListChannelsRequest {}).await?;
+        let attacks = Kind::BUILT_IN.iter().filter_map(|kind| first_row(*kind)).map(|row| {
+            let (name, description) = (row.kind.name(), row.description);
+            json!({ "name": name, "type": "attack", "title": kind_title(name), "description": description, "remedy": null })
+        });
+        let problems = Problem::ALL.iter().map(|Problem { kind, meaning, remedy }| {
+            json!({ "name": kind, "type": "problem", "title": kind, "description": meaning, "remedy": remedy })
+        });
+        let templates: Vec<Value> = attacks.chain(problems).collect();
+        respond(&context, &json!({ "count": templates.len(), "templates": templates }))
     })
 }
 

@@ -13,7 +13,6 @@ const PROJECT: &str = "Cybersecurity Project";
 
 const LEARNING: Answer = Waiting("learned models");
 const FEEDS: Answer = Waiting("threat feeds");
-const CHANNELS: Answer = Waiting("the relay to report its channels and templates, which are in relay.yaml");
 const SUSPICIOUS: &str = "warning,detection";
 
 const fn get(system: &'static str, path: &'static str, answer: Answer) -> OlderRoute {
@@ -104,8 +103,8 @@ pub(super) static ROUTES: &[OlderRoute] = &[
         Operation("list_alerts", &[Acknowledged, Named("severity", "severity"), Limit("limit")]),
     ),
     get(SENTINEL, "/alerts/status", Operation("list_alerts", &[Always("limit", "1")])),
-    get(SENTINEL, "/alerts/rules", CHANNELS),
-    get(SENTINEL, "/alerts/templates", CHANNELS),
+    get(SENTINEL, "/alerts/rules", Own(answers::rules, "which channel gets which alerts")),
+    get(SENTINEL, "/alerts/templates", Own(answers::templates, "the kinds of alerts, with their wording")),
     post(SENTINEL, "/alerts/{id}/acknowledge", Operation("acknowledge_alert", &[Named("id", "id")])),
     post(
         SENTINEL,
@@ -117,7 +116,11 @@ pub(super) static ROUTES: &[OlderRoute] = &[
     post(SENTINEL, "/ml/train", LEARNING),
     get(AGENT, "/status", Operation("get_status", &[])),
     get(AGENT, "/api/v1/metrics", Own(answers::metrics, "counters of the cluster for Prometheus")),
-    get(AGENT, "/api/v1/stats", Operation("get_status", &[])),
+    get(
+        AGENT,
+        "/api/v1/stats",
+        Own(answers::stats, "the status, with the report of the last day in `last_day`"),
+    ),
     get(AGENT, "/api/v1/blocklist", Operation("list_decisions", &[Always("verb", "block"), Limit("limit")])),
     post(
         AGENT,

@@ -132,3 +132,27 @@ async fn another_policy_with_the_same_idempotency_key_is_no_repetition() {
     }
     assert!(ids[0] == ids[1] && ids[1] != ids[2], "{ids:?}");
 }
+
+#[tokio::test]
+async fn rules_are_the_channels_templates_the_kinds_of_alerts_and_stats_count_a_day() {
+    let (fake, program) = start().await;
+    fake.answer("ListChannels", |_: v1::ListChannelsRequest| {
+        let route = v1::AlertRoute {
+            channel: "pager".into(),
+            severity: v1::Severity::Error.into(),
+            after: 900_000_000,
+            ..v1::AlertRoute::default()
+        };
+        Ok(v1::ListChannelsResponse { channels: vec![route] })
+    });
+    let get = async |path: &str| serde_json::from_str::<Value>(&program.get(path).await.body).unwrap();
+    let rule =
+        json!({ "name": "pager", "severity": "error", "kinds": [], "hosts": [], "after_seconds": 900 });
+    assert_eq!(get("/alerts/rules").await, json!({ "count": 1, "rules": [rule] }));
+    let templates = get("/alerts/templates").await;
+    let find =
+        |name: &str| templates["templates"].as_array().unwrap().iter().find(|it| it["name"] == name).unwrap();
+    assert_eq!(find("port_scan")["title"], "Port scan");
+    assert_eq!(find("version.old")["remedy"], "upgrade it");
+    assert_eq!(get("/api/v1/stats").await["last_day"]["attackers"], 0);
+}

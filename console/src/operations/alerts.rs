@@ -2,15 +2,16 @@
 
 use super::{
     Context, Failure,
+    cluster::NoFields,
     input::{Limit, Page, number, page_of},
 };
 use http::StatusCode;
 use netguard_core::event::Severity;
 use netguard_proto::{
-    json::{AlertDetails, Alerts, Silences},
+    json::{AlertDetails, Alerts, Channels, Silences},
     v1::{
-        AcknowledgeAlertRequest, EndSilenceRequest, ListAlertsRequest, ListSilencesRequest,
-        ResolveAlertRequest, SilenceAlertsRequest, preview_request::Change,
+        AcknowledgeAlertRequest, EndSilenceRequest, ListAlertsRequest, ListChannelsRequest,
+        ListSilencesRequest, ResolveAlertRequest, SilenceAlertsRequest, preview_request::Change,
     },
 };
 use schemars::JsonSchema;
@@ -122,6 +123,10 @@ pub(super) fn resolve(_: &Context, Resolve { id, verdict }: Resolve) -> Change {
         Verdict::Harmless => "harmless",
     };
     Change::ResolveAlert(ResolveAlertRequest { id, verdict: verdict.to_owned() })
+}
+
+pub(super) async fn list_channels(context: Context, _: NoFields) -> Result<Channels, Failure> {
+    Ok(context.cluster().list_channels(ListChannelsRequest {}).await?.into_inner().into())
 }
 
 #[derive(Debug, Default, Deserialize, JsonSchema)]

@@ -3,6 +3,7 @@
 use super::{
     Context, Failure,
     input::{Limit, Page, non_empty},
+    report::period,
 };
 use http::StatusCode;
 use netguard_proto::{
@@ -57,9 +58,47 @@ impl From<Origin> for v1::Origin {
     }
 }
 
+#[derive(Debug, Clone, Copy, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Sort {
+    Time,
+    #[serde(rename = "-time")]
+    TimeDescending,
+    Target,
+    #[serde(rename = "-target")]
+    TargetDescending,
+    Kind,
+    #[serde(rename = "-kind")]
+    KindDescending,
+    End,
+    #[serde(rename = "-end")]
+    EndDescending,
+    Packets,
+    #[serde(rename = "-packets")]
+    PacketsDescending,
+}
+
+impl Sort {
+    /// Returns the order, and whether it is ascending.
+    const fn order(self) -> (v1::DecisionOrder, bool) {
+        let order = match self {
+            Self::Time | Self::TimeDescending => v1::DecisionOrder::Unspecified,
+            Self::Target | Self::TargetDescending => v1::DecisionOrder::Target,
+            Self::Kind | Self::KindDescending => v1::DecisionOrder::Kind,
+            Self::End | Self::EndDescending => v1::DecisionOrder::End,
+            Self::Packets | Self::PacketsDescending => v1::DecisionOrder::Packets,
+        };
+        (order, matches!(self, Self::Time | Self::Target | Self::Kind | Self::End | Self::Packets))
+    }
+}
+
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct DecisionList {
+    /// List the decisions that were made since then, also those that have ended: a duration such as `7d`, a date, or a time of ISO 8601.
+    since: String,
+    /// The end of that period, written like `since`. By default now.
+    until: String,
     /// Words that all occur in the decision. An address or prefix also finds what overlaps it.
     search: String,
     /// What hosts do with the traffic.
@@ -72,13 +111,49 @@ pub(super) struct DecisionList {
     sensor: String,
     /// Leave out what is only simulated.
     enforced: bool,
+    /// An address or prefix that the source overlaps.
+    source: String,
+    /// `guessing`, `scans`, `web`, `floods`, `other` or `manual`.
+    category: String,
+    /// The country of the source, such as `NL`.
+    country: String,
+    /// The number of the source's autonomous system.
+    asn: Option<u32>,
+    /// An attacked host.
+    host: String,
+    /// The attacked service, such as `ssh` or `tcp/8081`.
+    service: String,
+    /// Only simulated decisions, or only others.
+    simulated: Option<bool>,
+    /// Name imported lists in `lists`, and leave out their decisions. A period implies it, unless `origin` is given.
+    group_lists: bool,
+    /// The order, descending with `-`. By default `-time`.
+    sort: Option<Sort>,
     limit: Limit,
     /// `next` of the previous page.
     next: String,
 }
 
 pub(super) async fn list(context: Context, query: DecisionList) -> Result<ListDecisionsResponse, Failure> {
+    let is_past = !(query.since.is_empty() && query.until.is_empty());
+    let period = is_past.then(|| period(&context, &query.since, &query.until)).transpose()?;
+    let (order, ascending) = query.sort.unwrap_or(Sort::TimeDescending).order();
+    let only = v1::Selection {
+        source: query.source,
+        kind: query.kind.clone(),
+        category: query.category,
+        country: query.country.to_ascii_uppercase(),
+        asn: query.asn.unwrap_or(0),
+        host: query.host,
+        service: query.service.to_ascii_lowercase(),
+        simulated: query.simulated,
+    };
     let request = ListDecisionsRequest {
+        period,
+        only: Some(only),
+        order: order.into(),
+        ascending,
+        group_lists: query.group_lists,
         search: query.search,
         verb: query.verb.map_or(v1::Verb::Unspecified, Into::into).into(),
         origin: query.origin.map_or(v1::Origin::Unspecified, Into::into).into(),
@@ -91,7 +166,12 @@ pub(super) async fn list(context: Context, query: DecisionList) -> Result<ListDe
         with_total: true,
         ..ListDecisionsRequest::default()
     };
-    Ok(context.cluster().list_decisions(request).await?.into_inner())
+    let page = context.cluster().list_decisions(request).await?.into_inner();
+    if is_past && page.period.is_none() {
+        let why = "the coordinator is too old to list the decisions of the past: upgrade it";
+        return Err(Failure::new(StatusCode::NOT_IMPLEMENTED, why));
+    }
+    Ok(page)
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -5,7 +5,7 @@
 
 use super::input::non_empty;
 use netguard_proto::{
-    json::{Decision, with_stopped},
+    json::{Decision, ImportedList, Location, with_stopped},
     v1::ListDecisionsResponse,
 };
 use serde::Serialize;
@@ -14,13 +14,13 @@ use serde_json::Result;
 /// The size of a typical decision in JSON, rounded up.
 const DECISION_BYTES: usize = 1_024;
 
-/// Appends a struct as an object. All its fields must be listed, or this does not compile.
-macro_rules! write_object {
-    ($out:ident, $value:ident: $type:ident { $first:ident $(, $field:ident)* $(,)? }) => {{
-        let $type { $first $(, $field)* } = $value;
+/// Appends the beginning of a struct as an object. All its fields must be listed, or this does not compile: the caller appends those
+/// after the semicolon.
+macro_rules! begin_object {
+    ($out:ident, $value:ident: $type:ident { $first:ident $(, $field:ident)*; $($later:ident),* }) => {{
+        let $type { $first $(, $field)* $(, $later: _)* } = $value;
         write_with_prefix($out, concat!("{\"", stringify!($first), "\":"), $first)?;
         $(write_with_prefix($out, concat!(",\"", stringify!($field), "\":"), $field)?;)*
-        $out.push(b'}');
     }};
 }
 
@@ -39,17 +39,33 @@ pub(super) fn write_page(page: ListDecisionsResponse) -> Result<Vec<u8>> {
     if let Some(total) = page.total {
         write_with_prefix(&mut out, ",\"total\":", &total)?;
     }
+    if !page.lists.is_empty() {
+        let lists: Vec<ImportedList> = page.lists.into_iter().map(Into::into).collect();
+        write_with_prefix(&mut out, ",\"lists\":", &lists)?;
+    }
+    if !page.notes.is_empty() {
+        write_with_prefix(&mut out, ",\"notes\":", &page.notes)?;
+    }
     write_with_prefix(&mut out, ",\"next\":", &next)?;
     out.push(b'}');
     Ok(out)
 }
 
 fn write_decision(out: &mut Vec<u8>, decision: &Decision) -> Result<()> {
-    write_object!(out, decision: Decision {
+    begin_object!(out, decision: Decision {
         id, verb, target, simulated, held_by_rollout, origin, kinds, reason, proof, score, score_parts, sensors,
         sample_flows, revision, trace_id, traceparent, created_at, created_at_us, expires_at, expires_at_us,
-        first_packet_at, first_packet_at_us, threshold_at, threshold_at_us, packets, bytes, claims,
+        first_packet_at, first_packet_at_us, threshold_at, threshold_at_us, packets, bytes, claims, service;
+        location, lifted_at, lifted_at_us
     });
+    if let Some(Location { country, asn, as_name }) = &decision.location {
+        write_with_prefix(out, ",\"country\":", country)?;
+        write_with_prefix(out, ",\"asn\":", asn)?;
+        write_with_prefix(out, ",\"as_name\":", as_name)?;
+    }
+    write_with_prefix(out, ",\"lifted_at\":", &decision.lifted_at)?;
+    write_with_prefix(out, ",\"lifted_at_us\":", &decision.lifted_at_us)?;
+    out.push(b'}');
     Ok(())
 }
 
@@ -81,6 +97,8 @@ mod tests {
             traceparent: "00-ab-cd-01".into(),
             created_at: 1_700_000_000_000_007,
             claims: vec![v1::Claim { reason: hostile.into(), ..v1::Claim::default() }],
+            service: "ssh".into(),
+            location: Some(v1::Location { country: String::new(), asn: 64_500, as_name: hostile.into() }),
             ..v1::Decision::default()
         };
         let decisions = [full, v1::Decision::default()];
@@ -91,6 +109,9 @@ mod tests {
                 revision: 4,
                 next_page: next.unwrap_or_default().to_owned(),
                 total,
+                period: None,
+                lists: vec![v1::ImportedList { name: hostile.into(), ..v1::ImportedList::default() }; count],
+                notes: vec![hostile.to_owned(); count],
             };
             let page = Page { list: Blocklist::from(found.clone()), next: next.map(str::to_owned) };
             let written = String::from_utf8(write_page(found).unwrap()).unwrap();

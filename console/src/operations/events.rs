@@ -4,6 +4,7 @@ use super::{
     Context, Failure, Input,
     input::{Limit, Page, non_empty},
 };
+use netguard_core::event::Event as KnownEvent;
 use netguard_proto::{
     json::{Event, format_iso},
     v1::{ListEventsRequest, WatchRequest},
@@ -41,7 +42,7 @@ pub(super) async fn list(context: Context, query: EventList) -> Result<Page<Even
         return Err(Failure::at("after", "it is for a stream: send `Accept: text/event-stream`"));
     }
     let request = ListEventsRequest {
-        types: split(&query.types),
+        types: split(&query.types)?,
         search: query.search,
         since_seconds: query.since_seconds,
         limit: query.limit.0,
@@ -53,8 +54,15 @@ pub(super) async fn list(context: Context, query: EventList) -> Result<Page<Even
     Ok(Page { list, next: non_empty(found.next_page) })
 }
 
-fn split(types: &str) -> Vec<String> {
-    types.split(',').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect()
+/// Errors: a name is no type of event, so that the answer would be empty for ever.
+fn split(types: &str) -> Result<Vec<String>, Failure> {
+    let known: Vec<&str> = KnownEvent::TYPES.iter().map(|(name, _)| *name).collect();
+    let names = types.split(',').map(str::trim).filter(|name| !name.is_empty());
+    if let Some(unknown) = names.clone().find(|name| !known.contains(name)) {
+        let why = format!("`{}` is no type of event: use {}", unknown.escape_debug(), known.join(", "));
+        return Err(Failure::at("types", why));
+    }
+    Ok(names.map(str::to_owned).collect())
 }
 
 /// Reads which events a stream has. `last` is the cursor of the last event that the client received, or empty.
@@ -68,7 +76,7 @@ pub(crate) fn watch_request(input: Input, last: &str) -> Result<WatchRequest, Fa
     let after = if last.is_empty() { query.after } else { last.to_owned() };
     Ok(WatchRequest {
         after,
-        types: split(&query.types),
+        types: split(&query.types)?,
         since_seconds: query.since_seconds,
         until_now: false,
     })

@@ -5,7 +5,7 @@
 
 use super::{
     Operation, Row, alerts, change, change_person, cluster, create_token, decisions, events, people, policy,
-    preview, read, read_decisions,
+    preview, read, read_decisions, report,
 };
 use http::Method;
 use netguard_core::identity::Role;
@@ -44,9 +44,11 @@ macro_rules! operations {
 operations! {
     read GET "/status" get_status = cluster::status; GetStatus [for_assistant]
         "Returns the state of the cluster, and what needs attention."
+    read GET "/report" get_report = report::get; GetReport [for_assistant]
+        "Counts the attackers and decisions of a period, including simulated and ended ones, and ranks them."
 
     read_decisions GET "/decisions" list_decisions = decisions::list; ListDecisions [for_assistant]
-        "Lists the decisions in force, newest first."
+        "Lists the decisions in force, or those that were made in a period, newest first."
     change POST "/decisions" block = decisions::block; Block []
         "Blocks or throttles an address or prefix."
     change DELETE "/decisions" unblock = decisions::unblock; Unblock []
@@ -82,6 +84,8 @@ operations! {
         "Records that you take care of an alert."
     change POST "/alerts/{id}/resolve" resolve_alert = alerts::resolve; ResolveAlert []
         "Ends an alert, and records what it was."
+    read GET "/channels" list_channels = alerts::list_channels; ListChannels []
+        "Lists the channels through which people are notified, and the alerts that each gets."
     read GET "/silences" list_silences = alerts::list_silences; ListSilences []
         "Lists the alerts of which nobody is notified."
     change POST "/silences" silence_alerts = alerts::silence; SilenceAlerts []
