@@ -16,6 +16,8 @@ mod known;
 mod notice;
 mod notifier;
 mod outlet;
+mod reporter;
+mod schedule;
 mod template;
 #[cfg(test)]
 mod tests;
@@ -24,6 +26,8 @@ mod unreachable;
 
 pub use channel::{AlertmanagerConfig, EmailConfig, PagerDutyConfig, SlackConfig, TeamsConfig};
 pub use config::{ChannelConfig, HeartbeatConfig, Target, validate};
+pub(crate) use reporter::test_report;
+pub use schedule::ReportInterval;
 pub use unreachable::LastMessage;
 
 use crate::{
@@ -36,9 +40,11 @@ use netguard_daemon::drain::Drain;
 use netguard_proto::v1::WatchAlertsRequest;
 use notice::Notice;
 use notifier::Notifier;
+use reporter::Reporter;
 use std::time::Duration;
 use tokio::{
     sync::{mpsc, watch},
+    task::JoinSet,
     time::timeout,
 };
 
@@ -58,7 +64,7 @@ pub(crate) struct Relay {
     pub(crate) conditions: Conditions,
 }
 
-/// Sends alerts until the drain starts.
+/// Sends alerts and reports until the drain starts.
 pub(crate) async fn run(
     channels: Vec<ChannelConfig>,
     heartbeat: Option<HeartbeatConfig>,
@@ -66,11 +72,19 @@ pub(crate) async fn run(
     relay: Relay,
     drain: Drain,
 ) {
-    let notifier = match Notifier::new(&channels, coordinators.clone(), relay.may_send, &relay.metrics) {
-        Ok(notifier) => notifier,
-        Err(error) => return tracing::error!("no alerts are sent: {error:#}"),
-    };
-    let routes = channels.iter().map(|channel| (&channel.route()).into()).collect();
+    let for_alerts: Vec<ChannelConfig> = channels.iter().filter(|channel| channel.alerts).cloned().collect();
+    let notifier =
+        match Notifier::new(&for_alerts, coordinators.clone(), relay.may_send.clone(), &relay.metrics) {
+            Ok(notifier) => notifier,
+            Err(error) => return tracing::error!("no alerts are sent: {error:#}"),
+        };
+    let mut reporters = JoinSet::new();
+    for reporter in
+        channels.iter().filter_map(|channel| Reporter::new(channel, &coordinators, &relay.metrics))
+    {
+        reporters.spawn(reporter.run(notifier.records(), relay.may_send.clone()));
+    }
+    let routes = for_alerts.iter().map(|channel| (&channel.route()).into()).collect();
     let request = WatchAlertsRequest { routes };
     let (updates, received) = mpsc::channel(4);
     let (state, contact) = watch::channel(Contact::default());
@@ -79,6 +93,13 @@ pub(crate) async fn run(
         () = contact::follow(&coordinators, request, updates, state, contact::PATIENCE) => {}
         () = heartbeat::run(heartbeat, contact.clone(), relay.conditions) => {}
         () = unreachable::run(channels, (relay.cluster, relay.name), relay.installation, contact.clone()) => {}
+    }
+    // Without the notifier, each reporter ends after the report that it is sending.
+    let finished = async { while reporters.join_next().await.is_some() {} };
+    if timeout(notifier::STOP_TIMEOUT, finished).await.is_err() {
+        tracing::warn!(
+            "a report may be sent again by another relay, since its channel did not answer in time"
+        );
     }
 }
 

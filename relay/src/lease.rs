@@ -21,9 +21,12 @@ use crate::{
 };
 use netguard_client::clock;
 use netguard_daemon::{drain::Drain, readiness::Blocker};
-use netguard_proto::v1::{
-    OutputStart, RelayInstructions, RelayReport, RelayRequest, relay_request::Action,
-    relay_service_client::RelayServiceClient,
+use netguard_proto::{
+    report::REPORT_PREFIX,
+    v1::{
+        OutputStart, RelayInstructions, RelayReport, RelayRequest, relay_request::Action,
+        relay_service_client::RelayServiceClient,
+    },
 };
 use report::{OutputReports, Reported};
 use stalls::Stalls;
@@ -236,8 +239,17 @@ impl LeaseKeeper {
             return;
         }
         if request.action() == Action::TestChannel {
-            let test =
-                alert::test(self.channels.clone(), request.name, self.installation.get(), relay.to_owned());
+            let find = |name: &str| self.channels.iter().find(|channel| channel.name() == name);
+            let for_report =
+                request.name.strip_prefix(REPORT_PREFIX).filter(|_| find(&request.name).is_none());
+            if let Some(channel) = for_report.and_then(find).cloned() {
+                let coordinators = self.coordinators.clone();
+                let test =
+                    alert::test_report(channel, coordinators, self.installation.get(), relay.to_owned());
+                return self.requests.carry_out(request.id, test);
+            }
+            let name = for_report.unwrap_or(&request.name).to_owned();
+            let test = alert::test(self.channels.clone(), name, self.installation.get(), relay.to_owned());
             return self.requests.carry_out(request.id, test);
         }
         let config = self.outputs.iter().find(|output| output.name() == request.name).cloned();

@@ -1,8 +1,11 @@
 //! The settings `alerts` and `heartbeat` in `relay.yaml`.
 
 use super::{
-    AlertmanagerConfig, EmailConfig, PagerDutyConfig, SlackConfig, TeamsConfig, channel::Channel,
-    template::Template, unreachable,
+    AlertmanagerConfig, EmailConfig, PagerDutyConfig, SlackConfig, TeamsConfig,
+    channel::Channel,
+    schedule::{ReportInterval, Schedule},
+    template::Template,
+    unreachable,
 };
 use crate::{address::Address, output::WebhookConfig, secret::unreadable_secret};
 use anyhow::Context as _;
@@ -42,12 +45,25 @@ pub struct ChannelConfig {
     /// Template of the text, in the language of Jinja.
     #[serde(default)]
     pub template: Option<String>,
+    /// Also send the report of each day or week. Not for PagerDuty and Alertmanager.
+    #[serde(default)]
+    pub report: Option<ReportInterval>,
+    /// The time of day in UTC at which the report is sent, `08:00` by default. The weekly one is sent on Monday.
+    #[serde(default)]
+    pub report_at: Option<String>,
+    /// Whether the channel gets alerts. Without them, it gets only the report.
+    #[serde(default = "default_alerts")]
+    pub alerts: bool,
     #[serde(flatten)]
     pub target: Target,
 }
 
 const fn default_severity() -> Severity {
     Severity::Warning
+}
+
+const fn default_alerts() -> bool {
+    true
 }
 
 /// The kind of a channel, with its settings.
@@ -82,6 +98,16 @@ impl Target {
         }
     }
 
+    /// Errors: the service would open an incident for each report.
+    pub(super) fn check_takes_reports(&self) -> anyhow::Result<()> {
+        anyhow::ensure!(
+            !matches!(self, Self::PagerDuty(_) | Self::Alertmanager(_)),
+            "{} takes no reports, only incidents: use `report` with email, slack, teams or webhook",
+            self.kind()
+        );
+        Ok(())
+    }
+
     /// Returns the channel. It reads its secrets for each message.
     ///
     /// Errors: what to correct in the settings.
@@ -110,6 +136,21 @@ impl ChannelConfig {
             .iter()
             .map(String::as_str)
             .filter(|kind| !is_known_kind(kind) && *kind != unreachable::KIND)
+    }
+
+    /// Returns when the channel gets reports, if it does.
+    ///
+    /// Errors: what to correct in the settings.
+    pub(super) fn schedule(&self) -> anyhow::Result<Option<Schedule>> {
+        let Some(interval) = self.report else {
+            anyhow::ensure!(
+                self.alerts && self.report_at.is_none(),
+                "`report_at` and `alerts: false` need `report: daily` or `report: weekly`"
+            );
+            return Ok(None);
+        };
+        self.target.check_takes_reports()?;
+        Schedule::new(interval, self.report_at.as_deref()).map(Some)
     }
 
     /// Returns the selection of alerts for the channel.
@@ -167,6 +208,7 @@ pub fn validate(
             names.insert(name),
             "two channels have the name {name}: give one of them another `name`"
         );
+        channel.schedule().with_context(|| format!("the channel {name}"))?;
         let checked =
             Template::new(channel.template.as_deref()).and_then(|_| channel.target.channel()?.check());
         unreadable.extend(unreadable_secret(checked.with_context(|| format!("the channel {name}")))?);

@@ -39,6 +39,16 @@ pub(super) struct Known {
     time: Option<(Timestamp, Instant)>,
 }
 
+/// The messages that the cluster has recorded at a time, and its names.
+#[derive(Debug, Clone)]
+pub(super) struct Records {
+    pub(super) sent: SentMessages,
+    pub(super) now: Timestamp,
+    pub(super) cluster: String,
+    pub(super) installation: String,
+    pub(super) single_host: String,
+}
+
 impl Known {
     pub(super) fn apply(&mut self, update: AlertUpdate) {
         if update.is_first {
@@ -64,6 +74,17 @@ impl Known {
 
     pub(super) fn may_send(&self) -> bool {
         self.may_send && self.time.is_some_and(|(_, at)| at.elapsed() < VALID)
+    }
+
+    /// Returns `None` unless this relay may send.
+    pub(super) fn records(&self) -> Option<Records> {
+        self.may_send().then(|| Records {
+            sent: self.sent.clone(),
+            now: self.now(),
+            cluster: self.cluster.clone(),
+            installation: self.installation.clone(),
+            single_host: self.single_host.clone(),
+        })
     }
 
     /// Returns the cluster's time.

@@ -6,7 +6,7 @@ use netguard_core::{
     event::Severity,
     time::Timestamp,
 };
-use netguard_proto::json::format_iso;
+use netguard_proto::json::{Report, format_iso};
 use serde::Serialize;
 use std::cmp::Reverse;
 
@@ -34,6 +34,9 @@ pub(super) struct Notice {
     pub(super) alerts: Vec<NoticeAlert>,
     /// Number of further alerts that have changed.
     pub(super) unlisted: usize,
+    /// The numbers, if the message is a report.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) report: Option<Box<Report>>,
     #[serde(rename = "test")]
     pub(super) is_test: bool,
     #[serde(skip)]
@@ -108,6 +111,7 @@ impl Notice {
             open,
             alerts,
             unlisted,
+            report: None,
             is_test: false,
             at,
             incident: format!("{cluster}/{kind}"),
@@ -131,6 +135,7 @@ impl Notice {
             open: 1,
             alerts: Vec::new(),
             unlisted: 0,
+            report: None,
             is_test: true,
             at,
             incident: format!("test/{channel}"),

@@ -5,7 +5,7 @@
 use super::{
     channel::{CORRECTION_PAUSE, Sent},
     config::ChannelConfig,
-    known::Known,
+    known::{Known, Records},
     outlet::{CALL_PAUSE, LONGEST_PAUSE, MAX_REPETITIONS, Next, Outlet, finish, next_step},
 };
 use crate::{coordinators::Coordinators, metrics::RelayMetrics};
@@ -26,7 +26,7 @@ use tokio::{
 };
 
 /// Time for which a stopping relay waits for messages that are being sent.
-const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The channel and the kind of a message.
 type Key = (String, String);
@@ -38,6 +38,7 @@ pub(super) struct Notifier {
     coordinators: Coordinators,
     may_send: watch::Receiver<bool>,
     known: Known,
+    records: watch::Sender<Option<Records>>,
     tasks: JoinSet<Ended>,
     /// The channel that each task uses.
     in_use: HashMap<Id, String>,
@@ -97,6 +98,7 @@ impl Notifier {
             coordinators,
             may_send,
             known: Known::default(),
+            records: watch::Sender::new(None),
             tasks: JoinSet::new(),
             in_use: HashMap::new(),
             free_at: BTreeMap::new(),
@@ -105,6 +107,11 @@ impl Notifier {
             tried: BTreeMap::new(),
             knows_earlier: false,
         })
+    }
+
+    /// Returns what the cluster has recorded, which changes with each of its updates. It is `None` while this relay may not send.
+    pub(super) fn records(&self) -> watch::Receiver<Option<Records>> {
+        self.records.subscribe()
     }
 
     /// Runs until the drain starts, and then finishes the messages that are being sent.
@@ -151,6 +158,7 @@ impl Notifier {
             self.progress.retain(|_, progress| *progress == Progress::Active);
         }
         self.known.apply(update);
+        self.records.send_replace(self.known.records());
     }
 
     /// Starts to send the next due message to each idle channel. Returns the time of the next check.

@@ -136,7 +136,7 @@ pub(super) fn next_step(sent: &Sent, was_tried: bool, failures: u32) -> Next {
 }
 
 /// Records that a message is being sent. Returns whether it may be sent.
-async fn begin(coordinators: &Coordinators, message: &DueMessage) -> bool {
+pub(super) async fn begin(coordinators: &Coordinators, message: &DueMessage) -> bool {
     // A message that is recorded already keeps its alerts.
     let alerts: &[MessageAlert] = if message.is_begun { &[] } else { &message.alerts };
     let mut parts: Vec<&[MessageAlert]> = alerts.chunks(MAX_MESSAGE_ALERTS).collect();

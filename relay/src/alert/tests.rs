@@ -1,6 +1,7 @@
 //! Tests whole relays with a cluster and channels on loopback, and the text of attackers in messages.
 
 mod channels;
+mod reports;
 
 use super::*;
 use crate::{
@@ -62,6 +63,9 @@ fn hook(name: &str, server: &Server, after: Option<Duration>) -> ChannelConfig {
         hosts: Vec::new(),
         after: after.map(HumanDuration),
         template: None,
+        report: None,
+        report_at: None,
+        alerts: true,
         target: Target::Webhook(webhook),
     }
 }

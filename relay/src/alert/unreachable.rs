@@ -130,7 +130,7 @@ pub(super) async fn run(
 
 /// Returns the channels that receive this immediately, or if there are none, those that receive it with a delay.
 fn chosen(channels: &[ChannelConfig], alert: &Alert) -> Vec<ChannelConfig> {
-    let matching = channels.iter().filter(|channel| channel.route().matches(alert));
+    let matching = channels.iter().filter(|channel| channel.alerts && channel.route().matches(alert));
     let (first, later): (Vec<_>, Vec<_>) =
         matching.cloned().partition(|channel| channel.route().after.is_zero());
     if first.is_empty() { later } else { first }

@@ -250,6 +250,15 @@ impl RelayService for Service {
         Ok(Response::new(v1::FindEventsResponse { events, installation: INSTALLATION.to_owned() }))
     }
 
+    async fn read_report(
+        &self,
+        request: Request<v1::GetReportRequest>,
+    ) -> Result<Response<v1::Report>, Status> {
+        let v1::Period { since, until, .. } = request.into_inner().period.unwrap();
+        let total = Some(v1::Tally { decisions: 3, attackers: 2, ..v1::Tally::default() });
+        Ok(Response::new(v1::Report { since, until, total, ..v1::Report::default() }))
+    }
+
     /// Returns one decision in each page.
     async fn read_decisions(
         &self,
