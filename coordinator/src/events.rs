@@ -28,6 +28,7 @@ mod unread;
 
 pub(crate) use backlog::Backlog;
 pub use hub::EventHub;
+pub use ledger_events::events_of;
 pub use local_events::EnforcedRevisions;
 pub(crate) use past::{EventFilter, FoundEvents};
 pub(crate) use stream::StreamStart;

@@ -246,6 +246,7 @@ pub(super) async fn use_link(
     Extension(client): Extension<Client>,
     _: OwnForm,
     Path(secret): Path<String>,
+    Query(Next { next }): Query<Next>,
     Form(LinkForm { password, repeated }): Form<LinkForm>,
 ) -> Result<Response, Problem> {
     if password != repeated {
@@ -255,7 +256,7 @@ pub(super) async fn use_link(
     }
     let request = UseLinkRequest { link: secret.clone(), password };
     match console.cluster.without_person(Some(client)).use_link(request).await {
-        Ok(answer) => signed_in(&answer.into_inner(), client, ""),
+        Ok(answer) => signed_in(&answer.into_inner(), client, &next),
         Err(status) if status.code() == Code::InvalidArgument => {
             let page = link_page(&console, client, &secret, Some(status.message())).await?;
             Ok((StatusCode::UNPROCESSABLE_ENTITY, page).into_response())

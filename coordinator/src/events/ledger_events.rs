@@ -15,7 +15,8 @@ use netguard_core::event::{AuditHeadEvent, Event, EventContext, EventRecord, Mem
 use netguard_ledger::{Actor, Change, Command, Outcome};
 
 /// Returns the events of one log entry.
-pub(super) fn events_of(entry: &AppliedEvent) -> Vec<EventRecord> {
+#[must_use]
+pub fn events_of(entry: &AppliedEvent) -> Vec<EventRecord> {
     let AppliedEvent { at, request, applied, changes, .. } = entry;
     // A repeated request gets the response of the first one, and changes nothing.
     if applied.log_index != entry.log_index || !request.command.is_reported() {
