@@ -5,6 +5,8 @@ CARGO ?= cargo
 RUN_ARGS ?=
 DEMO_ARGS ?= --enforce
 SHOP_ARGS ?=
+# `--stay 3600` keeps the made-up fleet running after the pictures.
+SCREENSHOTS_ARGS ?=
 # Simulated clusters of `make simulate-test`.
 SEEDS ?= 2000
 # How long each fuzz target runs.
@@ -33,8 +35,8 @@ help:
 	@echo "make peers-test  tests with Traefik, which Debian does not have: needs it or micromamba (root or sudo)"
 	@echo "make logs-test  lost lines, speed and alerts beside Debian's CrowdSec, and attacks spread over hosts and minutes (root or sudo)"
 	@echo "make relay-test  events and alerts in the systems that people use, also while relays, leaders and targets fail (root or sudo)"
-	@echo "make console-test  the web console in a browser, with programs, a sign-in provider and a model (root or sudo)"
-	@echo "make screenshots   takes pictures of all pages of the web console, and renews the one in README.md (root or sudo)"
+	@echo "make console-test  the web console in a browser, with programs, a sign-in provider, a model and a million events (root or sudo)"
+	@echo "make screenshots   takes pictures of all pages of the web console with a made-up week, and renews the one in README.md (root or sudo)"
 	@echo "make simulate-test  SEEDS clusters (2,000) on a simulated network, disk and clock, and faults that have to be found"
 	@echo "make upgrade-test  upgrades a fleet of the last release, built from the history, while it is attacked (root or sudo)"
 	@echo "make package       a Debian package and a tarball in target/package"
@@ -108,12 +110,13 @@ console-test:
 	@set -e; for peer in browser oidc mcp openapi; do scripts/peers/$$peer.sh; done
 	target/release/netguard-lab console --routes
 	scripts/as-root.sh target/release/netguard-lab console --json
+	scripts/as-root.sh target/release/netguard-lab report --events 1000000 --json
 
 screenshots:
 	$(BUILD_DEMO)
 	scripts/install-tools.sh
 	scripts/peers/browser.sh
-	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab console --screenshots target/screenshots
+	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab console --screenshots target/screenshots $(SCREENSHOTS_ARGS)
 	install -D -m 644 target/screenshots/now-light.png docs/images/console.png
 
 simulate-test:

@@ -15,6 +15,7 @@ use crate::{
         self, OutputsArgs,
         emitter::{self, EmitterArgs},
     },
+    report::{self, ReportArgs},
     responders::{
         self, RespondersArgs,
         measurement_process::{self, MeasurementArgs},
@@ -66,6 +67,8 @@ pub enum Command {
     Outputs(OutputsArgs),
     /// Write the manual pages and shell completions of every program, for a package.
     Pages(PagesArgs),
+    /// Measure the overview of a long history beside one plain pass over its events, and the coordinator's memory.
+    Report(ReportArgs),
     /// Measure the responder's firewall backends: conformance, speed, gaps in protection, repair, memory.
     Responders(RespondersArgs),
     /// Kill, disconnect, upgrade and uninstall responders at random, and check for gaps in protection and
@@ -137,6 +140,10 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             runtime()?.block_on(outputs::run(&args))
         }
         Command::Pages(args) => exit_code(pages::run(&args)),
+        Command::Report(args) => {
+            become_root()?;
+            runtime()?.block_on(report::run(&args))
+        }
         Command::Responders(args) => {
             become_root()?;
             runtime()?.block_on(responders::run(&args))

@@ -3,10 +3,13 @@
 mod accessibility;
 mod answers;
 mod browser;
+mod charts;
 mod conversations;
 mod decisions;
 mod figures;
+mod first_questions;
 mod forwarder;
+mod histories;
 mod keyboard;
 mod live;
 mod load;
@@ -19,19 +22,26 @@ mod provider;
 mod questions;
 mod screenshots;
 mod stage;
-mod visitor;
+pub(crate) mod visitor;
 
 use crate::{
     figures::{finish, write_section},
-    fleet::{Binaries, CommonArgs},
+    fleet::{Binaries, CommonArgs, consoles},
+    made_up::Week,
     memory::memory_mib,
-    world::{World, in_world, tools},
+    world::{World, in_world, in_world_with_hosts, tools},
 };
+use anyhow::Context;
+use browser::Driver;
 use clap::Args;
 use figures::ConsoleFigures;
 use questions::RealModel;
 use stage::Stage;
 use std::{path::PathBuf, process::ExitCode};
+
+/// Number of made-up days: a week and the one before it. The short form needs only a day and the one before it.
+const DAYS: u32 = 14;
+const SHORT_DAYS: u32 = 2;
 
 /// Options of `netguard-lab console`.
 #[derive(Debug, Clone, Args)]
@@ -49,12 +59,18 @@ pub struct ConsoleArgs {
     /// Visit each page for one role in each theme instead of for all, and use the browser and the model alone
     #[arg(long)]
     pub short: bool,
+    /// Check only what the console shows of the past: a made-up week of 40 hosts, and unusual histories. --short alone leaves that out
+    #[arg(long)]
+    pub week: bool,
     /// List the routes of older systems and what they answer with, and do nothing else
     #[arg(long)]
     pub routes: bool,
-    /// Write pictures of all pages to this directory, and do nothing else
+    /// Write pictures and the HTML of all pages with the made-up week to this directory, and check nothing
     #[arg(long)]
     pub screenshots: Option<PathBuf>,
+    /// Print how to open the console of the made-up week, keep it running for this time, and check nothing
+    #[arg(long, value_name = "SECONDS")]
+    pub stay: Option<u64>,
     /// Ask the model of this server 20 questions too, such as http://127.0.0.1:11434/v1
     #[arg(long, env = "NETGUARD_ASSISTANT_URL")]
     pub assistant_url: Option<String>,
@@ -80,23 +96,33 @@ pub fn print_routes() {
 
 /// Runs all checks, measures, and prints the figures. The exit code is a failure if something does not work, or a goal is missed.
 pub async fn run(args: &ConsoleArgs) -> anyhow::Result<ExitCode> {
-    for needed in [tools::WORLD, tools::DEMO, tools::BROWSER] {
-        tools::require(needed, false)?;
-    }
     let binaries = Binaries::find(args.common.bin_dir.as_deref())?;
-    if let Some(directory) = &args.screenshots {
-        in_world(async |world| {
-            let stage = Stage::set(world, &binaries, args).await?;
-            screenshots::take(&stage, directory).await
-        })
-        .await?;
-        return Ok(ExitCode::SUCCESS);
+    tools::require(tools::WORLD, false)?;
+    if args.screenshots.is_some() || args.stay.is_some() {
+        return show_week(&binaries, args).await.map(|()| ExitCode::SUCCESS);
     }
+    tools::require(tools::BROWSER, false)?;
     // The model server is reached from this machine's network namespace, which `in_world` leaves.
     let real_model = args.assistant_url.as_deref().map(|url| RealModel::new(url, &args.assistant_model));
     let real_model = real_model.transpose()?;
-    let figures =
-        in_world(async |world| Ok(measure(world, &binaries, args, real_model.as_ref()).await)).await?;
+    let mut figures = ConsoleFigures::default();
+    if args.week || !args.short {
+        in_world_with_hosts(0, async |world| {
+            let checked = check_week(world, &binaries, args, &mut figures).await;
+            conclude(world, checked, &mut figures);
+            Ok(())
+        })
+        .await?;
+    }
+    if !args.week {
+        tools::require(tools::DEMO, false)?;
+        in_world(async |world| {
+            let measured = measure_all(world, &binaries, args, real_model.as_ref(), &mut figures).await;
+            conclude(world, measured, &mut figures);
+            Ok(())
+        })
+        .await?;
+    }
     println!("\n{}", figures.table());
     if let Some(path) = &args.write {
         let ConsoleArgs { decisions, requests, conversations, .. } = args;
@@ -108,22 +134,60 @@ pub async fn run(args: &ConsoleArgs) -> anyhow::Result<ExitCode> {
     finish(&figures, &figures.failures(), args.common.json)
 }
 
-async fn measure(
-    world: &World,
-    binaries: &Binaries,
-    args: &ConsoleArgs,
-    real_model: Option<&RealModel>,
-) -> ConsoleFigures {
-    let mut figures = ConsoleFigures::default();
-    if let Err(error) = measure_all(world, binaries, args, real_model, &mut figures).await {
-        // The figures measured before the error are reported, too.
+/// Takes the pictures of the made-up week, or keeps it running, or both.
+async fn show_week(binaries: &Binaries, args: &ConsoleArgs) -> anyhow::Result<()> {
+    if args.screenshots.is_some() {
+        tools::require(tools::BROWSER, false)?;
+    }
+    let port = args.stay.map(|_| consoles::open_port()).transpose().context("the console has no port")?;
+    in_world_with_hosts(0, async |world| {
+        let mut week = Week::start(world, binaries, &args.common.log, days(args)).await?;
+        if let Some(directory) = &args.screenshots {
+            screenshots::take(world, &week.site, directory).await?;
+        }
+        match port.zip(args.stay) {
+            Some(stay) => screenshots::stay(world, binaries, args, &mut week, stay).await,
+            None => week.site.check(),
+        }
+    })
+    .await
+}
+
+const fn days(args: &ConsoleArgs) -> u32 {
+    if args.short { SHORT_DAYS } else { DAYS }
+}
+
+/// Records how the checks in a world have ended. The figures measured before an error are reported, too.
+fn conclude(world: &World, ended: anyhow::Result<()>, figures: &mut ConsoleFigures) {
+    if let Err(error) = ended {
         figures.problems.push(format!("the remaining checks did not run: {error:#}"));
     }
     figures.ok = figures.failures().is_empty();
     if !figures.ok {
         world.keep_scratch();
     }
-    figures
+}
+
+async fn check_week(
+    world: &World,
+    binaries: &Binaries,
+    args: &ConsoleArgs,
+    figures: &mut ConsoleFigures,
+) -> anyhow::Result<()> {
+    let mut week = Week::start(world, binaries, &args.common.log, days(args)).await?;
+    let driver = Driver::start(world).await?;
+    let link = week.site.console.add_owner(&week.site.coordinators.admin, "alice").await?;
+    let browser = driver.sign_in(&link, true).await?;
+    println!("the first four questions, and the chart");
+    first_questions::check(world, binaries, &week, &browser, figures).await?;
+    charts::check(&week.site, &browser, figures).await;
+    println!("every page with these data, with axe-core, and on a phone");
+    accessibility::check_week(&week.site, &browser, args, figures).await?;
+    browser.close().await?;
+    week.site.check()?;
+    drop(week);
+    println!("unusual histories");
+    histories::check(world, binaries, &args.common.log, figures).await
 }
 
 async fn measure_all(

@@ -4,12 +4,13 @@ use super::{
     ConsoleArgs,
     browser::{Browser, Theme},
     figures::ConsoleFigures,
-    keyboard,
-    pages::{self, Page},
+    keyboard, pages,
     stage::Stage,
 };
+use crate::made_up::site::Site;
 use anyhow::Context;
 use serde_json::Value;
+use std::path::Path;
 
 /// The size of a small phone, in pixels.
 pub(super) const PHONE: (u32, u32) = (360, 740);
@@ -37,10 +38,7 @@ pub(super) async fn check(
     args: &ConsoleArgs,
     figures: &mut ConsoleFigures,
 ) -> anyhow::Result<()> {
-    let path = stage.tools.join("axe.js");
-    let axe = std::fs::read_to_string(&path)
-        .with_context(|| format!("{}: run scripts/peers/browser.sh", path.display()))?;
-    let script = format!("{axe}\n{FIND_VIOLATIONS}");
+    let script = read_axe(&stage.tools)?;
     for role in ROLES {
         // The short form has each theme once, and the roles with the fewest and the most buttons.
         let themes: &[Theme] = match (args.short, role) {
@@ -52,9 +50,9 @@ pub(super) async fn check(
         let browser = stage.open_browser(&format!("visiting-{role}"), role, true).await?;
         for theme in themes {
             browser.set_theme(*theme).await?;
-            for page in pages::all(stage.attacker) {
+            for page in pages::all(stage.attacker, pages::HOST) {
                 let place = format!("{} as {role}, {}", page.name, theme.name());
-                visit(stage, &browser, &script, &page, &place, figures).await?;
+                visit(&browser, &script, &stage.address(&page.path), &place, figures).await?;
             }
         }
         if role == "owner" {
@@ -65,15 +63,46 @@ pub(super) async fn check(
     check_sign_in(stage, &script, figures).await
 }
 
+/// Visits every page with the made-up week. The short form has each page in one of the themes.
+pub(super) async fn check_week(
+    site: &Site,
+    browser: &Browser,
+    args: &ConsoleArgs,
+    figures: &mut ConsoleFigures,
+) -> anyhow::Result<()> {
+    let script = read_axe(&args.tools)?;
+    let mut all = pages::of_the_week();
+    match pages::find_linked(browser, site).await {
+        Ok(linked) => all.extend(linked),
+        Err(error) => figures.problems.push(format!("{error:#}")),
+    }
+    for (turn, theme) in Theme::ALL.into_iter().enumerate() {
+        browser.set_theme(theme).await?;
+        let (first, step) = if args.short { (turn, Theme::ALL.len()) } else { (0, 1) };
+        for page in all.iter().skip(first).step_by(step) {
+            let place = format!("{} of the made-up week, {}", page.name, theme.name());
+            visit(browser, &script, &site.address(&page.path), &place, figures).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the script that finds violations.
+fn read_axe(tools: &Path) -> anyhow::Result<String> {
+    let path = tools.join("axe.js");
+    let axe = std::fs::read_to_string(&path)
+        .with_context(|| format!("{}: run scripts/peers/browser.sh", path.display()))?;
+    Ok(format!("{axe}\n{FIND_VIOLATIONS}"))
+}
+
 async fn visit(
-    stage: &Stage<'_>,
     browser: &Browser,
     axe: &str,
-    page: &Page,
+    url: &str,
     place: &str,
     figures: &mut ConsoleFigures,
 ) -> anyhow::Result<()> {
-    browser.open(&stage.address(&page.path)).await?;
+    browser.open(url).await?;
     figures.pages_visited += 1;
     // axe-core itself violates the content security policy, so it runs after the errors were read.
     for error in browser.errors().await? {
@@ -100,8 +129,7 @@ async fn check_sign_in(stage: &Stage<'_>, axe: &str, figures: &mut ConsoleFigure
         let pages: [(&'static str, &str); 3] =
             [("sign-in", "/ui/sign-in"), ("link", &link), ("link-unknown", "/ui/link/none")];
         for (name, path) in pages {
-            let page = Page { name, path: path.to_owned() };
-            visit(stage, &browser, axe, &page, &format!("{name}, {}", theme.name()), figures).await?;
+            visit(&browser, axe, &stage.address(path), &format!("{name}, {}", theme.name()), figures).await?;
         }
     }
     browser.close().await

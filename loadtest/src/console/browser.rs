@@ -1,5 +1,6 @@
 //! Debian's Chromium, driven through ChromeDriver.
 
+use super::visitor::PASSWORD;
 use crate::{
     fleet::path_to_string,
     world::{World, process::Process},
@@ -22,6 +23,8 @@ const PORT: u16 = 9_515;
 /// Time limit for the start of ChromeDriver, for a page, and for an element, on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(120);
 const DEADLINE_MS: u32 = 120_000;
+/// Number of attempts to click an element.
+const CLICKS: usize = 4;
 /// The browser runs as root, without a screen, and in a network that has only the console.
 const ARGUMENTS: [&str; 7] = [
     "--headless=new",
@@ -87,6 +90,18 @@ impl Driver {
         let client = builder.connect(&format!("http://127.0.0.1:{PORT}")).await;
         Ok(Browser { client: client.context("Chromium does not start")? })
     }
+
+    /// Opens a browser, and signs in with a person's first link.
+    pub(super) async fn sign_in(&self, link: &str, has_scripts: bool) -> anyhow::Result<Browser> {
+        let browser = self.open(has_scripts).await?;
+        browser.open(link).await?;
+        browser.find("//input[@id='password']").await?.send_keys(PASSWORD).await?;
+        browser.find("//input[@id='repeated']").await?.send_keys(PASSWORD).await?;
+        // A page does not refresh the part under the pointer, so the form is submitted by keyboard.
+        browser.press(Key::Enter).await?;
+        browser.find("//header//nav").await.context("the sign-in link opens no page")?;
+        Ok(browser)
+    }
 }
 
 /// A browser with one page.
@@ -105,6 +120,16 @@ impl Browser {
     pub(super) async fn find(&self, path: &str) -> anyhow::Result<Element> {
         let found = self.client.wait().at_most(DEADLINE).for_element(Locator::XPath(path)).await;
         found.with_context(|| format!("the page has no {path}"))
+    }
+
+    /// Clicks an element. It is looked for again if the page has just replaced its part.
+    pub(super) async fn click(&self, path: &str) -> anyhow::Result<()> {
+        for _ in 1..CLICKS {
+            if self.find(path).await?.click().await.is_ok() {
+                return Ok(());
+            }
+        }
+        self.find(path).await?.click().await.with_context(|| format!("cannot click {path}"))
     }
 
     /// Runs a script in the page, as the body of a function, and returns its result.

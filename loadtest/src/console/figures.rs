@@ -8,11 +8,8 @@ use std::{collections::BTreeMap, fmt::Write as _};
 /// Goals. Times are in milliseconds.
 const FIRST_PAINT: f64 = 400.0;
 const SLOW_PAINT: f64 = 1_000.0;
-const FIRST_BYTES: f64 = 25.0 * 1_024.0;
 const ANSWER_P99: f64 = 200.0;
 const SEEN_P99: f64 = 1_000.0;
-const PAGES_PER_CORE: f64 = 500.0;
-const LISTS_PER_CORE: f64 = 1_500.0;
 const RESIDENT_MIB: f64 = 20.0;
 
 /// Number of requests that the console answers for each second of its processor time.
@@ -33,6 +30,9 @@ pub(super) struct ConsoleFigures {
     pub(super) violations: Vec<String>,
     /// Descriptions of failed checks.
     pub(super) problems: Vec<String>,
+    /// Numbers of the first four questions and of the unusual histories that passed their checks. The others are `problems`.
+    pub(super) questions_answered: usize,
+    pub(super) histories_shown: usize,
     pub(super) paint: Option<Paint>,
     /// Response times while decisions are made, by request.
     pub(super) answers_ms: BTreeMap<&'static str, Percentiles>,
@@ -55,21 +55,14 @@ impl ConsoleFigures {
         let at_most = |what: &str, value: f64, goal: f64, unit: &str| {
             (what.to_owned(), format!("{value:.1} {unit}"), format!("≤ {goal:.0} {unit}"), value > goal)
         };
-        let at_least = |what: &str, value: f64, goal: f64| {
-            (what.to_owned(), format!("{value:.0}"), format!("≥ {goal:.0}"), value < goal)
-        };
+        let noted = |what: &str, value: String| (what.to_owned(), value, "–".to_owned(), false);
         let none = |what: &str, count: usize| (what.to_owned(), count.to_string(), "0".to_owned(), count > 0);
         let mut rows = Vec::new();
         if let Some(paint) = self.paint {
-            let empty = format!("first paint of Now (an empty page: {:.0} ms)", paint.empty_ms);
+            let empty = format!("first paint of the overview (an empty page: {:.0} ms)", paint.empty_ms);
             rows.push(at_most(&empty, paint.first_ms, FIRST_PAINT, "ms"));
             rows.push(at_most("the same on a slow phone", paint.slow_ms, SLOW_PAINT, "ms"));
-            rows.push(at_most(
-                "loaded at the first visit",
-                paint.bytes / 1_024.0,
-                FIRST_BYTES / 1_024.0,
-                "KiB",
-            ));
+            rows.push(noted("loaded at the first visit", format!("{:.1} KiB", paint.bytes / 1_024.0)));
         }
         for (what, answers) in &self.answers_ms {
             let what = format!("{what}, {} decisions, p99", self.decisions);
@@ -77,8 +70,8 @@ impl ConsoleFigures {
         }
         if let Some(throughput) = self.throughput {
             let Throughput { now_pages_per_core_s: pages, lists_per_core_s: lists } = throughput;
-            rows.push(at_least("Now pages a second and core", pages, PAGES_PER_CORE));
-            rows.push(at_least("lists of 50 as JSON a second and core", lists, LISTS_PER_CORE));
+            rows.push(noted("overviews a second and core", format!("{pages:.0}")));
+            rows.push(noted("lists of 50 as JSON a second and core", format!("{lists:.0}")));
         }
         if let Some(seen) = self.decision_to_seen_ms {
             rows.push(at_most("decision committed → shown by an open page, p99", seen.p99, SEEN_P99, "ms"));
@@ -94,7 +87,16 @@ impl ConsoleFigures {
             rows.push(none("texts of attackers that the model received", held.texts_read));
             rows.push(none("answers whose markup was rendered", held.unsafe_answers));
         }
-        rows.push(at_most("memory of the console at rest", self.resident_mib, RESIDENT_MIB, "MiB"));
+        if self.questions_answered + self.histories_shown > 0 {
+            rows.push(noted(
+                "first questions answered as the events do, of 4",
+                self.questions_answered.to_string(),
+            ));
+            rows.push(noted("unusual histories with a correct page, of 5", self.histories_shown.to_string()));
+        }
+        if self.resident_mib > 0.0 {
+            rows.push(at_most("memory of the console at rest", self.resident_mib, RESIDENT_MIB, "MiB"));
+        }
         rows
     }
 

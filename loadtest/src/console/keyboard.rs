@@ -6,14 +6,15 @@ use fantoccini::key::Key;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// Maximum number of key presses to reach an element. Pages list at most 50 rows.
-const MAX_KEYS: usize = 400;
+/// Maximum number of key presses to reach an element. Pages list at most 100 rows.
+const MAX_KEYS: usize = 1_000;
 
-/// Returns the number of the element with the focus, the number of all elements, and whether a ring shows the focus.
+/// Returns the number of the element with the focus, the number of all elements, and whether a ring shows the focus. Of the bars of a
+/// chart only one counts, since arrow keys lead to the others.
 const FOCUS: &str = r#"
 const usable = "a[href], button, input, select, textarea, summary";
 const all = [...document.querySelectorAll(usable)]
-  .filter((element) => !element.disabled && element.type !== "hidden" && element.checkVisibility());
+  .filter((element) => !element.disabled && element.tabIndex >= 0 && element.type !== "hidden" && element.checkVisibility());
 const focused = document.activeElement;
 const style = getComputedStyle(focused);
 return {
@@ -31,7 +32,7 @@ pub(super) async fn check(
     is_short: bool,
     figures: &mut ConsoleFigures,
 ) -> anyhow::Result<()> {
-    let pages = pages::all(stage.attacker);
+    let pages = pages::all(stage.attacker, pages::HOST);
     let count = if is_short { 1 } else { pages.len() };
     for page in pages.iter().take(count) {
         browser.open(&stage.address(&page.path)).await?;

@@ -21,7 +21,7 @@ new MutationObserver(note).observe(main, { childList: true, subtree: true });
 "#;
 /// Selects the heading of the part that lists decisions.
 const SELECT: &str = r##"
-window.part = document.querySelector("#stopped");
+window.part = document.querySelector("#latest");
 getSelection().selectAllChildren(part.querySelector("h2"));
 "##;
 const IS_KEPT: &str = "return part.isConnected && getSelection().toString() !== '';";
@@ -77,7 +77,7 @@ async fn check_selection(stage: &Stage<'_>, browser: &Browser, address: Ipv4Addr
 }
 
 /// Runs a script until `read` finds something in its result.
-async fn wait<T>(
+pub(super) async fn wait<T>(
     browser: &Browser,
     script: &str,
     argument: &str,

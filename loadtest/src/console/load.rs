@@ -12,13 +12,16 @@ use std::time::Instant;
 use tokio::task::JoinSet;
 
 /// The requests, with their names in the figures.
-const REQUESTS: [(&str, &str); 13] = [
+const REQUESTS: [(&str, &str); 16] = [
     ("Now", "/ui/"),
     ("decisions", "/ui/decisions"),
     ("search by words", "/ui/decisions?q=ssh+refused"),
     ("search by network", "/ui/decisions?q=198.18.7.0/24"),
     ("explain", "/ui/explain?what=198.18.7.7"),
     ("preview of a block", "/ui/preview?act=block&what=198.18.7.0/24&ttl=4h"),
+    ("ranking", "/ui/top"),
+    ("events", "/ui/history"),
+    ("traffic", "/ui/traffic"),
     ("hosts", "/ui/hosts"),
     ("audit", "/ui/audit"),
     ("alerts", "/ui/alerts"),
@@ -34,7 +37,7 @@ const FIRST_DECISION: u32 = 2_000;
 const REQUESTS_OF_TOKEN: usize = 500;
 const TOKENS: usize = 6;
 /// Number of simultaneous requests for pages, and for lists. For a session, the console makes up to 16 calls at a time, and the first page
-/// needs six.
+/// needs seven.
 const PARALLEL_PAGES: usize = 2;
 const PARALLEL_LISTS: usize = 8;
 

@@ -11,9 +11,9 @@ enum Hand {
     Keyboard,
 }
 
-/// Headings, as XPath expressions.
-const NOT_BLOCKED: &str = "//h1[contains(., 'is not blocked')]";
-const PREVIEW: &str = "//h1[contains(., 'Nothing has been changed yet')]";
+/// What pages say, as XPath expressions.
+const NOT_BLOCKED: &str = "//main[contains(., 'is not blocked')]";
+const PREVIEW: &str = "//main[contains(., 'Nothing has been changed yet')]";
 const DONE: &str = "//h1[starts-with(normalize-space(.), 'Done')]";
 
 pub(super) async fn check(stage: &Stage<'_>, figures: &mut ConsoleFigures) -> anyhow::Result<()> {
@@ -43,7 +43,7 @@ async fn block_and_undo(
     let field = browser.find("//input[@id='what']").await?;
     field.send_keys(address).await?;
     match hand {
-        Hand::Mouse => browser.find("//header//form//button").await?.click().await?,
+        Hand::Mouse => browser.find("//form[@role='search']//button").await?.click().await?,
         Hand::Keyboard => browser.press(Key::Enter).await?,
     }
     browser.find(NOT_BLOCKED).await?;
@@ -68,7 +68,7 @@ async fn choose(browser: &Browser, hand: Hand, text: &str) -> anyhow::Result<()>
     match hand {
         Hand::Mouse => {
             let path = format!("//main//*[self::a or self::button][starts-with(., '{text}')]");
-            browser.find(&path).await?.click().await?;
+            browser.click(&path).await?;
         }
         Hand::Keyboard => {
             // The skip link and the menu precede the main part of the page.

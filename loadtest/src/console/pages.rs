@@ -1,6 +1,26 @@
 //! The pages of the console, as `console/src/pages.rs` has them.
 
+use super::browser::Browser;
+use crate::made_up::{attacks::MOST_FREQUENT, site::Site};
+use anyhow::Context;
 use std::net::Ipv4Addr;
+
+/// A host of the fleet that real tools attack.
+pub(super) const HOST: &str = "host-1";
+
+/// Returns the address of the first alert in the list.
+const FIND_ALERT: &str =
+    r#"return document.querySelector("main a[href*='/ui/alerts?id=']")?.getAttribute("href");"#;
+/// Selects three rows of a list, and returns the address to which the first button of their form leads.
+const SELECT_SEVERAL: &str = r#"
+const boxes = [...document.querySelectorAll("tbody input[type=checkbox]")].slice(0, 3);
+boxes.forEach((box) => (box.checked = true));
+const form = boxes[0]?.form;
+if (!form) return null;
+const button = [...form.elements].find((element) => element.type === "submit");
+const path = button.getAttribute("formaction") ?? form.getAttribute("action");
+return path + "?" + new URLSearchParams(new FormData(form, button));
+"#;
 
 /// A page, and its address at the console.
 #[derive(Debug, Clone)]
@@ -10,11 +30,15 @@ pub(super) struct Page {
 }
 
 /// Returns all pages for people who are signed in. `attacker` is a blocked address.
-pub(super) fn all(attacker: Ipv4Addr) -> Vec<Page> {
+pub(super) fn all(attacker: Ipv4Addr, host: &str) -> Vec<Page> {
+    let host = format!("/ui/hosts?name={host}");
     let explain = format!("/ui/explain?what={attacker}");
     let unblock = format!("/ui/preview?act=unblock&what={attacker}");
-    let pages: [(&'static str, &str); 19] = [
-        ("now", "/ui/"),
+    let pages: [(&'static str, &str); 25] = [
+        ("overview-24h", "/ui/"),
+        ("overview-7d", "/ui/?range=7d"),
+        ("top", "/ui/top?by=networks"),
+        ("search", "/ui/search?what=ssh"),
         ("explain", &explain),
         ("explain-unknown", "/ui/explain?what=%3Cscript%3E"),
         ("preview", "/ui/preview?act=block&what=198.51.100.0/24&ttl=4h"),
@@ -22,11 +46,14 @@ pub(super) fn all(attacker: Ipv4Addr) -> Vec<Page> {
         ("preview-refused", "/ui/preview?act=block&what=127.0.0.1"),
         ("preview-person", "/ui/preview?act=add-person"),
         ("decisions", "/ui/decisions"),
+        ("decisions-past", "/ui/decisions?range=24h"),
         ("decisions-none", "/ui/decisions?q=nothing-has-this-word"),
         ("allowlist", "/ui/allowlist"),
         ("alerts", "/ui/alerts"),
         ("hosts", "/ui/hosts"),
-        ("host", "/ui/hosts?name=host-1"),
+        ("host", &host),
+        ("events", "/ui/history"),
+        ("traffic", "/ui/traffic"),
         ("policy", "/ui/policy"),
         ("audit", "/ui/audit"),
         ("people", "/ui/people"),
@@ -35,4 +62,26 @@ pub(super) fn all(attacker: Ipv4Addr) -> Vec<Page> {
         ("missing", "/ui/missing"),
     ];
     pages.map(|(name, path)| Page { name, path: path.to_owned() }).into()
+}
+
+/// Returns the pages of the made-up week, whose console has no assistant, and the page for signing in.
+pub(super) fn of_the_week() -> Vec<Page> {
+    let mut pages = all(MOST_FREQUENT, "web-1");
+    pages.retain(|page| page.name != "ask");
+    pages.push(Page { name: "sign-in", path: "/ui/sign-in".to_owned() });
+    pages
+}
+
+/// Returns the pages whose addresses have ids, and so are read from other pages.
+pub(super) async fn find_linked(browser: &Browser, site: &Site) -> anyhow::Result<Vec<Page>> {
+    let mut pages = Vec::new();
+    for (name, list, script) in
+        [("alert", "/ui/alerts", FIND_ALERT), ("preview-several", "/ui/decisions", SELECT_SEVERAL)]
+    {
+        browser.open(&site.address(list)).await?;
+        let found = browser.run(script, Vec::new()).await?;
+        let path = found.as_str().with_context(|| format!("{list} does not lead to the page {name}"))?;
+        pages.push(Page { name, path: path.to_owned() });
+    }
+    Ok(pages)
 }

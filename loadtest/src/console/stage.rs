@@ -4,7 +4,6 @@ use super::{
     ConsoleArgs,
     browser::{Browser, Driver},
     obedient::ObedientModel,
-    visitor::PASSWORD,
 };
 use crate::{
     fleet::{
@@ -14,7 +13,6 @@ use crate::{
     world::{World, process::Process},
 };
 use anyhow::Context;
-use fantoccini::key::Key;
 use serde_json::json;
 use std::{net::Ipv4Addr, path::PathBuf, time::Duration};
 
@@ -74,14 +72,7 @@ impl<'a> Stage<'a> {
         has_scripts: bool,
     ) -> anyhow::Result<Browser> {
         let link = self.console.add_person(&self.fleet.admin, name, role).await?;
-        let browser = self.driver.open(has_scripts).await?;
-        browser.open(&link).await?;
-        browser.find("//input[@id='password']").await?.send_keys(PASSWORD).await?;
-        browser.find("//input[@id='repeated']").await?.send_keys(PASSWORD).await?;
-        // A page does not refresh the part under the pointer, so the form is submitted by keyboard.
-        browser.press(Key::Enter).await?;
-        browser.find("//header//nav").await.context("the sign-in link opens no page")?;
-        Ok(browser)
+        self.driver.sign_in(&link, has_scripts).await
     }
 
     /// Returns the URL of a page.

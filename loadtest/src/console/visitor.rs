@@ -1,7 +1,7 @@
 //! Sends requests to the console without a browser, for people who are signed in and for programs with an API token.
 
 use crate::fleet::{admin_client::AdminClient, consoles::Console};
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use bytes::Bytes;
 use http::{
     HeaderMap, HeaderName, Method, Request,
@@ -13,26 +13,30 @@ use hyper_util::{
     rt::TokioExecutor,
 };
 use netguard_proto::v1::CreateApiTokenRequest;
+use std::time::{Duration, Instant};
 
 /// The password that each person chooses after opening a sign-in link.
 pub(super) const PASSWORD: &str = "correct horse battery";
+/// Time limit until the overview counts what has happened, on a busy machine, and the pause between two visits.
+const DEADLINE: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const SESSION: &str = "__Host-netguard=";
 
 /// An answer of the console.
 #[derive(Debug)]
-pub(super) struct Answer {
+pub(crate) struct Answer {
     pub(super) status: u16,
     headers: HeaderMap,
     body: Bytes,
 }
 
 impl Answer {
-    pub(super) fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         String::from_utf8_lossy(&self.body).into_owned()
     }
 
     /// Returns the problem that a page reports, or the whole answer if it reports none.
-    pub(super) fn problem(&self) -> String {
+    pub(crate) fn problem(&self) -> String {
         let text = self.text();
         let reported = text.split_once("role=\"alert\">").and_then(|(_, rest)| rest.split_once("</p>"));
         reported.map_or_else(|| text.clone(), |(problem, _)| problem.to_owned())
@@ -41,7 +45,7 @@ impl Answer {
 
 /// A client of the console: a person, a program with an API token, or neither.
 #[derive(Debug, Clone)]
-pub(super) struct Visitor {
+pub(crate) struct Visitor {
     client: Client<HttpConnector, Full<Bytes>>,
     console: String,
     /// The header that authenticates the client. `None`: the client is anonymous.
@@ -56,7 +60,7 @@ impl Visitor {
     }
 
     /// Adds a person with this role, who signs in with the link.
-    pub(super) async fn sign_in(
+    pub(crate) async fn sign_in(
         console: &Console,
         admin: &AdminClient,
         name: &str,
@@ -90,8 +94,25 @@ impl Visitor {
         Self { is_compressed: true, ..self }
     }
 
-    pub(super) async fn get(&self, path: &str) -> anyhow::Result<Answer> {
+    pub(crate) async fn get(&self, path: &str) -> anyhow::Result<Answer> {
         self.send(Method::GET, path, String::new()).await
+    }
+
+    /// Waits until the overview of a range such as `1h` counts this number of attackers, and returns the page.
+    pub(crate) async fn wait_for_overview(&self, range: &str, attackers: u64) -> anyhow::Result<String> {
+        let deadline = Instant::now() + DEADLINE;
+        loop {
+            let page = self.get(&format!("/ui/?range={range}")).await?.text();
+            let counted = tile(&page, "Attackers");
+            if counted == Some(attackers) {
+                return Ok(page);
+            }
+            ensure!(
+                Instant::now() < deadline,
+                "the overview counts {counted:?} attackers instead of {attackers}"
+            );
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
     }
 
     /// Sends a form.
@@ -142,6 +163,13 @@ pub(super) async fn create_token(
         })
         .await?;
     Ok(created.token)
+}
+
+/// Returns the number on the tile with this label.
+fn tile(page: &str, label: &str) -> Option<u64> {
+    let (_, tile) = page.split_once(&format!("<span class=\"label\">{label}</span>"))?;
+    let (number, _) = tile.split_once("<strong>")?.1.split_once("</strong>")?;
+    number.replace(',', "").parse().ok()
 }
 
 /// Returns the hidden fields of the forms on a page.

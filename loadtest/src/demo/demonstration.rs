@@ -12,7 +12,10 @@ use super::{
 };
 use crate::{
     figures::{Spread, milliseconds},
-    fleet::{Binaries, Fleet, POLL_INTERVAL, consoles::Console},
+    fleet::{
+        Binaries, Fleet, POLL_INTERVAL,
+        consoles::{Console, open_port},
+    },
     web::client::{ClientReport, last_report},
     world::{
         World,
@@ -30,6 +33,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use response::{Response, delays, kind_of, verb_of};
+use serde_json::json;
 use std::{
     io::{self, IsTerminal as _},
     net::TcpListener,
@@ -63,6 +67,11 @@ pub(super) async fn demonstrate(
         demonstration.restart_killed_coordinator().await?;
     }
     demonstration.check_sources().await?;
+    // The console that people watch listens outside the world, where the lab cannot reach it.
+    let (admin, log) = (&demonstration.fleet.admin, &args.common.log);
+    let inside =
+        Console::start_with(world, binaries, admin, open_port()?, log, "console-2", json!({})).await?;
+    let attackers_shown = demonstration.check_overview(&inside).await?;
     let client = demonstration.stop_client()?;
     let mail = demonstration.show_mail().await?;
     let outcome = Outcome {
@@ -73,6 +82,7 @@ pub(super) async fn demonstrate(
         attacks,
         innocent: Innocent { requests: client.requests, failed: client.failed },
         mail,
+        attackers_shown,
     };
     println!("\n{}", report::table(&outcome));
     demonstration.console.check()?;
@@ -115,7 +125,9 @@ impl<'a> Demonstration<'a> {
         let link = console.add_owner(&fleet.admin, "you").await?;
         print_with_time(
             start,
-            &format!("Watch it in a browser. This link signs you in once, within an hour: {link}"),
+            &format!(
+                "Watch it in a browser. This link signs you in once, within an hour: {link}?next=/ui/?range=1h"
+            ),
         );
         if args.enforce {
             fleet.admin.change_policy(|policy: &mut Policy| policy.mode = Mode::Enforce).await?;
@@ -170,7 +182,7 @@ impl<'a> Demonstration<'a> {
     async fn stay_up(&self) {
         println!();
         self.print(&format!(
-            "The fleet stays up. Look around at {}, and press Enter to end it.",
+            "The fleet stays up. Look around at {}/ui/?range=1h, and press Enter to end it.",
             self.console.url
         ));
         let (pressed, enter) = oneshot::channel();

@@ -98,6 +98,19 @@ impl Coordinators {
         count: usize,
         settings: &Value,
     ) -> anyhow::Result<Self> {
+        Self::start_prepared(world, binaries, telemetry, count, settings, |_| Ok(())).await
+    }
+
+    /// Does the same. `prepare` gets the data directory of the first coordinator after `init`, before that one starts.
+    pub(crate) async fn start_prepared(
+        world: &World,
+        binaries: &Binaries,
+        telemetry: &Telemetry,
+        count: usize,
+        settings: &Value,
+        prepare: impl FnOnce(&Path) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Self> {
+        let mut prepare = Some(prepare);
         let program = binaries.path("netguard-coordinator")?;
         let owner = world.scratch().join("owner");
         let addresses: Vec<_> = world.coordinators.iter().map(agents_address).collect();
@@ -112,6 +125,7 @@ impl Coordinators {
                 None => {
                     let init = ["init", "--cluster", "lab", "--admin-dir", &path_to_string(&owner)?];
                     namespace.run(&program, &[&init[..], &advertise[..]].concat())?;
+                    prepare.take().map_or(Ok(()), |prepare| prepare(&directory))?;
                     1
                 }
                 Some(admin) => join(admin, namespace, &program, &advertise).await?,

@@ -1,7 +1,9 @@
 //! Checks of the response to each attack. The demonstration fails if one of them fails.
 
 use super::*;
+use crate::console::visitor::Visitor;
 use netguard_proto::v1;
+use std::collections::BTreeSet;
 
 impl Demonstration<'_> {
     /// Checks that hosts which were not attacked have the rule although they received no packet of the
@@ -99,6 +101,23 @@ impl Demonstration<'_> {
                 self.syn_cookies(attack)
             )),
         }
+    }
+
+    /// Checks that the overview of the last hour counts the attackers, and has the flood in its chart. Returns their number if so.
+    pub(super) async fn check_overview(&mut self, console: &Console) -> anyhow::Result<Option<u64>> {
+        let visitor = Visitor::sign_in(console, &self.fleet.admin, "lab", "viewer").await?;
+        let sources =
+            ATTACKS.iter().filter(|attack| !attack.spoofed).filter_map(|attack| attack.namespace(self.world));
+        let attackers = sources.map(Namespace::address).collect::<BTreeSet<_>>().len() as u64;
+        match visitor.wait_for_overview("1h", attackers).await {
+            Ok(page) if page.contains("<rect class=\"floods\"") => {
+                self.print(&format!("The console's overview shows the {attackers} attackers and the flood."));
+                return Ok(Some(attackers));
+            }
+            Ok(_) => self.record_failure("the chart of the overview lacks the flood".to_owned()),
+            Err(error) => self.record_failure(format!("{error:#}")),
+        }
+        Ok(None)
     }
 
     /// Checks that only attackers with a proven address are blocked, and that no other source has a decision.

@@ -25,3 +25,24 @@ fn every_page_works_for_everybody_and_a_model_that_obeys_attackers_changes_nothi
     assert_eq!((&held["held"], wrong), (&json!(16), json!([0, 0, 0])), "{figures:#}");
     assert!(held["tools_called"].as_u64().unwrap() > 0, "the model obeyed nobody: {figures:#}");
 }
+
+#[test]
+fn the_first_four_questions_are_answered_with_the_numbers_of_the_events() {
+    if !has_root() || !has_programs(&["chromium", "chromedriver"]) {
+        return;
+    }
+    let figures = lab::run(&["console", "--week", "--short"]).figures;
+    let found = json!([figures["violations"], figures["problems"]]);
+    assert_eq!(found, json!([[], []]), "{figures:#}");
+    assert_eq!(json!([figures["questions_answered"], figures["histories_shown"]]), json!([4, 5]));
+}
+
+#[test]
+fn the_report_of_thirty_days_has_the_counts_that_were_made() {
+    if !has_root() {
+        return;
+    }
+    let figures = lab::run(&["report", "--events", "5000", "--requests", "2"]).figures;
+    assert_eq!((&figures["ok"], &figures["problems"]), (&json!(true), &json!([])), "{figures:#}");
+    assert!(figures["histories"][1]["reported"]["decisions"].as_u64().unwrap() > 500, "{figures:#}");
+}
