@@ -257,6 +257,7 @@ pub(super) async fn use_link(
     Extension(client): Extension<Client>,
     _: OwnForm,
     Path(secret): Path<String>,
+    Query(Next { next }): Query<Next>,
     Form(LinkForm { password, repeated, code }): Form<LinkForm>,
 ) -> Result<Response, Problem> {
     if password != repeated {
@@ -266,7 +267,7 @@ pub(super) async fn use_link(
     }
     let request = UseLinkRequest { link: secret.clone(), password, code };
     match console.cluster.without_person(Some(client)).use_link(request).await {
-        Ok(answer) => signed_in(&answer.into_inner(), client, ""),
+        Ok(answer) => signed_in(&answer.into_inner(), client, &next),
         Err(status) if status.code() == Code::InvalidArgument => {
             let page = link_page(&console, client, &secret, Some(status.message())).await?;
             Ok((StatusCode::UNPROCESSABLE_ENTITY, page).into_response())
