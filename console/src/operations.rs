@@ -7,7 +7,6 @@ mod alerts;
 mod cluster;
 mod context;
 mod decisions;
-mod decisions_json;
 pub(crate) mod events;
 mod failure;
 mod fields;
@@ -28,9 +27,7 @@ pub(crate) use failure::{Failure, PROBLEM_JSON};
 pub use fields::{Field, Place};
 pub(crate) use input::{Input, read_object, texts};
 
-use decisions::DecisionList;
 use http::Method;
-use input::Page;
 use netguard_core::identity::Role;
 use netguard_proto::{
     json::{Blocklist, ChangedPerson, NewApiToken, WriteResult},
@@ -143,37 +140,11 @@ where
     Answer: Serialize + JsonSchema + 'static,
     Answering: Future<Output = Result<Answer, Failure>> + Send + 'static,
 {
-    read_with(row, handler, SchemaGenerator::subschema_for::<Answer>, |answer| serde_json::to_vec(&answer))
-}
-
-/// Makes the operation that lists decisions, which has a faster writer.
-fn read_decisions<Answering>(
-    row: Row,
-    handler: impl Fn(Context, DecisionList) -> Answering + Send + Sync + 'static,
-) -> Operation
-where
-    Answering: Future<Output = Result<ListDecisionsResponse, Failure>> + Send + 'static,
-{
-    read_with(row, handler, SchemaGenerator::subschema_for::<Page<Blocklist>>, decisions_json::write_page)
-}
-
-/// Makes an operation that changes nothing. `write` turns its answer into JSON with this schema.
-fn read_with<Request, Answer, Answering>(
-    row: Row,
-    handler: impl Fn(Context, Request) -> Answering + Send + Sync + 'static,
-    schema: SchemaOf,
-    write: fn(Answer) -> serde_json::Result<Vec<u8>>,
-) -> Operation
-where
-    Request: DeserializeOwned + JsonSchema + 'static,
-    Answer: 'static,
-    Answering: Future<Output = Result<Answer, Failure>> + Send + 'static,
-{
     let run = move |context: Context, input: Input| -> Reply {
         match input.parse::<Request>() {
             Ok(request) => {
                 let answer = handler(context, request);
-                Box::pin(async move { write(answer.await?).map_err(no_json) })
+                Box::pin(async move { serde_json::to_vec(&answer.await?).map_err(no_json) })
             }
             Err(failure) => Box::pin(ready(Err(failure))),
         }
@@ -184,7 +155,7 @@ where
         streams: false,
         is_versioned: false,
         request: SchemaGenerator::subschema_for::<Request>,
-        answer: schema,
+        answer: SchemaGenerator::subschema_for::<Answer>,
         run: Box::new(run),
         change: None,
     }

@@ -129,6 +129,7 @@ pub(super) fn decisions() -> ListDecisionsResponse {
         next_page: String::new(),
         stopped: vec![Stopped { decision_id: detected().id, packets: 17, bytes: 1_020 }],
         total: Some(2),
+        ..ListDecisionsResponse::default()
     }
 }
 

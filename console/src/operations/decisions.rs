@@ -7,10 +7,10 @@ use super::{
 };
 use http::StatusCode;
 use netguard_proto::{
-    json::{Allowlist, AllowlistCheck, ExplainedDecision, Explanation},
+    json::{Allowlist, AllowlistCheck, Blocklist, ExplainedDecision, Explanation},
     v1::{
         self, AllowlistEntry, BlockRequest, CheckAllowlistRequest, ExplainRequest, ListAllowlistRequest,
-        ListDecisionsRequest, ListDecisionsResponse, RemoveAllowlistRequest, UnblockRequest,
+        ListDecisionsRequest, RemoveAllowlistRequest, UnblockRequest,
         preview_request::Change,
     },
 };
@@ -134,7 +134,7 @@ pub(super) struct DecisionList {
     next: String,
 }
 
-pub(super) async fn list(context: Context, query: DecisionList) -> Result<ListDecisionsResponse, Failure> {
+pub(super) async fn list(context: Context, query: DecisionList) -> Result<Page<Blocklist>, Failure> {
     let is_past = !(query.since.is_empty() && query.until.is_empty());
     let period = is_past.then(|| period(&context, &query.since, &query.until)).transpose()?;
     let (order, ascending) = query.sort.unwrap_or(Sort::TimeDescending).order();
@@ -171,7 +171,7 @@ pub(super) async fn list(context: Context, query: DecisionList) -> Result<ListDe
         let why = "the coordinator is too old to list the decisions of the past: upgrade it";
         return Err(Failure::new(StatusCode::NOT_IMPLEMENTED, why));
     }
-    Ok(page)
+    Ok(Page { next: non_empty(page.next_page.clone()), list: page.into() })
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

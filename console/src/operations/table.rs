@@ -5,7 +5,7 @@
 
 use super::{
     Operation, Row, alerts, change, change_person, cluster, create_token, decisions, events, people, policy,
-    preview, read, read_decisions, report,
+    preview, read, report,
 };
 use http::Method;
 use netguard_core::identity::Role;
@@ -47,7 +47,7 @@ operations! {
     read GET "/report" get_report = report::get; GetReport [for_assistant]
         "Counts the attackers and decisions of a period, including simulated and ended ones, and ranks them."
 
-    read_decisions GET "/decisions" list_decisions = decisions::list; ListDecisions [for_assistant]
+    read GET "/decisions" list_decisions = decisions::list; ListDecisions [for_assistant]
         "Lists the decisions in force, or those that were made in a period, newest first."
     change POST "/decisions" block = decisions::block; Block []
         "Blocks or throttles an address or prefix."

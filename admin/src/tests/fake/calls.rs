@@ -158,6 +158,7 @@ fn list_decisions(request: ListDecisionsRequest) -> Answer<ListDecisionsResponse
         next_page,
         stopped: vec![Stopped { decision_id: answers::decision().id, packets: 17, bytes: 1_020 }],
         total: request.with_total.then_some(DECISIONS as u64),
+        ..ListDecisionsResponse::default()
     })
 }
 

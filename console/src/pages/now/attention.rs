@@ -2,7 +2,7 @@
 
 use super::situation::judge;
 use crate::{
-    parts::{Gap, Moment, Tone, badge, describe_gap, find_gaps, host_link, link, prose},
+    parts::{Gap, Moment, Tone, alert_title, badge, describe_gap, find_gaps, host_link, link, prose},
     untrusted::text,
 };
 use maud::{Markup, html};
@@ -62,7 +62,7 @@ fn needs_you(status: &Status, alerts: &[Alert], now: Moment) -> Vec<Markup> {
     let waiting = alerts.iter().filter(waits).map(|alert| {
         html! {
             (badge(Tone::of_severity(&alert.severity), &alert.severity)) " "
-            a href=(link("/ui/alerts", &[("id", &alert.id.to_string())])) { (text(&alert.summary)) } " "
+            a href=(link("/ui/alerts", &[("id", &alert.id.to_string())])) { (alert_title(alert)) } " "
             span.quiet { (now.since(alert.last_at_us)) }
         }
     });

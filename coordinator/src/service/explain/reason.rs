@@ -48,7 +48,7 @@ pub(super) fn enforcement_reason(ledger: &Ledger, decision: &Decision) -> String
 fn why_enforced(policy: &Policy, decision: &Decision, kind: Kind) -> String {
     match policy.mode_of(kind, decision.verb) {
         Mode::Enforce if has_own_mode(policy, kind) => {
-            format!("`kinds.{kind}.mode` is `enforce`; under `simulate` it would only be shown")
+            format!("`kinds.{kind}.mode` is `enforce`; under `simulate` it would be simulated")
         }
         Mode::Enforce => reason_from_mode(Mode::Enforce, false),
         _ => format!(
@@ -66,10 +66,10 @@ fn why_simulated_by_policy(ledger: &Ledger, decision: &Decision, kind: Kind) -> 
     let is_report_only = policy.needs_enforcing_by_name(kind, decision.verb);
     match (mode, &decision.target) {
         (_, Target::Source(source)) if ledger.never_block().find_overlap(source).is_some() => {
-            format!("{source} is never blocked, so this is only reported")
+            format!("{source} is never blocked, so this is simulated")
         }
         (Mode::Enforce, Target::Source(_)) if decision.proof == Proof::None && may_be_unproven(kind) => {
-            "anybody may have caused the evidence in the name of this source, so this is only reported; or the policy did not \
+            "anybody may have caused the evidence in the name of this source, so this is simulated; or the policy did not \
              enforce such decisions when this one was made"
                 .to_owned()
         }
@@ -114,7 +114,7 @@ fn reason_from_mode(mode: Mode, simulated: bool) -> String {
     let other_mode = if simulated {
         "`netguard-admin policy apply --mode enforce` enforces such decisions"
     } else {
-        "under `simulate` it would only be shown"
+        "under `simulate` it would be simulated"
     };
     format!("the policy's mode is `{}`; {other_mode}", mode.name())
 }
@@ -149,7 +149,7 @@ pub(super) fn effect_of_mode(mode: Mode) -> &'static str {
         }
         Mode::Enforce => {
             "the policy's mode is `enforce`: a decision would act, except for kinds that only raise alerts or have a mode of \
-             their own; under `simulate` it would only be shown"
+             their own; under `simulate` it would be simulated"
         }
     }
 }
@@ -244,13 +244,13 @@ pub(super) mod tests {
                 vec![enforcing(None, 600)],
                 Kind::PortScan,
                 scanner,
-                "the policy's mode is `enforce`; under `simulate` it would only be shown",
+                "the policy's mode is `enforce`; under `simulate` it would be simulated",
             ),
             (
                 own(Mode::Enforce),
                 Kind::PortScan,
                 scanner,
-                "`kinds.port_scan.mode` is `enforce`; under `simulate` it would only be shown",
+                "`kinds.port_scan.mode` is `enforce`; under `simulate` it would be simulated",
             ),
             (
                 own(Mode::Simulate),
@@ -270,7 +270,7 @@ pub(super) mod tests {
                 vec![enforcing(None, 600)],
                 Kind::Beacon,
                 "127.0.0.1",
-                "127.0.0.1 is never blocked, so this is only reported",
+                "127.0.0.1 is never blocked, so this is simulated",
             ),
             (
                 vec![enforcing(None, 0)],
