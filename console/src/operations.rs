@@ -30,8 +30,8 @@ pub(crate) use input::{Input, read_object, texts};
 use http::Method;
 use netguard_core::identity::Role;
 use netguard_proto::{
-    json::{Blocklist, ChangedPerson, NewApiToken, WriteResult},
-    v1::{ListDecisionsResponse, preview_request::Change},
+    json::{ChangedPerson, NewApiToken, WriteResult},
+    v1::preview_request::Change,
 };
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Serialize, de::DeserializeOwned};

@@ -10,8 +10,7 @@ use netguard_proto::{
     json::{Allowlist, AllowlistCheck, Blocklist, ExplainedDecision, Explanation},
     v1::{
         self, AllowlistEntry, BlockRequest, CheckAllowlistRequest, ExplainRequest, ListAllowlistRequest,
-        ListDecisionsRequest, RemoveAllowlistRequest, UnblockRequest,
-        preview_request::Change,
+        ListDecisionsRequest, RemoveAllowlistRequest, UnblockRequest, preview_request::Change,
     },
 };
 use schemars::JsonSchema;

@@ -14,19 +14,16 @@ use crate::{
     untrusted::text,
 };
 use maud::{Markup, html};
-use netguard_core::identity::{SpiffeId, is_name};
 use netguard_proto::{
     json::{AuditEntry, Blocklist},
-    v1::{GetReportRequest, ListAlertsRequest, ListAuditRequest, ListDecisionsRequest},
+    v1::{AuditFilter, GetReportRequest, ListAlertsRequest, ListAuditRequest, ListDecisionsRequest},
 };
 
 /// Rows of a ranking, and of the latest attacks.
 const RANKS: u16 = 5;
 const MAX_ATTACKS: u16 = 10;
 const MAX_ALERTS: u32 = 100;
-/// Entries of the audit trail that are read, and those of people that are listed.
-const MAX_AUDIT: u32 = 100;
-const MAX_CHANGES: usize = 4;
+const MAX_CHANGES: u32 = 4;
 
 pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem> {
     let (now, range) = (visitor.now, Range::or(&view, visitor.now, "24h")?);
@@ -94,15 +91,10 @@ fn happened(shown: Shown<'_>, latest: &Blocklist) -> Markup {
 
 /// Returns the latest entries of the audit trail that people caused.
 async fn changes_by_people(visitor: &Visitor) -> Result<Vec<AuditEntry>, Problem> {
-    // The other entries are of programs: an identity, or a component such as `judge@1`. A person may have used an API token.
-    let is_person = |actor: &str| match actor.parse::<SpiffeId>() {
-        Ok(program) => program.role.is_admin(),
-        Err(_) => actor.split(" (").next().is_some_and(is_name),
-    };
-    let latest = ListAuditRequest { limit: MAX_AUDIT, before: Some(0), ..ListAuditRequest::default() };
-    let entries = visitor.cluster().list_audit(latest).await?.into_inner().entries;
-    let by_people = entries.into_iter().filter(|entry| is_person(&entry.actor));
-    Ok(by_people.take(MAX_CHANGES).map(AuditEntry::from).collect())
+    let only = Some(AuditFilter { by_people: true, ..AuditFilter::default() });
+    let latest =
+        ListAuditRequest { limit: MAX_CHANGES, before: Some(0), only, ..ListAuditRequest::default() };
+    Ok(visitor.audit(latest).await?.0)
 }
 
 /// Lists what people changed last, since that often explains what is different.

@@ -136,7 +136,7 @@ fn series(report: &Report) -> Section {
     let has_days = report.series.iter().any(|step| step.until_us.saturating_sub(step.since_us) >= DAY_MICROS);
     let row = |step: &Step| {
         let mut since = minute(step.since.as_deref());
-        if has_days && step.since_us % DAY_MICROS == 0 {
+        if has_days && step.since_us.is_multiple_of(DAY_MICROS) {
             since.truncate("2026-01-31".len());
         }
         let length = step.total.decisions.saturating_mul(BAR_LENGTH).div_ceil(most.max(1));

@@ -6,6 +6,7 @@ use crate::{
     untrusted::text,
 };
 use maud::{Markup, html};
+use netguard_core::kind::Kind;
 use netguard_proto::{
     json::{Alert, Blocklist, Status},
     v1::Agent,
@@ -55,14 +56,18 @@ fn needs_you(status: &Status, alerts: &[Alert], now: Moment) -> Vec<Markup> {
     let waits = |alert: &&Alert| {
         alert.state == "open"
             && alert.silenced_by.is_none()
+            // `not_seen` lists these hosts.
+            && alert.kind != "agent_gone"
             // The problem names all its hosts, and its remedy.
             && !status.alert_kinds.contains(&alert.kind)
             && !matches!(alert.severity.as_str(), "notice" | "informational")
     };
     let waiting = alerts.iter().filter(waits).map(|alert| {
+        let is_attack = Kind::is_name(&alert.kind);
+        let title = if is_attack { alert_title(alert) } else { alert.summary.clone() };
         html! {
             (badge(Tone::of_severity(&alert.severity), &alert.severity)) " "
-            a href=(link("/ui/alerts", &[("id", &alert.id.to_string())])) { (alert_title(alert)) } " "
+            a href=(link("/ui/alerts", &[("id", &alert.id.to_string())])) { (text(&title)) } " "
             span.quiet { (now.since(alert.last_at_us)) }
         }
     });

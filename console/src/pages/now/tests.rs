@@ -89,9 +89,10 @@ fn cluster(fake: &FakeCoordinator) {
         };
         Ok(v1::ListAlertsResponse { alerts: vec![alert], count: 1 })
     });
-    fake.answer("ListAudit", |_: v1::ListAuditRequest| {
+    fake.answer("ListAudit", |request: v1::ListAuditRequest| {
+        assert!(request.only.unwrap().by_people);
         let entry = |actor: &str| v1::AuditEntry { actor: actor.into(), at: AT, ..v1::AuditEntry::default() };
-        let entries = vec![entry("spiffe://c/sensor/web-1"), entry("judge@1"), entry("bob (token backup)")];
+        let entries = vec![entry("bob (token backup)")];
         Ok(v1::ListAuditResponse { entries, next: 1, matches: None })
     });
     fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
@@ -130,10 +131,6 @@ async fn the_first_page_separates_handled_needs_you_and_not_seen() {
         assert!(text.contains(expected), "{expected}: {text}");
     }
     assert!(text.contains("bob (token backup)"), "{text}");
-    assert!(
-        !text.contains("(sensor)") && !text.contains("judge@1"),
-        "only people's changes are listed: {text}"
-    );
     assert!(!page.body.contains("<script>") && text.contains("<script>alert(1)</script>"), "{}", page.body);
     assert!(!page.body.contains(['\u{202e}', '\u{1b}']), "{}", page.body);
 }
