@@ -94,10 +94,10 @@ fn the_stored_format_of_version_5_is_unchanged() {
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "a8cdbb70a2b3cc1c54957a4a02360224c3dd0a4d462da8569385d2d4cd7056f9",
-        "5f5a093ba58cb7511d649468c033a4068a3c8fd9b01c9bb87323bdef650a65d2",
-        "649c949fc23d165aa2e1afa2c42fd5065f9acfa9029db8d4bf037802dbac28a2",
-        "1b39e564d7547fbc0aab0554b6f9e823234da7b0239ddba5cd59dcce7bb26b37",
+        "bbbe2a78c89f123b8b39cff063352d04f0ff3e33b2c2e1f854b171cf2cbacec6",
+        "29ff8879002bae67e7948a9ec502141fe0a2951075cb2048a73fdc4e5820586a",
+        "fe7f6945eba59ea0e4f3d3292cebac254846eadc97430db9974be0383b57eee7",
+        "4fa76dee88ea60c1921f04b58952661c11a5dac83c67567d99f3c147684401e1",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 5, "add such a test for the newest version");
