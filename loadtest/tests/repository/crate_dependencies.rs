@@ -42,11 +42,13 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "netguard-judge",
             "netguard-ledger",
             "netguard-cluster",
+            "netguard-report",
         ],
     ),
     ("netguard-responder", &["netguard-core", "netguard-proto", "netguard-client", "netguard-daemon"]),
     ("netguard-console", &["netguard-core", "netguard-proto", "netguard-client", "netguard-daemon"]),
     ("netguard-relay", &["netguard-core", "netguard-proto", "netguard-client", "netguard-daemon"]),
+    ("netguard-report", &["netguard-core"]),
     ("netguard-rules", &["netguard-core"]),
     ("netguard-admin", &["netguard-core", "netguard-proto", "netguard-client"]),
     ("netguard-testkit", &[]),
@@ -56,7 +58,8 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
 const UNRESTRICTED: &[&str] = &["netguard", "netguard-fuzz", "netguard-lab"];
 
 /// The core, and the crates that are as pure.
-const PURE: [&str; 4] = ["netguard-core", "netguard-detect", "netguard-judge", "netguard-ledger"];
+const PURE: [&str; 5] =
+    ["netguard-core", "netguard-detect", "netguard-judge", "netguard-ledger", "netguard-report"];
 
 /// All dependencies of these crates, including those for building them. None of them does I/O, reads a clock or
 /// draws random numbers.
