@@ -21,6 +21,7 @@ pub(crate) use fan_out::{query_peers, query_peers_within};
 pub(crate) use report::MAX_NOT_EFFECTIVE;
 pub use report::{Report, ReportChanges};
 pub use reputation::QuarantineChange;
+pub use stopped::Increase;
 
 use crate::{enforcement::last_requests::LastRequests, history::History, pipeline_metrics::PipelineMetrics};
 use netguard_cluster::wall_clock::now;

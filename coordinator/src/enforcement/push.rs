@@ -14,6 +14,7 @@ use crate::{
     enforcement::{
         agents::{Agents, ConnectingAgent, MAX_NOT_EFFECTIVE, Report},
         rollouts,
+        stopped_events::StoppedEvents,
     },
     events::{EnforcedRevisions, EventHub},
     pipeline_metrics::PipelineMetrics,
@@ -54,6 +55,7 @@ pub struct PushService {
     consensus: Consensus,
     agents: Agents,
     events: EventHub,
+    stopped: StoppedEvents,
     metrics: PipelineMetrics,
     stop: CancellationToken,
 }
@@ -66,7 +68,8 @@ impl PushService {
         metrics: PipelineMetrics,
         stop: CancellationToken,
     ) -> Self {
-        Self { consensus, agents, events, metrics, stop }
+        let stopped = StoppedEvents::start(events.clone(), stop.clone());
+        Self { consensus, agents, events, stopped, metrics, stop }
     }
 
     /// Returns a responder's connection, for its events.
@@ -90,6 +93,7 @@ impl PushService {
         };
         let changes = self.agents.report(id, report);
         rollouts::act_on_report(&self.consensus, id, &changes);
+        self.stopped.add(id, &changes.stopped, &self.consensus.ledger());
         if let Some((after, revision, at)) = changes.effective {
             // A responder that has just connected has a snapshot. Its decisions had their events when they were made.
             let revisions =

@@ -84,6 +84,17 @@ impl EventHub {
         self.shared.history.end().before
     }
 
+    pub(crate) fn history(&self) -> &History {
+        &self.shared.history
+    }
+
+    /// Waits until the history has the events of all log entries that were applied here.
+    pub(crate) async fn wait_until_recorded(&self) {
+        let applied = self.shared.consensus.applied().borrow().log_index;
+        // The sender is a part of this hub, so there is no error.
+        let _ = self.shared.recorded.subscribe().wait_for(|recorded| *recorded >= applied).await;
+    }
+
     /// Waits until all events are on the disk, or until there is no disk for them.
     pub async fn flush(&self) {
         self.shared.history.flush().await;

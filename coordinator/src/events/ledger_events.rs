@@ -61,7 +61,7 @@ fn events_of_command(command: &Command, outcome: &Outcome, changes: &[Change]) -
         | Command::UnblockDecisions { reason, .. } => return decisions::lifted(outcome, reason),
         Command::Release { reason, .. } => return decisions::released(outcome, reason),
         Command::Expire => return decisions::expired(outcome, changes),
-        Command::Import(_) => return decisions::imported(outcome, changes),
+        Command::Import(import) => return decisions::imported(&import.reason, outcome, changes),
         Command::AllowlistAdd { prefix, reason, expires_at } => {
             return lists::added(*prefix, reason, *expires_at, outcome);
         }

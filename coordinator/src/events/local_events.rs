@@ -7,7 +7,7 @@ use netguard_core::{
     event::{
         AgentEvent, ConditionAction, ConditionEvent, DriftEvent, EnforcedEvent, Event, EventContext,
         EventDecision, HeldBackEvent, IneffectiveDecision, LogSourceEvent, LossEvent, MembershipEvent,
-        NotEffectiveEvent, ProbeEvent, WarningEvent,
+        NotEffectiveEvent, ProbeEvent, StoppedEvent, WarningEvent,
     },
     identity::Role,
     logs::LogStatus,
@@ -102,6 +102,11 @@ impl EventHub {
             };
             self.emit_with(context, Event::Enforced(event));
         }
+    }
+
+    /// Emits what decisions have stopped since the last such event.
+    pub fn emit_stopped(&self, event: StoppedEvent) {
+        self.emit(Event::Stopped(event));
     }
 
     /// Emits that a decision is not effective on a host.

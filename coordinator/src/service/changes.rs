@@ -219,6 +219,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
 fn topics_of_event(event: &Event) -> &'static [Topic] {
     match event {
         Event::Enforced(_) | Event::NotEffective(_) => &[Topic::Decisions, Topic::Hosts],
+        Event::Stopped(_) => &[Topic::Decisions],
         Event::Agent(_)
         | Event::Condition(_)
         | Event::LogSource(_)

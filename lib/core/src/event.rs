@@ -35,7 +35,8 @@ pub use decisions::{
 };
 pub use hosts::{
     AgentConnection, AgentEvent, ConditionAction, ConditionEvent, DriftEvent, EnforcedEvent,
-    IneffectiveDecision, LogSourceEvent, LossEvent, NotEffectiveEvent, ProbeEvent,
+    IneffectiveDecision, LogSourceEvent, LossEvent, NotEffectiveEvent, ProbeEvent, StoppedEntry,
+    StoppedEvent,
 };
 pub use id::{EventId, InvalidEventId};
 pub use json::InvalidEvent;
@@ -111,6 +112,9 @@ events! {
         "A responder has read a decision back from its kernel, so it is effective on that host.",
     NotEffective(NotEffectiveEvent) = "not_effective"
         "A decision is not effective on a host; `why` gives the reason.",
+    Stopped(StoppedEvent) = "stopped"
+        "The packets that decisions have stopped on the hosts of a coordinator since its last such event. There is at most one a \
+         minute.",
     Probe(ProbeEvent) = "probe"
         "A responder sent a test packet through its own firewall; `met` says whether the rules applied to it.",
     Drift(DriftEvent) = "drift"

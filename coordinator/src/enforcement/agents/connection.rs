@@ -55,6 +55,7 @@ impl Agents {
             // They are found again in the messages of the new stream.
             agent.explained.clear();
         }
+        agent.stopped.reconnect(agent.last_seen);
         agent.version = arriving.version;
         agent.address = arriving.address;
         agent.backend = arriving.backend;

@@ -1,6 +1,10 @@
 //! Reports of responders: what their kernels enforce, and what has changed since the last report.
 
-use super::{Agents, history::EffectiveHistory, stopped::StoppedTotals};
+use super::{
+    Agents,
+    history::EffectiveHistory,
+    stopped::{Increase, StoppedTotals},
+};
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
     decision::DecisionId, event::ConditionAction, identity::Role, rollout::CanaryReport, time::Timestamp,
@@ -41,6 +45,7 @@ pub struct ReportChanges {
     pub not_effective: Vec<NotEffective>,
     pub digest_differs: Option<u64>,
     pub drift: Vec<Drift>,
+    pub stopped: Vec<Increase>,
     /// Why packets bypass the rules, if that is new.
     pub rules_bypassed: Option<String>,
     /// The result of a probe, if it has changed: packets reach the rules again, or that cannot be tested any more.
@@ -80,7 +85,7 @@ impl Agents {
             changes.digest_differs = (!equal).then_some(revision);
         }
         (agent.entries, agent.serves_proxies) = (report.entries, report.serves_proxies);
-        agent.stopped.update(&report.stopped);
+        changes.stopped = agent.stopped.update(&report.stopped, at, report.entries);
         changes.drift = report.drift;
         if let Some(probe) = report.probe {
             let unmet = |probe: &Probe| (probe.probed_at.is_some() && !probe.met).then(|| probe.why.clone());

@@ -1,32 +1,94 @@
 //! Packets and bytes that decisions stopped. Responders report totals, so the newest report replaces the older ones.
+//!
+//! Invariant: no packet is in two increases, at any coordinator. Where that is in doubt, it is in none.
 
-use netguard_core::decision::DecisionId;
+use netguard_core::{decision::DecisionId, time::Timestamp};
 use netguard_proto::convert::Stopped;
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    time::Duration,
+};
 
 /// The most decisions stored for a responder, which reports at most a thousand. Beyond that, those that stopped the
 /// fewest packets are removed.
 const MAX_DECISIONS: usize = 2_048;
+/// The time in which a responder that has connected repeats its totals: it reads its counters every 10 seconds. With very many
+/// entries in its firewall it does so less often, so that this time is added again for each [`ENTRIES_PER_PAUSE`].
+const REPETITION_TIME: Duration = Duration::from_secs(25);
+const ENTRIES_PER_PAUSE: u64 = 20_000;
+/// The most totals in a report of a responder. It sends the others with the next ones.
+const FULL_REPORT: usize = 256;
 
 /// The totals that one responder reported.
 #[derive(Debug, Clone, Default)]
-pub(super) struct StoppedTotals(HashMap<DecisionId, Stopped>);
+pub(super) struct StoppedTotals {
+    totals: HashMap<DecisionId, Total>,
+    /// Decisions that were made from this time on cannot have been counted before their first report.
+    complete_since: Timestamp,
+    /// When the responder began, or last continued, to repeat totals that another coordinator may have counted.
+    repeats_since: Timestamp,
+    has_forgotten: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Total {
+    newest: Stopped,
+    /// The highest packets and bytes that were reported on this connection.
+    counted: Option<(u64, u64)>,
+}
+
+/// What a decision has stopped since the last report.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Increase {
+    pub stopped: Stopped,
+    /// It may have been counted already, unless the decision was made at this time or later.
+    pub only_if_made_since: Option<Timestamp>,
+}
 
 impl StoppedTotals {
-    pub(super) fn update(&mut self, reported: &[Stopped]) {
-        self.0.extend(reported.iter().map(|stopped| (stopped.decision, *stopped)));
-        if self.0.len() > MAX_DECISIONS {
-            let mut most: Vec<Stopped> = self.0.values().copied().collect();
-            most.sort_unstable_by_key(|stopped| std::cmp::Reverse(stopped.packets));
+    /// Records that the responder has connected. It may have reported to another coordinator before.
+    pub(super) fn reconnect(&mut self, at: Timestamp) {
+        self.totals.values_mut().for_each(|total| total.counted = None);
+        (self.complete_since, self.repeats_since) = (at, at);
+    }
+
+    /// Stores the totals of a report, and returns their increases. `entries` is the size of the responder's firewall.
+    pub(super) fn update(&mut self, reported: &[Stopped], at: Timestamp, entries: u64) -> Vec<Increase> {
+        let pauses = u32::try_from(1 + entries / ENTRIES_PER_PAUSE).unwrap_or(u32::MAX);
+        let is_repeating = at.since(self.repeats_since) < REPETITION_TIME.saturating_mul(pauses);
+        if is_repeating && reported.len() >= FULL_REPORT {
+            self.repeats_since = at;
+        }
+        let unless_older = (is_repeating || self.has_forgotten).then_some(self.complete_since);
+        let mut increases = Vec::new();
+        for &newest in reported {
+            let (before, only_if_made_since) = match self.totals.get(&newest.decision).map(|it| it.counted) {
+                None => ((0, 0), unless_older),
+                Some(Some(counted)) => (counted, None),
+                // The first total on a new connection only shows from where to count.
+                Some(None) => ((newest.packets, newest.bytes), None),
+            };
+            let counted = (newest.packets.max(before.0), newest.bytes.max(before.1));
+            self.totals.insert(newest.decision, Total { newest, counted: Some(counted) });
+            let stopped = Stopped { packets: counted.0 - before.0, bytes: counted.1 - before.1, ..newest };
+            if stopped.packets > 0 {
+                increases.push(Increase { stopped, only_if_made_since });
+            }
+        }
+        if self.totals.len() > MAX_DECISIONS {
+            let mut most: Vec<Total> = self.totals.values().copied().collect();
+            most.sort_unstable_by_key(|total| std::cmp::Reverse(total.newest.packets));
             // Remove half of them, so that this is not necessary with every report.
             most.truncate(MAX_DECISIONS / 2);
-            self.0 = most.into_iter().map(|stopped| (stopped.decision, stopped)).collect();
+            self.totals = most.into_iter().map(|total| (total.newest.decision, total)).collect();
+            (self.complete_since, self.has_forgotten) = (at, true);
         }
+        increases
     }
 
     /// Returns the packets and bytes that a decision stopped.
     pub(super) fn of_decision(&self, decision: DecisionId) -> (u64, u64) {
-        self.0.get(&decision).map_or((0, 0), |stopped| (stopped.packets, stopped.bytes))
+        self.totals.get(&decision).map_or((0, 0), |total| (total.newest.packets, total.newest.bytes))
     }
 
     /// Returns the totals of `decisions`. Iterates over the smaller of the two collections.
@@ -34,10 +96,11 @@ impl StoppedTotals {
         &'a self,
         decisions: &'a HashSet<DecisionId>,
     ) -> Box<dyn Iterator<Item = Stopped> + 'a> {
-        if decisions.len() < self.0.len() {
-            Box::new(decisions.iter().filter_map(|id| self.0.get(id).copied()))
+        if decisions.len() < self.totals.len() {
+            Box::new(decisions.iter().filter_map(|id| self.totals.get(id).map(|total| total.newest)))
         } else {
-            Box::new(self.0.values().filter(|stopped| decisions.contains(&stopped.decision)).copied())
+            let all = self.totals.values().map(|total| total.newest);
+            Box::new(all.filter(|stopped| decisions.contains(&stopped.decision)))
         }
     }
 }
@@ -65,9 +128,9 @@ mod tests {
     #[test]
     fn the_newest_report_counts_and_hosts_are_summed() {
         let (mut one, mut other) = (StoppedTotals::default(), StoppedTotals::default());
-        one.update(&[stopped(1, 5), stopped(2, 7)]);
-        one.update(&[stopped(1, 9)]);
-        other.update(&[stopped(1, 100), stopped(3, 1)]);
+        one.update(&[stopped(1, 5), stopped(2, 7)], Timestamp::default(), 0);
+        one.update(&[stopped(1, 9)], Timestamp::default(), 0);
+        other.update(&[stopped(1, 100), stopped(3, 1)], Timestamp::default(), 0);
         let requested = [1, 2].map(DecisionId).into();
         assert_eq!(
             sum_by_decision(one.of_decisions(&requested).chain(other.of_decisions(&requested))),
@@ -77,11 +140,32 @@ mod tests {
     }
 
     #[test]
+    fn packets_that_another_coordinator_may_have_counted_are_no_increase() {
+        let at = Timestamp::from_secs;
+        let increase = |id, packets, since: Option<u64>| Increase {
+            stopped: stopped(id, packets),
+            only_if_made_since: since.map(at),
+        };
+        let mut here = StoppedTotals::default();
+        here.reconnect(at(100));
+        assert_eq!(here.update(&[stopped(1, 50)], at(105), 1), [increase(1, 50, Some(100))]);
+        let later = here.update(&[stopped(1, 57), stopped(2, 4)], at(200), 2);
+        assert_eq!(later, [increase(1, 7, None), increase(2, 4, None)]);
+        assert_eq!(here.update(&[stopped(1, 3), stopped(1, 57)], at(210), 2), []);
+
+        // The responder comes back from another coordinator.
+        here.reconnect(at(900));
+        assert_eq!(here.of_decision(DecisionId(1)).0, 57);
+        assert_eq!(here.update(&[stopped(1, 500)], at(905), 2), []);
+        assert_eq!(here.update(&[stopped(1, 501)], at(915), 2), [increase(1, 1, None)]);
+    }
+
+    #[test]
     fn the_number_of_decisions_is_bounded() {
         let mut here = StoppedTotals::default();
         for id in 0..10_000_u64 {
-            here.update(&[stopped(id.into(), id)]);
-            assert!(here.0.len() <= MAX_DECISIONS);
+            here.update(&[stopped(id.into(), id)], Timestamp::default(), 0);
+            assert!(here.totals.len() <= MAX_DECISIONS);
         }
         assert_eq!(here.of_decision(DecisionId(9_999)).0, 9_999);
     }

@@ -85,13 +85,14 @@ pub(super) fn expired(outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
 }
 
 /// Returns an event with the counts of an import, and one for each source that it added.
-pub(super) fn imported(outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
+pub(super) fn imported(reason: &str, outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
     let Outcome::Imported(imported) = outcome else { return Vec::new() };
     let counts = Event::Import(ImportEvent {
         made: imported.made.into(),
         prolonged: imported.prolonged.into(),
         unchanged: imported.unchanged.into(),
         refused: imported.refused.len() as u64,
+        reason: (!reason.is_empty()).then(|| reason.to_owned()),
     });
     let added = changes.iter().filter_map(|change| match change {
         Change::Put(entry) => {

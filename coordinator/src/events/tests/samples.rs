@@ -17,7 +17,7 @@ use netguard_cluster::{
 use netguard_core::{
     content::{ContentDigest, WEB_PATTERNS},
     decision::{Decision, DecisionId, Origin, Proof, Score, ScorePart, Target, Verb},
-    event::{AgentConnection, AgentEvent, ConditionAction, Event, EventRecord},
+    event::{AgentConnection, AgentEvent, ConditionAction, Event, EventRecord, StoppedEntry, StoppedEvent},
     identity::Role,
     kind::Kind,
     logs::{LogState, LogStatus},
@@ -384,6 +384,9 @@ fn emit_local_events(hub: &EventHub) {
     hub.emit_held_back(&made, "it is on the allowlist");
     emit_enforced_revisions(hub);
     emit_problems_of_a_responder(hub, &made);
+    let (packets, bytes) = (180, 10_800);
+    let entries = vec![StoppedEntry { id: made.id, host: "web-1".into(), packets, bytes }];
+    hub.emit_stopped(StoppedEvent { packets, bytes, entries, imported_not_listed: 0 });
     hub.emit(membership(&ClusterView {
         leader: Some(2),
         term: 3,

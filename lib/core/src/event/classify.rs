@@ -61,7 +61,7 @@ impl Event {
             Self::Refused(event) => {
                 (Informational, event.decision.as_ref().map_or(Cluster, |decision| about(&decision.target)))
             }
-            Self::Import(_) => (Informational, Cluster),
+            Self::Import(_) | Self::Stopped(_) => (Informational, Cluster),
             Self::Enforced(event) => (Informational, host(&event.responder)),
             Self::NotEffective(event) => (Warning, host(&event.responder)),
             Self::Probe(event) => (Informational, host(&event.responder)),

@@ -12,6 +12,9 @@ pub struct ImportEvent {
     pub prolonged: u64,
     pub unchanged: u64,
     pub refused: u64,
+    /// The reason that the import gave, which is usually the name of its file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
 }
 
 /// A change of the allowlist, or of what must never be blocked.

@@ -29,6 +29,37 @@ pub struct EnforcedEvent {
     pub decisions_not_listed: Option<u64>,
 }
 
+/// The packets that decisions have stopped since the coordinator's last such event.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoppedEvent {
+    /// All of them, also those that are in no entry.
+    pub packets: u64,
+    pub bytes: u64,
+    /// Those with the most packets. In other events `entries` is a number, and search engines allow one type for a name.
+    #[serde(rename = "by_decision")]
+    pub entries: Vec<StoppedEntry>,
+    /// The packets of imported decisions among those that are in no entry.
+    #[serde(default)]
+    pub imported_not_listed: u64,
+}
+
+/// The packets that one decision has stopped on one host.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoppedEntry {
+    #[serde(with = "as_text")]
+    pub id: DecisionId,
+    pub host: String,
+    pub packets: u64,
+    #[serde(default)]
+    pub bytes: u64,
+}
+
+impl Default for StoppedEntry {
+    fn default() -> Self {
+        Self { id: DecisionId(0), host: String::new(), packets: 0, bytes: 0 }
+    }
+}
+
 /// A host on which one decision is not effective, or on which none may be.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotEffectiveEvent {

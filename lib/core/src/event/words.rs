@@ -5,7 +5,7 @@ use super::{
     ContentAction, ContentEvent, DecisionEvent, DetectionEvent, DriftEvent, EnforcedEvent, Event,
     EventContext, EventDecision, EventRecord, ExpireEvent, IneffectiveDecision, LogSourceEvent, LossEvent,
     LostEvent, MembershipEvent, OtherEvent, PersonEvent, ProbeEvent, RefusedEvent, RolloutAction,
-    RolloutEvent, TokenEvent,
+    RolloutEvent, StoppedEvent, TokenEvent,
 };
 use crate::{escape, logs::LogState, time::eve_time};
 use serde_json::Value;
@@ -68,8 +68,12 @@ impl Event {
             Self::Expire(event) => describe_expired(event),
             Self::Refused(event) => describe_refused(event),
             Self::Import(event) => format!(
-                "{} new, {} prolonged, {} unchanged, {} refused",
-                event.made, event.prolonged, event.unchanged, event.refused
+                "{} new, {} prolonged, {} unchanged, {} refused{}",
+                event.made,
+                event.prolonged,
+                event.unchanged,
+                event.refused,
+                Because(event.reason.as_deref().unwrap_or_default())
             ),
             Self::Enforced(event) => describe_enforced(event, context.revision.unwrap_or_default()),
             Self::NotEffective(event) => match &event.decision {
@@ -78,6 +82,7 @@ impl Event {
                 }
                 None => format!("{}: {}", event.responder, event.why),
             },
+            Self::Stopped(event) => describe_stopped(event),
             Self::Probe(event) => describe_probe(event),
             Self::Drift(event) => describe_drift(event),
             Self::Rollout(event) => describe_rollout(event),
@@ -164,6 +169,14 @@ fn describe_enforced(event: &EnforcedEvent, revision: u64) -> String {
     let more = event.decisions_not_listed.filter(|more| *more > 0);
     let more = more.map(|more| format!(", with {more} more decisions")).unwrap_or_default();
     format!("{responder}: revision {revision} is in the kernel{more}")
+}
+
+fn describe_stopped(event: &StoppedEvent) -> String {
+    let most = event.entries.iter().max_by_key(|entry| entry.packets);
+    let most =
+        most.map(|most| format!(", {} of them on {} by decision {}", most.packets, most.host, most.id));
+    let noun = if event.packets == 1 { "packet" } else { "packets" };
+    format!("{} {noun} with {} bytes{}", event.packets, event.bytes, most.unwrap_or_default())
 }
 
 fn describe_probe(event: &ProbeEvent) -> String {

@@ -1,0 +1,177 @@
+//! Collects the packets that decisions stop on the responders of this coordinator, and emits them as `stopped` events.
+
+use super::agents::Increase;
+use crate::events::EventHub;
+use netguard_core::{
+    decision::{DecisionId, Origin},
+    event::{StoppedEntry, StoppedEvent},
+};
+use netguard_ledger::Ledger;
+use netguard_proto::convert::Stopped;
+use std::{
+    cmp::Reverse,
+    collections::HashMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+use tokio::{sync::Notify, time::sleep};
+use tokio_util::sync::CancellationToken;
+
+/// The shortest time between two events.
+const INTERVAL: Duration = Duration::from_secs(60);
+/// How long the first packets after a quiet minute wait for the reports of further responders.
+const GATHERING: Duration = Duration::from_secs(1);
+/// The most entries of an event, which take about 12 KiB.
+const MAX_ENTRIES: usize = 128;
+/// The most pairs of a decision and a host that wait for the next event. Further ones are only in its total.
+const MAX_PENDING: usize = 65_536;
+
+/// Clones add to the same events.
+#[derive(Debug, Clone, Default)]
+pub(super) struct StoppedEvents {
+    pending: Arc<Mutex<Pending>>,
+    added: Arc<Notify>,
+}
+
+/// What was stopped since the last event.
+#[derive(Debug, Default)]
+struct Pending {
+    total: Traffic,
+    /// That of imported decisions for which `entries` had no room.
+    imported: Traffic,
+    /// Each with whether the decision was imported.
+    entries: HashMap<(DecisionId, String), (Traffic, bool)>,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct Traffic {
+    packets: u64,
+    bytes: u64,
+}
+
+impl StoppedEvents {
+    /// Emits events until `stop`, and then one with the rest.
+    pub(super) fn start(events: EventHub, stop: CancellationToken) -> Self {
+        let this = Self::default();
+        let emitter = this.clone();
+        tokio::spawn(async move {
+            let emit = |event| events.emit_stopped(event);
+            stop.run_until_cancelled(emitter.emit_regularly(&emit)).await;
+            if let Some(rest) = emitter.take() {
+                emit(rest);
+            }
+        });
+        this
+    }
+
+    /// Adds what a responder has reported.
+    pub(super) fn add(&self, host: &str, increases: &[Increase], ledger: &Ledger) {
+        for Increase { stopped, only_if_made_since } in increases {
+            let decision = ledger.decision(stopped.decision);
+            if only_if_made_since.is_none_or(|since| decision.is_some_and(|it| it.created_at >= since)) {
+                let is_imported =
+                    decision.is_some_and(|it| matches!(it.origin, Origin::Import | Origin::Feed));
+                self.pending().add(host, stopped, is_imported);
+                self.added.notify_one();
+            }
+        }
+    }
+
+    async fn emit_regularly(&self, emit: impl Fn(StoppedEvent)) {
+        loop {
+            self.added.notified().await;
+            sleep(GATHERING).await;
+            let Some(event) = self.take() else { continue };
+            emit(event);
+            sleep(INTERVAL.saturating_sub(GATHERING)).await;
+        }
+    }
+
+    fn take(&self) -> Option<StoppedEvent> {
+        let pending = std::mem::take(&mut *self.pending());
+        (pending.total.packets > 0).then(|| pending.into_event())
+    }
+
+    fn pending(&self) -> MutexGuard<'_, Pending> {
+        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Traffic {
+    fn add(&mut self, stopped: &Stopped) {
+        self.packets = self.packets.saturating_add(stopped.packets);
+        self.bytes = self.bytes.saturating_add(stopped.bytes);
+    }
+}
+
+impl Pending {
+    fn add(&mut self, host: &str, stopped: &Stopped, is_imported: bool) {
+        self.total.add(stopped);
+        let key = (stopped.decision, host.to_owned());
+        if self.entries.len() < MAX_PENDING || self.entries.contains_key(&key) {
+            self.entries.entry(key).or_insert((Traffic::default(), is_imported)).0.add(stopped);
+        } else if is_imported {
+            self.imported.add(stopped);
+        }
+    }
+
+    fn into_event(self) -> StoppedEvent {
+        let mut all: Vec<_> = self.entries.into_iter().collect();
+        all.sort_unstable_by_key(|((id, _), (traffic, _))| (Reverse(traffic.packets), *id));
+        let rest = all.split_off(all.len().min(MAX_ENTRIES));
+        let imported = rest.iter().filter(|(_, (_, is_imported))| *is_imported);
+        let imported_not_listed = imported
+            .map(|(_, (traffic, _))| traffic.packets)
+            .fold(self.imported.packets, u64::saturating_add);
+        let entries = all.into_iter().map(|((id, host), (Traffic { packets, bytes }, _))| StoppedEntry {
+            id,
+            host,
+            packets,
+            bytes,
+        });
+        let Traffic { packets, bytes } = self.total;
+        StoppedEvent { packets, bytes, entries: entries.collect(), imported_not_listed }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use netguard_core::time::Timestamp;
+    use tokio::{sync::mpsc, time::Instant};
+
+    fn stopped(decision: u64, packets: u64) -> Stopped {
+        Stopped { decision: DecisionId(decision.into()), packets, bytes: packets * 60 }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_first_packets_are_emitted_at_once_and_further_ones_after_a_minute() {
+        let (events, (sender, mut emitted)) = (StoppedEvents::default(), mpsc::unbounded_channel());
+        let (emitter, began) = (events.clone(), Instant::now());
+        let emit =
+            move |event: StoppedEvent| sender.send((began.elapsed().as_secs(), event.packets)).unwrap();
+        tokio::spawn(async move { emitter.emit_regularly(emit).await });
+        let add = |packets, only_if_made_since| {
+            events.add(
+                "web-1",
+                &[Increase { stopped: stopped(1, packets), only_if_made_since }],
+                &Ledger::default(),
+            );
+        };
+        add(5, None);
+        assert_eq!(emitted.recv().await, Some((1, 5)));
+        add(2, None);
+        add(1_000, Some(Timestamp::from_secs(1)));
+        add(4, None);
+        assert_eq!(emitted.recv().await, Some((61, 6)));
+    }
+
+    #[test]
+    fn an_event_lists_the_largest_entries_and_counts_all() {
+        let mut pending = Pending::default();
+        (1..=130).for_each(|number| pending.add("web-1", &stopped(number, number), number % 2 == 0));
+        let event = pending.into_event();
+        assert_eq!((event.packets, event.imported_not_listed), (130 * 131 / 2, 2));
+        assert_eq!((event.entries.len(), event.entries[0].packets), (MAX_ENTRIES, 130));
+    }
+}
