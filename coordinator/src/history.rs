@@ -8,11 +8,13 @@
 //! * `journal` writes blocks of records (`record`, `block`) to segments, and deletes old ones
 //! * `segments` is what is on the disk, for the writer and all readers; `segment` parses one
 //! * `reader` reads on from the disk where memory does not reach back
+//! * `given` writes a whole history at once
 
 mod block;
 mod config;
 pub(crate) mod cursor;
 mod emitted;
+mod given;
 mod journal;
 mod metrics;
 mod reader;
@@ -31,6 +33,7 @@ pub use config::HistoryConfig;
 pub use cursor::{Cursor, InvalidCursor};
 pub(crate) use cursor::{LogPosition, WHOLE_ENTRY};
 pub use emitted::EmittedEvent;
+pub use given::write_history;
 pub(crate) use reader::{HistoryReader, ReadRecords};
 pub(crate) use record::{MAX_RECORD_BYTES, Record};
 pub use segment::events_of_segment;
@@ -60,6 +63,8 @@ use tokio::{sync::watch, task::spawn_blocking};
 use volume::Volume;
 use writer::Writer;
 
+/// The name of the history's directory in the data directory.
+const DIRECTORY: &str = "history";
 /// People are notified when events that a reader still needs fill this share of the history's size, or are older
 /// than this share of its time.
 const ALARMING_SHARE: f64 = 0.8;
@@ -95,7 +100,7 @@ impl History {
         if config.max_size.0 == 0 {
             return Self { data_dir: place, ..Self::in_memory() };
         }
-        let (dir, limits) = (data_dir.join("history"), Limits { config, volume: Volume::of });
+        let (dir, limits) = (data_dir.join(DIRECTORY), Limits { config, volume: Volume::of });
         let history = Self::open_dir(&dir, limits, node, metrics).await.unwrap_or_else(|error| {
             let dir = dir.display();
             tracing::warn!(%dir, error = format!("{error:#}"), "cannot store the history of events: check the directory and restart");
@@ -191,6 +196,18 @@ impl History {
     /// Returns the place after all records.
     pub(crate) fn end(&self) -> Place {
         self.recent.end()
+    }
+
+    /// Returns the number of the oldest record, which is 1 until some are deleted.
+    pub(crate) fn first(&self) -> u64 {
+        let in_memory = self.recent.start().0.next;
+        let on_disk = self.disk.as_ref().and_then(|disk| disk.segments.start());
+        on_disk.map_or(in_memory, |start| start.next.min(in_memory))
+    }
+
+    /// Returns the coordinator's data directory, if events are stored below it.
+    pub(crate) fn data_dir(&self) -> Option<&Path> {
+        self.data_dir.as_deref().filter(|_| self.is_durable())
     }
 
     /// Returns when the oldest record was made, if there is one.

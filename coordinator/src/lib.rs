@@ -4,6 +4,7 @@
 //! * [`app`] starts and connects everything; [`config`] and [`cli`] read the settings and the command line
 //! * [`netguard_cluster`] replicates what the coordinators agreed on; [`evidence`] leads from evidence to decisions
 //! * [`enforcement`] sends decisions to responders; [`events`] has the event stream, and [`history`] stores it
+//! * `past` keeps an index of the history, from which decisions are counted and listed
 //! * `alerts` turns events into alerts, which the relay sends to people
 //! * [`content`] gives sensors their rule packs, indicator sets and models
 //! * [`api`] serves people and programs, and checks every call; `service` has the operations behind it
@@ -32,6 +33,7 @@ mod installation;
 mod local_agents;
 mod log_budget;
 pub mod never_block;
+mod past;
 pub mod pipeline_metrics;
 mod renaming;
 pub mod self_test;

@@ -3,6 +3,7 @@
 //! * [`status`], [`explain`], [`detections`], [`flows`], [`watch`], [`past_events`], [`audit`] show the cluster, and
 //!   [`freshness`] whether that is current
 //! * [`decisions`], [`blocking`], [`import`], [`allowlist`], [`policy`], [`rollouts`] are about what is enforced
+//! * `past_report` counts the decisions of a period and `past_decisions` lists them; `past_query` has what both need
 //! * [`alerts`] is about the problems of which people are notified, and [`conditions`] finds those of NetGuard itself
 //! * [`content`] is about the rule packs, indicator sets and models of sensors
 //! * [`agents`], [`registry`], [`tokens`], [`bouncers`], [`members`], [`snapshot`] manage coordinators, agents and
@@ -45,7 +46,10 @@ pub(crate) mod members;
 mod mode_notes;
 mod not_found;
 pub(crate) mod outputs;
+mod past_decisions;
 pub(crate) mod past_events;
+mod past_query;
+mod past_report;
 pub(crate) mod people;
 pub(crate) mod policy;
 pub(crate) mod policy_file;
@@ -61,7 +65,7 @@ pub(crate) mod tokens;
 pub(crate) mod watch;
 pub(crate) mod writer;
 
-use crate::evidence::evidence_pipeline::EvidencePipeline;
+use crate::{evidence::evidence_pipeline::EvidencePipeline, past::Past};
 use account_changes::AccountChanges;
 use error::ServiceError;
 use ledger_copy::LedgerCopy;
@@ -90,6 +94,7 @@ struct ServiceState {
     node: Node,
     ring: Arc<KeyRing>,
     pipeline: EvidencePipeline,
+    past: Past,
     watches: Arc<Semaphore>,
     component_watches: Arc<Semaphore>,
     account_changes: AccountChanges,
@@ -109,6 +114,7 @@ impl Service {
         let processors = available_parallelism().map_or(1, usize::from);
         let searches = Arc::new(Semaphore::new((processors / 2).max(1)));
         let shared = ServiceState {
+            past: Past::start(pipeline.events().clone(), pipeline.stop.clone()),
             consensus,
             node,
             ring,

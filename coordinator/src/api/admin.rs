@@ -108,6 +108,9 @@ impl admin_service_server::AdminService for Admin {
         } else {
             self.freshness(&request).await
         };
+        if request.get_ref().period.is_some() {
+            return read(freshness, self.service.past_decisions(request.into_inner()).await?);
+        }
         let query = DecisionQuery::try_from(request.into_inner())?;
         read(freshness, self.service.decisions(query).await?)
     }
@@ -116,6 +119,11 @@ impl admin_service_server::AdminService for Admin {
         let target = ExplainTarget::parse(&request.get_ref().what)?;
         let freshness = self.freshness(&request).await;
         read(freshness, self.service.explain(target).await)
+    }
+
+    async fn get_report(&self, request: Request<GetReportRequest>) -> RpcResult<Report> {
+        let freshness = self.freshness(&request).await;
+        read(freshness, self.service.past_report(request.into_inner()).await?)
     }
 
     async fn watch(&self, request: Request<WatchRequest>) -> RpcResult<Self::WatchStream> {

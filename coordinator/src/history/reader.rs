@@ -33,6 +33,11 @@ impl HistoryReader {
         self.next
     }
 
+    /// Continues with record `next`, unless the reader is there or beyond it.
+    pub(crate) fn skip_to(&mut self, next: u64) {
+        self.next = self.next.max(next);
+    }
+
     /// Returns the next records, or nothing if all were read.
     pub(crate) async fn read(&mut self) -> ReadRecords {
         let first_in_memory = match self.history.recent.read(self.next, MAX_READ) {

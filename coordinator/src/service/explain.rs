@@ -146,6 +146,13 @@ impl Service {
             ledger.ended_decisions().filter(|ended| target.matches(&ended.decision)).collect();
         ended.reverse();
         ended.truncate(MAX_ENDED);
+        let long_ago = match target {
+            ExplainTarget::Decision(id) if live.is_empty() && ended.is_empty() => {
+                self.ended_long_ago(id).await
+            }
+            _ => None,
+        };
+        ended.extend(&long_ago);
 
         let mut notes = Vec::new();
         if live.len() > MAX_LIVE {
@@ -182,7 +189,9 @@ impl Service {
         if let Some(subject) = target.subject(&ledger) {
             notes.extend(self.shared.pipeline.explain(subject).await);
         }
-        notes.extend(reasons_for_inaction(&ledger, &target, &live));
+        if long_ago.is_none() {
+            notes.extend(reasons_for_inaction(&ledger, &target, &live));
+        }
         Explanation { decisions, notes, revision: ledger.revision() }
     }
 

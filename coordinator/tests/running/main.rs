@@ -31,6 +31,7 @@ mod oidc;
 mod oidc_provider;
 mod outages;
 mod outputs;
+mod past;
 mod previews;
 mod process;
 mod raw_http2;

@@ -14,7 +14,7 @@ const LAYERS: &[&[&str]] = &[
     &["evidence", "sign_in", "never_block", "audit_heads"],
     &["alerts"],
     &["conditions", "content", "coordinator_metrics"],
-    &["enforcement"],
+    &["enforcement", "past"],
     &["events"],
     &["history"],
     &["caller", "coalesce", "installation", "log_budget", "pipeline_metrics", "single_host", "token_bucket"],
