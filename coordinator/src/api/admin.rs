@@ -109,6 +109,9 @@ impl admin_service_server::AdminService for Admin {
         } else {
             self.freshness(&request).await
         };
+        if request.get_ref().period.is_some() {
+            return read(freshness, self.service.past_decisions(request.into_inner()).await?);
+        }
         let query = DecisionQuery::try_from(request.into_inner())?;
         let page = self.service.decisions(query).await?;
         read(freshness, self.service.locate_list(page.into()).await?)
@@ -119,6 +122,11 @@ impl admin_service_server::AdminService for Admin {
         let freshness = self.freshness(&request).await;
         let explanation = self.service.explain(target).await;
         read(freshness, self.service.locate_explanation(explanation.into()))
+    }
+
+    async fn get_report(&self, request: Request<GetReportRequest>) -> RpcResult<Report> {
+        let freshness = self.freshness(&request).await;
+        read(freshness, self.service.past_report(request.into_inner()).await?)
     }
 
     async fn watch(&self, request: Request<WatchRequest>) -> RpcResult<Self::WatchStream> {
