@@ -59,7 +59,7 @@ impl Admin {
     /// Returns the service for relays, which share the operations of admins.
     #[must_use]
     pub fn relay_api(&self) -> RelayApi {
-        RelayApi::new(self.service.clone(), self.clone())
+        RelayApi::new(self.service.clone())
     }
 
     /// Waits until reads are current, unless the client does not want that.

@@ -1,7 +1,6 @@
 //! `RelayService`: the calls of relays. It only converts.
 
 use crate::{
-    api::admin::Admin,
     caller::Caller,
     enforcement::agents::ComponentCondition,
     events::{EventStream, StreamStart, WatchedEvent},
@@ -23,10 +22,7 @@ use netguard_core::{
 use netguard_ledger::{OutputActivity, OutputProgress, OutputState, RefusedEvent, RelayAction, RelayRequest};
 use netguard_proto::{
     convert::{Condition, ConvertError, request_id},
-    v1::{
-        self, admin_service_server::AdminService as _, output_activity::State, relay_request::Action,
-        relay_service_server,
-    },
+    v1::{self, output_activity::State, relay_request::Action, relay_service_server},
 };
 use std::{pin::Pin, time::Duration};
 use tokio::sync::mpsc;
@@ -46,13 +42,11 @@ const MAX_QUEUED: usize = 2;
 #[derive(Debug, Clone)]
 pub struct RelayApi {
     service: Service,
-    /// Counts reports, so that channels get the same ones as admins.
-    admin: Admin,
 }
 
 impl RelayApi {
-    pub(crate) const fn new(service: Service, admin: Admin) -> Self {
-        Self { service, admin }
+    pub(crate) const fn new(service: Service) -> Self {
+        Self { service }
     }
 }
 
@@ -106,7 +100,8 @@ impl relay_service_server::RelayService for RelayApi {
         &self,
         request: Request<v1::GetReportRequest>,
     ) -> Result<Response<v1::Report>, Status> {
-        self.admin.get_report(request).await
+        self.service.require_current_read().await?;
+        Ok(Response::new(self.service.past_report(request.into_inner()).await?))
     }
 
     async fn read_decisions(

@@ -152,12 +152,13 @@ impl Past {
             let most = if decision.verb == Verb::Shield { 90_000 } else { 2_400 };
             let host =
                 decision.sensors.first().cloned().unwrap_or_else(|| host_name(self.random.below(HOSTS)));
-            entries.push(StoppedEntry { id: decision.id, host, packets: 1 + self.random.next() % most });
+            let packets = 1 + self.random.next() % most;
+            entries.push(StoppedEntry { id: decision.id, host, packets, bytes: packets * 60 });
         }
         let packets: u64 = entries.iter().map(|entry| entry.packets).sum();
         if packets > 0 {
             let context = EventContext { coordinator: Some(NODE), ..EventContext::default() };
-            let stopped = StoppedEvent { packets, bytes: packets * 60, entries };
+            let stopped = StoppedEvent { packets, bytes: packets * 60, entries, ..StoppedEvent::default() };
             self.events.push(EventRecord::new(self.now, context, Event::Stopped(stopped)));
         }
     }

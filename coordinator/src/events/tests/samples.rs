@@ -20,7 +20,7 @@ use netguard_cluster::{
 use netguard_core::{
     content::{ContentDigest, WEB_PATTERNS},
     decision::{Decision, DecisionId, Origin, Proof, Score, ScorePart, Target, Verb},
-    event::{AgentConnection, AgentEvent, ConditionAction, Event, EventRecord, StoppedEntry, StoppedEvent},
+    event::{AgentConnection, AgentEvent, ConditionAction, Event, StoppedEntry, StoppedEvent},
     identity::Role,
     kind::Kind,
     logs::{LogState, LogStatus},
