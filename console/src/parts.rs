@@ -30,7 +30,9 @@ pub(crate) use attacks::{
 };
 pub(crate) use badge::{Tone, badge, decision_end, state, state_badge};
 pub(crate) use chart::{Bar, Chart, Series, chart};
-pub(crate) use conversations::{Talks, affected_peers, agent_address, recent_flows};
+pub(crate) use conversations::{
+    Talks, affected_peers, agent_address, central_address, data_size, host_names, recent_flows,
+};
 pub(crate) use decisions::{Enforcement, count, counted, decisions_table, explain_link};
 pub(crate) use export::{Batch, Row};
 pub(crate) use link::link;

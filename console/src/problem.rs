@@ -113,7 +113,7 @@ impl Problem {
                     "yourself, open the page again and repeat it there."
                 }
                 Self::Forbidden(why) | Self::Refused(why) => { (sentence(why)) ". Nothing has been changed." }
-                Self::NotFound => "Check the address, or use the menu.",
+                Self::NotFound => "Check the address.",
                 Self::TooMany { retry_after } => { "Try again in " (retry_after.as_secs()) " s." }
                 Self::Unavailable(why) => {
                     "Hosts go on enforcing what they have, until it expires. Nobody can see or change it here before a coordinator "

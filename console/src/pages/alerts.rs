@@ -38,7 +38,7 @@ const COLUMNS: [Column; 6] = [
     Column::SELECT,
     Column::new("Severity", "-severity", ""),
     Column::new("What happened", "title", "grows"),
-    Column::new("Where", "host", ""),
+    Column::new("Where", "host", "wide"),
     Column::new("State", "state", ""),
     Column::new("Last", "-time", ""),
 ];
@@ -72,7 +72,7 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     let waiting = found.iter().filter(|alert| rank(alert) == 0).count();
     let caption = html! {
         @if found.len() > shown.len() { (shown.len()) " of " }
-        (counted(found.len(), "alert")) ", " (count(waiting as u64)) " waiting for a person"
+        (counted(found.len(), "alert")) ", " (count(waiting as u64)) " open"
     };
     let rows = html! { @for alert in shown { (row(alert, visitor.now)) } };
     let list = html! {
@@ -190,7 +190,7 @@ fn row(alert: &Alert, now: Moment) -> Markup {
                 a href=(link("/ui/alerts", &[("id", &alert.id.to_string())])) { (text(&title)) }
                 @if has_detail { " " small { (prose(&alert.summary)) } }
             }
-            td.short { (place(alert)) }
+            td.short.wide { (place(alert)) }
             td {
                 (state_badges(alert))
                 @if let Some(person) = person.as_ref().filter(|_| alert.state != "open") { " " small { "by " (actor(person)) } }
@@ -206,6 +206,8 @@ fn severity_badge(alert: &Alert) -> Markup {
 
 fn state_badges(alert: &Alert) -> Markup {
     let tone = match alert.state.as_str() {
+        // An attack that was handled needs nobody.
+        "open" if alert.severity == "notice" => Tone::Neutral,
         "open" => Tone::Warning,
         "acknowledged" => Tone::Info,
         "resolved" => Tone::Good,

@@ -6,8 +6,9 @@ mod rows;
 use crate::{
     change::Act,
     parts::{
-        Batch, Field, Listing, Moment, Place, Range, Rank, Ranking, Tile, View, count, counted, export_link,
-        filters, head, list_page, page_links, page_of, range_links, ranking, selectable, short_count, tiles,
+        Batch, Field, Listing, Moment, Place, Range, Rank, Ranking, Tile, View, count, counted, data_size,
+        export_link, filters, head, host_names, list_page, page_links, page_of, range_links, ranking,
+        selectable, short_count, tiles,
     },
     problem::Problem,
     session::Visitor,
@@ -17,7 +18,7 @@ use axum::response::Response;
 use maud::{Markup, html};
 use netguard_core::net::service_title;
 use netguard_proto::json::{Conversation, Flows, Volume};
-use rows::{service, size};
+use rows::service;
 use std::{cmp::Reverse, collections::BTreeMap};
 
 /// Conversations on a page, and rows of a ranking.
@@ -51,11 +52,20 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     }
     let controls = html! { (range_links(view, Some(range), None)) (export_link(view)) };
     let top = html! { (head(&html! { "Traffic" }, &controls)) (filters(view, &FILTERS)) };
-    let list = query::read(visitor, view, range).await.map(|flows| list(visitor, view, range, &flows));
+    // Without the agents, addresses only lack their names.
+    let (flows, agents) = tokio::join!(query::read(visitor, view, range), visitor.agents());
+    let agents = agents.unwrap_or_default();
+    let list = flows.map(|flows| list(visitor, view, range, &flows, &host_names(&agents)));
     list_page(visitor, (Place::Traffic, "Traffic"), "", &top, list)
 }
 
-fn list(visitor: &Visitor, view: &View, range: &Range, flows: &Flows) -> Markup {
+fn list(
+    visitor: &Visitor,
+    view: &View,
+    range: &Range,
+    flows: &Flows,
+    names: &BTreeMap<String, &str>,
+) -> Markup {
     let (now, all) = (visitor.now, &flows.conversations);
     let (shown, next) = page_of(view, all, PAGE);
     let since = html! { " since " (now.minute(range.limits(now).0.max(flows.since_us))) };
@@ -67,7 +77,7 @@ fn list(visitor: &Visitor, view: &View, range: &Range, flows: &Flows) -> Markup 
         }
     };
     html! {
-        @if !all.is_empty() { (numbers(view, flows)) (rankings(view, all)) }
+        @if !all.is_empty() { (numbers(view, flows)) (rankings(view, all, names)) }
         section #conversations {
             h2 { "Conversations" }
             @if flows.since_us == 0 {
@@ -81,7 +91,7 @@ fn list(visitor: &Visitor, view: &View, range: &Range, flows: &Flows) -> Markup 
                     @if !view.get("host").is_empty() { " A sensor with " code { "flow_summaries: off" } " reports none." }
                 }
             } @else {
-                (selectable(visitor, view, &CHANGES, &rows::list(&caption, shown, view, now)))
+                (selectable(visitor, view, &CHANGES, &rows::list(&caption, shown, view, names, now)))
             }
             (page_links(view, &next))
             (limits(view, flows, now))
@@ -126,13 +136,18 @@ fn numbers(view: &View, flows: &Flows) -> Markup {
             "-last",
         ),
         tile("Flows", short_count(sum(|volume| volume.flows)), "connections and attempts", "-flows"),
-        tile("Sent", size(sum(|volume| volume.bytes_to_server)), "by clients to servers", "-bytes"),
-        tile("Received", size(sum(|volume| volume.bytes_to_client)), "by clients from servers", "-bytes"),
+        tile("Sent", data_size(sum(|volume| volume.bytes_to_server)), "by clients to servers", "-bytes"),
+        tile(
+            "Received",
+            data_size(sum(|volume| volume.bytes_to_client)),
+            "by clients from servers",
+            "-bytes",
+        ),
     ])
 }
 
 /// Returns the clients, servers and services with the most bytes. Each leads to its conversations.
-fn rankings(view: &View, conversations: &[Conversation]) -> Markup {
+fn rankings(view: &View, conversations: &[Conversation], names: &BTreeMap<String, &str>) -> Markup {
     let largest = |id: &str, title: &str, key: fn(&Conversation) -> String| {
         let mut sums = BTreeMap::<String, u64>::new();
         for row in conversations {
@@ -149,10 +164,10 @@ fn rankings(view: &View, conversations: &[Conversation]) -> Markup {
             };
             Rank {
                 label: text(service_title(key)),
-                detail: Markup::default(),
+                detail: names.get(key).map(|name| text(name)).unwrap_or_default(),
                 href,
                 value: *bytes,
-                shown: size(*bytes),
+                shown: data_size(*bytes),
             }
         });
         ranking(&Ranking {

@@ -64,7 +64,8 @@ impl Shown<'_> {
         self.range.link(DECISIONS, &[self.only, further].concat())
     }
 
-    /// Returns the attackers of each step by category. A flood names no attacker, and counts as one.
+    /// Returns the attackers of each step by category. A flood names no attacker, and counts as one. For a single source, it
+    /// returns the decisions.
     pub(crate) fn chart(&self, title: &str) -> Markup {
         let Self { report, range, only, now } = *self;
         let has =
@@ -75,10 +76,11 @@ impl Shown<'_> {
             title: category.title(),
             href: self.list(&[("category", category.name())]),
         });
+        let is_one = report.total.attackers == 1 && only.iter().any(|(name, _)| *name == "source");
+        let height = |it: &Tally| if is_one { it.decisions } else { it.attackers + it.shields };
+        let title = if is_one { "Timeline of decisions" } else { title };
         let bars = report.series.iter().map(|step| {
-            let value = |category: &Category| {
-                step.by_category.get(category.name()).map_or(0, |it| it.attackers + it.shields)
-            };
+            let value = |category: &Category| step.by_category.get(category.name()).map_or(0, height);
             Bar {
                 since: step.since_us,
                 until: step.until_us,
@@ -111,12 +113,8 @@ impl Shown<'_> {
         let rows: Vec<_> = rows.collect();
         let total =
             self.report.cut.get(format!("top_{id}").as_str()).copied().unwrap_or(all_rows.len() as u64);
-        let all = (rows.len() == most && total > most as u64).then(|| {
-            (
-                format!("All {}", count(total)),
-                self.range.link("/ui/top", &[self.only, &[("by", id)]].concat()),
-            )
-        });
+        let all = (rows.len() == most && total > most as u64)
+            .then(|| ("All".to_owned(), self.range.link("/ui/top", &[self.only, &[("by", id)]].concat())));
         let problem = &self.report.locations.problem;
         let empty = match ranks {
             Ranks::Networks | Ranks::Countries if !problem.is_empty() => {
@@ -191,7 +189,8 @@ pub(crate) fn attack_title(decision: &Decision) -> String {
 /// Returns an attack in a line: its type, and the first measure of its reason.
 pub(crate) fn attack(decision: &Decision) -> Markup {
     let reason = decision.reason.as_str();
-    let ends = [" within ", " (", "; "].into_iter().filter_map(|end| reason.find(end));
+    let ends = [" within ", " (", "; "].into_iter().chain(decision.service.as_ref().map(|_| " on port "));
+    let ends = ends.filter_map(|end| reason.find(end));
     let first =
         ends.min().filter(|_| !decision.kinds.is_empty()).and_then(|end| reason.get(..end)).unwrap_or(reason);
     let class = Category::of_kinds(&decision.kinds).name();

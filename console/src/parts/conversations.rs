@@ -32,6 +32,23 @@ pub(crate) fn agent_address(agent: &Agent) -> Option<IpAddr> {
     Some(canonical(address.ip())).filter(|address| !address.is_loopback())
 }
 
+/// Returns the names of hosts by their addresses.
+pub(crate) fn host_names(agents: &[Agent]) -> BTreeMap<String, &str> {
+    let named = agents.iter().filter(|agent| !agent.revoked);
+    named.filter_map(|agent| Some((agent_address(agent)?.to_string(), agent.id.as_str()))).collect()
+}
+
+/// Returns the address that takes part in more of a sensor's conversations than any other one. That is usually its host's.
+pub(crate) fn central_address(flows: &Flows) -> Option<IpAddr> {
+    let mut counts = BTreeMap::<&str, usize>::new();
+    for address in flows.conversations.iter().flat_map(|row| [&row.source, &row.destination]) {
+        *counts.entry(address).or_default() += 1;
+    }
+    let most = counts.values().copied().max()?;
+    let mut central = counts.into_iter().filter(|(_, count)| *count == most);
+    central.next().filter(|_| central.next().is_none())?.0.parse().ok()
+}
+
 /// The conversations of an address or a host.
 pub(crate) struct Talks<'a> {
     pub(crate) name: &'a str,
@@ -59,11 +76,6 @@ impl Talks<'_> {
         self.flows.as_ref().map(|flows| flows.conversations.as_slice()).unwrap_or_default()
     }
 
-    fn names(&self) -> BTreeMap<String, &str> {
-        let named = self.agents.iter().filter(|agent| !agent.revoked);
-        named.filter_map(|agent| Some((agent_address(agent)?.to_string(), agent.id.as_str()))).collect()
-    }
-
     /// Returns the other ends of its conversations with their bytes, the largest first.
     pub(crate) fn peers(&self) -> Vec<(&str, u64)> {
         let mut bytes: BTreeMap<&str, u64> = BTreeMap::new();
@@ -83,7 +95,7 @@ impl Talks<'_> {
 
     /// Returns a card with the largest peers.
     pub(crate) fn peer_ranking(&self, most: usize) -> Markup {
-        let (names, peers) = (self.names(), self.peers());
+        let (names, peers) = (host_names(self.agents), self.peers());
         let rows = peers.iter().take(most).map(|&(address, bytes)| {
             let name = names.get(address).copied();
             Rank {
@@ -108,7 +120,7 @@ impl Talks<'_> {
 
     /// Returns a card with the largest conversations of each direction.
     pub(crate) fn card(&self) -> Markup {
-        let names = self.names();
+        let names = host_names(self.agents);
         let of = |direction: Ordering| -> Vec<&Conversation> {
             self.rows().iter().filter(|row| self.direction(row) == direction).collect()
         };
@@ -202,11 +214,12 @@ fn list(caption: &Markup, rows: &[&Conversation], names: &BTreeMap<String, &str>
     table(caption, &COLUMNS, None, &cells)
 }
 
-/// Formats a number of bytes, such as "4.8 MiB".
-fn data_size(bytes: u64) -> String {
-    let units = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
-    match units.into_iter().find(|(bits, _): &(u32, &str)| bytes >> bits > 0) {
-        Some((bits, unit)) => format!("{}.{} {unit}", bytes >> bits, (bytes % (1 << bits) * 10) >> bits),
+/// Formats a number of bytes, such as "4.8 MB".
+pub(crate) fn data_size(bytes: u64) -> String {
+    let units: [(u64, &str); 4] =
+        [(1_000_000_000_000, "TB"), (1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
+    match units.into_iter().find(|(unit, _)| bytes >= *unit) {
+        Some((unit, name)) => format!("{}.{} {name}", bytes / unit, bytes / (unit / 10) % 10),
         None => format!("{bytes} B"),
     }
 }

@@ -1,6 +1,6 @@
 //! Decisions in a table, each with a link to its explanation.
 
-use super::{Moment, link, state};
+use super::{Moment, attack, link, state_badge};
 use crate::untrusted::text;
 use maud::{Markup, html};
 use netguard_proto::{json::Decision, v1::Agent};
@@ -31,19 +31,6 @@ impl Enforcement {
     }
 }
 
-/// Returns the reason for a decision; without one, the kinds of its evidence or its origin.
-fn reason(decision: &Decision) -> Markup {
-    let reason = match decision.reason.as_str() {
-        "" if decision.kinds.is_empty() => format!("by {}", decision.origin),
-        "" => decision.kinds.join(", "),
-        reason => reason.to_owned(),
-    };
-    html! {
-        (text(&reason))
-        @if decision.claims.len() > 1 { " (and " (decision.claims.len() - 1) " more)" }
-    }
-}
-
 /// Returns the address of the page that explains a decision or whatever `what` names.
 pub(crate) fn explain_link(what: &str) -> String {
     link("/ui/explain", &[("what", what)])
@@ -63,8 +50,7 @@ pub(crate) fn decisions_table(
                 tr {
                     th scope="col" { "Source or service" }
                     th scope="col" { "State" }
-                    th.wide scope="col" { "Why" }
-                    th.wide.number scope="col" { "Score" }
+                    th.grows scope="col" { "Why" }
                     th scope="col" { "Hosts" }
                     th scope="col" { "Ends" }
                     th.wide.number scope="col" { "Packets stopped" }
@@ -82,9 +68,11 @@ fn row(decision: &Decision, enforcement: &Enforcement, now: Moment) -> Markup {
     html! {
         tr {
             th scope="row" { a href=(explain_link(&decision.id)) { (text(&decision.target)) } }
-            td { (state(decision)) }
-            td.wide { (reason(decision)) }
-            td.wide.number { @if decision.score > 0.0 { (format!("{:.0}", decision.score)) } }
+            td { (state_badge(decision)) }
+            td.grows {
+                (attack(decision))
+                @if decision.claims.len() > 1 { " (and " (decision.claims.len() - 1) " more)" }
+            }
             td.short {
                 @if decision.simulated || decision.held_by_rollout > 0 { "–" }
                 @else { span.warning[holds < hosts] { (holds) " of " (hosts) } }

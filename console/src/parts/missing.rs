@@ -80,8 +80,8 @@ pub(crate) fn find_gaps(agents: &[Agent]) -> Vec<(&Agent, Gap)> {
 /// Shows what is worth knowing although it is no problem, such as that nobody is notified.
 pub(crate) fn notices(notices: &[String]) -> Markup {
     html! {
-        section #notices data-part {
-            @for notice in notices { p.warning { (text(notice)) } }
+        section #notices.verdict.warning data-part {
+            @for notice in notices { p { (super::prose(notice)) } }
         }
     }
 }

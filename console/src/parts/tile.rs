@@ -6,6 +6,8 @@ use std::fmt::Write as _;
 
 /// The height of a trend in the units of its picture.
 const HEIGHT: u64 = 100;
+/// Values that one point of a trend sums up, since a tile is small.
+const VALUES_IN_POINT: usize = 3;
 
 /// A number with its label.
 pub(crate) struct Tile<'a> {
@@ -33,6 +35,8 @@ pub(crate) fn tiles(tiles: &[Tile<'_>]) -> Markup {
 }
 
 fn trend(values: &[u64]) -> Markup {
+    let values: Vec<u64> =
+        values.rchunks_exact(VALUES_IN_POINT).rev().map(|some| some.iter().sum()).collect();
     let Some(most) = values.iter().copied().max().filter(|most| *most > 0 && values.len() > 1) else {
         return Markup::default();
     };

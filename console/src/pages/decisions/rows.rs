@@ -19,7 +19,7 @@ const COLUMNS: [Column; 9] = [
     Column::new("Attack", "kind", "grows"),
     Column::new("Host", "", "wide"),
     Column::new("Effective on", "", "wide"),
-    Column::new("Ends", "ends", ""),
+    Column::new("Ends", "ends", "wide"),
     Column::new("Packets", "-packets", "number wide"),
 ];
 
@@ -57,7 +57,7 @@ fn row(decision: &Decision, enforcement: &Enforcement, now: Moment) -> Markup {
                 @if has_ended || decision.simulated || decision.held_by_rollout > 0 { "–" }
                 @else { span.warning[holds < hosts] { (holds) " of " (hosts) } }
             }
-            td { (decision_end(decision, now)) }
+            td.wide { (decision_end(decision, now)) }
             td.number.wide { (count(decision.packets)) }
         }
     }

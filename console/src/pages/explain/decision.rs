@@ -19,6 +19,8 @@ pub(super) fn evidence(shown: Option<&ExplainedDecision>, explanation: &Explanat
     let is_about_end =
         |note: &&String| explanation.decisions.iter().any(|it| !it.active && note.contains(&it.decision.id));
     let (ends, notes): (Vec<&String>, Vec<&String>) = explanation.notes.iter().partition(is_about_end);
+    // The heading of the page names it already.
+    let subject = shown.map(|it| format!("{}: ", it.decision.target)).unwrap_or_default();
     html! {
         div.columns {
             section #evidence data-part {
@@ -31,7 +33,7 @@ pub(super) fn evidence(shown: Option<&ExplainedDecision>, explanation: &Explanat
                     p.hint { "Points fade as evidence gets older, so those of now differ from the score at the decision." }
                 }
                 @if notes.is_empty() { p.empty { "There is no recent evidence." } }
-                ul.lines { @for note in notes { li { (prose(note)) } } }
+                ul.lines { @for note in notes { li { (prose(note.strip_prefix(&subject).unwrap_or(note))) } } }
                 @if !ends.is_empty() {
                     details { summary { "How earlier decisions ended" } ul.lines { @for note in ends { li { (prose(note)) } } } }
                 }

@@ -49,9 +49,10 @@ impl Past {
                 td.short { (text(event_type)) }
                 th scope="row" { (about(&record.subject())) }
                 td.grows {
-                    @if self.is_gap() { strong { "Gap: " } }
-                    (sentence(&record.describe()))
-                    details { summary { "JSON" } pre { (self.pretty()) } }
+                    details {
+                        summary { @if self.is_gap() { strong { "Gap: " } } (sentence(&record.describe())) }
+                        pre { (self.pretty()) }
+                    }
                 }
             }
         }

@@ -3,9 +3,9 @@
 use super::Host;
 use crate::{
     parts::{
-        DECISIONS, Moment, Place, Range, Ranks, Shown, Talks, Tile, Tone, View, badge, change, count,
-        counted, describe_gap, gap, head, latest_attacks, link, location_credit, page, prose, range_links,
-        recent_flows, short_count, tiles,
+        DECISIONS, Moment, Place, Range, Ranks, Shown, Talks, Tile, Tone, View, badge, central_address,
+        change, count, counted, describe_gap, gap, head, latest_attacks, link, location_credit, page, prose,
+        range_links, recent_flows, short_count, tiles,
     },
     problem::Problem,
     session::Visitor,
@@ -49,7 +49,10 @@ pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Resul
     let (report, latest, flows) =
         tokio::join!(visitor.report(counts), visitor.decisions(latest), visitor.flows(seen));
     let networks = host.agents.iter().flat_map(|agent| &agent.networks).filter_map(|it| it.parse().ok());
-    let own: Vec<Prefix> = host.addresses().into_iter().map(Prefix::host).chain(networks).collect();
+    let mut own: Vec<Prefix> = host.addresses().into_iter().map(Prefix::host).chain(networks).collect();
+    // A host beside its coordinator connects from no address of its own.
+    let central = flows.as_ref().ok().filter(|_| host.addresses().is_empty()).and_then(central_address);
+    own.extend(central.filter(|address| own.iter().any(|it| it.contains(*address))).map(Prefix::host));
     let only = [("host", name)];
     let all = link("/ui/traffic", &[("host", name), ("range", "24h")]);
     let talks = Talks { name, flows: &flows, own: &own, agents: &agents, all, now };

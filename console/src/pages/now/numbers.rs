@@ -8,9 +8,6 @@ use netguard_proto::{
 };
 use std::collections::BTreeSet;
 
-/// Steps of the chart that one point of a trend sums up, since a tile is small.
-const STEPS_IN_TREND: usize = 3;
-
 pub(super) fn numbers(shown: Shown<'_>, status: &Status, in_force: &Blocklist, agents: &[Agent]) -> Markup {
     let Shown { report, range, .. } = shown;
     let counts = |label, href, of: fn(&Tally) -> u64| Tile {
@@ -18,12 +15,7 @@ pub(super) fn numbers(shown: Shown<'_>, status: &Status, in_force: &Blocklist, a
         value: short_count(of(&report.total)),
         note: change(of(&report.total), report.previous.as_ref().map(of), range.before()),
         href,
-        trend: report
-            .series
-            .rchunks_exact(STEPS_IN_TREND)
-            .rev()
-            .map(|steps| steps.iter().map(|step| of(&step.total)).sum())
-            .collect(),
+        trend: report.series.iter().map(|step| of(&step.total)).collect(),
     };
     let all = [
         counts("Attackers", range.link("/ui/top", &[]), |tally| tally.attackers),

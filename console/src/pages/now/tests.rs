@@ -186,7 +186,6 @@ async fn the_past_is_in_tiles_bars_and_rankings_that_lead_to_their_lists() {
         "Attackers 138 ▲up 38 % against the day before",
         "Password guessing 40 Scans 2 42 attackers, 43 decisions",
         "not completely recorded",
-        "All 138",
         "399 addresses",
         "Countries and networks: Example Maps",
     ] {
@@ -194,7 +193,12 @@ async fn the_past_is_in_tiles_bars_and_rankings_that_lead_to_their_lists() {
     }
     let bar =
         "class=\"bar\" href=\"/ui/decisions?from=2023-11-14T21%3A43%3A20Z&amp;to=2023-11-14T22%3A13%3A20Z\"";
-    for address in [bar, "/ui/decisions?range=24h&amp;asn=64500", "/ui/explain?what=192.0.2.1"] {
+    for address in [
+        bar,
+        "/ui/top?range=24h&amp;by=sources",
+        "/ui/decisions?range=24h&amp;asn=64500",
+        "/ui/explain?what=192.0.2.1",
+    ] {
         assert!(page.body.contains(address), "{address}: {}", page.body);
     }
     assert!(!page.body.contains(" style="), "the security policy forbids it");

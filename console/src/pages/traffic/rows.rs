@@ -1,12 +1,13 @@
 //! Conversations as the rows of the page and of its file.
 
 use crate::{
-    parts::{Column, Moment, Row, View, checkbox, count, explain_link, host_link, table},
+    parts::{Column, Moment, Row, View, checkbox, count, data_size, explain_link, host_link, table},
     untrusted::text,
 };
 use maud::{Markup, html};
 use netguard_core::net::{Protocol, is_service_name, service_name, service_title};
 use netguard_proto::json::Conversation;
+use std::collections::BTreeMap;
 
 const COLUMNS: [Column; 8] = [
     Column::SELECT,
@@ -19,14 +20,21 @@ const COLUMNS: [Column; 8] = [
     Column::new("Last", "-last", "wide"),
 ];
 
-pub(super) fn list(caption: &Markup, conversations: &[Conversation], view: &View, now: Moment) -> Markup {
+pub(super) fn list(
+    caption: &Markup,
+    conversations: &[Conversation],
+    view: &View,
+    names: &BTreeMap<String, &str>,
+    now: Moment,
+) -> Markup {
+    let end = |address: &str| html! { a href=(explain_link(address)) { (text(address)) } @if let Some(name) = names.get(address) { " " small { (text(name)) } } };
     let rows = html! {
         @for row in conversations {
             @let name = service(row);
             tr {
                 (checkbox(row, &format!("{} to {} {name}", row.source, row.destination)))
-                th scope="row" { a href=(explain_link(&row.source)) { (text(&row.source)) } }
-                td { span.quiet aria-hidden="true" { "→ " } a href=(explain_link(&row.destination)) { (text(&row.destination)) } }
+                th scope="row" { (end(&row.source)) }
+                td { span.quiet aria-hidden="true" { "→ " } (end(&row.destination)) }
                 td.grows {
                     (text(service_title(&name))) " "
                     span.quiet {
@@ -36,7 +44,7 @@ pub(super) fn list(caption: &Markup, conversations: &[Conversation], view: &View
                 }
                 td.wide.short { a href=(host_link(&row.sensor)) { (text(&row.sensor)) } }
                 td.number.wide { (count(row.volume.flows)) }
-                td.number.short { (size(row.volume.bytes())) }
+                td.number.short { (data_size(row.volume.bytes())) }
                 td.wide { (now.since(row.last_us)) }
             }
         }
@@ -51,16 +59,6 @@ pub(super) fn service(row: &Conversation) -> String {
     match (row.protocol.parse::<Protocol>(), u16::try_from(row.destination_port)) {
         (Ok(protocol), Ok(port)) => service_name(protocol, port),
         _ => format!("{}/{}", row.protocol, row.destination_port),
-    }
-}
-
-/// Formats a number of bytes, such as "412 B" or "5.2 MB".
-pub(super) fn size(bytes: u64) -> String {
-    let units: [(u64, &str); 4] =
-        [(1_000_000_000_000, "TB"), (1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
-    match units.into_iter().find(|(unit, _)| bytes >= *unit) {
-        Some((unit, name)) => format!("{}.{} {name}", bytes / unit, bytes / (unit / 10) % 10),
-        None => format!("{bytes} B"),
     }
 }
 
