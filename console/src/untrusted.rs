@@ -34,7 +34,7 @@ impl Untrusted {
     #[must_use]
     pub fn csv(&self) -> String {
         let text = escape::one_line(&self.0);
-        let is_formula = text.starts_with(['=', '+', '-', '@']);
+        let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']);
         let guard = if is_formula { "'" } else { "" };
         format!("\"{guard}{}\"", text.replace('"', "\"\""))
     }

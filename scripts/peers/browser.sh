@@ -8,6 +8,7 @@ place=$PWD/target/tools/console
 mkdir -p "$place"
 missing=()
 command -v chromium >/dev/null || missing+=(chromium fonts-liberation)
+[ -d /usr/share/fonts/opentype/inter ] || missing+=(fonts-inter)
 command -v chromedriver >/dev/null || missing+=(chromium-driver)
 [ -s "$place/axe-$AXE.js" ] || command -v npm >/dev/null || missing+=(npm)
 if [ ${#missing[@]} -gt 0 ]; then scripts/install-packages.sh "${missing[@]}"; fi

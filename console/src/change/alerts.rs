@@ -23,8 +23,8 @@ const VERDICTS: Choices = &[
 
 pub(super) const ACKNOWLEDGE: Action = Action {
     place: Place::Alerts,
-    form: Form { durations: TAKE_DURATIONS, button: Some("Take care of it"), ..Form::SUBJECT },
-    title: |name, _| html! { "Take care of: " (name) },
+    form: Form { durations: TAKE_DURATIONS, button: Some("Acknowledge"), ..Form::SUBJECT },
+    title: |name, _| html! { "Acknowledge: " (name) },
     request: |Input { change, seconds: for_seconds, .. }| {
         Ok(Request::AcknowledgeAlert(AcknowledgeAlertRequest { id: change.number()?, for_seconds }))
     },

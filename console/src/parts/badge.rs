@@ -65,9 +65,10 @@ pub(crate) fn state_badge(decision: &Decision) -> Markup {
 
 /// Returns when a decision ends, or that it has ended or was lifted.
 pub(crate) fn decision_end(decision: &Decision, now: Moment) -> Markup {
-    if decision.lifted_at_us > 0 {
-        html! { "lifted" }
-    } else {
-        now.until(decision.expires_at_us)
+    let is_lifted = decision.lifted_at_us > 0;
+    html! {
+        span.ended[is_lifted || (1..=now.0).contains(&decision.expires_at_us)] {
+            @if is_lifted { "lifted" } @else { (now.until(decision.expires_at_us)) }
+        }
     }
 }

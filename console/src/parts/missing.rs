@@ -63,7 +63,7 @@ pub(crate) fn describe_gap(agent: &Agent, gap: Gap, now: Moment) -> Markup {
             }
             Gap::Impaired => {
                 @if agent.explained.is_empty() { "its " (text(&agent.role)) " reports " (text(&agent.conditions.join(", "))) }
-                @for condition in &agent.explained { (text(&condition.what)) " " }
+                @for condition in &agent.explained { (super::prose(&condition.what)) " " }
             }
             Gap::Gone => { "its " (text(&agent.role)) " is gone since " (now.clock(agent.last_seen)) ": the certificate has expired" }
         }

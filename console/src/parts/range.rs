@@ -3,9 +3,8 @@
 use super::{Moment, View, link};
 use crate::problem::Problem;
 use maud::{Markup, html};
-use netguard_core::time::parse_iso_time;
 use netguard_daemon::config::parse_duration;
-use netguard_proto::{json::format_iso, v1::Period};
+use netguard_proto::{json::format_iso, report::Past, v1::Period};
 
 /// The usual lengths: the value in the address, the label, and the words for the period before.
 pub(crate) const RANGES: [(&str, &str, &str); 4] = [
@@ -121,9 +120,10 @@ impl Range {
 
 /// Reads a time of ISO 8601. One without a zone is in UTC.
 fn time(text: &str) -> Result<u64, Problem> {
-    let forms = ["", "Z", ":00Z", "T00:00:00Z"].map(|rest| format!("{text}{rest}"));
-    let at = forms.iter().find_map(|form| parse_iso_time(form.as_bytes())).map(|at| at.as_micros().max(1));
-    at.ok_or_else(|| Problem::Refused("`from` and `to` take times such as 2026-01-31T08:00Z".to_owned()))
+    match Past::parse_time(text) {
+        Ok(Past::At(at)) => Ok(at),
+        _ => Err(Problem::Refused("`from` and `to` take times such as 2026-01-31T08:00Z".to_owned())),
+    }
 }
 
 /// Returns links to the usual periods. `without` labels a first link to the page without a period, if it has such a form.
@@ -158,7 +158,7 @@ mod tests {
             ["range=1h", "", "range=7d", "range=30d"].map(|query| range(query).unwrap().step_seconds());
         assert_eq!(steps, [60, 1_800, 10_800, 43_200]);
         for query in
-            ["range=90m", "from=2023-11-01&to=2023-11-02T08:30", "from=2023-11-14T10:00:00.25%2B01:00"]
+            ["range=90m", "from=2023-11-01&to=2023-11-02T08:30Z", "from=2023-11-14T10:00:00.25%2B01:00"]
         {
             let read = range(query).unwrap();
             assert_eq!(range(read.link("", &[]).trim_start_matches('?')).unwrap(), read, "{query}");

@@ -6,7 +6,7 @@ mod reason;
 use super::{Service, decisions::ListedDecision, error::ServiceError, rollouts, text};
 use crate::enforcement::agents::DecisionEffect;
 use netguard_core::{
-    decision::{Decision, DecisionId, Target},
+    decision::{Decision, DecisionId, Target, Verb},
     kind::Kind,
     location::Location,
     net::Prefix,
@@ -139,12 +139,14 @@ fn techniques(decision: &Decision, rules: &RuleSet) -> Vec<String> {
 impl Service {
     pub(crate) async fn explain(&self, target: ExplainTarget) -> Explanation {
         let (ledger, rules) = (self.ledger(), self.shared.pipeline.rules());
-        let live: Vec<Decision> = ledger
+        let mut live: Vec<Decision> = ledger
             .decisions()
             .filter(|decision| target.matches(decision))
             .take(MAX_LIVE + 1)
             .cloned()
             .collect();
+        // The decision that stops the most comes first.
+        live.sort_by_key(|decision| (decision.is_simulated(), decision.verb != Verb::Block));
         let mut ended: Vec<&EndedDecision> =
             ledger.ended_decisions().filter(|ended| target.matches(&ended.decision)).collect();
         ended.reverse();

@@ -55,6 +55,11 @@ impl Service {
         };
         let (all, mut bytes) = (page.decisions.len(), 0);
         let decisions = self.complete(page.decisions).await;
+        if decisions.iter().any(|(_, decision)| decision.is_none()) {
+            response.notes.push(
+                "some decisions are counted but not listed, since their events were deleted".to_owned(),
+            );
+        }
         for (number, (listed, decision)) in (1..).zip(decisions) {
             if let Some(decision) = decision {
                 bytes += decision.encoded_len();

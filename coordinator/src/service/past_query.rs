@@ -1,8 +1,13 @@
 //! What reports and lists of the past have in common: the period, the selection, and notes about what is missing.
 
-use super::{Service, error::ServiceError, text};
+use super::{
+    Service,
+    error::ServiceError,
+    selected::{parse_category, parse_country, parse_service},
+    text,
+};
 use netguard_cluster::wall_clock::now;
-use netguard_core::{kind::Category, location::Location, time::Timestamp};
+use netguard_core::{kind::Kind, location::Location, time::Timestamp};
 use netguard_proto::v1;
 use netguard_report::{ImportedList, Index, Omission, Selection};
 use std::{io, ops::Range, sync::Arc};
@@ -49,9 +54,15 @@ impl PastView<'_> {
         };
         let since = match (period.since, period.seconds) {
             (0, 0) => self.index.coverage.begins_at().unwrap_or(until).min(until - 1),
-            (0, seconds) => until.saturating_sub(seconds.saturating_mul(MICROS)),
+            (0, seconds) => until.saturating_sub(seconds.saturating_mul(MICROS)).max(1),
             (since, _) => since,
         };
+        if since > now + MAX_CLOCK_AHEAD {
+            return Err(ServiceError::invalid(format!(
+                "the period begins in the future, at {}",
+                time(since)
+            )));
+        }
         if since >= until {
             let (since, until) = (time(since), time(until));
             let text =
@@ -91,6 +102,10 @@ impl PastView<'_> {
                 ),
             }
         }
+        let is_younger = self.index.coverage.first_at.is_none_or(|first| period.start < first);
+        if is_younger && notes.is_empty() {
+            notes.push("the period begins before the first recorded event".to_owned());
+        }
         let earlier = gaps.len().saturating_sub(MAX_NOTED_GAPS);
         notes.extend(gaps.iter().skip(earlier).map(|gap| {
             format!(
@@ -121,23 +136,21 @@ pub(super) fn given(text: String) -> Option<String> {
     Some(text).filter(|text| !text.is_empty())
 }
 
-/// Errors: the source or the category is not valid.
+/// Errors: a value is not valid.
 pub(super) fn selection(only: Option<v1::Selection>) -> Result<Selection, ServiceError> {
     let only = only.unwrap_or_default();
-    let category = given(only.category).map(|name| {
-        Category::from_name(&name).ok_or_else(|| {
-            let (name, known) = (text::escape_input(&name), Category::ALL.map(Category::name).join(", "));
-            ServiceError::invalid(format!("`{name}` is not a category: use one of {known}"))
-        })
-    });
+    if !only.kind.is_empty() && !Kind::is_name(&only.kind) {
+        let kind = text::escape_input(&only.kind);
+        return Err(ServiceError::invalid(format!("`{kind}` is no kind of detection, such as `port_scan`")));
+    }
     Ok(Selection {
         source: given(only.source).map(|source| text::parse_prefix(&source)).transpose()?,
         kinds: given(only.kind).into_iter().collect(),
         hosts: given(only.host).into_iter().collect(),
-        category: category.transpose()?,
-        country: given(only.country.to_ascii_uppercase()),
+        category: parse_category(&only.category)?,
+        country: parse_country(&only.country)?,
         asn: (only.asn != 0).then_some(only.asn),
-        service: given(only.service.to_ascii_lowercase()),
+        service: parse_service(&only.service),
         without_simulated: only.simulated == Some(false),
         without_enforced: only.simulated == Some(true),
         ..Selection::default()

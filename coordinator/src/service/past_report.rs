@@ -23,6 +23,9 @@ impl Service {
         request: v1::GetReportRequest,
     ) -> Result<v1::Report, ServiceError> {
         let v1::GetReportRequest { period, only, step_seconds, top, with_previous } = request;
+        if top as usize > MAX_TOP {
+            return Err(ServiceError::invalid(format!("a ranking has at most {MAX_TOP} rows")));
+        }
         let (only, top) = (selection(only)?, page_size(top, DEFAULT_TOP, MAX_TOP));
         let report = self.query_past(move |past| {
             let period = past.period(&period.unwrap_or_default())?;

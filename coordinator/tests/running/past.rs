@@ -87,7 +87,7 @@ async fn all_coordinators_count_the_same_with_imports_apart() {
     }
     assert_eq!([&answers[1], &answers[2]], [&answers[0]; 2]);
     let (counted, newest, stopped, lists, lifted) = &answers[0];
-    assert_eq!((counted.imported, &counted.imports, counted.notes.len()), (2, lists, 0));
+    assert_eq!((counted.imported, &counted.imports, counted.notes.len()), (2, lists, 1));
     assert_eq!(
         Vec::from_iter(lists.iter().map(|list| (list.name.as_str(), list.decisions))),
         [("spam.txt", 2)]
@@ -108,7 +108,8 @@ async fn a_new_cluster_has_lost_nothing_and_counts_its_only_decision_after_a_res
         ..Default::default()
     };
     let empty = report(&owner, &request).await;
-    assert_eq!((empty.total, empty.previous, empty.notes.len()), (Some(Tally::default()), None, 0));
+    assert_eq!((empty.total, empty.previous), (Some(Tally::default()), None));
+    assert_eq!(empty.notes, ["the period begins before the first recorded event"]);
     assert!(empty.series[0].is_incomplete);
 
     let only = |only| GetReportRequest { only: Some(only), ..request.clone() };
@@ -129,7 +130,7 @@ async fn a_new_cluster_has_lost_nothing_and_counts_its_only_decision_after_a_res
     drop(owner);
     let cluster = cluster.restart().await;
     let restarted = report(&cluster.owner().await, &request).await;
-    assert_eq!((restarted.total, restarted.notes.len()), (one, 0));
+    assert_eq!((restarted.total, restarted.notes), (one, empty.notes));
 }
 
 /// Returns the event of a simulated decision for one hour.

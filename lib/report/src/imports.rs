@@ -51,9 +51,9 @@ impl Imports {
 
     /// Returns the number of the list to which a decision that was imported at this time belongs, or 0.
     pub(crate) fn current(&self, at: u64) -> u32 {
-        let is_recent =
-            self.lists.get(&self.current).is_some_and(|(_, last)| at.abs_diff(*last) <= MAX_PAUSE);
-        if is_recent { self.current } else { 0 }
+        // The decisions of a batch have its time. Others belong to a batch whose event is lost.
+        let is_of_batch = self.lists.get(&self.current).is_some_and(|(_, last)| at == *last);
+        if is_of_batch { self.current } else { 0 }
     }
 
     pub(crate) fn name(&self, number: u32) -> &str {

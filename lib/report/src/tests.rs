@@ -273,7 +273,7 @@ fn the_batches_of_an_import_are_one_list_and_count_apart() {
         Event::Decision(DecisionEvent { decision, extended: None, location: Location::default() })
     };
     let events = [batch(), imported(1), batch(), imported(2), imported(1), made(2).stopped()];
-    let index = index_of(None, (1..).zip(events));
+    let index = index_of(None, [1, 1, 2, 2, 2, 3].into_iter().zip(events));
     let list = ImportedList { name: "spam.txt".into(), actor: "alice".into(), at: 1, decisions: 2 };
     let expected =
         Report { imported: 2, imported_packets: 5, imports: vec![list.clone()], ..Report::default() };
@@ -282,6 +282,10 @@ fn the_batches_of_an_import_are_one_list_and_count_apart() {
     let only = Selection { origin: Some(Origin::Import), ..Selection::default() };
     let page = index.list(&ListQuery { only, search: Search::new("SPAM"), ..list_query() }).unwrap();
     assert_eq!(page.decisions.len(), 2);
+
+    let after_a_gap = index_of(None, [(1, batch()), (1, imported(1)), (2, imported(2))]);
+    let report = after_a_gap.count(&everything()).unwrap();
+    assert_eq!((report.imported, report.imports[0].decisions), (2, 1), "its list is not known");
 }
 
 #[test]

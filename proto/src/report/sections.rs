@@ -1,7 +1,7 @@
 //! The content of a report for people, before it has a style. No text is escaped yet.
 
 use crate::json::{Location, Ranked, Report, Step, Tally};
-use netguard_core::{kind::kind_title, net::service_title};
+use netguard_core::{identity::SpiffeId, kind::kind_title, net::service_title};
 
 /// The length of the longest bar of a series, in characters.
 const BAR_LENGTH: u64 = 24;
@@ -106,7 +106,7 @@ pub(super) fn notes(report: &Report) -> Vec<String> {
     let mut notes: Vec<String> = report.notes.iter().map(|note| format!("Note: {note}")).collect();
     let locations = &report.locations;
     if !locations.problem.is_empty() {
-        notes.push(format!("Countries and networks: {}", locations.problem));
+        notes.push(format!("Note: {}", locations.problem));
     }
     if !locations.credit.is_empty() {
         let day = locations.created_at.as_deref().and_then(|time| time.get(..10));
@@ -154,7 +154,11 @@ fn series(report: &Report) -> Section {
 
 fn imports(report: &Report) -> Section {
     let rows = report.imports.iter().take(MAX_IMPORTS).map(|list| Row {
-        labels: vec![minute(list.at.as_deref()), list.name.clone(), list.actor.clone()],
+        labels: vec![
+            minute(list.at.as_deref()),
+            list.name.clone(),
+            list.actor.parse::<SpiffeId>().map_or_else(|_| list.actor.clone(), |admin| admin.id),
+        ],
         counts: vec![list.decisions],
         bar: String::new(),
     });

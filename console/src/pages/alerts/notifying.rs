@@ -45,7 +45,7 @@ pub(super) async fn cards(visitor: &Visitor) -> Result<Markup, Problem> {
                     Ok(channels) => {
                         @if channels.is_empty() {
                             p.empty {
-                                "No channel is set up, so nobody is notified. Add one to " code { "alerts" } " in "
+                                "No channel gets alerts, so nobody is notified. Add one to " code { "alerts" } " in "
                                 code { "relay.yaml" } ", or on a single host in " code { "standalone.yaml" } "."
                             }
                         }

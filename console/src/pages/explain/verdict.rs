@@ -28,10 +28,10 @@ fn active(explanation: &Explanation) -> impl Iterator<Item = &ExplainedDecision>
     explanation.decisions.iter().filter(|explained| explained.active)
 }
 
-/// Returns the active decision about the whole target that matters most: one that is enforced, else one that is simulated.
+/// Returns the active decision about the whole target that stops the most.
 pub(super) fn leading<'a>(target: &str, explanation: &'a Explanation) -> Option<&'a ExplainedDecision> {
-    let whole = || active(explanation).filter(|explained| includes(&explained.decision.target, target));
-    whole().find(|explained| !explained.decision.simulated).or_else(|| whole().next())
+    let whole = active(explanation).filter(|explained| includes(&explained.decision.target, target));
+    whole.min_by_key(|explained| (explained.decision.simulated, explained.decision.verb != "block"))
 }
 
 /// Returns whether a decision about `decided` holds for the whole target. That of a prefix may be about a few of its addresses.
@@ -125,7 +125,7 @@ fn whereabouts(source: Prefix, explanation: &Explanation) -> Markup {
                 @for (site, start) in LOOK_UPS { " " a rel="noreferrer" href={ (start) (source.address().to_string()) } { (site) } }
             }
         }
-        @if !problem.is_empty() { span.hint { "Countries and networks: " (prose(problem)) "." } }
+        @if !problem.is_empty() { span.hint.capital { (prose(problem)) "." } }
     }
 }
 
@@ -164,7 +164,9 @@ fn actions(target: &str, explanation: &Explanation) -> Markup {
         @if is_source || leading.is_some() {
             p.actions {
                 @if let Some(decision) = leading {
-                    a.button.primary[!decision.simulated] href=(preview("unblock", &decision.id)) {
+                    // A source is free only without all of its decisions, such as a throttle and the block that followed it.
+                    @let has_more = is_source && active(explanation).filter(|it| it.decision.target == target).count() > 1;
+                    a.button.primary[!decision.simulated] href=(preview("unblock", if has_more { target } else { &decision.id })) {
                         @if decision.simulated { "Discard the decision …" } @else if is_shielded { "Lift the shield …" } @else { "Unblock …" }
                     }
                 } @else if active(explanation).next().is_some() {

@@ -35,7 +35,8 @@ pub(super) fn judge(status: &Status, newest: &Blocklist, now: Moment) -> (&'stat
         return (
             "warning",
             html! {
-                "Only watching: decisions are simulated and stop nobody, as the " a href="/ui/policy" { "policy" } " says."
+                "Only watching: new attacks get simulated decisions, as the " a href="/ui/policy" { "policy" } " says."
+                @if status.decisions > 0 { " Enforced nevertheless: " a href="/ui/decisions?simulated=false" { (counted(status.decisions, "decision")) } "." }
             },
         );
     }

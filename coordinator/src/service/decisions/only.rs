@@ -2,7 +2,8 @@
 
 use crate::service::{
     error::ServiceError,
-    text::{escape_input, parse_prefix},
+    selected::{parse_category, parse_country, parse_service},
+    text::parse_prefix,
 };
 use netguard_core::{
     decision::{Decision, Target},
@@ -31,20 +32,14 @@ impl TryFrom<v1::Selection> for Only {
 
     fn try_from(only: v1::Selection) -> Result<Self, ServiceError> {
         let given = |text: String| Some(text).filter(|text| !text.is_empty());
-        let category = |name: String| {
-            Category::from_name(&name).ok_or_else(|| {
-                let known = Category::ALL.map(Category::name).join(", ");
-                ServiceError::invalid(format!("`{}` is no category: use {known}", escape_input(&name)))
-            })
-        };
         Ok(Self {
             source: given(only.source).as_deref().map(parse_prefix).transpose()?,
             kind: given(only.kind),
-            category: given(only.category).map(category).transpose()?,
-            country: given(only.country.to_ascii_uppercase()),
+            category: parse_category(&only.category)?,
+            country: parse_country(&only.country)?,
             asn: (only.asn != 0).then_some(only.asn),
             host: given(only.host),
-            service: given(only.service.to_ascii_lowercase()),
+            service: parse_service(&only.service),
             simulated: only.simulated,
         })
     }
@@ -76,7 +71,7 @@ impl Only {
 /// Returns where the source of a decision is. A shield has none.
 pub(super) fn locate(decision: &Decision, locations: &Locations) -> Location {
     match &decision.target {
-        Target::Source(source) => locations.lookup(source.address()),
+        Target::Source(source) => locations.lookup_prefix(*source),
         Target::Service(_) | Target::Flood(_) => Location::default(),
     }
 }
