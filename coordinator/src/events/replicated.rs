@@ -17,6 +17,8 @@ pub(super) async fn record_log(hub: EventHub) {
         if let Some(entries) = hub.shared.consensus.log_events_after(recorded) {
             for entry in entries {
                 hub.record_entry(&entry);
+                // An import has a thousand events, each with a location to look up. Raft must not wait for many of them.
+                tokio::task::yield_now().await;
             }
             hub.shared.recorded.send_replace(log_index.max(recorded));
         } else {

@@ -81,7 +81,7 @@ async fn a_hundred_thousand_lines_are_imported_and_exported_and_an_invalid_one_i
 
     let started = Instant::now();
     let imported = run_admin(&coordinators, &["-o", "json", "import", file, "--duration", "1d"]);
-    assert!(imported.status.success());
+    assert!(imported.status.success(), "{}", String::from_utf8_lossy(&imported.stderr));
     let imported = json(&imported);
     assert_eq!(
         (&imported["read"], &imported["made"], &imported["refused"]),
