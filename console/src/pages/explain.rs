@@ -1,4 +1,4 @@
-//! `/ui/explain?what=`: whether an address is blocked, on what evidence, what it did before, and with whom it talks.
+//! `/ui/explain?what=`: whether an address is blocked, on what evidence, what it did before, and its traffic.
 
 mod decision;
 mod verdict;

@@ -1,4 +1,4 @@
-//! `/ui/traffic`: who talks with whom, from the summaries of flows that sensors send.
+//! `/ui/traffic`: the conversations of all hosts, from the summaries of flows that sensors send.
 
 mod query;
 mod rows;

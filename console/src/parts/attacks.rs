@@ -1,8 +1,8 @@
 //! Attacks in short words, in charts and in rankings, for all pages that show a report.
 
 use super::{
-    Bar, Chart, Column, Moment, Range, Rank, Ranking, Series, View, chart, count, counted, decision_end,
-    explain_link, host_link, ranking, state_badge, table,
+    Bar, Chart, Column, Moment, Range, Rank, Ranking, Series, Tile, View, change, chart, count, counted,
+    decision_end, explain_link, host_link, ranking, short_count, state_badge, table,
 };
 use crate::untrusted::text;
 use maud::{Markup, html};
@@ -96,6 +96,23 @@ impl Shown<'_> {
             &Chart { id: "attackers", title, series: series.collect(), bars: bars.collect(), empty, notes },
             now,
         )
+    }
+
+    /// Returns the tiles of attackers, decisions and stopped packets, each against the period before.
+    pub(crate) fn tiles(&self) -> [Tile<'static>; 3] {
+        let Self { report, range, only, .. } = *self;
+        let counts = |label, href, of: fn(&Tally) -> u64| Tile {
+            label,
+            value: short_count(of(&report.total)),
+            note: change(of(&report.total), report.previous.as_ref().map(of), range.before()),
+            href,
+            trend: report.series.iter().map(|step| of(&step.total)).collect(),
+        };
+        [
+            counts("Attackers", range.link("/ui/top", only), |tally| tally.attackers),
+            counts("Decisions", self.list(&[]), |tally| tally.decisions),
+            counts("Packets stopped", self.list(&[("sort", "-packets")]), |tally| tally.packets),
+        ]
     }
 
     /// Returns a ranking by the number of decisions.

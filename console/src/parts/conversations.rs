@@ -1,4 +1,4 @@
-//! Who talked with whom: the traffic of an address or a host in both directions, and that which a change would stop.
+//! The traffic of an address or a host in both directions, and that which a change would stop.
 
 use super::{Column, Moment, Rank, Ranking, count, counted, explain_link, host_link, prose, ranking, table};
 use crate::{problem::Problem, untrusted::text};

@@ -18,7 +18,7 @@ pub(crate) trait Row {
     const LIST: &'static str;
     const COLUMNS: &'static [&'static str];
 
-    /// Returns what tells it from the other entries.
+    /// Returns the key that distinguishes it from the other entries.
     fn key(&self) -> String;
 
     /// Returns its value for each column.

@@ -29,7 +29,7 @@ use std::{
     sync::{Arc, PoisonError, RwLock},
 };
 
-/// What people are told if there is no database.
+/// The message if there is no database.
 pub const NO_DATABASE: &str = "countries and networks need a database: install the package `libloc-database`, or name MaxMind files in `geoip`";
 
 /// The databases in use; by default none. Clones share them.

@@ -13,7 +13,7 @@ pub enum Omission {
     /// The index had no room for the events before this time.
     NoRoomBefore(u64),
     Gap(Range<u64>),
-    /// There are more hosts, services or kinds than can be told apart.
+    /// There are more hosts, services or kinds than can be numbered.
     Names,
 }
 

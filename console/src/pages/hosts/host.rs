@@ -4,8 +4,8 @@ use super::Host;
 use crate::{
     parts::{
         DECISIONS, Moment, Place, Range, Ranks, Shown, Talks, Tile, Tone, View, badge, central_address,
-        change, count, counted, describe_gap, gap, head, latest_attacks, link, location_credit, page, prose,
-        range_links, recent_flows, short_count, tiles,
+        count, counted, describe_gap, gap, head, latest_attacks, link, location_credit, page, prose,
+        range_links, recent_flows, tiles,
     },
     problem::Problem,
     session::Visitor,
@@ -14,7 +14,7 @@ use crate::{
 use maud::{Markup, html};
 use netguard_core::{logs::LogState, net::Prefix};
 use netguard_proto::{
-    json::{Blocklist, Tally},
+    json::Blocklist,
     v1::{Agent, GetReportRequest, ListDecisionsRequest, ListFlowsRequest, LogStatus, Selection},
 };
 use std::collections::BTreeMap;
@@ -85,19 +85,12 @@ pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Resul
 }
 
 fn numbers(shown: Shown<'_>, talks: &Talks<'_>) -> Markup {
-    let Shown { report, range, only, .. } = shown;
-    let counts = |label, href, of: fn(&Tally) -> u64| Tile {
-        label,
-        value: short_count(of(&report.total)),
-        note: change(of(&report.total), report.previous.as_ref().map(of), range.before()),
-        href,
-        trend: report.series.iter().map(|step| of(&step.total)).collect(),
-    };
+    let [attackers, decisions, packets] = shown.tiles();
     let peers = count(talks.peers().len() as u64);
     let all = [
-        counts("Attackers", range.link("/ui/top", only), |tally| tally.attackers),
-        counts("Decisions", shown.list(&[]), |tally| tally.decisions),
-        counts("Packets stopped", shown.list(&[("sort", "-packets")]), |tally| tally.packets),
+        attackers,
+        decisions,
+        packets,
         Tile {
             label: "Peers",
             value: match talks.flows {

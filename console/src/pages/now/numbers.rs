@@ -1,29 +1,16 @@
 //! The tiles of the first page.
 
-use crate::parts::{DECISIONS, Gap, Shown, Tile, change, count, counted, find_gaps, short_count, tiles};
+use crate::parts::{DECISIONS, Gap, Shown, Tile, count, counted, find_gaps, short_count, tiles};
 use maud::{Markup, html};
 use netguard_proto::{
-    json::{Blocklist, Status, Tally},
+    json::{Blocklist, Status},
     v1::Agent,
 };
 use std::collections::BTreeSet;
 
 pub(super) fn numbers(shown: Shown<'_>, status: &Status, in_force: &Blocklist, agents: &[Agent]) -> Markup {
-    let Shown { report, range, .. } = shown;
-    let counts = |label, href, of: fn(&Tally) -> u64| Tile {
-        label,
-        value: short_count(of(&report.total)),
-        note: change(of(&report.total), report.previous.as_ref().map(of), range.before()),
-        href,
-        trend: report.series.iter().map(|step| of(&step.total)).collect(),
-    };
-    let all = [
-        counts("Attackers", range.link("/ui/top", &[]), |tally| tally.attackers),
-        counts("Decisions", shown.list(&[]), |tally| tally.decisions),
-        counts("Packets stopped", shown.list(&[("sort", "-packets")]), |tally| tally.packets),
-        stopped_now(status, in_force),
-        hosts(agents),
-    ];
+    let [attackers, decisions, packets] = shown.tiles();
+    let all = [attackers, decisions, packets, stopped_now(status, in_force), hosts(agents)];
     html! { div #numbers data-part { (tiles(&all)) } }
 }
 
