@@ -38,6 +38,7 @@ fn write(dir: &Path, node: NodeId, events: &mut dyn Iterator<Item = EventRecord>
             journal.flush()?;
         }
     }
-    journal.flush()?;
+    // The last events go to a segment too, so that the segments alone have all of them.
+    journal.skip_to(journal.next())?;
     Ok(())
 }
