@@ -59,7 +59,7 @@ pub(crate) mod registry;
 pub(crate) mod relay;
 mod relay_progress;
 pub(crate) mod rollouts;
-mod selected;
+pub(crate) mod selected;
 mod snapshot;
 pub(crate) mod status;
 pub(crate) mod text;

@@ -9,7 +9,6 @@ mod selecting;
 
 pub(crate) use lists::ListInForce;
 pub(crate) use only::Only;
-pub(crate) use order::Order;
 pub(crate) use search::Search;
 
 use super::{Service, error::ServiceError};
@@ -23,6 +22,7 @@ use netguard_core::{
 use netguard_intel::Locations;
 use netguard_ledger::{Claim, Ledger, Recency};
 use netguard_proto::convert::Stopped;
+use netguard_report::Order;
 use order::{Position, Rank};
 use std::{
     collections::{HashMap, HashSet},
@@ -307,10 +307,11 @@ fn newest(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
         }
         decisions.push(listed);
     }
-    let last = decisions.last().map(|last| match query.order.position(&last.decision, &query.packets) {
-        ([0, 0], recency) => PageEnd::Recency(recency),
-        (rank, recency) => PageEnd::Ranked(rank, recency),
-    });
+    let last =
+        decisions.last().map(|last| match order::position(query.order, &last.decision, &query.packets) {
+            ([0, 0], recency) => PageEnd::Recency(recency),
+            (rank, recency) => PageEnd::Ranked(rank, recency),
+        });
     DecisionPage {
         next: last.filter(|_| found.len() > decisions.len()),
         decisions,
@@ -330,7 +331,7 @@ fn search_in_order<'a>(
 ) -> (Vec<&'a Decision>, usize) {
     let mut buffer = String::new();
     let matching = ledger.decisions().filter(|decision| query.matches(ledger, decision, &mut buffer));
-    let positions = matching.map(|decision| query.order.position(decision, &query.packets));
+    let positions = matching.map(|decision| order::position(query.order, decision, &query.packets));
     let (first, total) = order::first(positions, after, query.ascending, limit);
     (first.into_iter().filter_map(|(_, recency)| ledger.decision(recency.id)).collect(), total)
 }

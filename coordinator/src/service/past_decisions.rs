@@ -7,6 +7,7 @@ use super::{
     decisions::{MAX_PAGE_BYTES, page_size},
     error::ServiceError,
     past_query::{given, selection, unreadable, write_lists},
+    selected::parse_order,
     text,
 };
 use message::write_decision;
@@ -18,7 +19,7 @@ use netguard_core::{
 };
 use netguard_ledger::{EndReason, EndedDecision};
 use netguard_proto::{convert, v1};
-use netguard_report::{ListQuery, Listed, Order, Position, Search};
+use netguard_report::{ListQuery, Listed, Position, Search};
 use prost::Message as _;
 use std::{collections::HashMap, ops::Range};
 
@@ -120,13 +121,7 @@ fn read_query(request: v1::ListDecisionsRequest) -> Result<(v1::Period, ListQuer
     if request.search.len() > MAX_SEARCH_BYTES {
         return Err(ServiceError::invalid(format!("a search has at most {MAX_SEARCH_BYTES} bytes")));
     }
-    let order = match request.order() {
-        v1::DecisionOrder::Unspecified => Order::Time,
-        v1::DecisionOrder::Target => Order::Target,
-        v1::DecisionOrder::Kind => Order::Kind,
-        v1::DecisionOrder::End => Order::End,
-        v1::DecisionOrder::Packets => Order::Packets,
-    };
+    let order = parse_order(&request);
     let (period, after) = match request.page.as_str() {
         "" => (request.period.unwrap_or_default(), None),
         page => read_page(page)

@@ -5,6 +5,18 @@ use netguard_core::{
     kind::Category,
     net::{Protocol, service_name},
 };
+use netguard_proto::v1;
+use netguard_report::Order;
+
+pub(crate) fn parse_order(request: &v1::ListDecisionsRequest) -> Order {
+    match request.order() {
+        v1::DecisionOrder::Unspecified => Order::Time,
+        v1::DecisionOrder::Target => Order::Target,
+        v1::DecisionOrder::Kind => Order::Kind,
+        v1::DecisionOrder::End => Order::End,
+        v1::DecisionOrder::Packets => Order::Packets,
+    }
+}
 
 pub(super) fn parse_category(name: &str) -> Result<Option<Category>, ServiceError> {
     let category = Category::from_name(name);

@@ -89,7 +89,7 @@ pub(super) async fn show_preview(
             @for note in &notes { p.note { (prose(note)) "." } }
         }
         section {
-            h2 { "Whom it would stop" }
+            h2 { "Sources that it would stop" }
             @match &tested {
                 Ok(tested) => (decisions(tested)),
                 Err(problem) => p.note { "This could not be tried out. " (problem.explanation()) },

@@ -7,10 +7,11 @@ use crate::{
     service::{
         allowlist::AllowRequest,
         blocking::{Block, UnblockTarget},
-        decisions::{DecisionQuery, Order, Search},
+        decisions::{DecisionQuery, Search},
         error::ServiceError,
         import::{BlocklistImport, EntryDuration, ListEntry},
         past_events::EventQuery,
+        selected::parse_order,
         text::{self, escape_input, parse_prefix},
         watch::WatchQuery,
         writer::ChangeContext,
@@ -145,13 +146,7 @@ impl TryFrom<v1::ListDecisionsRequest> for DecisionQuery {
             page => Some(page.parse().map_err(|_| text::not_a_page(page))?),
         };
         let given = |text: String| Some(text).filter(|text| !text.is_empty());
-        let order = match request.order() {
-            v1::DecisionOrder::Unspecified => Order::Time,
-            v1::DecisionOrder::Target => Order::Target,
-            v1::DecisionOrder::Kind => Order::Kind,
-            v1::DecisionOrder::End => Order::End,
-            v1::DecisionOrder::Packets => Order::Packets,
-        };
+        let order = parse_order(&request);
         Ok(Self {
             overlapping: request.overlapping.map(Prefix::try_from).transpose()?,
             verb: (request.verb != 0).then(|| convert::verb(request.verb)).transpose()?,

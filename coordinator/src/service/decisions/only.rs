@@ -2,6 +2,7 @@
 
 use crate::service::{
     error::ServiceError,
+    past_query::given,
     selected::{parse_category, parse_country, parse_service},
     text::parse_prefix,
 };
@@ -31,7 +32,6 @@ impl TryFrom<v1::Selection> for Only {
     type Error = ServiceError;
 
     fn try_from(only: v1::Selection) -> Result<Self, ServiceError> {
-        let given = |text: String| Some(text).filter(|text| !text.is_empty());
         Ok(Self {
             source: given(only.source).as_deref().map(parse_prefix).transpose()?,
             kind: given(only.kind),

@@ -6,46 +6,32 @@ use netguard_core::{
     net::address_to_number,
 };
 use netguard_ledger::Recency;
+use netguard_report::Order;
 use std::collections::HashMap;
-
-/// What decisions are sorted by, before their age.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Order {
-    #[default]
-    Time,
-    Target,
-    Kind,
-    End,
-    Packets,
-}
 
 /// The value by which a decision is sorted. It has space for an address with its length, or for 32 bytes of a title.
 pub(super) type Rank = [u128; 2];
 /// The place of a decision in an order.
 pub(super) type Position = (Rank, Recency);
 
-impl Order {
-    /// `packets` has what decisions have stopped.
-    pub(super) fn position(self, decision: &Decision, packets: &HashMap<DecisionId, u64>) -> Position {
-        let rank = match self {
-            Self::Time => [0, 0],
-            Self::Target => match &decision.target {
-                Target::Source(source) => [address_to_number(source.address()), source.prefix_len().into()],
-                target => {
-                    target.service().map_or([0, 0], |it| [address_to_number(it.address), it.port.into()])
-                }
-            },
-            Self::Kind => {
-                let mut bytes = decision.kinds.first().map_or("", |kind| kind_title(kind.name())).bytes();
-                let mut half =
-                    || (0..16).fold(0_u128, |rank, _| (rank << 8) | u128::from(bytes.next().unwrap_or(0)));
-                [half(), half()]
-            }
-            Self::End => [decision.expires_at.as_micros().into(), 0],
-            Self::Packets => [packets.get(&decision.id).copied().unwrap_or(0).into(), 0],
-        };
-        (rank, Recency::from(decision))
-    }
+/// Returns the place of a decision in an order. `packets` has what decisions have stopped.
+pub(super) fn position(order: Order, decision: &Decision, packets: &HashMap<DecisionId, u64>) -> Position {
+    let rank = match order {
+        Order::Time => [0, 0],
+        Order::Target => match &decision.target {
+            Target::Source(source) => [address_to_number(source.address()), source.prefix_len().into()],
+            target => target.service().map_or([0, 0], |it| [address_to_number(it.address), it.port.into()]),
+        },
+        Order::Kind => {
+            let mut bytes = decision.kinds.first().map_or("", |kind| kind_title(kind.name())).bytes();
+            let mut half =
+                || (0..16).fold(0_u128, |rank, _| (rank << 8) | u128::from(bytes.next().unwrap_or(0)));
+            [half(), half()]
+        }
+        Order::End => [decision.expires_at.as_micros().into(), 0],
+        Order::Packets => [packets.get(&decision.id).copied().unwrap_or(0).into(), 0],
+    };
+    (rank, Recency::from(decision))
 }
 
 /// Returns the first `limit` positions behind `after`, and the number of all. It keeps at most twice as many, since the ledger may
