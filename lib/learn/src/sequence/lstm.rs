@@ -37,7 +37,7 @@ fn layers(alphabet: Token) -> (Dense, Dense) {
 }
 
 impl Lstm {
-    /// Trains on `steps` batches of 16 `sequences` of tokens below `alphabet`. Their number does not affect the time.
+    /// Trains on `steps` batches of 16 `sequences` of tokens below `alphabet`.
     pub fn train(alphabet: Token, sequences: &[Vec<Token>], steps: usize, seed: u64) -> Self {
         let (mut random, (gates, prediction)) = (Random(seed), layers(alphabet));
         let size = prediction.biases().end;
@@ -47,6 +47,13 @@ impl Lstm {
             biases[1] = libm::logf((2 * cell + 1) as f32);
             biases[0] = -biases[1];
         }
+        // The prediction begins with the frequencies of the tokens. Otherwise the cells saturate to provide them.
+        let counts = &mut model.1[prediction.biases()];
+        counts.fill(1.0);
+        for token in sequences.iter().flatten().filter(|token| **token < alphabet) {
+            counts[usize::from(*token)] += 1.0;
+        }
+        counts.iter_mut().for_each(|count| *count = libm::logf(*count));
         let mut adam = Adam::new(size);
         for step in 0..steps {
             let mut gradients = vec![0.0; size];
