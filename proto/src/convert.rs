@@ -10,10 +10,12 @@
 
 mod admin;
 mod agent;
+mod agent_event;
 mod alerts;
 mod audit;
 mod content;
 mod decision;
+mod decoy;
 mod enforcement;
 mod envoy;
 mod event;
@@ -27,11 +29,13 @@ mod rollout;
 mod scalar;
 
 pub use agent::AgentStatus;
+pub use agent_event::{AgentEvent, MAX_EVENTS};
 pub use alerts::{
     message_severity, read_alert_sent, read_sent_message, write_alert_sent, write_sent_message,
 };
 pub use content::{ContentReport, WantedContents, content_digest};
 pub use decision::{origin, packets, proof, verb};
+pub use decoy::decoy_report;
 pub use enforcement::{ClusterTime, Delta, Digest, MAX_CHANGES, MAX_NEVER_BLOCK, SnapshotPart};
 pub use envoy::AuthorizationCheck;
 pub use event::severity;

@@ -24,7 +24,7 @@ mod generated {
 /// A [`v1::SensorMessage`] whose batch stays encoded.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct SensorMessage {
-    #[prost(oneof = "Of", tags = "1, 2, 3, 4, 5")]
+    #[prost(oneof = "Of", tags = "1, 2, 3, 4, 5, 6")]
     pub of: Option<Of>,
 }
 
@@ -42,4 +42,6 @@ pub enum Of {
     Content(v1::ContentReport),
     #[prost(message, tag = "5")]
     Logs(v1::LogReport),
+    #[prost(message, tag = "6")]
+    Decoy(v1::DecoyReport),
 }

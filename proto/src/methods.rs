@@ -1,7 +1,7 @@
 //! The table of all RPCs and the roles that may call them, from the option `rules` of each `rpc`.
 
 use netguard_core::identity::Role::{
-    self, AdminOperator, AdminOwner, AdminViewer, Console, Coordinator, Relay, Responder, Sensor,
+    self, AdminOperator, AdminOwner, AdminViewer, Console, Coordinator, Decoy, Relay, Responder, Sensor,
 };
 
 /// The callers that are allowed to use a method.
@@ -58,11 +58,12 @@ const VIEWER: Access = Access::Roles(&[AdminViewer, AdminOperator, AdminOwner]);
 const OPERATOR: Access = Access::Roles(&[AdminOperator, AdminOwner]);
 const OWNER: Access = Access::Roles(&[AdminOwner]);
 const SENSOR: Access = Access::Roles(&[Sensor]);
+const SENSOR_OR_DECOY: Access = Access::Roles(&[Sensor, Decoy]);
 const RESPONDER: Access = Access::Roles(&[Responder]);
 const COORDINATOR: Access = Access::Roles(&[Coordinator]);
 /// All roles whose certificates expire. Coordinators have the CAs and renew their own.
 const EXPIRING_ROLES: Access =
-    Access::Roles(&[Sensor, Responder, Relay, Console, AdminViewer, AdminOperator, AdminOwner]);
+    Access::Roles(&[Sensor, Responder, Relay, Console, Decoy, AdminViewer, AdminOperator, AdminOwner]);
 const RELAY: Access = Access::Roles(&[Relay]);
 const CONSOLE: Access = Access::Roles(&[Console]);
 

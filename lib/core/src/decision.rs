@@ -228,6 +228,12 @@ pub struct Decision {
 }
 
 impl Decision {
+    /// Returns whether its only evidence are connections to decoys.
+    #[must_use]
+    pub fn rests_on_contacts(&self) -> bool {
+        self.kinds == [Kind::DecoyContact]
+    }
+
     /// Returns the name of the attacked service, such as `ssh` or `tcp/8081`. For a shield it is that of the target.
     #[must_use]
     pub fn service_name(&self) -> Option<String> {
@@ -238,7 +244,7 @@ impl Decision {
 
 /// Most sensors named in a decision. The score has the number of all.
 pub const MAX_SENSORS: usize = 16;
-/// Most kinds in a decision, the built-in ones first. More than there are built-in ones, which are never left out.
+/// Most kinds in a decision, the built-in ones first. At least as many as there are built-in ones, which are never left out.
 pub const MAX_KINDS: usize = 32;
 /// Most sample flows stored with evidence and decisions: enough to find one in a capture.
 pub const MAX_SAMPLE_FLOWS: usize = 4;

@@ -12,6 +12,7 @@ mod as_text;
 mod classify;
 mod cluster;
 mod decisions;
+mod decoys;
 mod hosts;
 mod id;
 mod json;
@@ -33,6 +34,7 @@ pub use decisions::{
     DecisionDetails, DecisionEvent, DetectionEvent, EventDecision, EventScorePart, EventTechnique,
     ExpireEvent, HeldBackEvent, RefusedEvent, UnblockEvent, WarningEvent,
 };
+pub use decoys::{DecoyLogin, DecoyPortEvent, DecoySessionEvent, DroppedFile, Engagement, HoneytokenEvent};
 pub use hosts::{
     AgentConnection, AgentEvent, ConditionAction, ConditionEvent, DriftEvent, EnforcedEvent,
     IneffectiveDecision, LogSourceEvent, LossEvent, NotEffectiveEvent, ProbeEvent, StoppedEntry,
@@ -97,6 +99,12 @@ events! {
     Detection(DetectionEvent) = "detection"
         "An account, a host or a network behaves suspiciously. No firewall can act on these, so nothing was decided; `seen_from` \
          names addresses that took part.",
+    DecoySession(Box<DecoySessionEvent>) = "decoy_session"
+        "A client used a decoy, and chose the texts in this event. A later event with the same `session` replaces it.",
+    DecoyPort(DecoyPortEvent) = "decoy_port"
+        "A decoy opened or closed a spare port; `reason` says why.",
+    Honeytoken(HoneytokenEvent) = "honeytoken"
+        "The login or key of a honeytoken was used (`credential`), so its `place` has leaked; or its link was opened.",
     HeldBack(HeldBackEvent) = "held_back"
         "A proposed decision was not made; `held_back_by` gives the reason: never-block, the allowlist, a missing proof or a cap.",
     Unblock(UnblockEvent) = "unblock"

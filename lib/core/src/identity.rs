@@ -24,6 +24,8 @@ pub enum Role {
     /// The web console. It calls for the people who are signed in to it, and may do nothing else. Since version 4 of
     /// the ledger.
     Console,
+    /// A program that imitates services, and reports their clients. Since version 5 of the ledger.
+    Decoy,
 }
 
 impl Role {
@@ -37,6 +39,7 @@ impl Role {
         Self::Bouncer,
         Self::Relay,
         Self::Console,
+        Self::Decoy,
     ];
 
     /// Returns the name that operators use and that join tokens contain.
@@ -52,7 +55,20 @@ impl Role {
             Self::Bouncer => "bouncer",
             Self::Relay => "relay",
             Self::Console => "console",
+            Self::Decoy => "decoy",
         }
+    }
+
+    /// Returns whether the role is that of a program that enrols with a token and renews its certificate.
+    #[must_use]
+    pub const fn is_agent(self) -> bool {
+        self.is_on_host() || matches!(self, Self::Relay | Self::Console)
+    }
+
+    /// Returns whether the role is that of an agent that stays connected, and has the name of its host.
+    #[must_use]
+    pub const fn is_on_host(self) -> bool {
+        matches!(self, Self::Sensor | Self::Responder | Self::Decoy)
     }
 
     /// Returns whether the role is an administrator's, for people and for programs that act for them.
@@ -132,7 +148,7 @@ pub enum IdentityError {
     #[error("not of the form spiffe://<cluster>/<role>/<id>")]
     NotSpiffe,
     #[error(
-        "unknown role: use sensor, responder, coordinator, admin:viewer, admin:operator, admin:owner, bouncer, relay or console"
+        "unknown role: use sensor, responder, coordinator, admin:viewer, admin:operator, admin:owner, bouncer, relay, console or decoy"
     )]
     UnknownRole,
     #[error("cluster and id take 1 to 63 of a-z, 0-9, '.', '_', '-' and start with a letter or digit")]

@@ -67,7 +67,7 @@ kinds! {
     WebScan = "web_scan", WebAttack = "web_attack",
     Beacon = "beacon", DnsTunnel = "dns_tunnel", IcmpTunnel = "icmp_tunnel", Exfiltration = "exfiltration",
     ArpSpoof = "arp_spoof",
-    Anomaly = "anomaly", Intel = "intel", Decoy = "decoy",
+    Anomaly = "anomaly", Intel = "intel", Decoy = "decoy", DecoyContact = "decoy_contact", Honeytoken = "honeytoken",
 }
 
 impl Kind {
@@ -75,6 +75,12 @@ impl Kind {
     #[must_use]
     pub fn built_in(name: &str) -> Option<Self> {
         Self::BUILT_IN.iter().copied().find(|kind| kind.name() == name)
+    }
+
+    /// Whether the kind is the use of a decoy or a honeytoken. These kinds decide by themselves, and add to no other.
+    #[must_use]
+    pub const fn is_deception(self) -> bool {
+        matches!(self, Self::Decoy | Self::DecoyContact | Self::Honeytoken)
     }
 
     /// Whether a text can be parsed as a kind. Stores nothing, so any text may be checked.

@@ -14,6 +14,7 @@
 //!   decisions from blocking several of them
 //! * [`event`]: the event stream, its JSON and its words
 //! * [`feed`]: lists of what others know to be bad
+//! * [`decoy`], [`honeytoken`]: services and secrets that no honest client uses
 //! * [`attack`]: the techniques of MITRE ATT&CK
 //! * [`location`]: the country and the network of an address
 //! * [`alert`]: events → alerts, and which messages about them are due
@@ -29,11 +30,13 @@ pub mod change;
 pub mod content;
 pub mod conversations;
 pub mod decision;
+pub mod decoy;
 pub mod escape;
 pub mod event;
 pub mod evidence;
 pub mod feed;
 pub mod forward_auth;
+pub mod honeytoken;
 pub mod identity;
 pub mod kind;
 pub mod known_peers;

@@ -11,6 +11,7 @@
 
 mod clock;
 mod content;
+mod decoy;
 mod logs;
 mod metrics;
 mod producer;
@@ -25,6 +26,7 @@ mod uplink;
 
 pub use clock::{follow_wall_clock, now, wall_micros};
 pub use content::{ContentLink, ContentUse};
+pub use decoy::DecoyLink;
 pub use metrics::UplinkMetrics;
 pub use producer::{Producer, RunningProducer, UplinkSettings};
 pub use queue::{EvidenceQueue, NotAcknowledged, QueueError, Receipt};

@@ -1,14 +1,14 @@
 //! Connects an enrolled program with the coordinators.
 
 use crate::{
-    ContentLink, UplinkMetrics,
+    ContentLink, DecoyLink, UplinkMetrics,
     update::{UplinkUpdate, WatchedInterfaces},
     uplink::Uplink,
 };
 use netguard_client::{
     connection::ClientError, endpoints::Endpoints, enrolment::keep_renewed, identity::Identity,
 };
-use netguard_core::logs::LogStatus;
+use netguard_core::{honeytoken::Honeytokens, logs::LogStatus};
 use netguard_daemon::{drain::Drain, metrics::DropCounters};
 use std::{
     path::{Path, PathBuf},
@@ -36,6 +36,9 @@ pub struct UplinkSettings {
     pub content: Option<ContentLink>,
     /// For a program that reads logs: their current states.
     pub logs: Option<watch::Receiver<Vec<LogStatus>>>,
+    /// For a program that looks for honeytokens: receives those in force.
+    pub honeytokens: Option<watch::Sender<Arc<Honeytokens>>>,
+    pub decoy: Option<DecoyLink>,
 }
 
 /// The state of a producer that was started.
@@ -79,10 +82,12 @@ impl Producer {
     ) -> RunningProducer {
         let Self { identity, directory, endpoints } = self;
         let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
-        let UplinkSettings { retained_bytes, metrics, dropped, content, logs } = settings;
+        let UplinkSettings { retained_bytes, metrics, dropped, content, logs, honeytokens, decoy } = settings;
         let uplink = Uplink::new(endpoints, identity.clone(), watched, retained_bytes, dropped, metrics)
             .with_content(content)
-            .with_logs(logs);
+            .with_logs(logs)
+            .with_honeytokens(honeytokens)
+            .with_decoy(decoy);
         let connected = uplink.connected.subscribe();
         drain.spawn(uplink.run(updates, drain.clone()));
         RunningProducer { identity, connected }

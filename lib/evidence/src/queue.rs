@@ -3,6 +3,7 @@
 use crate::{clock::now, update::UplinkUpdate};
 use netguard_core::evidence::EvidenceRecord;
 use netguard_daemon::metrics::DropCounters;
+use netguard_proto::v1;
 use std::{
     net::IpAddr,
     sync::{
@@ -86,9 +87,20 @@ impl EvidenceQueue {
     ///
     /// Errors: [`QueueError::Stopped`].
     pub async fn send(&self, records: Vec<EvidenceRecord>) -> Result<Receipt, QueueError> {
+        self.send_with(records, Vec::new()).await
+    }
+
+    /// As [`Self::send`], with events.
+    ///
+    /// Errors: [`QueueError::Stopped`].
+    pub async fn send_with(
+        &self,
+        records: Vec<EvidenceRecord>,
+        events: Vec<v1::AgentEvent>,
+    ) -> Result<Receipt, QueueError> {
         let permit = self.updates.reserve().await.map_err(|_| QueueError::Stopped)?;
         let (update, receipt) = self.update(records);
-        permit.send(update);
+        permit.send(UplinkUpdate { events, ..update });
         Ok(receipt)
     }
 
@@ -97,14 +109,25 @@ impl EvidenceQueue {
     ///
     /// Errors: [`QueueError`].
     pub fn try_send(&self, records: Vec<EvidenceRecord>) -> Result<Receipt, QueueError> {
+        self.try_send_with(records, Vec::new())
+    }
+
+    /// As [`Self::try_send`], with events.
+    ///
+    /// Errors: [`QueueError`].
+    pub fn try_send_with(
+        &self,
+        records: Vec<EvidenceRecord>,
+        events: Vec<v1::AgentEvent>,
+    ) -> Result<Receipt, QueueError> {
         match self.updates.try_reserve() {
             Ok(permit) => {
                 let (update, receipt) = self.update(records);
-                permit.send(update);
+                permit.send(UplinkUpdate { events, ..update });
                 Ok(receipt)
             }
             Err(mpsc::error::TrySendError::Full(())) => {
-                let lost = u64::try_from(records.len()).unwrap_or(u64::MAX);
+                let lost = u64::try_from(records.len() + events.len()).unwrap_or(u64::MAX);
                 self.dropped.count_many("uplink", "queue_full", lost);
                 self.unreported.fetch_add(lost, Ordering::Relaxed);
                 Err(QueueError::Full)

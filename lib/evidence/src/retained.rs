@@ -119,6 +119,10 @@ impl RetainedBatches {
         if !again {
             retained.header.sent_at = now.as_micros();
         }
+        if sequence <= self.acknowledged {
+            // A new judge needs the records again, but the events are in the history already.
+            retained.header.events = Vec::new();
+        }
         let batch = EvidenceBatch { again, sent_at: now.as_micros(), ..retained.decode() };
         self.highest_sent = self.highest_sent.max(sequence);
         self.next_to_send = sequence + 1;
@@ -177,6 +181,19 @@ mod tests {
         std::iter::from_fn(|| retained.take_next(Timestamp::from_secs(1)))
             .map(|b| (b.sequence, b.again))
             .collect()
+    }
+
+    #[test]
+    fn events_are_sent_again_only_until_they_are_acknowledged() {
+        let mut retained = RetainedBatches::new(MAX_BYTES);
+        for at in 1..=2 {
+            retained.push(EvidenceBatch { events: vec![Default::default()], ..batch(at, 1) });
+        }
+        drain(&mut retained);
+        retained.acknowledge(1);
+        retained.send_again();
+        let again = std::iter::from_fn(|| retained.take_next(Timestamp::from_secs(3)));
+        assert_eq!(again.map(|batch| batch.events.len()).collect::<Vec<_>>(), [0, 1]);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use netguard_core::{
     evidence::{EvidenceRecord, MonitoredAddresses},
     time::Timestamp,
 };
+use netguard_proto::v1;
 use std::net::IpAddr;
 use tokio::sync::oneshot;
 
@@ -13,6 +14,8 @@ use tokio::sync::oneshot;
 pub struct UplinkUpdate {
     pub at: Timestamp,
     pub records: Vec<EvidenceRecord>,
+    /// Sessions of decoys and uses of honeytokens, which are acknowledged like records.
+    pub events: Vec<v1::AgentEvent>,
     /// Number of losses by "stage.reason".
     pub losses: Vec<(&'static str, u64)>,
     /// The number of the sending thread.

@@ -5,7 +5,7 @@ mod batches;
 mod tests;
 
 use crate::{
-    UplinkMetrics,
+    DecoyLink, UplinkMetrics,
     clock::now,
     content::{ContentLink, ContentOutbox},
     logs::LogOutbox,
@@ -18,7 +18,7 @@ use crate::{
 };
 use anyhow::Context as _;
 use netguard_client::{backoff::Backoff, endpoints::Endpoints, identity::Identity};
-use netguard_core::{logs::LogStatus, net::Prefix, trace::TraceParent};
+use netguard_core::{honeytoken::Honeytokens, logs::LogStatus, net::Prefix, trace::TraceParent};
 use netguard_daemon::{drain::Drain, metrics::DropCounters};
 use netguard_proto::{
     convert::address_bytes,
@@ -84,6 +84,9 @@ pub(crate) struct Uplink {
     subjects: SubjectFilter,
     content: Option<ContentOutbox>,
     logs: Option<LogOutbox>,
+    honeytokens: Option<watch::Sender<Arc<Honeytokens>>>,
+    decoy: Option<DecoyLink>,
+    has_decoy_report: bool,
     dropped: DropCounters,
     metrics: UplinkMetrics,
     pub(crate) connected: watch::Sender<bool>,
@@ -119,6 +122,9 @@ impl Uplink {
             subjects: SubjectFilter::default(),
             content: None,
             logs: None,
+            honeytokens: None,
+            decoy: None,
+            has_decoy_report: false,
             dropped,
             metrics,
             connected: watch::Sender::new(false),
@@ -132,6 +138,14 @@ impl Uplink {
 
     pub(crate) fn with_logs(self, logs: Option<watch::Receiver<Vec<LogStatus>>>) -> Self {
         Self { logs: logs.map(LogOutbox::new), ..self }
+    }
+
+    pub(crate) fn with_honeytokens(self, honeytokens: Option<watch::Sender<Arc<Honeytokens>>>) -> Self {
+        Self { honeytokens, ..self }
+    }
+
+    pub(crate) fn with_decoy(self, decoy: Option<DecoyLink>) -> Self {
+        Self { decoy, ..self }
     }
 
     /// Runs until the drain begins. Accepts updates even while no coordinator can be reached.
@@ -268,6 +282,13 @@ impl Uplink {
                     let report = self.logs.as_mut().map(LogOutbox::take_report);
                     permit.send(SensorMessage { of: report.map(sensor_message::Of::Logs) });
                 },
+                () = DecoyLink::changed(&mut self.decoy) => self.has_decoy_report = true,
+                permit = outgoing.reserve(), if self.has_decoy_report => {
+                    let permit = permit.context("the stream ended")?;
+                    self.has_decoy_report = false;
+                    let report = self.decoy.as_mut().map(|decoy| decoy.report.borrow_and_update().clone());
+                    permit.send(SensorMessage { of: report.map(sensor_message::Of::Decoy) });
+                },
                 // Flow summaries are sent only if no evidence waits and the stream has capacity.
                 _ = flows.tick() => if !self.retained.has_unsent()
                     && let Ok(permit) = outgoing.try_reserve()
@@ -350,6 +371,19 @@ impl Uplink {
                 }
                 None => self.dropped.count("uplink", "unknown_instruction"),
             },
+            Some(sensor_instruction::Of::Honeytokens(digests)) => {
+                match (&self.honeytokens, digests.try_into()) {
+                    (Some(in_force), Ok(honeytokens)) => drop(in_force.send_replace(Arc::new(honeytokens))),
+                    _ => self.dropped.count("uplink", "invalid_instruction"),
+                }
+            }
+            Some(sensor_instruction::Of::Decoy(instruction)) => match &self.decoy {
+                Some(decoy) => {
+                    decoy.instruction.send_replace(Some(instruction));
+                    self.has_decoy_report = true;
+                }
+                None => self.dropped.count("uplink", "unknown_instruction"),
+            },
             // Only a newer version knows this instruction.
             None => {
                 self.dropped.count("uplink", "unknown_instruction");
@@ -369,6 +403,7 @@ impl Uplink {
             conditions: self.active_conditions(),
             addresses: self.addresses.iter().map(|address| address_bytes(*address)).collect(),
             reads_content: self.content.is_some(),
+            reads_honeytokens: self.honeytokens.is_some(),
             log_hosts: self.log_hosts.0.iter().map(|address| address_bytes(*address)).collect(),
         }
     }

@@ -44,6 +44,8 @@ pub struct AgentStatus {
     pub reads_content: bool,
     /// The logs that a sensor reads, or should read.
     pub logs: Vec<LogStatus>,
+    /// The last report of a connected decoy.
+    pub decoy: Option<v1::DecoyReport>,
 
     /// The newest revision that a responder's kernel enforces, and since when.
     pub effective_revision: u64,
@@ -94,6 +96,7 @@ impl From<AgentStatus> for v1::Agent {
             explained: agent.explained.into_iter().map(Into::into).collect(),
             contents: agent.contents.into_iter().map(Into::into).collect(),
             reads_content: agent.reads_content,
+            decoy: agent.decoy,
             logs: agent.logs.into_iter().map(Into::into).collect(),
         }
     }
@@ -129,6 +132,7 @@ impl From<v1::Agent> for AgentStatus {
             unconfirmed_networks: wire.unconfirmed_networks,
             contents: contents.collect(),
             reads_content: wire.reads_content,
+            decoy: wire.decoy,
             logs: wire.logs.into_iter().filter_map(|log| log.try_into().ok()).collect(),
             effective_revision: wire.effective_revision,
             effective_at: time(wire.effective_at),
@@ -185,6 +189,7 @@ mod tests {
             unconfirmed_networks: text("172.16.0.0/12"),
             contents: vec![UsedContent { name: "shop".into(), version: 14, ..UsedContent::default() }],
             reads_content: true,
+            decoy: Some(v1::DecoyReport::default()),
             logs: vec![LogStatus {
                 state: LogState::Unreadable,
                 log: "journal".into(),

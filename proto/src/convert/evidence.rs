@@ -58,6 +58,7 @@ pub struct Hello {
     pub conditions: BTreeSet<String>,
     /// Whether the sensor reads which content it is to use. Sensors of version 0.1.0 do not.
     pub reads_content: bool,
+    pub reads_honeytokens: bool,
 }
 
 /// A batch of evidence. Invalid records are only counted.
@@ -74,6 +75,8 @@ pub struct Batch {
     pub trace: TraceParent,
     pub losses: BTreeMap<String, u64>,
     pub again: bool,
+    /// Encoded events, for [`super::AgentEvent::read`].
+    pub events: Vec<Vec<u8>>,
     /// The conditions at the sensor when it sent the batch, as "stage.condition".
     pub conditions: BTreeSet<String>,
 }
@@ -108,6 +111,7 @@ impl TryFrom<v1::SensorHello> for Hello {
                 .collect::<Result<_, _>>()?,
             conditions: conditions("hello.conditions", wire.conditions)?,
             reads_content: wire.reads_content,
+            reads_honeytokens: wire.reads_honeytokens,
         })
     }
 }
@@ -124,6 +128,7 @@ impl From<Hello> for v1::SensorHello {
             addresses: hello.addresses.into_iter().map(address_bytes).collect(),
             log_hosts: hello.log_hosts.into_iter().map(address_bytes).collect(),
             reads_content: hello.reads_content,
+            reads_honeytokens: hello.reads_honeytokens,
         }
     }
 }
@@ -137,6 +142,11 @@ impl From<Batch> for v1::EvidenceBatch {
             traceparent: batch.trace.as_str().to_owned(),
             losses: batch.losses.into_iter().collect(),
             again: batch.again,
+            events: batch
+                .events
+                .iter()
+                .filter_map(|event| prost::Message::decode(event.as_slice()).ok())
+                .collect(),
             sent_at: wire_time(batch.sent_at),
             conditions: batch.conditions.into_iter().collect(),
         }

@@ -14,6 +14,7 @@ use crate::{
         AgentEvent, BreakerAction, ConditionAction, DecisionDetails, DecisionEvent, Event, EventRecord,
         EventSubject, EventTarget, Severity,
     },
+    kind::Kind,
     net::Prefix,
     time::Timestamp,
 };
@@ -198,6 +199,18 @@ fn observe(record: &EventRecord) -> Option<Observation> {
             let seen = Seen::occurrence(later(HOUR)).with_sources(sources);
             Some(Observation::seen(event.kinds.first()?, Concern::of_hosts(&event.sensors), seen))
         }
+        Event::Honeytoken(event) => {
+            let sources = match event.target {
+                Some(EventTarget::Source(source)) => vec![source],
+                _ => Vec::new(),
+            };
+            // A leak stays open until a person resolves it, and its repeated use notifies nobody again.
+            let ends_at = if event.credential { None } else { later(DAY) };
+            let seen = Seen { are_new: false, sources, ..Seen::occurrence(ends_at) };
+            // Each honeytoken has its own alert, so that no place hides another.
+            let concern = Concern::Host(format!("honeytoken-{}", event.honeytoken));
+            Some(Observation::seen(Kind::Honeytoken.name(), concern, seen))
+        }
         Event::NotEffective(event) => {
             Some(Observation::seen(NOT_EFFECTIVE, host(&event.responder), Seen::condition()))
         }
@@ -252,6 +265,10 @@ fn observe_decision(event: &DecisionEvent) -> Option<Observation> {
     let DecisionDetails { kinds, score_parts, sensors, .. } = decision.details.as_deref()?;
     let parts = score_parts.iter().map(|part| (part.kind.as_str(), part.points_milli));
     let kind = strongest_kind(parts, kinds.first().map(String::as_str))?;
+    // A decoy on the Internet is contacted all the time, and a honeytoken has the alert of its own event.
+    if matches!(Kind::built_in(kind), Some(Kind::DecoyContact | Kind::Honeytoken)) {
+        return None;
+    }
     let sources = match decision.target {
         EventTarget::Source(prefix) => vec![prefix],
         EventTarget::Service(_) | EventTarget::Flood { .. } | EventTarget::Other(_) => Vec::new(),

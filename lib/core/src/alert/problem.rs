@@ -27,7 +27,7 @@ impl Problem {
     pub const ALL: &[Self] = &[
         Self {
             kind: AGENT_GONE,
-            meaning: "a sensor, responder or coordinator has not been connected for 5 minutes",
+            meaning: "a sensor, responder, decoy or coordinator has not been connected for 5 minutes",
             remedy: "check its service and its network; `netguard-admin status` names all that are missing",
         },
         Self {
@@ -74,6 +74,21 @@ impl Problem {
             kind: "decisions.nearly_full",
             meaning: "the list of decisions is nearly full",
             remedy: "lift imported decisions with `netguard-admin unblock --origin import`, or import shorter lists",
+        },
+        Self {
+            kind: "decoy.listener_off",
+            meaning: "a decoy cannot listen on a port",
+            remedy: "stop the program that has the port, or give the decoy another one",
+        },
+        Self {
+            kind: "decoy.records_failing",
+            meaning: "a decoy writes no records of its sessions",
+            remedy: "`netguard-admin status` gives the reason; check the free space and the permissions",
+        },
+        Self {
+            kind: "decoy.worker_failing",
+            meaning: "a decoy cannot answer its clients, so it only counts their connections",
+            remedy: "`netguard-admin status` gives the reason",
         },
         Self {
             kind: "disk.short",

@@ -46,7 +46,7 @@ impl Event {
     /// usual.
     fn classify(&self) -> (Severity, EventSubject) {
         use EventSubject::Cluster;
-        use Severity::{Error, Informational, Notice, Warning};
+        use Severity::{Critical, Error, Informational, Notice, Warning};
         match self {
             Self::Decision(event) => {
                 let kinds = event.decision.details.as_ref().map(|details| details.kinds.as_slice());
@@ -54,7 +54,15 @@ impl Event {
             }
             Self::Warning(event) => (Notice, about(&event.target)),
             Self::Detection(event) if event.is_match() => (Warning, about(&event.target)),
+            // Only clients from the fleet's own networks are detected at decoys.
+            Self::Detection(event) if event.kinds == [Kind::Decoy.name()] => (Warning, about(&event.target)),
             Self::Detection(event) => (severity_of(&event.kinds), about(&event.target)),
+            Self::DecoySession(event) => (Informational, about(&event.target)),
+            Self::DecoyPort(event) => (Informational, host(&event.decoy)),
+            Self::Honeytoken(event) => (
+                if event.credential { Critical } else { Warning },
+                event.target.as_ref().map_or(Cluster, about),
+            ),
             Self::HeldBack(event) => (Informational, about(&event.decision.target)),
             Self::Unblock(event) => (Informational, about(&event.decision.target)),
             Self::Expire(ExpireEvent::Decision(decision)) => (Informational, about(&decision.target)),
@@ -114,6 +122,8 @@ impl Event {
             Self::Refused(event) => event.decision.as_ref(),
             Self::Enforced(event) => event.decision.as_ref(),
             Self::NotEffective(event) => return event.decision.as_ref().map(|decision| &decision.target),
+            Self::DecoySession(event) => return Some(&event.target),
+            Self::Honeytoken(event) => return event.target.as_ref(),
             Self::Warning(event) => return Some(&event.target),
             Self::Detection(event) => return Some(&event.target),
             _ => None,
@@ -167,7 +177,7 @@ fn agent(event: &AgentEvent) -> EventSubject {
         | AgentEvent::Revoked { role, agent, .. } => (role, agent),
         AgentEvent::Pruned { .. } | AgentEvent::EnrolRefused { .. } => return EventSubject::Cluster,
     };
-    let is_on_host = [Role::Sensor, Role::Responder].iter().any(|known| known.name() == role);
+    let is_on_host = role.parse().is_ok_and(Role::is_on_host);
     if is_on_host { host(name) } else { EventSubject::Cluster }
 }
 

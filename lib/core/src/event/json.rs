@@ -3,6 +3,7 @@
 
 use super::{Event, EventContext, EventRecord, EventTarget, OtherEvent, Severity};
 use crate::{
+    net::Protocol,
     subject::Service,
     time::{eve_time, parse_eve_time},
 };
@@ -30,6 +31,10 @@ impl EventRecord {
                 fields.insert("src_ip".into(), prefix.address().to_string().into());
             }
             target => fields.extend(target.and_then(EventTarget::service).into_iter().flat_map(destination)),
+        }
+        if let Event::DecoySession(session) = &self.event {
+            let decoy = Service { address: session.destination, protocol: Protocol::TCP, port: session.port };
+            fields.extend(destination(&decoy));
         }
         if let Some(flow) = self.event.sample_flow() {
             fields.insert("community_id".into(), flow.into());

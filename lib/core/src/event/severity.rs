@@ -16,7 +16,7 @@ pub enum Severity {
     Warning,
     /// Some protection is missing until a person acts.
     Error,
-    /// All protection is missing until a person acts.
+    /// All protection is missing until a person acts, or a secret has leaked.
     Critical,
 }
 

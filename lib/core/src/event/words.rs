@@ -62,6 +62,9 @@ impl Event {
                     if from.is_empty() { String::new() } else { format!(", seen from {}", from.join(" ")) };
                 format!("{target} {score} of 100 points{from}{}", Because(reason))
             }
+            Self::DecoySession(event) => event.to_string(),
+            Self::DecoyPort(event) => event.to_string(),
+            Self::Honeytoken(event) => event.to_string(),
             Self::HeldBack(event) => format!("{}{}", event.decision, Because(&event.held_back_by)),
             Self::Unblock(event) => {
                 format!("{}{}", event.decision, Because(event.lifted_because.as_deref().unwrap_or_default()))

@@ -140,6 +140,14 @@ facts! {
     /// Has only objects: 10 bits of a digest of each user name that a log shows as refused. That is too little to find
     /// a password that was typed in its place.
     LoggedUser = "logged_user",
+    /// Connections to decoys. Its objects are the decoys.
+    DecoyContact = "decoy_contact",
+    /// Passwords, commands, writes and requests at decoys, except those that a browser sends by itself.
+    DecoyAct = "decoy_act",
+    /// Uses of a honeytoken's login or key by a proven source.
+    Honeytoken = "honeytoken",
+    /// The client of a decoy is in the fleet's own networks. Only coordinators add it to a record.
+    OwnNetwork = "own_network",
 }
 
 impl Fact {

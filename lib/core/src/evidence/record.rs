@@ -78,7 +78,8 @@ pub struct EvidenceRecord {
     pub logs: Vec<LogSummary>,
     /// For a source: the service at which its requests were attacks or matched rules. Of several, the highest.
     pub attacked: Option<ServicePort>,
-    /// For a monitored host: its contacts with what feeds list, in words. Sorted, at most [`Self::MAX_CONTACTS`].
+    /// For a monitored host: its contacts with what feeds list, in words. For the client of a decoy: what it did there.
+    /// Sorted, at most [`Self::MAX_CONTACTS`].
     #[serde(default)]
     pub contacts: Vec<String>,
     /// For a source: the SSH banner or the JA4 fingerprint of one of its proven connections. Of several, the highest.

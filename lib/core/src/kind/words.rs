@@ -98,6 +98,8 @@ impl Kind {
             Self::Anomaly => (Other, "Anomaly"),
             Self::Intel => (Other, "Known threat"),
             Self::Decoy => (Other, "Decoy touched"),
+            Self::DecoyContact => (Scans, "Decoy contacted"),
+            Self::Honeytoken => (Other, "Honeytoken used"),
             Self::Rule(rule) => (Other, rule.name()),
         }
     }

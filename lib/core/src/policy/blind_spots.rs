@@ -114,6 +114,9 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
              and in QUIC, and URLs in TLS. UDP from a port below 32768 or to a port from 32768 on, which looks \
              like a service that answers, unless the peer's port is below 1024 and the host's is not."
         }
-        Kind::Decoy | Kind::Rule(_) => "",
+        Kind::Decoy => "Attackers that go straight to a real service, or come through a trusted proxy.",
+        Kind::DecoyContact => "Scans that complete no handshake, and UDP.",
+        Kind::Honeytoken => "Secrets that are used outside the fleet, or encrypted and in no log.",
+        Kind::Rule(_) => "",
     }
 }

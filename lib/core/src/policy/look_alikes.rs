@@ -133,6 +133,18 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
             "A resolver, a proxy or a mail server that acts for its clients, and a harmless site on a listed \
              address. So the kind only raises alerts; a suppression exempts such a host."
         }
-        Kind::Decoy | Kind::Rule(_) => return None,
+        Kind::Decoy => {
+            "A colleague who logs in at the wrong address, and your own scanner. The first password from the \
+             fleet's networks only throttles, and `trusted.scanners` are exempt."
+        }
+        Kind::DecoyContact => {
+            "A mistyped address, a browser, a search engine and monitoring. One decoy only throttles, and \
+             `trusted.crawlers` and `trusted.monitoring` are exempt."
+        }
+        Kind::Honeytoken => {
+            "A mail scanner that opens a link, and a scanner for secrets that tries what it finds. Links only \
+             raise an alert, and `trusted.scanners` are not blocked."
+        }
+        Kind::Rule(_) => return None,
     })
 }

@@ -48,12 +48,6 @@ pub fn detection_markdown() -> String {
             let _ = write!(page, "\nBlind spots: {}\n", super::blind_spots(row.kind));
         }
     }
-    let reserved: Vec<_> = Kind::BUILT_IN
-        .iter()
-        .filter(|kind| super::first_row(**kind).is_none())
-        .map(|kind| format!("`{kind}`"))
-        .collect();
-    let _ = write!(page, "\n## Names reserved for future kinds\n\n{}\n", reserved.join(", "));
     page
 }
 

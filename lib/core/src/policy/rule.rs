@@ -181,7 +181,6 @@ mod tests {
         );
         assert_eq!(rule.ttl, Duration::from_secs(300), "at most max_ttl_seconds");
         assert!(policy.rule(Kind::PortSweep).is_none());
-        assert!(policy.rule(Kind::Decoy).is_none(), "not implemented");
         let floods: Vec<_> = policy
             .rules(None)
             .filter(|rule| rule.row.kind == Kind::SynFlood)

@@ -187,9 +187,13 @@ impl Policy {
         self.validate_names(&Kind::is_name)
     }
 
-    /// As [`Self::validate`], and refuses rules of packs, as NetGuard 0.1.0 does.
-    pub fn validate_built_in(&self) -> Result<(), PolicyError> {
-        self.validate_names(&|name| Kind::built_in(name).is_some())
+    /// As [`Self::validate`], and refuses the kinds that programs with this version of the ledger do not know.
+    pub fn validate_in_version(&self, version: u16) -> Result<(), PolicyError> {
+        self.validate_names(&|name| match Kind::built_in(name) {
+            Some(Kind::DecoyContact | Kind::Honeytoken) => version >= 5,
+            Some(_) => true,
+            None => version >= 4 && Kind::is_name(name),
+        })
     }
 
     fn validate_names(&self, is_kind: &dyn Fn(&str) -> bool) -> Result<(), PolicyError> {

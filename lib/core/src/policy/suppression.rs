@@ -27,7 +27,7 @@ pub struct Trusted {
 }
 
 /// The kinds from which the members of a list are exempt.
-const CRAWLERS: KindSet = KindSet::of_built_in(&[Kind::WebScan, Kind::HttpFlood]);
+const CRAWLERS: KindSet = KindSet::of_built_in(&[Kind::WebScan, Kind::HttpFlood, Kind::DecoyContact]);
 const MONITORING: KindSet = KindSet::of_built_in(&[
     Kind::PortScan,
     Kind::PortSweep,
@@ -37,6 +37,7 @@ const MONITORING: KindSet = KindSet::of_built_in(&[
     Kind::BruteForce,
     Kind::SynFlood,
     Kind::WebScan,
+    Kind::DecoyContact,
 ]);
 
 impl Trusted {

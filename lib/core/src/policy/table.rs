@@ -1,6 +1,7 @@
 //! The table of all built-in detections.
 
 mod access;
+mod deception;
 mod family;
 mod floods;
 mod own_hosts;
@@ -118,6 +119,9 @@ impl Measure {
             Self::ArpRequestedHosts => "distinct addresses requested by ARP",
             Self::FactCount(fact) => match fact {
                 Fact::ListedContact => "contacts with different entries of feeds",
+                Fact::DecoyContact => "different decoys contacted",
+                Fact::DecoyAct => "passwords, commands and requests at decoys",
+                Fact::Honeytoken => "uses of a honeytoken",
                 Fact::BeaconCall => "regular calls to one peer",
                 Fact::TunnelName => "DNS names or answers under one domain that carry data",
                 Fact::TunnelEcho => "pings that carry data",
@@ -247,7 +251,8 @@ pub struct KindRow {
 /// threshold and window replace those of the first row, and those of the others change by the same factor.
 pub static KINDS: &[KindRow] = &ALL;
 
-const TABLES: [&[KindRow]; 5] = [recon::ROWS, access::ROWS, floods::ROWS, web::ROWS, own_hosts::ROWS];
+const TABLES: [&[KindRow]; 6] =
+    [recon::ROWS, access::ROWS, floods::ROWS, web::ROWS, own_hosts::ROWS, deception::ROWS];
 static ALL: [KindRow; count()] = concatenated();
 
 const fn count() -> usize {

@@ -4,7 +4,10 @@ use super::{MAX_LOG_HOSTS, Uplink};
 use crate::update::UplinkUpdate;
 use netguard_core::trace::TraceParent;
 use netguard_daemon::telemetry;
-use netguard_proto::v1::{EvidenceBatch, EvidenceRecord};
+use netguard_proto::{
+    convert::MAX_EVENTS,
+    v1::{EvidenceBatch, EvidenceRecord},
+};
 use prost::Message as _;
 use std::{collections::BTreeSet, time::Duration};
 
@@ -34,7 +37,7 @@ impl Uplink {
         self.conditions.insert(update.thread, update.conditions);
         let changed = previous != self.active_conditions();
         let report_losses = !self.losses.is_empty() && self.losses_reported_at.elapsed() >= LOSSES_EVERY;
-        if update.records.is_empty() {
+        if update.records.is_empty() && update.events.is_empty() {
             // Without records there is nothing to acknowledge. An error means that the sender no longer waits.
             let _ = update.receipt.take().map(|receipt| receipt.send(()));
             if !report_losses && !changed {
@@ -43,12 +46,16 @@ impl Uplink {
         }
         self.losses_reported_at = tokio::time::Instant::now();
         let first = self.retained.next_sequence();
-        for records in split_into_batches(update.records.into_iter().map(Into::into)) {
+        let mut portions = split_into_batches(update.records.into_iter().map(Into::into));
+        portions.resize(portions.len().max(update.events.len().div_ceil(MAX_EVENTS)), Vec::new());
+        let mut events = update.events.into_iter();
+        for records in portions {
             let trace = TraceParent::for_batch(self.epoch, self.retained.next_sequence());
             let trace = if telemetry::is_sampled(trace.as_str()) { trace.sampled() } else { trace };
             let batch = EvidenceBatch {
                 cut_at: update.at.as_micros(),
                 records,
+                events: events.by_ref().take(MAX_EVENTS).collect(),
                 traceparent: trace.as_str().to_owned(),
                 losses: std::mem::take(&mut self.losses).into_iter().collect(),
                 ..EvidenceBatch::default()

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     convert::{
-        ConvertError, MAX_FLOW_ID_BYTES, at_most,
+        ConvertError, MAX_EVENTS, MAX_FLOW_ID_BYTES, at_most,
         decision::proof,
         known_time,
         net::{address, port, protocol, subject_name},
@@ -63,6 +63,10 @@ impl Batch {
                     let field = "batch.conditions";
                     count(field, &mut conditions, MAX_CONDITIONS)?;
                     batch.conditions.insert(visible(field, text(name)?.to_owned(), MAX_LABEL_BYTES)?);
+                }
+                (9, Value::Bytes(event)) => {
+                    at_most("batch.events", batch.events.len() + 1, MAX_EVENTS)?;
+                    batch.events.push(event.to_vec());
                 }
                 _ => {}
             }

@@ -71,6 +71,7 @@ impl Measure {
                 | Fact::ServiceSlowConnection,
             ) => Family::Flood,
             Self::FactCount(fact) if fact.is_load() => Family::Flood,
+            Self::FactCount(Fact::DecoyContact | Fact::DecoyAct | Fact::Honeytoken) => Family::Other,
             Self::FactCount(_) => Family::Web,
             Self::RuleMatches(family) | Self::RuleValues(family) => family,
         }
