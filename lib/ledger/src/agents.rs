@@ -60,8 +60,7 @@ impl Agent {
     /// Returns when the last certificate of a sensor, responder, relay or console expires. Admins and coordinators
     /// stay in the registry even after that, because a revoked one without an entry could act again.
     fn last_expiry(&self) -> Option<Timestamp> {
-        matches!(self.role, Role::Sensor | Role::Responder | Role::Relay | Role::Console)
-            .then_some(self.certificate_expires_at)
+        self.role.is_agent().then_some(self.certificate_expires_at)
     }
 }
 
@@ -176,8 +175,10 @@ impl Ledger {
         let bad = |what: &str, takes: &str| {
             Err(Refusal::BadValue { what: what.to_owned(), takes: takes.to_owned() })
         };
-        if !matches!(role, Role::Sensor | Role::Responder | Role::Coordinator | Role::Relay | Role::Console) {
-            let roles = if self.version() >= 4 {
+        if !role.is_agent() && role != Role::Coordinator {
+            let roles = if self.version() >= 5 {
+                "sensor, responder, decoy, relay, console or coordinator"
+            } else if self.version() >= 4 {
                 "sensor, responder, relay, console or coordinator"
             } else {
                 "sensor, responder or coordinator"
@@ -428,9 +429,16 @@ impl Ledger {
         let leaving = self.unrenewable_agents(context.now.saturating_sub(shown)).take(MAX_PRUNED_AT_ONCE);
         let leaving: Vec<_> = leaving.map(|agent| (agent.role, agent.id.clone())).collect();
         for (role, id) in &leaving {
-            self.registry.remove(*role, id);
+            self.remove_agent(*role, id);
         }
         if leaving.is_empty() { Outcome::Unchanged } else { Outcome::Pruned(leaving.len() as u64) }
+    }
+
+    pub(super) fn remove_agent(&mut self, role: Role, id: &str) {
+        self.registry.remove(role, id);
+        if role == Role::Decoy {
+            self.decoys.ports.remove_mut(id);
+        }
     }
 
     /// Returns the number of responders that may enforce decisions, at most `most`.

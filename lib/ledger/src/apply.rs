@@ -145,6 +145,7 @@ impl Ledger {
             Command::NotEnrolled(_) => Ok(Outcome::Done),
             Command::Import(import) => self.import(context, import, Origin::Import),
             Command::Feed(command) => self.change_feed(context, command),
+            Command::Decoy(command) => self.change_decoys(context, command),
             Command::BouncerAdd { name, key_sha256 } => self.bouncer_add(context, name, *key_sha256),
             Command::BouncerRemove { name } => self.bouncer_remove(name),
             Command::RolloutStage { id, canaries } => self.rollout_stage(context, *id, canaries),

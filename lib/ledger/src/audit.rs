@@ -195,6 +195,7 @@ impl Command {
             Self::Identity(command) => command.action(),
             Self::Authority(command) => command.action(),
             Self::Feed(command) => command.action(),
+            Self::Decoy(command) => command.action(),
         }
     }
 
@@ -207,6 +208,7 @@ impl Command {
             Self::People(command) => command.is_audited(),
             Self::Authority(command) => command.is_audited(),
             Self::Feed(command) => command.is_audited(),
+            Self::Decoy(command) => command.is_audited(),
             // An entry about a head would need the next head.
             Self::AuditHead { .. } => false,
             _ => true,
@@ -268,6 +270,7 @@ impl Command {
             Self::Identity(command) => command.subject(),
             Self::Authority(command) => command.subject(),
             Self::Feed(command) => command.subject(),
+            Self::Decoy(command) => command.subject(),
             Self::RaiseVersion { to } => format!("to version {to}"),
             Self::SetClock { to } => format!("to {} s after 1970-01-01", to.as_secs()),
         }

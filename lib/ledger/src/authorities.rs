@@ -125,7 +125,7 @@ impl AuthorityState {
     /// Returns whether a rotation waits until this agent uses a certificate of the new authority.
     #[must_use]
     pub fn awaits_use(&self, role: Role, name: &str) -> bool {
-        let is_agent = matches!(role, Role::Sensor | Role::Responder | Role::Relay | Role::Console);
+        let is_agent = role.is_agent();
         is_agent
             && self.rotation.as_ref().is_some_and(|rotation| {
                 rotation.step == RotationStep::Renew
@@ -218,7 +218,7 @@ impl Ledger {
         let renewed = self.authorities.rotation.as_ref().map(|rotation| &rotation.renewed);
         self.agents().filter(move |agent| {
             let end = match agent.role {
-                Role::Sensor | Role::Responder | Role::Relay | Role::Console => {
+                Role::Sensor | Role::Responder | Role::Relay | Role::Console | Role::Decoy => {
                     agent.certificate_expires_at.saturating_add(RENEWAL_GRACE)
                 }
                 Role::AdminViewer | Role::AdminOperator | Role::AdminOwner => agent.certificate_expires_at,

@@ -1,9 +1,9 @@
 //! The commands that change the ledger, and their outcomes.
 
 use super::{
-    AlertCommand, Allow, Allowed, AuthorityCommand, ContentCommand, ContentItem, Detection, FeedCommand,
-    FeedOutcome, IdentityCommand, Import, Imported, PeopleCommand, RefusedEnrolments, RelayCommand,
-    ReportedNetworks,
+    AlertCommand, Allow, Allowed, AuthorityCommand, ContentCommand, ContentItem, DecoyCommand, Detection,
+    FeedCommand, FeedOutcome, IdentityCommand, Import, Imported, PeopleCommand, RefusedEnrolments,
+    RelayCommand, ReportedNetworks,
 };
 use crate::people::SignedIn;
 use netguard_core::{
@@ -243,6 +243,8 @@ pub enum Command {
     Authority(AuthorityCommand),
     /// Changes a feed. Since version 5.
     Feed(Box<FeedCommand>),
+    /// Changes honeytokens or decoys. Since version 5.
+    Decoy(Box<DecoyCommand>),
 }
 
 /// The result of a command.
@@ -389,6 +391,9 @@ pub enum Refusal {
     SignIn,
     #[error("{name} is signed out or has a lower role now: sign in again")]
     SignedOut { name: String },
+    /// Since version 5.
+    #[error("there is no honeytoken {id}: see `netguard-admin honeytoken list`")]
+    NoHoneytoken { id: String },
     #[error(
         "all content together would take more than {} MiB on each coordinator: remove some with `netguard-admin content \
          remove`",

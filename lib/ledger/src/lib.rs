@@ -26,6 +26,7 @@ mod clock;
 mod command;
 mod content;
 mod decisions;
+mod decoys;
 mod detections;
 mod feeds;
 mod import;
@@ -61,6 +62,7 @@ pub(crate) mod parts {
         clock::{Clock, PostponedExpiry},
         content::Contents,
         decisions::Decisions,
+        decoys::Decoys,
         detections::Detections,
         feeds::Feeds,
         offences::{Offence, Offences},
@@ -84,6 +86,7 @@ pub use breaker::{Breaker, Trip};
 pub use command::{Actor, AgentRole, Applied, Command, Outcome, Refusal, Request};
 pub use content::{ContentCommand, MAX_CONTENT_VERSIONS};
 pub use decisions::{EndReason, EndedDecision, MAX_DECISIONS_IN_OUTCOME, MAX_ENDED, MAX_UNBLOCK, Recency};
+pub use decoys::{DecoyCommand, Honeytoken, RequestedPort};
 pub use detections::MAX_DETECTIONS;
 pub use feeds::{FeedBlock, FeedCommand, FeedOutcome, FetchResult};
 pub use import::{Import, ImportEntry, Imported, MAX_IMPORT};

@@ -1,11 +1,11 @@
 //! Counts how often a source was blocked or throttled, so that decisions last longer if it comes back.
 //!
-//! Invariants: only enforced decisions count, and a throttle that becomes a block counts once. At most
+//! Invariants: only enforced decisions count, contacts with decoys do not, and a throttle that becomes a block counts once. At most
 //! [`MAX_OFFENDERS`] sources are stored, and those whose last decisions ended first are dropped first.
 
 use super::{Ledger, clock::ClockStep, decisions::EndReason};
 use netguard_core::{
-    decision::{Decision, Origin, Target, Verb},
+    decision::{Decision, Target, Verb},
     net::Prefix,
     time::Timestamp,
 };
@@ -83,11 +83,13 @@ impl Ledger {
     /// Returns the number of earlier blocks and throttles of a proposal's source, and the duration of the new
     /// decision that follows from it. Returns `None` if there were none, or if its kinds have a fixed TTL.
     pub(super) fn repeat_offence(&self, proposed: &Decision, now: Timestamp) -> Option<(u32, Duration)> {
-        let source = offender(proposed)?;
+        let source = self.offender(proposed)?;
         let count = self.offences.count(&source, now.saturating_sub(self.policy().forgotten_after()));
-        let is_in_force = [Verb::Throttle, Verb::Block]
-            .into_iter()
-            .any(|verb| self.decisions.find(proposed.target, verb).is_some_and(|live| !live.is_simulated()));
+        let is_in_force = [Verb::Throttle, Verb::Block].into_iter().any(|verb| {
+            self.decisions
+                .find(proposed.target, verb)
+                .is_some_and(|live| !live.is_simulated() && !live.rests_on_contacts())
+        });
         let before = if is_in_force { count.saturating_sub(1) } else { count };
         let ttl = self.policy().ladder_ttl(&proposed.kinds, usize::try_from(before).unwrap_or(usize::MAX))?;
         (before > 0).then_some((before, ttl))
@@ -95,7 +97,7 @@ impl Ledger {
 
     /// Records an enforced decision that follows `before` earlier ones.
     pub(super) fn record_offence(&mut self, decision: &Decision, before: u32, now: Timestamp) {
-        if let Some(source) = offender(decision) {
+        if let Some(source) = self.offender(decision) {
             let since = now.saturating_sub(self.policy().forgotten_after());
             self.offences.set(source, before.saturating_add(1), decision.expires_at, since);
         }
@@ -106,18 +108,17 @@ impl Ledger {
         if let (
             Some(source),
             EndReason::Unblocked { .. } | EndReason::Allowlisted { .. } | EndReason::NeverBlock { .. },
-        ) = (offender(decision), why)
+        ) = (self.offender(decision), why)
         {
             self.offences.forget(&source);
         }
     }
-}
 
-fn offender(decision: &Decision) -> Option<Prefix> {
-    match decision.target {
-        Target::Source(source) if !decision.is_simulated() && decision.origin == Origin::Detector => {
-            Some(source)
+    fn offender(&self, decision: &Decision) -> Option<Prefix> {
+        let counts = !decision.is_simulated() && self.is_judged(decision) && !decision.rests_on_contacts();
+        match decision.target {
+            Target::Source(source) if counts => Some(source),
+            _ => None,
         }
-        _ => None,
     }
 }

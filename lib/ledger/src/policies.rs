@@ -64,8 +64,7 @@ impl Ledger {
         if base != 0 && base != current {
             return Err(Refusal::PolicyVersion { current, base });
         }
-        let valid = if self.version() >= 4 { policy.validate() } else { policy.validate_built_in() };
-        valid.map_err(|error| Refusal::Policy(error.to_string()))?;
+        policy.validate_in_version(self.version()).map_err(|error| Refusal::Policy(error.to_string()))?;
         if self.complete_policy(policy.clone()) == *self.derived.policy {
             return Ok(Outcome::Unchanged);
         }

@@ -34,6 +34,12 @@ impl Ledger {
     ) -> Result<Outcome, Refusal> {
         let ttl = self.check_proposal(proposed)?;
         let live = self.decisions.find(proposed.target, proposed.verb).cloned();
+        if proposed.rests_on_contacts()
+            && live.as_ref().is_some_and(|live| !live.rests_on_contacts() && !live.is_simulated())
+        {
+            // A contact neither prolongs nor explains what was decided for a better reason.
+            return Ok(Outcome::Unchanged);
+        }
         let mut decision = normalized(proposed, context.now, ttl);
         // A temporary cause applies only to what would be a new decision. That is known below.
         let (temporary, lasting) = match self.simulation_cause(proposed, live.as_ref(), context.now) {
@@ -80,6 +86,11 @@ impl Ledger {
         }
     }
 
+    /// Returns whether a judge made the decision from evidence.
+    pub(super) fn is_judged(&self, decision: &Decision) -> bool {
+        decision.origin == Origin::Detector || (decision.origin == Origin::Decoy && self.version() >= 5)
+    }
+
     /// Checks a proposal by itself. Returns the duration of its decision.
     fn check_proposal(&self, proposed: &Decision) -> Result<Duration, Refusal> {
         let Decision { verb, target, .. } = *proposed;
@@ -97,7 +108,7 @@ impl Ledger {
             }
             _ => return Err(Refusal::VerbTarget { verb, target }),
         }
-        if verb == Verb::Block && proposed.origin == Origin::Detector && proposed.proof < Proof::Handshake {
+        if verb == Verb::Block && self.is_judged(proposed) && proposed.proof < Proof::Handshake {
             return Err(Refusal::Unproven { proof: proposed.proof.name().to_owned() });
         }
         let ttl = proposed.expires_at.since(proposed.created_at).min(self.policy().max_ttl());

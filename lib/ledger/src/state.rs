@@ -11,6 +11,7 @@ use super::{
     clock::Clock,
     content::Contents,
     decisions::Decisions,
+    decoys::Decoys,
     detections::Detections,
     feeds::Feeds,
     offences::Offences,
@@ -91,6 +92,7 @@ pub struct Ledger {
     /// Stored since version 5.
     #[serde(skip)]
     pub(crate) feeds: Feeds,
+    pub(crate) decoys: Decoys,
     /// The version with which the installation began, on which defaults depend. `None`: one before 5. Stored since
     /// version 5.
     #[serde(skip)]

@@ -10,6 +10,7 @@ mod claims;
 mod clock;
 mod content;
 mod decisions;
+mod decoys;
 mod feeds;
 mod networks;
 mod people;

@@ -25,7 +25,7 @@ pub(crate) const BOUNCER_LIFETIME: Duration = Duration::from_secs(365 * 24 * 360
 #[must_use]
 pub const fn lifetime_of(role: Role) -> Duration {
     match role {
-        Role::Sensor | Role::Responder | Role::Relay | Role::Console => AGENT_LIFETIME,
+        Role::Sensor | Role::Responder | Role::Relay | Role::Console | Role::Decoy => AGENT_LIFETIME,
         Role::AdminViewer | Role::AdminOperator | Role::AdminOwner => ADMIN_LIFETIME,
         Role::Coordinator => COORDINATOR_LIFETIME,
         Role::Bouncer => BOUNCER_LIFETIME,

@@ -97,6 +97,13 @@ impl service::ClusterService for ForwardingService {
         Err(Status::unimplemented("not here"))
     }
 
+    async fn get_failed_ports(
+        &self,
+        _: Request<peer::GetFailedPortsRequest>,
+    ) -> Result<Response<peer::FailedPorts>, Status> {
+        Err(Status::unimplemented("not here"))
+    }
+
     async fn get_flows(
         &self,
         _: Request<netguard_proto::v1::ListFlowsRequest>,

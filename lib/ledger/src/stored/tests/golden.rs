@@ -94,10 +94,10 @@ fn the_stored_format_of_version_5_is_unchanged() {
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "aac4dda6dac4d8dd8ef7da32d56595c7d82af043f615d54208f8b70c3275b782",
-        "9314296933d60d7991cfa029540e6063fbe85c207a676bd88497df9f44f261dd",
-        "4f5fca6c6396e70b5fe8a4e95856d3636ca47783e3c4756efd67d3aebf60038d",
-        "9cf5111c30ef1dc5730bc0bbc9d27dce8d52195971ba9df397922ed9b5363167",
+        "e64bc0eb10a4536012e4317da6426b837feddfd2c5c767f87e55bd09f4b3db55",
+        "76cb83650c94f9ff4071f243bcd60632f5f654b8cfca1459d8d860a7224fefb9",
+        "08ab401a11d08b35516d062d65c3149badac25df48b0afe82ed0b632dc6f0c05",
+        "5627605d0626dbe78a510f4221a2eddd37f05c86f01c6ae4fb4cceff6a3d1068",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 5, "add such a test for the newest version");

@@ -46,6 +46,7 @@ stored! {
         first_version = None::<u16>,
         first_id = String::new(),
         feeds = parts::Feeds::default(),
+        decoys = parts::Decoys::default(),
     }
     derived { version, derived }
 }

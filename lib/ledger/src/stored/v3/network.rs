@@ -46,7 +46,7 @@ stored! {
     pub enum Role for identity::Role {
         Sensor, Responder, Coordinator, AdminViewer, AdminOperator, AdminOwner, Bouncer,
     }
-    without { Relay, Console }
+    without { Relay, Console, Decoy }
 }
 
 stored! {

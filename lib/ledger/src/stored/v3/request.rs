@@ -70,7 +70,7 @@ stored! {
         BreakerTrip { responder: String, resets: u64, why: String },
         BreakerReset { reason: String },
     }
-    without { RaiseVersion, SetClock, Allow, AgentsPrune, SensorNetworks, NetworksAccept, Detect, Release, Content, UnblockDecisions, Alert, Relay, People, AuditHead, Identity, Authority, Feed }
+    without { RaiseVersion, SetClock, Allow, AgentsPrune, SensorNetworks, NetworksAccept, Detect, Release, Content, UnblockDecisions, Alert, Relay, People, AuditHead, Identity, Authority, Feed, Decoy }
 }
 
 stored! {
@@ -166,6 +166,6 @@ stored! {
     }
     without {
         AllowedShare, Barred, NoContent, NoContentVersion, NoEarlierContent, ContentTotal, NoAlert, NoSilence,
-        PersonExists, NoPerson, ApiTokenExists, NoApiToken, SignIn, SignedOut,
+        PersonExists, NoPerson, ApiTokenExists, NoApiToken, SignIn, SignedOut, NoHoneytoken,
     }
 }

@@ -8,6 +8,7 @@ stored! {
     pub enum Role for identity::Role {
         Sensor, Responder, Coordinator, AdminViewer, AdminOperator, AdminOwner, Bouncer, Relay, Console,
     }
+    without { Decoy }
 }
 
 stored! {

@@ -48,7 +48,7 @@ stored! {
         admins: Admins,
         authorities: AuthorityState,
     }
-    without { first_version = None::<u16>, first_id = String::new(), feeds = parts::Feeds::default() }
+    without { first_version = None::<u16>, first_id = String::new(), feeds = parts::Feeds::default(), decoys = parts::Decoys::default() }
     derived { version, derived }
 }
 

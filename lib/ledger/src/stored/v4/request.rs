@@ -83,7 +83,7 @@ stored! {
         Identity(command: IdentityCommand),
         Authority(command: AuthorityCommand),
     }
-    without { Feed }
+    without { Feed, Decoy }
 }
 
 stored! {
@@ -201,4 +201,5 @@ stored! {
         SignIn,
         SignedOut { name: String },
     }
+    without { NoHoneytoken }
 }

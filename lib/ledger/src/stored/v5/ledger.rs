@@ -1,6 +1,6 @@
 //! The ledger as version 5 stores it.
 
-use super::{Applied, Decision, Detection, Feeds, People};
+use super::{Applied, AuthorityState, Decision, Decoys, Detection, Feeds, People, Registry};
 use crate as ledger;
 use crate::{
     parts,
@@ -10,7 +10,7 @@ use crate::{
             AllowlistEntry, Bouncer, Breaker, DecisionId, NeverBlockEntry, Offences, Policies, Prefix,
             Removals, RequestId, RolloutId, Rollouts, SetDigest, Timestamp,
         },
-        v4::{Admins, AlertState, Audit, AuthorityState, Claims, Clock, Contents, Registry, Relay},
+        v4::{Admins, AlertState, Audit, Claims, Clock, Contents, Relay},
     },
 };
 
@@ -45,6 +45,7 @@ stored! {
         first_version: Option<u16>,
         first_id: String,
         feeds: Feeds,
+        decoys: Decoys,
     }
     derived { version, derived }
 }

@@ -1,6 +1,9 @@
 //! Requests and outcomes as version 5 stores them.
 
-use super::{Decision, Detection, FeedCommand, FeedOutcome, PeopleCommand};
+use super::{
+    Actor, Allowed, Decision, DecoyCommand, Detection, FeedCommand, FeedOutcome, Imported, PeopleCommand,
+    Refusal, Role,
+};
 use crate as ledger;
 use crate::stored::{
     v3::{
@@ -8,8 +11,8 @@ use crate::stored::{
         Timestamp, TokenId, TraceParent, Verb,
     },
     v4::{
-        Actor, AlertCommand, Allow, Allowed, AuthorityCommand, ContentCommand, ContentItem, IdentityCommand,
-        Import, Imported, Refusal, RelayCommand, ReportedNetworks, Role,
+        AlertCommand, Allow, AuthorityCommand, ContentCommand, ContentItem, IdentityCommand, Import,
+        RelayCommand, ReportedNetworks,
     },
 };
 use std::{collections::BTreeSet, net::IpAddr};
@@ -86,6 +89,7 @@ stored! {
         Identity(command: IdentityCommand),
         Authority(command: AuthorityCommand),
         Feed(command: Box<FeedCommand>),
+        Decoy(command: Box<DecoyCommand>),
     }
 }
 
