@@ -54,7 +54,7 @@ pub enum Explanation {
     },
     /// Lines of a log that name the subject.
     Logged(LoggedLines),
-    /// A recent contact of one of our hosts with what a feed lists.
+    /// A recent contact of one of our hosts with what a feed lists, or of a source with a decoy or a honeytoken.
     Contact {
         host: IpAddr,
         ago: Duration,
@@ -209,7 +209,22 @@ pub(super) fn explain(
             summary: note.summary,
         })
     });
-    evidence.into_iter().map(Explanation::Evidence).chain(act_score).chain(logged).chain(proposed).collect()
+    let touches = state.rare().touches.iter().flat_map(|touches| touches.all.iter().rev());
+    let mut touches: Vec<_> = touches
+        .filter_map(|touch| {
+            let contact = format!("{}, reported by {}", touch.words, touch.agent);
+            Some(Explanation::Contact { host: key.address()?, ago: now.since(touch.at), contact })
+        })
+        .collect();
+    touches.dedup();
+    evidence
+        .into_iter()
+        .map(Explanation::Evidence)
+        .chain(act_score)
+        .chain(touches)
+        .chain(logged)
+        .chain(proposed)
+        .collect()
 }
 
 /// Returns why kinds are ignored for an address.

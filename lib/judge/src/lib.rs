@@ -15,6 +15,7 @@ mod busy_ports;
 mod compact_time;
 mod contacts;
 mod counts;
+mod deception;
 mod dedup;
 mod distributed_scan;
 mod evaluate;
@@ -44,6 +45,7 @@ mod subject_entry;
 mod subject_table;
 mod support;
 mod timed_matches;
+mod touches;
 mod traits;
 mod values;
 mod warning;
@@ -62,7 +64,7 @@ use evaluate::{evaluate, measure_all, pack_techniques, propose, reason_of, warn}
 use explanation::{ExplainedSubject, with_all_kinds};
 use measure::Measurement;
 use netguard_core::{
-    decision::{Target, Verb},
+    decision::{Proof, Target, Verb},
     evidence::{EvidenceRecord, Fact},
     feed::Listings,
     kind::{Kind, KindSet},
@@ -235,7 +237,6 @@ impl Judge {
         let ignored_kinds = if prevalence == Prevalence::Rare { &NO_KINDS } else { &BEACON };
         let counts = &Counts::of(record);
         let case = RecordContext { arrival, record, counts, at, policy, fleet, scope, ignored_kinds };
-        let reporter = self.sensors.register(arrival.sensor, arrival.epoch, arrival.now);
         self.evict_if_full(arrival.now);
         if let Some(previous) =
             self.rulebook.previous_scope(record, arrival.now).filter(|previous| *previous != scope)
@@ -243,9 +244,14 @@ impl Judge {
             let keys = [Some(key), key.neighbourhood()].into_iter().flatten();
             keys.for_each(|key| self.subjects.copy_from_scope(previous, (scope, key)));
         }
+        let mut proposals = self.observe_touches(key, &case);
+        if record.proof == Proof::Decoy {
+            return proposals;
+        }
+        let reporter = self.sensors.register(arrival.sensor, arrival.epoch, arrival.now);
         let state = self.subjects.entry((case.scope, key));
         if !state.reporters.accept(reporter, arrival.sequence, record, counts, at) {
-            return Vec::new();
+            return proposals;
         }
         if let (SubjectKey::Service(host), true) = (key, is_load) {
             let output = self.judge_load(host, &case);
@@ -257,7 +263,7 @@ impl Judge {
         let output = evaluate(&key, state, &case, &self.rulebook, &self.sensors);
         let is_judged_alone = output.proposal.is_some() || state.is_decided(arrival.now);
         state.update_weight(&mut self.weight);
-        let mut proposals = self.take_output(output);
+        proposals.extend(self.take_output(output));
         if let (SubjectKey::Source(host), false) = (key, record.contacts.is_empty()) {
             self.report_contacts(host, &case);
         }

@@ -1,8 +1,9 @@
 //! Shows which decisions another policy would lead to, for the current evidence or for a recording.
 
 use super::{
-    Arrival, Fleet, Judge, Proposal, SubjectKey, compact_time::CompactTime, measure::measure_rule_matches,
-    measure_all, reason_of, rulebook::Rulebook, score, subject_entry::SubjectEntry, subject_table,
+    Arrival, Fleet, Judge, Proposal, SubjectKey, compact_time::CompactTime, deception,
+    measure::measure_rule_matches, measure_all, reason_of, rulebook::Rulebook, score,
+    subject_entry::SubjectEntry, subject_table,
 };
 use netguard_core::{
     decision::{Target, Verb},
@@ -260,7 +261,20 @@ fn previewed_decisions(
         score_milli: assessment.score.total_milli,
         reason: reason_of(key, &state, &assessment),
     });
-    decisions.collect()
+    let touches = state.rare().touches.iter();
+    let mut found =
+        touches.flat_map(|touches| deception::findings(touches, entry.key, rulebook, policy, now));
+    let of_touches = found.find_map(|finding| {
+        Some(PreviewedDecision {
+            verb: finding.verb?,
+            target,
+            simulated: finding.rule.mode != Mode::Enforce,
+            kinds: vec![finding.rule.row.kind],
+            score_milli: finding.score.total_milli,
+            reason: finding.reason,
+        })
+    });
+    decisions.chain(of_touches).collect()
 }
 
 #[cfg(test)]

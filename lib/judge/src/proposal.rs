@@ -64,7 +64,11 @@ impl Proposal {
             id,
             verb: self.verb,
             target: self.target,
-            origin: Origin::Detector,
+            origin: if self.kinds.iter().any(|kind| kind.is_deception()) {
+                Origin::Decoy
+            } else {
+                Origin::Detector
+            },
             kinds: self.kinds,
             score: self.score,
             proof: self.proof,

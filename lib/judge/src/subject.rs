@@ -12,6 +12,7 @@ use super::{
     sample_flows::SampleFlows,
     subject_entry::{SubjectEntry, SubjectSummary},
     timed_matches::TimedMatches,
+    touches::Touches,
 };
 use netguard_core::{
     decision::{Target, Verb},
@@ -194,6 +195,11 @@ impl PastProposal {
         Self { verb, signature: Signature::default(), kind, simulated: false, alert, at, ttl_seconds }
     }
 
+    /// Whether other evidence is judged as if it had not been made. A touch at a decoy must not buy a milder decision.
+    fn is_beside_others(&self) -> bool {
+        self.kind == Kind::DecoyContact || (self.kind.is_deception() && self.simulated)
+    }
+
     fn ttl(&self) -> Duration {
         Duration::from_secs(self.ttl_seconds.into())
     }
@@ -261,6 +267,7 @@ pub(super) struct RareState {
     pub(super) attacked: Option<ServicePort>,
     /// The SSH banner or JA4 fingerprint of a source. Of several, the highest.
     pub(super) client: Option<Box<str>>,
+    pub(super) touches: Option<Box<Touches>>,
 }
 
 static EMPTY_RARE_STATE: RareState = RareState {
@@ -274,6 +281,7 @@ static EMPTY_RARE_STATE: RareState = RareState {
     login_port: 0,
     attacked: None,
     client: None,
+    touches: None,
 };
 
 impl SubjectState {
@@ -382,6 +390,7 @@ impl SubjectState {
             p.verb >= verb
                 && p.signature.covers(&signature)
                 && p.alert == alert
+                && !p.is_beside_others()
                 && now < p.repeat_after()
                 && !(p.simulated && is_enforced(p.kind))
         })
@@ -392,6 +401,8 @@ impl SubjectState {
         known.retain(|known| {
             known.verb != proposed.verb
                 || known.alert != proposed.alert
+                || (known.kind != proposed.kind
+                    && (known.kind.is_deception() || proposed.kind.is_deception()))
                 || !proposed.signature.covers(&known.signature)
         });
         known.reserve_exact(1);
@@ -412,7 +423,7 @@ impl SubjectState {
 
     /// Whether a proposed decision may still be in force.
     pub(super) fn is_decided(&self, now: Timestamp) -> bool {
-        self.rare().proposed.iter().any(|p| p.may_be_in_force(now))
+        self.rare().proposed.iter().any(|p| p.may_be_in_force(now) && !p.is_beside_others())
     }
 
     /// Returns the signature of the active shield that covers such a flood.
@@ -443,14 +454,19 @@ impl SubjectState {
                 members.retain(|(_, at)| *at >= kept_since);
             }
             rare.logs.age(kept_since);
+            rare.touches.take_if(|touches| touches.age(kept_since));
             rare.matches.age(CompactTime::of(now.saturating_sub(reach.matches)));
         }
         self.reporters.age(now, reach.everything);
         if self.last < CompactTime::of(now.saturating_sub(RETRANSMISSION_TIME)) {
             self.flows.keep_one();
         }
-        let RareState { proposed, matches, logs, .. } = self.rare();
-        self.rings.is_empty() && proposed.is_empty() && matches.is_empty() && logs.is_empty()
+        let RareState { proposed, matches, logs, touches, .. } = self.rare();
+        self.rings.is_empty()
+            && proposed.is_empty()
+            && matches.is_empty()
+            && logs.is_empty()
+            && touches.is_none()
     }
 
     /// Computes the approximate memory of the subject, and adds the difference to the previous value to `bytes`.
@@ -465,6 +481,7 @@ impl SubjectState {
                 + rare.last_peers.weight()
                 + rare.client.as_deref().map_or(0, str::len)
                 + rare.logs.weight()
+                + rare.touches.as_deref().map_or(0, Touches::weight)
                 + rare.matches.weight()
         });
         let weight = SubjectEntry::BYTES

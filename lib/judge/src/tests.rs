@@ -13,6 +13,7 @@ use std::{
 mod bounds;
 mod buckets;
 mod clients;
+mod deception;
 mod distributed_scan;
 mod explaining;
 mod floods;
