@@ -261,6 +261,13 @@ impl Running {
         })
     }
 
+    /// Removes the decoy of this process from the registry, if there is one, so that it does not count as missing.
+    ///
+    /// Errors: there is no leader.
+    pub fn remove_local_decoy(&self) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(local_agents::remove_decoy(&self.consensus, &self.node))
+    }
+
     /// Gives a single host a name, for which [`crate::single_host::LOCAL`] then stands. Returns the name that it has.
     ///
     /// Errors: there is no leader, or the registry refuses the agents.

@@ -72,15 +72,38 @@ pub(crate) fn explain(agent: &mut AgentStatus, ledger: &Ledger) {
         if place.is_some_and(|place| !place.unconfirmed.is_empty()) {
             names.push(UNCONFIRMED_NETWORKS.to_owned());
         }
-        if !agent.quarantined_for.is_empty() {
-            names.push(EVIDENCE_IGNORED.to_owned());
-        }
     }
+    if !agent.quarantined_for.is_empty() {
+        names.push(EVIDENCE_IGNORED.to_owned());
+    }
+    agent.explained.extend(of_decoy(agent));
     for name in names {
         if agent.explained.iter().all(|known| known.name != name) {
             agent.explained.push(Condition { what: describe(&name), name });
         }
     }
+}
+
+/// Returns the problems in the report of a decoy.
+pub(crate) fn of_decoy(agent: &AgentStatus) -> Vec<Condition> {
+    const LISTENER_OFF: &str = "decoy.listener_off";
+    let Some(report) = &agent.decoy else { return Vec::new() };
+    let off = report.listeners.iter().filter(|listener| !listener.open);
+    let off: Vec<_> = off.map(|it| format!("{} on port {}: {}", it.protocol, it.port, it.reason)).collect();
+    let off = if off.is_empty() {
+        String::new()
+    } else {
+        format!("{} ({})", describe(LISTENER_OFF), off.join("; "))
+    };
+    [
+        (LISTENER_OFF, &off),
+        ("decoy.worker_failing", &report.worker_problem),
+        ("decoy.records_failing", &report.records_problem),
+    ]
+    .into_iter()
+    .filter(|(_, what)| !what.is_empty())
+    .map(|(name, what)| Condition { name: name.to_owned(), what: what.clone() })
+    .collect()
 }
 
 /// Returns the meaning and the remedy of a condition.

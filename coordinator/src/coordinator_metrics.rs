@@ -190,7 +190,7 @@ fn encode_agents(encoder: &mut DescriptorEncoder<'_>, ledger: &Ledger) -> Result
     let kind = ConstGauge::new(0_u64).metric_type();
     let now = wall_clock::now();
     let mut counts: BTreeMap<(&str, bool), u64> = BTreeMap::new();
-    for role in [Role::Sensor, Role::Responder] {
+    for role in [Role::Sensor, Role::Responder, Role::Decoy] {
         counts.extend([((role.name(), false), 0), ((role.name(), true), 0)]);
     }
     for agent in ledger.agents().filter(|agent| agent.revoked.is_none()) {
@@ -221,7 +221,7 @@ fn encode_decisions<'a>(
 ) -> Result<(), Error> {
     let mut counts: BTreeMap<(Verb, Origin, bool), u64> = BTreeMap::new();
     for verb in [Verb::Shield, Verb::Throttle, Verb::Block] {
-        for origin in [Origin::Detector, Origin::Admin] {
+        for origin in [Origin::Detector, Origin::Admin, Origin::Decoy] {
             counts.extend([((verb, origin, false), 0), ((verb, origin, true), 0)]);
         }
     }

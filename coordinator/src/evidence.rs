@@ -8,6 +8,7 @@
 
 pub mod archive;
 mod decision_lookup;
+pub(crate) mod decoys;
 pub mod evidence_pipeline;
 pub mod flow_summaries;
 pub mod ingest;

@@ -85,6 +85,8 @@ struct Disk {
     segments: Arc<Segments>,
     /// The largest age of events.
     keep: Duration,
+    /// The largest size on the disk, in bytes.
+    max_size: u64,
     /// Wakes the writer thread. One message is enough for any number of records.
     wake: SyncSender<()>,
     /// The number of the newest durable record.
@@ -124,6 +126,8 @@ impl History {
         metrics: HistoryMetrics,
     ) -> anyhow::Result<Self> {
         let (dir, dropped, keep) = (dir.to_owned(), metrics.dropped.clone(), limits.config.keep.0);
+        let volume = dir.parent().and_then(|parent| Volume::of(parent).ok());
+        let max_size = limits.config.max_size.0.min(volume.map_or(u64::MAX, |volume| volume.size / 2));
         let opened = spawn_blocking(move || Journal::open(&dir, limits, dropped)).await??;
         let Opened { journal, segments, start, records } = opened;
         let recent = Arc::new(Recent::new(start, records, MAX_UNWRITTEN));
@@ -143,7 +147,17 @@ impl History {
             .name("history".to_owned())
             .spawn(move || writer.run(&woken))
             .context("no thread for the history: check the limit of processes (ulimit -u)")?;
-        Ok(Self { recent, disk: Some(Disk { segments, keep, wake, durable }), is_failing, data_dir: None })
+        Ok(Self {
+            recent,
+            disk: Some(Disk { segments, keep, max_size, wake, durable }),
+            is_failing,
+            data_dir: None,
+        })
+    }
+
+    /// Returns the largest size on the disk in bytes, and the largest age of events.
+    pub(crate) fn capacity(&self) -> Option<(u64, Duration)> {
+        self.disk.as_ref().map(|disk| (disk.max_size, disk.keep))
     }
 
     /// Returns whether events are stored on the disk.

@@ -1,6 +1,6 @@
 //! Enrols agents that run in the coordinator's own process, by commands to the ledger instead of calls.
 
-use crate::api::enroll::timestamp;
+use crate::{api::enroll::timestamp, single_host::own_agents};
 use anyhow::Context;
 use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, setup};
 use netguard_core::{
@@ -8,7 +8,7 @@ use netguard_core::{
     trace::TraceParent,
 };
 use netguard_daemon::identity::{Identity, JoinToken};
-use netguard_ledger::{Actor, Applied, Command, Outcome, RequestId, TokenId};
+use netguard_ledger::{Actor, Applied, Command, DecoyCommand, Outcome, RequestId, TokenId};
 use time::OffsetDateTime;
 
 /// Lifetime of the token, which is used immediately after it was created.
@@ -21,10 +21,7 @@ pub(crate) async fn issue_identity(
     role: Role,
     id: &str,
 ) -> anyhow::Result<Identity> {
-    anyhow::ensure!(
-        matches!(role, Role::Sensor | Role::Responder | Role::Relay | Role::Console),
-        "only sensors, responders, relays and consoles share a coordinator's process"
-    );
+    anyhow::ensure!(role.is_agent(), "only agents share a coordinator's process");
     let signing = ring.signing(&consensus.ledger());
     let identity = setup::client_identity(&signing, &node.cluster, role, id)?;
     let identity = setup::trusting_all(identity, &ring.set());
@@ -55,6 +52,15 @@ pub(crate) async fn issue_identity(
         commit(consensus, node, enrol).await?.outcome.context("the registry refused to enrol the agent")?;
     anyhow::ensure!(matches!(outcome, Outcome::Enrolled { .. }), "the registry did not enrol the agent");
     Ok(identity)
+}
+
+pub(crate) async fn remove_decoy(consensus: &Consensus, node: &Node) -> anyhow::Result<()> {
+    consensus.ensure_linearizable().await?;
+    let own = own_agents(&consensus.ledger()).find(|it| it.role == Role::Decoy).map(|it| it.id.clone());
+    if let Some(decoy) = own {
+        commit(consensus, node, Command::Decoy(Box::new(DecoyCommand::Remove { decoy }))).await?.outcome?;
+    }
+    Ok(())
 }
 
 pub(crate) async fn commit(consensus: &Consensus, node: &Node, command: Command) -> anyhow::Result<Applied> {

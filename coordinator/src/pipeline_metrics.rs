@@ -49,6 +49,7 @@ pub struct PipelineMetrics {
     pub(crate) flow_summary_bytes: Gauge,
     pub(crate) sensors_connected: Gauge,
     pub(crate) responders_connected: Gauge,
+    pub(crate) decoys_connected: Gauge,
     pub(crate) judge_subjects: Gauge,
     pub(crate) judge_queue: Gauge,
     pub(crate) archive_bytes: Gauge,
@@ -140,6 +141,7 @@ impl PipelineMetrics {
         for (name, help, gauge) in [
             ("coordinator_sensors_connected", "Sensors connected here", &metrics.sensors_connected),
             ("coordinator_responders_connected", "Responders connected here", &metrics.responders_connected),
+            ("coordinator_decoys_connected", "Decoys connected here", &metrics.decoys_connected),
             (
                 "coordinator_judge_subjects",
                 "Subjects in the state of this coordinator's judge",

@@ -39,9 +39,5 @@ pub(crate) fn own_agents(ledger: &Ledger) -> impl Iterator<Item = &Agent> {
         let creator = token.and_then(|token| token.created_by.parse::<SpiffeId>().ok());
         agent.id == LOCAL || creator.is_some_and(|creator| creator.role == Role::Coordinator)
     };
-    ledger.agents().filter(move |agent| {
-        matches!(agent.role, Role::Sensor | Role::Responder | Role::Relay | Role::Console)
-            && agent.revoked.is_none()
-            && is_own(agent)
-    })
+    ledger.agents().filter(move |agent| agent.role.is_agent() && agent.revoked.is_none() && is_own(agent))
 }

@@ -45,6 +45,16 @@ impl Bucket {
         self.tokens -= 1.0;
     }
 
+    /// Counts several attempts if all of them are allowed now, and returns whether they are.
+    pub(crate) fn try_spend(&mut self, attempts: f64, now: Instant) -> bool {
+        self.refill(now);
+        let fits = self.tokens >= attempts;
+        if fits {
+            self.tokens -= attempts;
+        }
+        fits
+    }
+
     /// Returns how long it takes until the next attempt is allowed, as far as [`Self::has_attempt`] saw.
     pub(crate) fn wait(&self) -> Duration {
         Duration::from_secs_f64(((1.0 - self.tokens) / self.rate.per_second).max(0.0))

@@ -51,9 +51,7 @@ impl CurrentState {
             // The agents of a coordinator that did not answer in time would seem to be away.
             return Vec::new();
         }
-        let rows = ledger
-            .agents()
-            .filter(|row| matches!(row.role, Role::Sensor | Role::Responder) && row.revoked.is_none());
+        let rows = ledger.agents().filter(|row| row.role.is_on_host() && row.revoked.is_none());
         let mut states: Vec<AgentState> = rows
             .map(|row| {
                 let status = live.agents.get(&(row.role.name().to_owned(), row.id.clone()));

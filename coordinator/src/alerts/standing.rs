@@ -1,7 +1,9 @@
 //! Lists the problems of the status that no event reports, for their alerts.
 
 use crate::{
-    conditions::{DECISIONS_FULL, EVIDENCE_IGNORED, HostCondition, describe, of_components, of_ledger},
+    conditions::{
+        DECISIONS_FULL, EVIDENCE_IGNORED, HostCondition, describe, of_components, of_decoy, of_ledger,
+    },
     content::IncompletePack,
     enforcement::agents::ClusterAgents,
 };
@@ -57,7 +59,8 @@ pub(super) fn of_cluster(
 /// Returns the conditions of a connected agent or coordinator, except those that sensors and responders report as events.
 pub(super) fn of_host(agent: &AgentStatus) -> Vec<StandingCondition> {
     let host = || Concern::Host(agent.id.clone());
-    let mut found = Vec::new();
+    let mut found: Vec<_> =
+        of_decoy(agent).into_iter().map(|it| warning(&it.name, host(), "", it.what)).collect();
     if agent.role == Role::Coordinator.name() {
         found.extend(agent.explained.iter().map(|it| warning(&it.name, host(), "", it.what.clone())));
     }

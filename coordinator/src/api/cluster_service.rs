@@ -7,6 +7,7 @@ use crate::{
     enforcement::agents::Agents,
     events::EventHub,
     evidence::{
+        decoys::DecoyHub,
         evidence_pipeline::EvidencePipeline,
         flow_summaries::{FlowQuery, FlowSummaries},
         ingest::ClockOffset,
@@ -51,6 +52,7 @@ pub struct ClusterServer {
     agents: Agents,
     events: EventHub,
     summaries: FlowSummaries,
+    decoys: Arc<DecoyHub>,
     content: ContentHub,
     metrics: PipelineMetrics,
     stop: CancellationToken,
@@ -67,6 +69,7 @@ impl EvidencePipeline {
             agents: self.agents.clone(),
             events: self.events.clone(),
             summaries: self.summaries.clone(),
+            decoys: self.decoys.clone(),
             content: self.content.clone(),
             metrics: self.metrics.clone(),
             stop: self.stop.clone(),
@@ -268,6 +271,14 @@ impl ClusterService for ClusterServer {
             self.agents.stopped(&decisions.collect::<Result<_, _>>()?)
         };
         Ok(Response::new(peer::GetStoppedResponse { stopped: stopped.into_iter().map(Into::into).collect() }))
+    }
+
+    async fn get_failed_ports(
+        &self,
+        request: Request<peer::GetFailedPortsRequest>,
+    ) -> Result<Response<peer::FailedPorts>, Status> {
+        self.consensus.check_peer(request.extensions())?;
+        Ok(Response::new(self.decoys.failed_ports().await))
     }
 
     async fn get_flows(

@@ -27,9 +27,10 @@ impl EnrolmentStatus {
         match (self, role) {
             (Self::Enrolled, _) => true,
             (Self::Revoked, _)
-            | (Self::Unknown, Role::Sensor | Role::Responder | Role::Relay | Role::Bouncer | Role::Console) => {
-                false
-            }
+            | (
+                Self::Unknown,
+                Role::Sensor | Role::Responder | Role::Relay | Role::Bouncer | Role::Console | Role::Decoy,
+            ) => false,
             (
                 Self::Unknown,
                 Role::Coordinator | Role::AdminViewer | Role::AdminOperator | Role::AdminOwner,

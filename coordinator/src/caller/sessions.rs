@@ -42,7 +42,8 @@ impl RedirectReason {
     const fn applies_to(self, role: Role) -> bool {
         matches!(
             (self, role),
-            (Self::Stopping, _) | (Self::Isolated, Role::Sensor | Role::Responder | Role::Relay)
+            (Self::Stopping, _)
+                | (Self::Isolated, Role::Sensor | Role::Responder | Role::Relay | Role::Decoy)
         )
     }
 

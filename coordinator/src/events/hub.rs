@@ -75,7 +75,7 @@ impl EventHub {
     }
 
     /// Emits an event that this coordinator observed.
-    pub(super) fn emit(&self, event: Event) {
+    pub(crate) fn emit(&self, event: Event) {
         self.emit_with(EventContext::default(), event);
     }
 

@@ -107,7 +107,7 @@ fn events_of_command(command: &Command, outcome: &Outcome, changes: &[Change]) -
         }
         Command::Content(command) => content::changed(command, outcome),
         // The audit trail has the requests of admins; their results are events of their own.
-        Command::Alert(_) | Command::Relay(_) => return Vec::new(),
+        Command::Alert(_) | Command::Relay(_) | Command::Decoy(_) => return Vec::new(),
         Command::Feed(command) => return feeds::changed(command, outcome, changes),
         Command::People(command) => return people::changed(command),
         Command::Identity(command) => registry::identity_changed(command),

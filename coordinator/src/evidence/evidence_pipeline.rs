@@ -13,6 +13,7 @@ use crate::{
     evidence::{
         DecisionLookup,
         archive::{Archive, ArchiveConfig},
+        decoys::{DecoyHub, HoneytokenHub},
         flow_summaries::{FlowQuery, FlowQueryResult, FlowSummaries},
         ingest::SensorIngest,
         judge_worker::JudgeHandle,
@@ -42,7 +43,7 @@ use netguard_proto::{
         decision_service_server::DecisionServiceServer, responder_service_server::ResponderServiceServer,
     },
 };
-use std::{path::Path, time::Duration};
+use std::{path::Path, sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
 /// How often the sensors of the cluster are counted.
@@ -63,6 +64,8 @@ pub struct EvidencePipeline {
     pub(crate) summaries: FlowSummaries,
     pub(crate) content: ContentHub,
     feed_sets: FeedSets,
+    pub(crate) decoys: Arc<DecoyHub>,
+    honeytokens: Arc<HoneytokenHub>,
     pub(crate) metrics: PipelineMetrics,
     pub(crate) stop: CancellationToken,
 }
@@ -109,7 +112,10 @@ impl EvidencePipeline {
         let summaries = FlowSummaries::new(metrics.clone());
         let packs = follow_packs(consensus.clone(), content.clone(), judge.clone());
         tokio::spawn(stop.clone().run_until_cancelled_owned(packs));
+        let decoys = DecoyHub::new(consensus.clone(), agents.clone(), summaries.clone(), feed_sets.clone());
         let pipeline = Self {
+            decoys: Arc::new(decoys),
+            honeytokens: HoneytokenHub::start(consensus.clone(), &stop),
             consensus,
             agents,
             events,
@@ -143,6 +149,8 @@ impl EvidencePipeline {
             self.events.clone(),
             self.summaries.clone(),
             self.content.clone(),
+            self.decoys.clone(),
+            self.honeytokens.clone(),
             self.metrics.clone(),
             self.stop.clone(),
         );

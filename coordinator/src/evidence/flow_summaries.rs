@@ -90,6 +90,16 @@ impl FlowSummaries {
         }
     }
 
+    /// Calls `visit` for each conversation since a time. This can take long, like a query.
+    pub(super) fn for_each_since(&self, since: Timestamp, visit: impl FnMut(&FlowEntry)) {
+        let windows = self.windows();
+        windows
+            .iter()
+            .filter(|kept| kept.window.end >= since)
+            .flat_map(|kept| &kept.window.entries)
+            .for_each(visit);
+    }
+
     /// Returns the current windows, without copying their contents.
     fn windows(&self) -> Vec<Arc<StoredWindow>> {
         self.lock_store().windows.iter().cloned().collect()

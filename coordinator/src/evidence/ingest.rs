@@ -1,4 +1,4 @@
-//! `SensorService`: receives evidence from sensors.
+//! `SensorService`: receives evidence from sensors and decoys.
 //!
 //! Invariants: a sensor can only report for its own id and networks; a batch is acknowledged after the judges of
 //! all owners have accepted their sub-batches; an invalid record is dropped without the rest of its batch; no time
@@ -10,6 +10,7 @@ mod conditions;
 mod filter;
 mod log_changes;
 mod networks;
+mod roles;
 mod sequence;
 mod session;
 mod throttle;
@@ -22,10 +23,12 @@ use crate::{
     enforcement::agents::Agents,
     events::EventHub,
     evidence::{
+        decoys::{DecoyHub, HoneytokenHub},
         flow_summaries::FlowSummaries,
         routing::{Ownership, Router},
     },
     pipeline_metrics::PipelineMetrics,
+    token_bucket::{Bucket, Rate},
 };
 use netguard_cluster::raft::Consensus;
 use netguard_proto::{
@@ -34,7 +37,10 @@ use netguard_proto::{
 };
 use networks::AcceptedNetworks;
 use session::{IngestState, SharedMemory};
-use std::sync::Arc;
+use std::{
+    sync::{Arc, Mutex},
+    time::Instant,
+};
 use throttle::ExcessThrottle;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -43,6 +49,11 @@ use tonic::{Request, Response, Status, Streaming};
 
 /// The most instructions that wait between a session and the transport. A sensor that does not read them has to wait.
 const MAX_QUEUED_INSTRUCTIONS: usize = 64;
+
+/// The share of the history's size that the events of decoys may fill within its time, and at once. The rest keeps
+/// decisions for their whole time.
+const DECOY_SHARE: f64 = 0.24;
+const DECOY_BURST: f64 = 0.01;
 
 /// `SensorService`, behind the authorisation layer.
 #[derive(Debug, Clone)]
@@ -60,12 +71,18 @@ impl SensorIngest {
         events: EventHub,
         summaries: FlowSummaries,
         content: ContentHub,
+        decoys: Arc<DecoyHub>,
+        honeytokens: Arc<HoneytokenHub>,
         metrics: PipelineMetrics,
         stop: CancellationToken,
     ) -> Self {
         let cluster = consensus.cluster();
         let (networks, memory, pace) =
             (AcceptedNetworks::new(consensus), SharedMemory::default(), ExcessThrottle::default());
+        let history_share = events.history().capacity().map(|(bytes, keep)| {
+            let per_second = bytes as f64 * DECOY_SHARE / keep.as_secs_f64().max(1.0);
+            Mutex::new(Bucket::full(Rate { burst: bytes as f64 * DECOY_BURST, per_second }, Instant::now()))
+        });
         let shared = IngestState {
             cluster,
             router,
@@ -74,6 +91,9 @@ impl SensorIngest {
             events,
             summaries,
             content,
+            decoys,
+            honeytokens,
+            history_share,
             networks,
             metrics,
             memory,

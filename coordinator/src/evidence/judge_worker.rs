@@ -4,6 +4,7 @@
 //! time while others wait; a proposal is repeated with the same request id until the ledger has responded or a deadline
 //! has passed, also when the leader changes; nothing here enforces a decision.
 
+mod contact_limit;
 mod evidence_task;
 mod fair_queue;
 mod lifted;

@@ -61,7 +61,7 @@ impl RecentCallers {
             Role::AdminViewer | Role::AdminOperator | Role::AdminOwner => &mut seen.admins,
             Role::Console => &mut seen.consoles,
             Role::Coordinator => &mut seen.coordinators,
-            Role::Sensor | Role::Responder | Role::Relay | Role::Bouncer => return,
+            Role::Sensor | Role::Responder | Role::Relay | Role::Bouncer | Role::Decoy => return,
         };
         let is_new = list.insert(canonical(address), Instant::now()).is_none();
         if list.len() > MAX_ADDRESSES

@@ -34,10 +34,11 @@ pub(crate) enum Topic {
     Outputs,
     People,
     Audit,
+    Decoys,
 }
 
 impl Topic {
-    pub(crate) const ALL: [Self; 10] = [
+    pub(crate) const ALL: [Self; 11] = [
         Self::Decisions,
         Self::Alerts,
         Self::Allowlist,
@@ -48,6 +49,7 @@ impl Topic {
         Self::Outputs,
         Self::People,
         Self::Audit,
+        Self::Decoys,
     ];
 
     pub(crate) const fn name(self) -> &'static str {
@@ -62,6 +64,7 @@ impl Topic {
             Self::Outputs => "outputs",
             Self::People => "people",
             Self::Audit => "audit",
+            Self::Decoys => "decoys",
         }
     }
 }
@@ -205,6 +208,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         | Command::SetClock { .. } => &[Topic::Hosts],
         Command::Content(_) => &[Topic::Content],
         Command::Feed(_) => &[Topic::Content, Topic::Decisions, Topic::Rollouts],
+        Command::Decoy(_) => &[Topic::Decoys],
         Command::Alert(_) => &[Topic::Alerts],
         Command::Relay(_) => &[Topic::Outputs],
         Command::People(command) if command.is_audited() => &[Topic::People],
@@ -220,6 +224,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
 fn topics_of_event(event: &Event) -> &'static [Topic] {
     match event {
         Event::Enforced(_) | Event::NotEffective(_) => &[Topic::Decisions, Topic::Hosts],
+        Event::DecoySession(_) | Event::DecoyPort(_) | Event::Honeytoken(_) => &[Topic::Decoys],
         Event::Stopped(_) => &[Topic::Decisions],
         Event::Agent(_)
         | Event::Condition(_)

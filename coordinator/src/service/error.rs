@@ -97,6 +97,7 @@ const fn kind_of_refusal(refusal: &Refusal) -> ErrorKind {
         | Refusal::NoSilence { .. }
         | Refusal::NoPerson { .. }
         | Refusal::NoApiToken { .. }
+        | Refusal::NoHoneytoken { .. }
         | Refusal::NoRollout { .. } => ErrorKind::NotFound,
         Refusal::Token | Refusal::Barred { .. } => ErrorKind::Forbidden,
         Refusal::SignIn | Refusal::SignedOut { .. } => ErrorKind::Unauthenticated,

@@ -83,6 +83,7 @@ async fn refusals_are_logged_in_their_trace() {
         interfaces: vec!["eth0".into()],
         conditions: BTreeSet::new(),
         reads_content: false,
+        reads_honeytokens: false,
     };
     let messages = [sensor_message::Of::Hello(hello.into()), sensor_message::Of::Batch(scan().into())];
     let messages = messages.map(|of| SensorMessage { of: Some(of) });

@@ -49,6 +49,7 @@ async fn hello(
         interfaces: vec!["eth0".into()],
         conditions: BTreeSet::new(),
         reads_content: false,
+        reads_honeytokens: false,
     };
     let (messages, outgoing) = mpsc::channel(4);
     messages.send(SensorMessage { of: Some(sensor_message::Of::Hello(hello.into())) }).await.unwrap();

@@ -129,6 +129,7 @@ pub(crate) async fn open_stream(
         interfaces: vec!["eth0".into()],
         conditions,
         reads_content: false,
+        reads_honeytokens: false,
     };
     batches.send(SensorMessage { of: Some(Of::Hello(hello.into())) }).await?;
     let mut client = SensorServiceClient::new(channel);

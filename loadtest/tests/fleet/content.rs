@@ -93,8 +93,15 @@ impl Sensor {
         let (_, watched) =
             watch::channel(WatchedInterfaces { interfaces: Vec::new(), monitored: monitored() });
         let metrics = UplinkMetrics::default();
-        let settings =
-            UplinkSettings { retained_bytes: 1 << 20, metrics, dropped, content: Some(link), logs: None };
+        let settings = UplinkSettings {
+            retained_bytes: 1 << 20,
+            metrics,
+            dropped,
+            content: Some(link),
+            logs: None,
+            honeytokens: None,
+            decoy: None,
+        };
         let producer = Producer::open(&data_dir.join("identity"), coordinators.to_vec()).unwrap();
         let endpoints = producer.endpoints().clone();
         let running = producer.start(updates, watched, settings, &drain);

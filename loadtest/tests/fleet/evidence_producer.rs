@@ -37,7 +37,15 @@ fn start(directory: &Path, coordinators: &[String], drain: &Drain) -> EvidenceQu
     let monitored = MonitoredAddresses { addresses: [SERVER].into(), networks };
     let (_, watched) = watch::channel(WatchedInterfaces { interfaces: Vec::new(), monitored });
     let metrics = UplinkMetrics::default();
-    let settings = UplinkSettings { retained_bytes: 1 << 20, metrics, dropped, content: None, logs: None };
+    let settings = UplinkSettings {
+        retained_bytes: 1 << 20,
+        metrics,
+        dropped,
+        content: None,
+        logs: None,
+        honeytokens: None,
+        decoy: None,
+    };
     Producer::open(directory, coordinators.to_vec()).unwrap().start(updates, watched, settings, drain);
     queue
 }

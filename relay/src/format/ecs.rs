@@ -12,8 +12,18 @@ const PRODUCT: &str = "netguard";
 /// Maximum number of characters of an event type in the name of a data stream.
 const MAX_TYPE_LENGTH: usize = 64;
 /// Events that change a setting or a list. All others are about traffic, or about the protection against it.
-const CHANGES: [&str; 9] =
-    ["allowlist", "bouncer", "content", "feed", "import", "person", "policy", "rollout", "token"];
+const CHANGES: [&str; 10] = [
+    "allowlist",
+    "bouncer",
+    "content",
+    "decoy_port",
+    "feed",
+    "import",
+    "person",
+    "policy",
+    "rollout",
+    "token",
+];
 
 /// The index template with the types of the fields, for every data stream with events.
 pub const INDEX_TEMPLATE: &str = include_str!("ecs/template.json");
@@ -96,7 +106,7 @@ fn add_event_fields(
 ) {
     let (event_type, inner) = (fields.event_type(), fields.inner());
     let is_decision = event_type == "decision";
-    let is_detected = matches!(event_type, "detection" | "warning")
+    let is_detected = matches!(event_type, "detection" | "warning" | "honeytoken")
         || is_decision
             && inner.origin.as_deref().is_some_and(|origin| matches!(origin, "detector" | "decoy"));
     let is_block = matches!(event_type, "decision" | "enforced") && inner.verb.as_deref() == Some("block");
@@ -169,11 +179,10 @@ fn add_observer_and_endpoints(document: &mut JsonObject<'_>, fields: &EventField
 /// Adds the kinds of the evidence, and their techniques in MITRE ATT&CK.
 fn add_rule_and_threat(document: &mut JsonObject<'_>, fields: &EventFields<'_>) {
     let inner = fields.inner();
-    if inner.kinds.is_empty() {
-        return;
-    }
     let kinds = || inner.kinds.iter().map(Deref::deref);
-    document.object("rule", |rule| rule.texts("name", kinds()));
+    if !inner.kinds.is_empty() {
+        document.object("rule", |rule| rule.texts("name", kinds()));
+    }
     let mut ids: Vec<&str> = inner.techniques.iter().map(|technique| &*technique.id).collect();
     if ids.is_empty() {
         // The events of older coordinators have only kinds.

@@ -142,6 +142,8 @@ pub(crate) struct InnerFields<'a> {
     responder: Option<Text<'a>>,
     #[serde(borrow)]
     sensor: Option<Text<'a>>,
+    #[serde(borrow)]
+    decoy: Option<Text<'a>>,
 }
 
 impl<'a> EventFields<'a> {
@@ -212,7 +214,7 @@ impl<'a> EventFields<'a> {
 
     /// Returns the monitored host that the event is about.
     pub(crate) fn host(&self) -> Option<&str> {
-        self.inner.responder.as_deref().or(self.inner.sensor.as_deref())
+        self.inner.responder.as_deref().or(self.inner.sensor.as_deref()).or(self.inner.decoy.as_deref())
     }
 
     /// Returns the score, 0 to 100.

@@ -99,7 +99,7 @@ pub fn check_role(caller: &Caller, method: &str) -> Result<(), Denied> {
 /// reconnects without help. Admins' certificates may not: they are valid for a working day, which limits the use of a
 /// stolen one.
 fn may_renew(identity: &SpiffeId, valid_from: Timestamp, not_after: Timestamp, now: Timestamp) -> bool {
-    let is_agent = matches!(identity.role, Role::Sensor | Role::Responder | Role::Relay | Role::Console);
+    let is_agent = identity.role.is_agent();
     is_agent
         && now <= not_after.saturating_add(RENEWAL_GRACE)
         && valid_from <= now.saturating_add(RENEWAL_GRACE)
@@ -208,6 +208,7 @@ const fn role_in_words(role: Role) -> &'static str {
         Role::Bouncer => "a bouncer",
         Role::Relay => "a relay",
         Role::Console => "a console",
+        Role::Decoy => "a decoy",
     }
 }
 
@@ -263,9 +264,8 @@ mod tests {
         };
         let (service, name) = method[1..].split_once('/').unwrap();
         match service {
-            "netguard.v1.SensorService" | "netguard.v1.ContentService" | "netguard.v1.DecisionService" => {
-                role == Sensor
-            }
+            "netguard.v1.SensorService" => matches!(role, Sensor | Role::Decoy),
+            "netguard.v1.ContentService" | "netguard.v1.DecisionService" => role == Sensor,
             "netguard.v1.ResponderService" => role == Responder,
             "netguard.v1.RelayService" | "netguard.v1.AlertService" => role == Relay,
             "netguard.v1.SessionService" => role == Console && !PERSONAL.contains(&name),
@@ -274,7 +274,8 @@ mod tests {
                 "Block" | "Unblock" | "AddAllowlist" | "RemoveAllowlist" | "Import" | "ImportAllowlist"
                 | "AcknowledgeAlert" | "ResolveAlert" | "SilenceAlerts" | "EndSilence" | "TestChannel"
                 | "PromoteRollout" | "RevertRollout" | "ResetBreaker" | "AddContent" | "PromoteContent"
-                | "RollBackContent" | "RemoveContent" | "TestOutput" | "RetryOutput" | "ReplayOutput" => {
+                | "RollBackContent" | "RemoveContent" | "TestOutput" | "RetryOutput" | "ReplayOutput"
+                | "SetDecoyPort" | "CreateHoneytoken" | "RevokeHoneytoken" => {
                     matches!(role, AdminOperator | AdminOwner)
                 }
                 "ApplyPolicy" | "RevokeAgent" | "CreateToken" | "ListTokens" | "RevokeToken"
@@ -325,9 +326,12 @@ mod tests {
                     row.method
                 );
                 let unknown = match role {
-                    Role::Sensor | Role::Responder | Role::Bouncer | Role::Relay | Role::Console => {
-                        expected("not_enrolled")
-                    }
+                    Role::Sensor
+                    | Role::Responder
+                    | Role::Bouncer
+                    | Role::Relay
+                    | Role::Console
+                    | Role::Decoy => expected("not_enrolled"),
                     _ => right,
                 };
                 assert_eq!(
@@ -338,7 +342,10 @@ mod tests {
                 );
                 let mut old = own.clone();
                 old.certificate.as_mut().unwrap().1 = NOW;
-                let is_agent = matches!(role, Role::Sensor | Role::Responder | Role::Relay | Role::Console);
+                let is_agent = matches!(
+                    role,
+                    Role::Sensor | Role::Responder | Role::Relay | Role::Console | Role::Decoy
+                );
                 let renews = row.method == RENEW && is_agent;
                 let late = if renews { Ok(()) } else { or("expired") };
                 assert_eq!(

@@ -27,7 +27,7 @@ impl EnrolmentService {
         let peer_key = peer_key(&self.ring.set(), account.role, request)?;
         let known = match account.role {
             Role::Coordinator => false,
-            Role::Sensor | Role::Responder | Role::Relay | Role::Console => {
+            Role::Sensor | Role::Responder | Role::Relay | Role::Console | Role::Decoy => {
                 let ledger = self.consensus.ledger();
                 ledger.agent(account.role, &account.name).is_some_and(|agent| agent.revoked.is_none())
             }

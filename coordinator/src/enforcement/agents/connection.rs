@@ -3,7 +3,7 @@
 use super::{AgentState, Agents, reputation::QuarantineChange};
 use netguard_cluster::wall_clock::now;
 use netguard_core::{content::UsedContent, identity::Role, logs::LogStatus};
-use netguard_proto::convert::Condition;
+use netguard_proto::{convert::Condition, v1::DecoyReport};
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -51,7 +51,7 @@ impl Agents {
         let before = agent.connection.replace((serial, replaced.clone()));
         let replaces = before.as_ref().map(|_| agent.address.clone());
         agent.last_seen = now();
-        if role == Role::Sensor {
+        if matches!(role, Role::Sensor | Role::Decoy) {
             // They are found again in the messages of the new stream.
             agent.explained.clear();
         }
@@ -72,6 +72,7 @@ impl Agents {
         match role {
             Role::Sensor => self.metrics.sensors_connected.inc_by(by),
             Role::Responder => self.metrics.responders_connected.inc_by(by),
+            Role::Decoy => self.metrics.decoys_connected.inc_by(by),
             _ => 0,
         };
     }
@@ -127,6 +128,10 @@ impl Connection {
         (quarantined, change)
     }
 
+    pub fn record_decoy(&self, report: DecoyReport) {
+        self.update(|agent| (agent.decoy, agent.last_seen) = (Some(Box::new(report)), now()));
+    }
+
     /// Records what content a sensor uses.
     pub fn record_content(&self, contents: Vec<UsedContent>) {
         self.update(|agent| agent.contents = Some((Instant::now(), contents)));
@@ -160,6 +165,7 @@ impl Drop for Connection {
         let mut left = false;
         self.update(|agent| {
             agent.connection = None;
+            agent.decoy = None;
             agent.last_seen = now();
             left = true;
         });

@@ -12,7 +12,10 @@ use netguard_core::{
     shard::NodeId,
     time::Timestamp,
 };
-use netguard_proto::convert::{AgentStatus, Condition, KnownPeersReport, NotEffective, Probe};
+use netguard_proto::{
+    convert::{AgentStatus, Condition, KnownPeersReport, NotEffective, Probe},
+    v1::DecoyReport,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -55,6 +58,7 @@ pub(super) struct AgentState {
     pub(super) contents: Option<(Instant, Vec<UsedContent>)>,
     /// The logs of a sensor's host. They are kept while it is away, so that only changes are reported as events.
     pub(super) logs: Option<Vec<LogStatus>>,
+    pub(super) decoy: Option<Box<DecoyReport>>,
 }
 
 impl AgentState {
@@ -96,6 +100,7 @@ impl AgentState {
             probe: self.probe.clone(),
             contents: self.used_content().collect(),
             reads_content: self.reads_content,
+            decoy: self.decoy.as_deref().cloned(),
             logs: self.logs.clone().unwrap_or_default(),
             ..AgentStatus::default()
         }

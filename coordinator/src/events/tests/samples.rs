@@ -433,6 +433,7 @@ fn emit_local_events(hub: &EventHub) {
         first_packet_at: after_half_a_minute(0),
     });
     hub.emit_held_back(&made, "it is on the allowlist");
+    super::deception::samples().into_iter().for_each(|event| hub.emit(event));
     emit_enforced_revisions(hub);
     emit_problems_of_a_responder(hub, &made);
     let (packets, bytes) = (180, 10_800);

@@ -178,6 +178,7 @@ mod tests {
             interfaces: vec![],
             conditions: std::collections::BTreeSet::new(),
             reads_content: false,
+            reads_honeytokens: false,
         }
     }
 

@@ -1,6 +1,7 @@
 //! The stream of one sensor, from its hello to its end.
 
 mod batch;
+mod deception;
 mod hello;
 mod instructions;
 mod losses;
@@ -20,11 +21,14 @@ use crate::{
     enforcement::agents::{Agents, Connection},
     events::EventHub,
     evidence::{
+        decoys::{DecoyHub, HoneytokenHub},
         flow_summaries::{ByteBudget, FlowSummaries},
         routing::{Ownership, Router},
     },
     pipeline_metrics::PipelineMetrics,
+    token_bucket::Bucket,
 };
+use deception::EventLimits;
 use hello::open_session;
 use instructions::request_resends;
 use losses::UnreportedLosses;
@@ -35,13 +39,18 @@ use netguard_core::{
     logs::LogStatus,
 };
 use netguard_proto::{
-    convert::{ContentReport, LogReport},
+    convert::{ContentReport, LogReport, decoy_report},
     ingest::{Of, SensorMessage},
     v1,
 };
-use std::{pin::pin, sync::Arc, time::Duration};
+use std::{
+    pin::pin,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 use tokio::{
     sync::{mpsc, watch},
+    task::JoinSet,
     time::Instant,
 };
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
@@ -59,6 +68,10 @@ pub(super) struct IngestState {
     pub(super) events: EventHub,
     pub(super) summaries: FlowSummaries,
     pub(super) content: ContentHub,
+    pub(super) decoys: Arc<DecoyHub>,
+    pub(super) honeytokens: Arc<HoneytokenHub>,
+    /// The bytes that decoys may still add to the history, if that is on a disk.
+    pub(super) history_share: Option<Mutex<Bucket>>,
     pub(super) networks: AcceptedNetworks,
     pub(super) metrics: PipelineMetrics,
     pub(super) memory: SharedMemory,
@@ -75,6 +88,7 @@ pub(super) type Outbound = mpsc::Sender<Result<v1::SensorInstruction, Status>>;
 struct SensorSession {
     shared: Arc<IngestState>,
     connection: Arc<Connection>,
+    role: Role,
     sensor: Arc<str>,
     address: String,
     epoch: u64,
@@ -89,8 +103,9 @@ struct SensorSession {
     conditions: ReportedConditions,
     allowance: ByteBudget,
     log_changes: LogChanges,
-    /// Sends the sensor what content it is to use. Ends with the session, because an open sender keeps the stream open.
-    _wanted_content: Option<AbortOnDropHandle<()>>,
+    event_limits: EventLimits,
+    /// The tasks that send instructions. They end with the session, because an open sender keeps the stream open.
+    _instructions: JoinSet<()>,
 }
 
 /// Serves a sensor's stream until either side ends it.
@@ -113,7 +128,7 @@ pub(super) async fn serve(
 /// Returns a sensor's connection, for its events.
 fn describe_connection(connection: &Connection, caller: &Caller, detail: String) -> AgentConnection {
     AgentConnection {
-        role: Role::Sensor.name().to_owned(),
+        role: caller.spiffe.role.name().to_owned(),
         agent: connection.id().to_owned(),
         address: caller.remote.to_string(),
         detail,
@@ -136,7 +151,7 @@ async fn wait_for_end(
 impl SensorSession {
     /// Reads the accepted networks again, if they were not read recently.
     fn refresh_networks(&mut self) {
-        if self.networks_refreshed.elapsed() >= NETWORKS_REFRESH_INTERVAL {
+        if self.role == Role::Sensor && self.networks_refreshed.elapsed() >= NETWORKS_REFRESH_INTERVAL {
             self.networks_refreshed = Instant::now();
             self.filter.set_accepted(self.shared.networks.accepted_place(&self.named));
         }
@@ -175,6 +190,16 @@ impl SensorSession {
                     if let Err(status) = self.process_batch(&batch).await {
                         break Err(status);
                     }
+                }
+                Ok(Some(SensorMessage { of: Some(Of::Decoy(report)) })) if self.role == Role::Decoy => {
+                    match decoy_report(report) {
+                        Ok(report) => self.connection.record_decoy(report),
+                        // The stream stays open, since the same report would end the next one too.
+                        Err(_) => self.shared.metrics.count_dropped("ingest", "report_malformed", 1),
+                    }
+                }
+                Ok(Some(_)) if self.role == Role::Decoy => {
+                    break Err(Status::permission_denied("a decoy sends only batches and its report"));
                 }
                 Ok(Some(SensorMessage { of: Some(Of::Flows(window)) })) => {
                     self.process_flows(window);

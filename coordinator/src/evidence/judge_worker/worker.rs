@@ -1,8 +1,8 @@
 //! The thread that owns the judge.
 
 use super::{
-    JudgeCommand, JudgeQuery, evidence_task::EvidenceTask, fair_queue::FairQueue, lifted,
-    proposals::ProposalQueue, single_sensor_limit::SingleSensorLimit,
+    JudgeCommand, JudgeQuery, contact_limit::ContactLimit, evidence_task::EvidenceTask,
+    fair_queue::FairQueue, lifted, proposals::ProposalQueue, single_sensor_limit::SingleSensorLimit,
 };
 use crate::{
     coalesce::wait_for_more,
@@ -11,7 +11,7 @@ use crate::{
     pipeline_metrics::PipelineMetrics,
 };
 use netguard_cluster::{raft::Consensus, wall_clock::now};
-use netguard_core::{rules::RuleSet, time::Timestamp, trace::TraceParent};
+use netguard_core::{decision::Proof, kind::Kind, rules::RuleSet, time::Timestamp, trace::TraceParent};
 use netguard_daemon::telemetry::LateSpan;
 use netguard_intel::Sets;
 use netguard_judge::{self as judge, Judge, Proposal};
@@ -47,6 +47,7 @@ pub(super) struct JudgeThread {
     feeds: watch::Receiver<Arc<Sets>>,
     proposals: ProposalQueue,
     single_sensor_limit: SingleSensorLimit,
+    contact_limit: ContactLimit,
     /// Acknowledgements of judged sub-batches that were not sent yet.
     pub(super) accepted: Vec<oneshot::Sender<()>>,
     events: EventHub,
@@ -88,6 +89,7 @@ impl JudgeThread {
             feeds,
             proposals,
             single_sensor_limit: SingleSensorLimit::default(),
+            contact_limit: ContactLimit::default(),
             accepted: Vec::new(),
             events,
             trace_feedback,
@@ -216,7 +218,15 @@ impl JudgeThread {
             self.metrics.detections.count(*kind);
         }
         let (ledger, judges) = (self.consensus.ledger(), self.consensus.cluster().borrow().live.len());
-        let fleet = (self.sensor_count.recent_maximum(), judges);
+        if proposal.kinds == [Kind::DecoyContact]
+            && !self.contact_limit.admits(ledger.policy(), judges, now())
+        {
+            self.metrics.count_dropped("judging", "contact_limit", 1);
+            return self.judge.allow_repeated_proposal(&proposal.target, proposal.verb);
+        }
+        // A decoy has to leave half of the cap also to a single sensor.
+        let fleet =
+            (self.sensor_count.recent_maximum() + usize::from(proposal.proof == Proof::Decoy), judges);
         let over_limit = self.single_sensor_limit.check(&proposal, ledger.policy(), fleet, now());
         proposal.simulated_because = proposal.simulated_because.or(over_limit);
         proposal.trace = TraceParent::parse(&span.traceparent());

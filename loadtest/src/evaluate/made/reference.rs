@@ -90,7 +90,8 @@ pub fn find_outdated_rows(page: &str) -> Vec<String> {
     let missing = expected.iter().filter(|cells| !is_on_page(cells)).map(|cells| format!("missing: {cells}"));
     let rows = page.lines().filter(|line| line.starts_with("| `"));
     let outdated = rows.filter(|row| !expected.iter().any(|cells| row.starts_with(cells.as_str())));
-    let kinds = Kind::BUILT_IN.iter().filter(|kind| policy::first_row(**kind).is_some());
+    let kinds =
+        Kind::BUILT_IN.iter().filter(|kind| policy::first_row(**kind).is_some() && !kind.is_deception());
     // Matches depend on feeds, not on rates: `netguard-lab intel` tries them.
     let kinds = kinds.filter(|kind| **kind != Kind::Intel && !is_on_page(&format!("| `{kind}` |")));
     missing

@@ -54,6 +54,7 @@ pub(super) fn hello(id: &str) -> Hello {
         interfaces: vec!["eth0".into()],
         conditions: BTreeSet::new(),
         reads_content: false,
+        reads_honeytokens: false,
     }
 }
 
@@ -130,6 +131,9 @@ impl Sensor {
                 sensor_instruction::Of::Acknowledged(acknowledged) if acknowledged >= sequence => return,
                 sensor_instruction::Of::Acknowledged(_) | sensor_instruction::Of::FlowBudget(_) => {}
                 sensor_instruction::Of::Resend(_) => self.resends += 1,
+                other @ (sensor_instruction::Of::Honeytokens(_) | sensor_instruction::Of::Decoy(_)) => {
+                    panic!("not announced: {other:?}")
+                }
                 sensor_instruction::Of::Decided(sequence) => self.decided.push(sequence),
                 sensor_instruction::Of::Content(_) => {}
             }

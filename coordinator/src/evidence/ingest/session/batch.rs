@@ -60,10 +60,12 @@ impl SensorSession {
                 return self.check_error_budget(0, UNREADABLE_BATCH_ERRORS).map(|()| None);
             }
         };
-        if let SequenceStep::Gap(missing) = self.sequence.record(batch.sequence) {
+        let step = self.sequence.record(batch.sequence);
+        if let SequenceStep::Gap(missing) = step {
             metrics.count_dropped("ingest", "sequence_gap", missing.min(u64::from(u32::MAX)));
             self.losses.add("uplink.sequence_gap", missing);
         }
+        batch.refused += self.keep_to_role(&mut batch.records);
         let mut filtered = self.filter.filter(&mut batch, now());
         let (valid, invalid) = (filtered.records.len() as u64, batch.refused + filtered.foreign);
         metrics.records.inc_by(valid + invalid + filtered.unconfirmed);
@@ -104,6 +106,8 @@ impl SensorSession {
             metrics.count_dropped("ingest", "quarantined", valid);
             self.losses.add("coordinator.quarantined", valid);
             filtered.records.clear();
+        } else if step != SequenceStep::Repeated {
+            self.process_events(&batch.events);
         }
         Ok(Some(SubBatch {
             sensor: self.sensor.clone(),
@@ -155,7 +159,7 @@ impl SensorSession {
         };
         tracing::warn!(sensor = %self.sensor, "{detail}");
         self.shared.events.emit_agent(event(AgentConnection {
-            role: Role::Sensor.name().to_owned(),
+            role: self.role.name().to_owned(),
             agent: self.sensor.to_string(),
             address: self.address.clone(),
             detail: detail.to_owned(),

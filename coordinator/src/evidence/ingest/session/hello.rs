@@ -1,8 +1,8 @@
 //! The start of a stream: checks the hello, and creates the session.
 
 use super::{
-    IngestState, Outbound, SensorSession, describe_connection,
-    instructions::{acknowledge, send_wanted_content},
+    EventLimits, IngestState, Outbound, SensorSession, describe_connection,
+    instructions::{acknowledge, send_decoy_instructions, send_honeytokens, send_wanted_content},
     losses::UnreportedLosses,
     window::PendingWindow,
 };
@@ -28,8 +28,7 @@ use netguard_proto::{
     v1::{self, sensor_instruction},
 };
 use std::{sync::Arc, time::Duration};
-use tokio::time::Instant;
-use tokio_util::task::AbortOnDropHandle;
+use tokio::{task::JoinSet, time::Instant};
 use tonic::{Status, Streaming};
 
 /// How long a sensor may take to send its hello.
@@ -58,14 +57,16 @@ pub(super) async fn open_session(
             HelloError::TooWide(_) => Status::invalid_argument(error.to_string()),
         }
     })?;
+    let role = caller.spiffe.role;
+    let reads_content = hello.reads_content && role == Role::Sensor;
     let connection = Arc::new(shared.agents.connect(
-        Role::Sensor,
+        role,
         ConnectingAgent {
             id: hello.sensor_id.clone(),
             version: hello.version.clone(),
             address: caller.remote.to_string(),
             backend: String::new(),
-            reads_content: hello.reads_content,
+            reads_content,
         },
     ));
     let replaced = connection.replaced_address.as_ref();
@@ -84,22 +85,31 @@ pub(super) async fn open_session(
     let first = v1::SensorInstruction { of, coordinators, reads_all_subjects: true, reads_logs: true };
     let _ = outbound.send(Ok(first)).await;
     let sensor: Arc<str> = hello.sensor_id.into();
-    let wanted_content = hello.reads_content.then(|| {
-        let sending = send_wanted_content(shared.content.clone(), sensor.clone(), outbound.clone());
-        AbortOnDropHandle::new(tokio::spawn(sending))
-    });
+    let mut instructions = JoinSet::new();
+    if reads_content {
+        instructions.spawn(send_wanted_content(shared.content.clone(), sensor.clone(), outbound.clone()));
+    }
+    if hello.reads_honeytokens {
+        instructions.spawn(send_honeytokens(shared.honeytokens.digests(), outbound.clone()));
+    }
     let own = ReportedNetworks {
         networks: hello.networks.into_iter().collect(),
         addresses: hello.addresses.into_iter().collect(),
         log_hosts: hello.log_hosts.into_iter().collect(),
     };
     let named = NamedNetworks { sensor: sensor.clone(), from: canonical(caller.remote.ip()), own };
-    filter.set_accepted(shared.networks.accepted_place(&named));
-    shared.router.trace_feedback().add_sensor(sensor.clone(), hello.epoch, &outbound);
+    if role == Role::Decoy {
+        // A decoy can only report its own clients, so its networks need no acceptance.
+        instructions.spawn(send_decoy_instructions(shared.decoys.clone(), sensor.clone(), outbound.clone()));
+    } else {
+        filter.set_accepted(shared.networks.accepted_place(&named));
+        shared.router.trace_feedback().add_sensor(sensor.clone(), hello.epoch, &outbound);
+    }
     tokio::spawn(acknowledge(shared.router.clone(), connection.clone(), pending, outbound));
     Ok(SensorSession {
         shared,
         connection,
+        role,
         sensor,
         address: caller.remote.to_string(),
         epoch: hello.epoch,
@@ -113,6 +123,7 @@ pub(super) async fn open_session(
         conditions,
         allowance: ByteBudget::new(budget),
         log_changes: LogChanges::default(),
-        _wanted_content: wanted_content,
+        event_limits: EventLimits::new(),
+        _instructions: instructions,
     })
 }

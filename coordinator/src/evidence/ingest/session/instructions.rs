@@ -4,16 +4,22 @@ use super::{Outbound, window::PendingBatch};
 use crate::{
     content::ContentHub,
     enforcement::agents::Connection,
-    evidence::routing::{Router, all_accepted},
+    evidence::{
+        decoys::{DecoyHub, REFRESH_INTERVAL},
+        routing::{Router, all_accepted},
+    },
     pipeline_metrics::PipelineMetrics,
 };
 use netguard_cluster::raft::ClusterView;
 use netguard_proto::v1::{self, sensor_instruction};
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 use tokio::sync::{mpsc, watch};
 
 /// The most batches that one acknowledgement covers: a quarter of those that may wait for one.
 const MAX_BATCHES_PER_ACK: u64 = 64;
+
+/// How often the attacked ports are computed while a decoy is connected.
+const SURVEY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Acknowledges batches in the order of their arrival, after all their owners have accepted them. If several were
 /// accepted together, a single acknowledgement covers them.
@@ -90,5 +96,35 @@ pub(super) async fn send_wanted_content(content: ContentHub, sensor: Arc<str>, o
             changed = revision.changed() => if changed.is_err() { return },
             () = outbound.closed() => return,
         }
+    }
+}
+
+/// Sends the digests of all honeytokens, now and after each change.
+pub(super) async fn send_honeytokens(
+    mut digests: watch::Receiver<v1::HoneytokenDigests>,
+    outbound: Outbound,
+) {
+    digests.mark_changed();
+    while digests.changed().await.is_ok()
+        && let Ok(permit) = outbound.reserve().await
+    {
+        let of = Some(sensor_instruction::Of::Honeytokens(digests.borrow_and_update().clone()));
+        permit.send(Ok(v1::SensorInstruction { of, ..Default::default() }));
+    }
+}
+
+/// Sends a decoy its instruction, now and after each change. The first one does not wait for other coordinators.
+pub(super) async fn send_decoy_instructions(decoys: Arc<DecoyHub>, decoy: Arc<str>, outbound: Outbound) {
+    let (mut survey, mut max_age, mut last) = (Arc::default(), REFRESH_INTERVAL, None);
+    loop {
+        let of = Some(sensor_instruction::Of::Decoy(decoys.instruction(&decoy, &survey)));
+        if of != last {
+            last.clone_from(&of);
+            if outbound.send(Ok(v1::SensorInstruction { of, ..Default::default() })).await.is_err() {
+                return;
+            }
+        }
+        tokio::time::sleep(REFRESH_INTERVAL).await;
+        (survey, max_age) = (decoys.survey(max_age).await, SURVEY_INTERVAL);
     }
 }
