@@ -1,11 +1,12 @@
 //! Assembles the responder: the only file that knows all its components.
 
 use crate::{
-    backend::{Backend, Firewall, Firewalld, Iptables, Nftables, Ufw},
+    backend::{Backend, Firewall, Firewalld, Iptables, Nftables, Treatment, Ufw},
     choice::{self, Choice},
     clock::now,
     config::{BackendKind, ResponderConfig},
     connections::{self, KnownPeersFile},
+    decoys::DecoySockets,
     emergency_stop::{EmergencyStop, Guarded},
     enforcer::Enforcer,
     forward_auth::{self, ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics},
@@ -21,6 +22,7 @@ use netguard_core::known_peers::KnownPeers;
 use netguard_daemon::{
     BoxFuture,
     drain::Drain,
+    host::Files,
     identity::Identity,
     metrics::{self, CertificateTimeLeft, DataDirectory},
     readiness::Readiness,
@@ -48,6 +50,10 @@ pub fn run(mut config: ResponderConfig, drain: Drain) -> BoxFuture<'static, anyh
         // Values of the configuration become part of rules, so they are checked first.
         config.check()?;
         config.backend = select_backend(config.backend).await;
+        // In `netguard run`, the decoy has the same user as the responder.
+        if !config.beside_coordinator {
+            config.decoys.remove_real_services(&Files::with_root("/"));
+        }
         let firewall = create_backend(&config);
         run_with(firewall, config, drain).await
     })
@@ -55,7 +61,8 @@ pub fn run(mut config: ResponderConfig, drain: Drain) -> BoxFuture<'static, anyh
 
 /// Creates the configured backend.
 pub(crate) fn create_backend(config: &ResponderConfig) -> Firewall {
-    let (treatment, state_dir) = (config.blocked.clone(), &config.data_dir);
+    let treatment = Treatment { decoys: config.decoys.open(), ..config.blocked.clone() };
+    let state_dir = &config.data_dir;
     match config.backend {
         BackendKind::Auto | BackendKind::Nftables => Firewall::Nftables(Box::new(Nftables::new(treatment))),
         BackendKind::Iptables => Firewall::Iptables(Box::new(Iptables::new(treatment))),
@@ -187,12 +194,14 @@ async fn read_host(
     from_cluster: mpsc::Receiver<FromCluster>,
     drain: &Drain,
 ) -> Inputs {
+    let decoys = DecoySockets::new(&config.decoys.endpoints, &Files::with_root("/"));
     let mut host = Host::new(config.never_block.clone(), config.coordinators.clone())
         .with_known_coordinators(known_coordinators)
+        .with_decoys(decoys.clone())
         .with_management(config.management.clone());
     let (list, host_view) = watch::channel(host.read().await);
     drain.spawn_until_drain(host.watch(list));
-    let (sampling, samples) = connections::start_sampling();
+    let (sampling, samples) = connections::start_sampling(decoys);
     drain.spawn_until_drain(sampling);
     Inputs { host: host_view, from_cluster, samples }
 }

@@ -1,7 +1,10 @@
 //! Reads `/etc/netguard/responder.yaml`. It has only settings of this host, since the cluster decides what is
 //! enforced.
 
-use crate::{backend::Treatment, emergency_stop::RUN_DIR, forward_auth::ForwardAuthConfig, host::Management};
+use crate::{
+    backend::Treatment, decoys::DecoyEndpoints, emergency_stop::RUN_DIR, forward_auth::ForwardAuthConfig,
+    host::Management,
+};
 use anyhow::Context as _;
 use netguard_core::{
     known_peers::{LOWEST_CONNECTION_AGE, MIN_CONNECTION_AGE},
@@ -83,6 +86,8 @@ pub struct ResponderConfig {
     pub management: Management,
     /// What happens to packets of blocked sources: whether they are dropped or rejected, and logged.
     pub blocked: Treatment,
+    /// The decoys of this host. Their clients never count as known peers, SSH sessions or management connections.
+    pub decoys: DecoyEndpoints,
     /// Data paths that may bypass the firewall without being reported as a problem: `cilium`, `calico`, or the name of an
     /// interface with an XDP program or a filter.
     pub accept_bypass: Vec<String>,
@@ -152,6 +157,7 @@ impl Default for ResponderConfig {
             never_block: Vec::new(),
             management: Management::default(),
             blocked: Treatment::default(),
+            decoys: DecoyEndpoints::default(),
             accept_bypass: Vec::new(),
             run_dir: PathBuf::from(RUN_DIR),
             confirm: Confirm::default(),
@@ -174,6 +180,7 @@ impl ResponderConfig {
             "no coordinator: give --coordinator HOST:7443 or `coordinators:` in the configuration"
         );
         self.blocked.check().context("`blocked` in the configuration")?;
+        self.decoys.check()?;
         anyhow::ensure!(
             self.remove_after_disconnect.0.is_zero() || self.remove_after_disconnect.0 >= MIN_DISCONNECT,
             "remove_after_disconnect (formerly unreachable_lapse) is {}: at least 1m, or 0s for never",

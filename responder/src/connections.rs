@@ -6,7 +6,7 @@
 pub(crate) mod diag;
 mod known_peers_file;
 
-use crate::clock::now;
+use crate::{clock::now, decoys::DecoySockets};
 use diag::SocketDiagnosis;
 pub(crate) use known_peers_file::KnownPeersFile;
 use netguard_core::{
@@ -26,9 +26,11 @@ pub(crate) type Sample = Result<(Timestamp, Vec<ConnectionSample>), String>;
 
 /// Samples the connections in the network namespace of the calling thread until the receiver is closed. Ends
 /// if the kernel refuses the requests from the start.
-pub(crate) fn start_sampling() -> (impl Future<Output = ()> + Send, mpsc::Receiver<Sample>) {
+pub(crate) fn start_sampling(
+    decoys: DecoySockets,
+) -> (impl Future<Output = ()> + Send, mpsc::Receiver<Sample>) {
     let (samples, taken) = mpsc::channel(1);
-    let opened = SocketDiagnosis::open();
+    let opened = SocketDiagnosis::open(decoys);
     let looking = async move {
         let mut diag = match opened {
             Ok(diag) => diag,

@@ -13,7 +13,7 @@ mod management;
 pub(crate) mod parse;
 mod sessions;
 
-use crate::backend::MAX_MANAGEMENT_CONNECTIONS;
+use crate::{backend::MAX_MANAGEMENT_CONNECTIONS, decoys::DecoySockets};
 pub use management::Management;
 use netguard_client::known_coordinators::KnownCoordinators;
 use netguard_core::net::{NeverBlockEntry, Prefix, canonical};
@@ -62,8 +62,9 @@ pub struct Host {
     /// Further coordinators, which the cluster has sent.
     known_coordinators: KnownCoordinators,
     management: Management,
+    decoys: DecoySockets,
     resolved: BTreeMap<String, Vec<IpAddr>>,
-    files: Files,
+    pub(crate) files: Files,
     /// Address of the Kubernetes API server, from a pod's environment.
     kubernetes_host: Option<String>,
     /// The names of servers in the host's files, with their addresses.
@@ -79,6 +80,7 @@ impl Host {
             coordinators,
             known_coordinators: KnownCoordinators::default(),
             management: Management::default(),
+            decoys: DecoySockets::default(),
             resolved: BTreeMap::new(),
             files: Files::with_root("/"),
             kubernetes_host: env::var("KUBERNETES_SERVICE_HOST").ok(),
@@ -97,6 +99,11 @@ impl Host {
     #[must_use]
     pub fn with_management(self, management: Management) -> Self {
         Self { management, ..self }
+    }
+
+    /// Leaves out the connections of decoys, which must protect nobody.
+    pub(crate) fn with_decoys(self, decoys: DecoySockets) -> Self {
+        Self { decoys, ..self }
     }
 
     /// Sends the list whenever it changes, until the receiver is closed. Runs beside the event loop, which
@@ -129,13 +136,14 @@ impl Host {
         self.resolved.append(&mut resolve_all(coordinators.iter().cloned()).await);
         // File access blocks the thread. If it panics, only these entries are missing.
         let (files, kubernetes_host) = (self.files.clone(), self.kubernetes_host.clone());
+        let decoys = self.decoys.clone();
         let reading = tokio::task::spawn_blocking(move || {
-            (read_local_state(&files), servers(&files, kubernetes_host.as_deref()))
+            (read_local_state(&files, &decoys), servers(&files, kubernetes_host.as_deref()))
         });
-        let (LocalState { protected: local, established: open, to_root, logins, sessions_seen }, servers) =
-            reading.await.unwrap_or_default();
+        let (state, servers) = reading.await.unwrap_or_default();
+        let LocalState { protected: local, established, to_root, to_decoys, logins, sessions_seen } = state;
         let servers = self.names.resolve(&servers).await;
-        let sessions = self.sessions.update(logins, &to_root);
+        let sessions = self.sessions.update(logins, &to_root, &to_decoys);
 
         let mut entries: BTreeMap<Prefix, String> = BTreeMap::new();
         let mut add = |prefix: Prefix, why: &str| {
@@ -159,7 +167,7 @@ impl Host {
         let ports = coordinators.iter().filter_map(|name| name.rsplit_once(':')?.1.parse().ok());
         let resolved = self.resolved.values().flatten().copied().map(canonical).collect();
         let kept = management::management_peers(
-            &open,
+            &(&established - &to_decoys),
             &sessions,
             &resolved,
             &ports.collect(),
@@ -200,7 +208,7 @@ async fn wait_for_login_change(files: &Files, before: [Option<SystemTime>; 2]) {
 /// Returns which SSH sessions can be recognised on this host.
 #[must_use]
 pub fn sessions_seen() -> SessionsSeen {
-    read_local_state(&Files::with_root("/")).sessions_seen
+    read_local_state(&Files::with_root("/"), &DecoySockets::default()).sessions_seen
 }
 
 /// What the host's own files and interfaces show.
@@ -212,11 +220,12 @@ struct LocalState {
     established: BTreeSet<Connection>,
     /// Those accepted by daemons that run as root.
     to_root: BTreeSet<Connection>,
+    to_decoys: BTreeSet<Connection>,
     logins: BTreeSet<Login>,
     sessions_seen: SessionsSeen,
 }
 
-fn read_local_state(files: &Files) -> LocalState {
+fn read_local_state(files: &Files, decoys: &DecoySockets) -> LocalState {
     let mut found = BTreeSet::new();
     for interface in pnet_datalink::interfaces() {
         found.extend(interface.ips.iter().map(|net| (canonical(net.ip()), "address of this host")));
@@ -235,11 +244,13 @@ fn read_local_state(files: &Files) -> LocalState {
     let tables = ["tcp", "tcp6"].map(|name| files.network_table(name));
     let sockets: Vec<TcpSocket> = tables.iter().flat_map(|table| tcp_sockets(table)).collect();
     let with = |state| sockets.iter().filter(move |socket| socket.state == state);
-    let of_root = |state| with(state).filter(|socket| socket.is_of_root).map(|socket| socket.connection);
+    let of_root = |state| with(state).filter(|socket| socket.user == 0).map(|socket| socket.connection);
     let listening: BTreeSet<u16> = of_root(TcpState::Listening).map(|socket| socket.local_port).collect();
     let to_root = of_root(TcpState::Established);
+    let to_decoys = with(TcpState::Established).filter(|socket| decoys.contains(socket.local, socket.user));
     LocalState {
         protected: found,
+        to_decoys: to_decoys.map(|socket| socket.connection).collect(),
         established: with(TcpState::Established).map(|socket| socket.connection).collect(),
         to_root: to_root.filter(|connection| listening.contains(&connection.local_port)).collect(),
         sessions_seen: logins.recognised_sessions(files, &listening),

@@ -18,6 +18,7 @@ pub mod config;
 #[cfg(feature = "conformance")]
 pub mod conformance;
 mod connections;
+pub mod decoys;
 pub mod emergency_stop;
 pub mod enforcer;
 pub mod forward_auth;

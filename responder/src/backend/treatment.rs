@@ -1,7 +1,9 @@
 //! This host's settings for what happens to blocked packets.
 
+use crate::decoys::DecoyEndpoint;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// How blocked packets end, and whether the kernel logs them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -11,6 +13,9 @@ pub struct Treatment {
     pub action: Refusal,
     /// Kernel log lines about blocked packets; none unless given, `{}` for the defaults below.
     pub log: Option<Log>,
+    /// The endpoints of this host that blocked and throttled sources still reach, from the setting `decoys`.
+    #[serde(skip)]
+    pub decoys: BTreeSet<DecoyEndpoint>,
 }
 
 /// How a blocked packet ends. Throttled packets over the rate are always dropped, since an answer would help

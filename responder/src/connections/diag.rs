@@ -1,6 +1,7 @@
 //! Reads the established TCP connections and their byte counts over the kernel's sock_diag interface
 //! (linux/sock_diag.h, linux/inet_diag.h, `struct tcp_info` in linux/tcp.h).
 
+use crate::decoys::DecoySockets;
 use netguard_core::{known_peers::ConnectionSample, net::canonical};
 use rustix::net::{
     AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink,
@@ -8,7 +9,7 @@ use rustix::net::{
 };
 use std::{
     io,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
     os::fd::OwnedFd,
     time::Duration,
 };
@@ -29,9 +30,13 @@ const ESTABLISHED: u32 = 1 << 1;
 const INET: u8 = 2;
 const INET6: u8 = 10;
 const ATTRIBUTE_INFO: u16 = 2;
-/// Offsets in `struct inet_diag_msg`: the remote address, the socket's cookie, and the first attribute.
+/// Offsets in `struct inet_diag_msg`: the local port, both addresses, the socket's cookie and user, and the first
+/// attribute.
+const SOURCE_PORT: usize = 4;
+const SOURCE: usize = 4 + 4;
 const DESTINATION: usize = 4 + 4 + 16;
 const COOKIE: usize = 4 + 4 + 32 + 4;
+const USER: usize = 64;
 const ATTRIBUTES: usize = 72;
 /// Offsets in `struct tcp_info` (since Linux 4.2).
 const BYTES_ACKED: usize = 120;
@@ -43,19 +48,20 @@ pub(super) struct SocketDiagnosis {
     socket: OwnedFd,
     sequence: u32,
     buffer: Vec<u8>,
+    decoys: DecoySockets,
 }
 
 impl SocketDiagnosis {
-    pub(super) fn open() -> io::Result<Self> {
+    pub(super) fn open(decoys: DecoySockets) -> io::Result<Self> {
         let flags = SocketFlags::CLOEXEC;
         let protocol = Some(netlink::SOCK_DIAG);
         let socket = rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, flags, protocol)?;
         rustix::net::bind(&socket, &netlink::SocketAddrNetlink::new(0, 0))?;
         set_socket_timeout(&socket, Timeout::Recv, Some(ANSWER_TIMEOUT))?;
-        Ok(Self { socket, sequence: 0, buffer: vec![0; RECEIVE_BYTES] })
+        Ok(Self { socket, sequence: 0, buffer: vec![0; RECEIVE_BYTES], decoys })
     }
 
-    /// Returns at most `limit` connections with other hosts.
+    /// Returns at most `limit` connections with other hosts, except those of decoys.
     pub(super) fn established(&mut self, limit: usize) -> io::Result<Vec<ConnectionSample>> {
         let mut found = Vec::new();
         for family in [INET, INET6] {
@@ -84,6 +90,8 @@ impl SocketDiagnosis {
                         let code = payload.first_chunk().map_or(-22, |bytes| i32::from_ne_bytes(*bytes));
                         return Err(io::Error::from_raw_os_error(code.saturating_neg()));
                     }
+                    _ if local_end(payload)
+                        .is_some_and(|(local, user)| self.decoys.contains(local, user)) => {}
                     _ => each(payload),
                 }
             }
@@ -125,13 +133,24 @@ fn split_message(bytes: &[u8]) -> Option<(u16, u32, &[u8], &[u8])> {
     Some((kind, sequence, payload, bytes.get(align(length)..).unwrap_or_default()))
 }
 
+fn address_at(message: &[u8], offset: usize) -> Option<IpAddr> {
+    Some(match *message.first()? {
+        INET => IpAddr::V4(Ipv4Addr::from(*message.get(offset..)?.first_chunk::<4>()?)),
+        INET6 => canonical(IpAddr::V6(Ipv6Addr::from(*message.get(offset..)?.first_chunk::<16>()?))),
+        _ => return None,
+    })
+}
+
+/// Parses the local endpoint of a connection, and the user of its socket.
+fn local_end(message: &[u8]) -> Option<(SocketAddr, u32)> {
+    let port = u16::from_be_bytes(*message.get(SOURCE_PORT..)?.first_chunk()?);
+    let user = u32::from_ne_bytes(*message.get(USER..)?.first_chunk()?);
+    Some((SocketAddr::new(address_at(message, SOURCE)?, port), user))
+}
+
 /// Parses a connection with byte counts.
 fn parse_connection(message: &[u8]) -> Option<ConnectionSample> {
-    let peer = match *message.first()? {
-        INET => IpAddr::V4(Ipv4Addr::from(*message.get(DESTINATION..)?.first_chunk::<4>()?)),
-        INET6 => canonical(IpAddr::V6(Ipv6Addr::from(*message.get(DESTINATION..)?.first_chunk::<16>()?))),
-        _ => return None,
-    };
+    let peer = address_at(message, DESTINATION)?;
     let cookie = u64::from_ne_bytes(*message.get(COOKIE..)?.first_chunk()?);
     let info = find_tcp_info(message.get(ATTRIBUTES..)?)?;
     let count = |at: usize| Some(u64::from_ne_bytes(*info.get(at..)?.first_chunk()?));
@@ -173,7 +192,7 @@ mod tests {
         server.read_exact(&mut [0; 300]).unwrap();
         server.write_all(&[2; 700]).unwrap();
         client.read_exact(&mut [0; 700]).unwrap();
-        let mut diag = SocketDiagnosis::open().unwrap();
+        let mut diag = SocketDiagnosis::open(DecoySockets::default()).unwrap();
         let deadline = std::time::Instant::now() + Duration::from_secs(10);
         loop {
             let mut found = Vec::new();
@@ -190,6 +209,22 @@ mod tests {
             assert!(std::time::Instant::now() < deadline, "{found:?}");
         }
         assert!(diag.established(10).unwrap().iter().all(|seen| !seen.peer.is_loopback()));
+    }
+
+    #[test]
+    fn connections_to_decoys_are_not_sampled_and_make_no_known_peers() {
+        let listener = TcpListener::bind("127.0.0.2:0").unwrap();
+        let local = listener.local_addr().unwrap();
+        let _ends = (TcpStream::connect(local).unwrap(), listener.accept().unwrap());
+        let root = tempfile::tempdir().unwrap();
+        let is_sampled = |address: [u8; 4]| {
+            let files = netguard_daemon::host::Files::with_root(root.path());
+            let decoys = DecoySockets::new(&[SocketAddr::from((address, local.port())).into()], &files);
+            let mut found = Vec::new();
+            SocketDiagnosis::open(decoys).unwrap().dump(INET, |it| found.extend(local_end(it))).unwrap();
+            found.contains(&(local, rustix::process::geteuid().as_raw()))
+        };
+        assert_eq!([[127, 0, 0, 3], [127, 0, 0, 2], [0; 4]].map(is_sampled), [true, false, false]);
     }
 
     proptest! {

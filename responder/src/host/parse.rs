@@ -3,11 +3,11 @@
 use super::sessions::{session_address, utmp_logins};
 use netguard_core::net::canonical;
 use netguard_daemon::host::{Server, every_server};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 /// A TCP connection as this host sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Connection {
+pub(crate) struct Connection {
     pub remote: IpAddr,
     pub remote_port: u16,
     pub local_port: u16,
@@ -54,22 +54,23 @@ pub(super) fn nameservers(text: &str) -> Vec<IpAddr> {
 
 /// A row of `/proc/net/tcp` or `/proc/net/tcp6`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct TcpSocket {
+pub(crate) struct TcpSocket {
     pub connection: Connection,
     pub state: TcpState,
-    /// Whether a process that runs as root opened or accepted the socket.
-    pub is_of_root: bool,
+    pub local: SocketAddr,
+    /// The user of the process that opened or accepted the socket.
+    pub user: u32,
 }
 
 /// The TCP states that are used here.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum TcpState {
+pub(crate) enum TcpState {
     Established,
     Listening,
 }
 
 /// Returns the established connections and listening sockets in `/proc/net/tcp` or `/proc/net/tcp6`.
-pub(super) fn tcp_sockets(table: &str) -> impl Iterator<Item = TcpSocket> {
+pub(crate) fn tcp_sockets(table: &str) -> impl Iterator<Item = TcpSocket> {
     table.lines().skip(1).filter_map(|line| {
         let mut fields = line.split_whitespace().skip(1);
         let (local, remote, state) = (fields.next()?, fields.next()?, fields.next()?);
@@ -78,13 +79,14 @@ pub(super) fn tcp_sockets(table: &str) -> impl Iterator<Item = TcpSocket> {
             "0A" => TcpState::Listening,
             _ => return None,
         };
-        let (_, local_port) = parse_endpoint(local)?;
+        let local = SocketAddr::from(parse_endpoint(local)?);
         let (remote, remote_port) = parse_endpoint(remote)?;
-        let of_root = fields.nth(3)? == "0";
+        let user = fields.nth(3)?.parse().ok()?;
         Some(TcpSocket {
-            connection: Connection { remote, remote_port, local_port },
+            connection: Connection { remote, remote_port, local_port: local.port() },
             state,
-            is_of_root: of_root,
+            local,
+            user,
         })
     })
 }
@@ -199,8 +201,8 @@ mod tests {
             remote_port,
             local_port,
         };
-        let socket = |connection, state, of_root| TcpSocket { connection, state, is_of_root: of_root };
-        let found: Vec<_> = tcp_sockets(&table).collect();
+        let socket = |connection, state, of_root| (connection, state, of_root);
+        let found: Vec<_> = tcp_sockets(&table).map(|it| (it.connection, it.state, it.user == 0)).collect();
         let expected = [
             socket(connection("10.0.0.7", 54321, 22), TcpState::Established, true),
             socket(connection("10.0.0.8", 54321, 80), TcpState::Established, false),

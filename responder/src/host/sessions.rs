@@ -208,12 +208,19 @@ impl Sessions {
         &mut self,
         logins: BTreeSet<Login>,
         open: &BTreeSet<Connection>,
+        to_decoys: &BTreeSet<Connection>,
     ) -> BTreeSet<Connection> {
         let before = std::mem::take(&mut self.0);
         let sessions = logins.into_iter().map(|login| {
             let connections = match before.get(&login) {
                 Some(known) => known & open,
-                None => open.iter().filter(|connection| connection.remote == login.from).copied().collect(),
+                None => {
+                    let all: BTreeSet<_> =
+                        open.iter().filter(|it| it.remote == login.from).copied().collect();
+                    // Decoys record no logins. If a login has no other connection, the setting names the port of the
+                    // real sshd, and the user must not lose the protection by that mistake.
+                    if all.is_subset(to_decoys) { all } else { &all - to_decoys }
+                }
             };
             (login, connections)
         });
@@ -283,7 +290,11 @@ mod tests {
         let other = connection("10.0.0.8", 1);
         let mut sessions = Sessions::default();
         let mut follow = |logins: &[&str], open: &[Connection]| {
-            sessions.update(logins.iter().map(|name| login(name)).collect(), &open.iter().copied().collect())
+            sessions.update(
+                logins.iter().map(|name| login(name)).collect(),
+                &open.iter().copied().collect(),
+                &BTreeSet::new(),
+            )
         };
         assert!(follow(&[], &[admin, other]).is_empty());
         assert_eq!(follow(&["4"], &[admin, guessing, other]), [admin, guessing].into());

@@ -68,7 +68,11 @@ impl Daemon {
     }
 
     fn backend(&self) -> Firewalld {
-        Firewalld::new(Treatment::default(), &self.directory.path().join("state")).at_bus(&self.bus())
+        self.backend_with(Treatment::default())
+    }
+
+    fn backend_with(&self, treatment: Treatment) -> Firewalld {
+        Firewalld::new(treatment, &self.directory.path().join("state")).at_bus(&self.bus())
     }
 
     fn start_firewalld(&mut self) {
@@ -296,4 +300,19 @@ fn after_a_reboot_current_elements_are_restored_without_the_cluster() {
         backend.flush().await.unwrap();
         assert!(daemon.backend().survey(now()).await.unwrap().actual.elements.is_empty());
     });
+}
+
+mod long {
+    use super::*;
+    use crate::decoys;
+
+    #[test]
+    fn blocked_sources_reach_only_decoys_with_firewalld() {
+        if !can_run() {
+            return;
+        }
+        let namespaces = Namespaces::new();
+        let daemon = Daemon::start(&namespaces, "nftables");
+        decoys::check(&namespaces, decoys::ALTER_NFTABLES, |it| daemon.backend_with(it));
+    }
 }

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod conformance;
+mod decoys;
 mod firewalld;
 mod floods;
 mod gate;

@@ -44,7 +44,7 @@ fn rejected_packets_are_answered_and_counted_by_element() {
     let wanted =
         move |seconds| desired(&[address, network, idle].map(|element| (element, seconds_from_now(seconds))));
     let log = Log { prefix: "fw stops: ".to_owned(), per_second: 5 };
-    let treatment = Treatment { action: Refusal::Reject, log: Some(log) };
+    let treatment = Treatment { action: Refusal::Reject, log: Some(log), ..Treatment::default() };
     let reject = treatment.clone();
     async_inside(&namespaces.host, move || async move {
         apply_desired(&mut Nftables::new(reject), &wanted(60)).await;

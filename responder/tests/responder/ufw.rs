@@ -64,7 +64,11 @@ impl Host {
     }
 
     fn backend(&self) -> Ufw {
-        Ufw::new(Treatment::default(), &self.path("state"))
+        self.backend_with(Treatment::default())
+    }
+
+    fn backend_with(&self, treatment: Treatment) -> Ufw {
+        Ufw::new(treatment, &self.path("state"))
             .at_root(self.directory.path())
             .with_responder(Path::new(env!("CARGO_BIN_EXE_netguard-responder")))
     }
@@ -231,4 +235,20 @@ fn changes_to_the_hook_are_repaired_and_a_failing_hook_does_not_stop_ufw() {
     });
     assert!(host.ufw(&["reload"]).contains("reloaded"));
     assert!(host.ufw(&["status"]).contains("Status: active"));
+}
+
+mod long {
+    use super::*;
+    use crate::decoys;
+
+    #[test]
+    fn blocked_sources_reach_only_decoys_with_ufw() {
+        if !can_run() {
+            return;
+        }
+        let namespaces = Namespaces::new();
+        let host = Host::new(&namespaces);
+        host.ufw(&["--force", "enable"]);
+        decoys::check(&namespaces, &decoys::alter_iptables("iptables -w"), |it| host.backend_with(it));
+    }
 }

@@ -98,6 +98,9 @@ const SYNPROXY_CHAINS: &[Chain] = &[
     chain(Table::Raw, "NETGUARD-UNTRACK-OUT", Some("OUTPUT")),
 ];
 
+/// Skips the lookup of sources for packets to decoys. Exists only while these are open to blocked sources.
+const DECOYS: Chain = chain(Table::Filter, "NETGUARD-DECOYS", None);
+
 /// A rule: which packets it matches, what it does, and its name, which its comment contains.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Rule {
@@ -160,7 +163,8 @@ pub(super) struct RulesetConfig {
 
 impl RulesetConfig {
     pub(super) fn chains(&self) -> impl Iterator<Item = &'static Chain> {
-        CHAINS.iter().chain(if self.synproxy { SYNPROXY_CHAINS } else { &[] })
+        let decoys = (!self.treatment.decoys.is_empty()).then_some(&DECOYS);
+        CHAINS.iter().chain(decoys).chain(if self.synproxy { SYNPROXY_CHAINS } else { &[] })
     }
 
     /// Returns the jump to one of our chains, which is the first rule of the kernel's base chain.
@@ -175,6 +179,7 @@ impl RulesetConfig {
             "NETGUARD-FWD" => self.forward_rules(family),
             "NETGUARD-OUT" => self.output_rules(family),
             "NETGUARD-SOURCES" => hooks::source_rules(family),
+            "NETGUARD-DECOYS" => self.decoy_rules(family),
             "NETGUARD-STOP" => self.stop_rules(family),
             "NETGUARD-THROTTLE" => rates::throttle_rules(family),
             "NETGUARD-RATE" => rates::rate_rules(self.throttle_per_minute, family),

@@ -2,7 +2,7 @@
 //! it does.
 
 use super::{Nftables, kernel, ruleset::RulesetConfig};
-use crate::backend::BackendError;
+use crate::backend::{BackendError, Treatment};
 
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -80,6 +80,7 @@ fn table_state(nftables: &mut Nftables) -> Result<String, String> {
         on_demand_sets: listing.on_demand_sets(),
         flood_sets: listing.flood_sets(),
         sharded: listing.sharded_sets(),
+        treatment: Treatment { decoys: listing.decoys(), ..nftables.config.treatment.clone() },
         ..nftables.config.clone()
     };
     let faults = listing.faults(&config);

@@ -13,7 +13,7 @@ use super::{
     sets::Set,
     shards::{KernelSet, ShardedSets},
 };
-use crate::backend::Counters;
+use crate::{backend::Counters, decoys::DecoyEndpoint};
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
@@ -97,6 +97,12 @@ impl Listing {
     /// Returns the rate of throttled sources.
     pub(super) fn throttle_per_minute(&self) -> Option<u32> {
         self.chains.get("throttle")?.rules.iter().find_map(|comment| rate_of_comment(comment))
+    }
+
+    /// Returns the endpoints that are open to blocked sources.
+    pub(super) fn decoys(&self) -> BTreeSet<DecoyEndpoint> {
+        let comments = self.chains.get("decoys").into_iter().flat_map(|chain| &chain.rules);
+        comments.filter_map(|comment| comment.split_once(": decoy ")?.1.parse().ok()).collect()
     }
 
     /// Returns the on-demand sets that exist, as a whole or in shards.

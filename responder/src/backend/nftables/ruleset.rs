@@ -64,6 +64,8 @@ const LOOPBACK: Chain = Chain::new("loopback", None);
 /// Counts and drops the responder's own probes.
 const PROBES: Chain = Chain::new("probes", None);
 const SOURCES: Chain = Chain::new("sources", None);
+/// Skips `sources` for packets to decoys. Exists only while these are open to blocked sources.
+const DECOY_CHAINS: &[Chain] = &[Chain::new("decoys", None)];
 const THROTTLE: Chain = Chain::new("throttle", None);
 const RECORD_SENT: Chain = Chain::new("record_sent", None);
 /// Lets `synproxy` answer for shielded services behind this host. (`synproxy` itself is a reserved word of
@@ -190,8 +192,12 @@ impl RulesetConfig {
     }
 
     /// Returns the chains that exist only when needed, and whether they are needed now.
-    fn optional_chains(&self) -> [(&'static [Chain], bool); 2] {
-        [(SYNPROXY_CHAINS, self.synproxy), (FRAGMENT_CHAINS, self.limits_fragments())]
+    fn optional_chains(&self) -> [(&'static [Chain], bool); 3] {
+        [
+            (SYNPROXY_CHAINS, self.synproxy),
+            (FRAGMENT_CHAINS, self.limits_fragments()),
+            (DECOY_CHAINS, !self.treatment.decoys.is_empty()),
+        ]
     }
 
     /// Returns the rule comments that a listing has to show, by chain.
@@ -223,6 +229,13 @@ impl RulesetConfig {
         for (name, declaration) in dynamic_sets(self.remembered_sources) {
             let _ = writeln!(text, "add set inet {TABLE} {name} {{ {declaration} }}");
         }
+        for chain in self.chains() {
+            Self::add_chain(&chain, &mut text);
+        }
+        for chain in self.chains() {
+            self.replace_rules(&chain, &mut text);
+        }
+        // A chain can be deleted only after the jumps to it.
         for chain in self
             .optional_chains()
             .into_iter()
@@ -233,12 +246,6 @@ impl RulesetConfig {
             Self::add_chain(chain, &mut text);
             let _ = writeln!(text, "flush chain inet {TABLE} {}", chain.name);
             let _ = writeln!(text, "delete chain inet {TABLE} {}", chain.name);
-        }
-        for chain in self.chains() {
-            Self::add_chain(&chain, &mut text);
-        }
-        for chain in self.chains() {
-            self.replace_rules(&chain, &mut text);
         }
         text
     }

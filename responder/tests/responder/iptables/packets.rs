@@ -81,6 +81,7 @@ fn rejected_clients_get_an_error_at_once_and_packets_can_be_logged() {
             let treatment = Treatment {
                 action: Refusal::Reject,
                 log: Some(Log { prefix: "ng: stopped ".to_owned(), per_second: 5 }),
+                ..Treatment::default()
             };
             let mut backend = Iptables::new(treatment).with_variant(variant);
             let both =

@@ -20,15 +20,30 @@ impl RulesetConfig {
         };
         let management = format!("{OPEN_TCP} {}", in_set(&format!("kept{f}"), "src,src"));
         let shielded = format!("{NEW_TCP} {}", in_set(&format!("shield{f}"), "dst,dst"));
+        let sources = if self.treatment.decoys.is_empty() { "SOURCES" } else { "DECOYS" };
         let mut rules = vec![
             Rule::new("own traffic", &format!("-i lo ! -s {probe_source}"), "-j RETURN"),
             // Comes before any rule that can drop. It matches open connections only, never new ones.
             Rule::new("management", &management, "-j RETURN"),
-            Rule::new("sources", "", "-j NETGUARD-SOURCES"),
+            Rule::new("sources", "", &format!("-j NETGUARD-{sources}")),
         ];
         rules.extend(self.flood_rules(family));
         rules.extend([Rule::new("shield", &shielded, ""), datagram_rule(family)]);
         rules
+    }
+
+    /// Returns the rules that exempt packets to decoys from blocks and throttles. Shields still apply to them.
+    pub(super) fn decoy_rules(&self, family: Family) -> Vec<Rule> {
+        let exempt = self.treatment.decoys.iter().filter_map(|decoy| {
+            let address = match decoy.address {
+                Some(address) if Family::of(address.is_ipv4()) != family => return None,
+                Some(address) => format!("-d {address} "),
+                None => String::new(),
+            };
+            let matches = format!("{address}-p tcp -m tcp --dport {}", decoy.port);
+            Some(Rule::new(&format!("decoy {decoy}"), &matches, "-j RETURN"))
+        });
+        exempt.chain([Rule::new("sources", "", "-j NETGUARD-SOURCES")]).collect()
     }
 
     pub(super) fn forward_rules(&self, family: Family) -> Vec<Rule> {

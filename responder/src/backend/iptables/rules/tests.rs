@@ -9,7 +9,7 @@ use netguard_core::{
 
 #[test]
 fn rule_names_are_unique_in_each_chain_and_comments_are_short_enough() {
-    let treatment = Treatment { action: Refusal::Reject, log: Some(Log::default()) };
+    let treatment = Treatment { action: Refusal::Reject, log: Some(Log::default()), ..Treatment::default() };
     let signatures =
         Packets::ALL.map(|packets| Signature { source_port: 53, ..Signature::for_packets(packets) });
     let floods = signatures.iter().flat_map(|signature| {
@@ -57,7 +57,7 @@ fn the_rules_are_those_of_this_schema() {
         floods: BTreeSet::new(),
         treatment: Treatment::default(),
     };
-    let treatment = Treatment { action: Refusal::Reject, log: Some(Log::default()) };
+    let treatment = Treatment { action: Refusal::Reject, log: Some(Log::default()), ..Treatment::default() };
     let all_features = RulesetConfig { synproxy: true, treatment, ..default.clone() };
     for (found, expected) in [
         (new_table(&default, Table::Filter, Family::V4), include_str!("expected/default4.rules")),

@@ -9,6 +9,7 @@ use crate::{
     backend::{Log, Refusal},
     probe::{SOURCE4, SOURCE6},
 };
+use std::net::IpAddr;
 
 pub(super) const OPEN_TCP: &str = "tcp flags & (syn | ack) != syn";
 pub(super) const NEW_TCP: &str = "tcp flags & (syn | ack) == syn";
@@ -29,6 +30,7 @@ impl RulesetConfig {
             "forward" => self.forward_rules(),
             "output" => self.output_rules(),
             "sources" => self.lookup_rules(BLOCKED).rules(self.lookup_rules(THROTTLED)),
+            "decoys" => self.decoy_rules(),
             "loopback" => Rules::default()
                 .rule("own traffic4", format!("ip saddr != {SOURCE4} accept"))
                 .rule("own traffic6", format!("ip6 saddr != {SOURCE6} accept")),
@@ -55,14 +57,28 @@ impl RulesetConfig {
     }
 
     fn input_rules(&self) -> Rules {
+        let sources = if self.treatment.decoys.is_empty() { "sources" } else { "decoys" };
         Rules::default()
             .rule("own traffic", "iifname \"lo\" jump loopback")
             // Comes before any rule that can drop. It matches open connections only, never new ones.
             .rule("management$v", format!("{OPEN_TCP} $ip saddr . th sport @management$v accept"))
-            .rule("sources", "jump sources")
+            .rule(sources, format!("jump {sources}"))
             .rules(self.flood_rules())
             .rule("shield$v", format!("{NEW_TCP} {TO_SHIELDED} counter name \"shielded\""))
             .rule("datagrams$v", format!("{UDP} {TO_SHIELDED} jump udp_challenge"))
+    }
+
+    /// Returns the rules that exempt packets to decoys from blocks and throttles. Shields still apply to them.
+    fn decoy_rules(&self) -> Rules {
+        let exempt = self.treatment.decoys.iter().fold(Rules::default(), |rules, decoy| {
+            let address = match decoy.address {
+                Some(IpAddr::V4(address)) => format!("ip daddr {address} "),
+                Some(IpAddr::V6(address)) => format!("ip6 daddr {address} "),
+                None => String::new(),
+            };
+            rules.rule(format!("decoy {decoy}"), format!("{address}tcp dport {} return", decoy.port))
+        });
+        exempt.rule("sources", "jump sources")
     }
 
     fn forward_rules(&self) -> Rules {
