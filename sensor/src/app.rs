@@ -164,12 +164,16 @@ pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Res
         }
         drain.spawn_until_drain(follow_coordinators(endpoints.clone(), resolved));
 
+        let (honeytokens, pass_on) = content.honeytokens();
+        drain.spawn_until_drain(pass_on);
         let settings = UplinkSettings {
             retained_bytes: config.memory().retained(),
             metrics: uplink_metrics,
             dropped,
             content: Some(content_link),
             logs: logs.as_ref().map(LogReading::statuses),
+            honeytokens: Some(honeytokens),
+            decoy: None,
         };
         let uplink = producer.start(received_updates, capture.watched(), settings, &drain);
         drain.spawn_until_drain(content.follow(endpoints, uplink.identity.clone()));

@@ -12,7 +12,7 @@ mod recent_file;
 use fetch::Fetcher;
 use loader::ContentLoader;
 use netguard_client::{endpoints::Endpoints, identity::Identity};
-use netguard_core::web::RequestPatterns;
+use netguard_core::{honeytoken::Honeytokens, web::RequestPatterns};
 use netguard_daemon::{backoff::Backoff, blobs::BlobError};
 use netguard_evidence::ContentLink;
 use netguard_intel::Sets;
@@ -31,6 +31,8 @@ pub struct LoadedContent {
     pub web_patterns: Option<Arc<dyn RequestPatterns>>,
     pub log_rules: Option<Arc<LogRules>>,
     pub feeds: Arc<Sets>,
+    /// `None` while there are none. They come directly from the uplink, and are not stored.
+    pub honeytokens: Option<Arc<Honeytokens>>,
 }
 
 impl LoadedContent {
@@ -61,6 +63,19 @@ impl SensorContent {
     #[must_use]
     pub fn for_capture(&self) -> watch::Receiver<LoadedContent> {
         self.loader.for_capture()
+    }
+
+    /// Returns the sender for the uplink's honeytokens, and the task that passes them on without waiting for other content.
+    pub(crate) fn honeytokens(&self) -> (watch::Sender<Arc<Honeytokens>>, impl Future<Output = ()> + use<>) {
+        let (sender, mut received) = watch::channel(Arc::<Honeytokens>::default());
+        let content = self.loader.for_capture.clone();
+        let pass_on = async move {
+            while received.changed().await.is_ok() {
+                let known = Some(received.borrow_and_update().clone()).filter(|known| !known.is_empty());
+                content.send_modify(|content| content.honeytokens = known);
+            }
+        };
+        (sender, pass_on)
     }
 
     /// Follows the cluster's instructions until the sensor stops.

@@ -7,6 +7,7 @@ mod attack_detectors;
 mod checksums;
 mod collector;
 mod counters;
+mod honeytokens;
 mod loopback;
 mod prefetch;
 mod proxied;
@@ -22,7 +23,12 @@ use attack_detectors::{AttackDetectors, SenderProof};
 use checksums::ChecksumVerifier;
 use collector::{Collector, TransactionBuffer};
 use loopback::LoopbackParser;
-use netguard_core::{evidence::EvidenceRecord, time::Timestamp, web::RequestPatterns};
+use netguard_core::{
+    evidence::EvidenceRecord,
+    honeytoken::{HoneytokenUse, Honeytokens},
+    time::Timestamp,
+    web::RequestPatterns,
+};
 use netguard_detect::{
     application::{ApplicationTracker, FlowPacket, Transaction},
     baseline::{BaselineError, Baselines},
@@ -40,6 +46,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// How often evidence is flushed, unless some of it is hot, that is, should not wait.
 pub const FLUSH_INTERVAL: Duration = Duration::from_millis(100);
+const DNS_PORT: u16 = 53;
 
 #[derive(Debug)]
 pub struct Pipeline {
@@ -147,6 +154,26 @@ impl Pipeline {
             applications.set_fingerprints(transactions.is_wanted || has_fingerprints);
         }
         listed.set_listings(if sets.is_empty() { None } else { Some(sets) });
+    }
+
+    /// Replaces the honeytokens; `None` if there are none.
+    pub fn set_honeytokens(&mut self, known: Option<Arc<Honeytokens>>) {
+        if let Some((applications, detectors)) = &mut self.collector.applications {
+            applications.set_honeytokens(known.clone());
+            self.loopback.set_honeytokens(known.clone());
+            detectors.honeytokens.known = known;
+        }
+    }
+
+    /// Whether uses of honeytokens wait to be taken.
+    #[must_use]
+    pub fn has_honeytoken_uses(&self) -> bool {
+        self.collector.applications.iter().any(|(_, detectors)| !detectors.honeytokens.uses.is_empty())
+    }
+
+    /// Returns the uses of honeytokens since the last call.
+    pub fn take_honeytoken_uses(&mut self) -> Vec<HoneytokenUse> {
+        self.collector.applications.iter_mut().flat_map(|(_, it)| it.honeytokens.uses.take()).collect()
     }
 
     fn process_packet(&mut self, packet: &Packet<'_>, checksum: Checksum, at: Timestamp) {
@@ -299,8 +326,9 @@ impl Pipeline {
                 at,
             };
             // If no records are written, transactions over UDP are only of use where the client is a monitored host:
-            // then they can be evidence.
+            // then they can be evidence. The DNS queries of all clients can contain honeytokens.
             if let (Transport::Udp(udp), false) = (&header.transport, transactions.is_wanted)
+                && (detectors.honeytokens.known.is_none() || udp.destination_port != DNS_PORT)
                 && !evidence.is_monitored(if flow_match.from_initiator {
                     header.source
                 } else {

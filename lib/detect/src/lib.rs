@@ -10,6 +10,7 @@
 //! * [`baseline`]: the usual traffic of our own hosts, and deviations from it
 //! * [`evidence`]: flows → mergeable evidence for each subject
 //! * [`logs`]: lines of known programs → logins and requests
+//! * [`honeytokens`]: transactions and lines → uses of planted secrets
 
 pub mod application;
 pub mod baseline;
@@ -17,6 +18,7 @@ pub mod conversations;
 pub mod evidence;
 pub mod flow;
 pub mod fragments;
+pub mod honeytokens;
 pub mod lanes;
 pub mod listed;
 pub mod logs;

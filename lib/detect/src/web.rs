@@ -29,6 +29,7 @@ pub use crowds::{Crowds, NamedClient};
 use foldhash::quality::RandomState;
 pub use logins::LoginTracker;
 use memchr::{memchr, memchr_iter};
+use netguard_core::honeytoken::Honeytokens;
 use netguard_core::web::{Attack, AttackSet, BodyFormat, MetConditions, RequestPart, RequestPatterns};
 use normalise::Normaliser;
 pub use own_files::{AnsweredRequest, FileOwners};
@@ -75,6 +76,8 @@ pub struct AttackDetector {
     digest_key: RandomState,
     /// Patterns that operators added.
     added: Option<Arc<dyn RequestPatterns>>,
+    /// The secrets for which the parser searches headers, since it does not store these.
+    pub(crate) honeytokens: Option<Arc<Honeytokens>>,
 }
 
 impl Default for AttackDetector {
@@ -121,6 +124,7 @@ impl AttackDetector {
             harmless_digests: harmless,
             digest_key: digests,
             added: None,
+            honeytokens: None,
         }
     }
 

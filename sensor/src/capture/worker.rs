@@ -224,6 +224,7 @@ impl Worker {
             let content = self.connections.content.borrow_and_update().clone();
             self.pipeline.set_web_patterns(content.web_patterns);
             self.pipeline.set_feeds(content.feeds);
+            self.pipeline.set_honeytokens(content.honeytokens);
         }
         let mut failed = Vec::new();
         while let Ok(command) = self.connections.commands.try_recv() {

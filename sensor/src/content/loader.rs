@@ -53,7 +53,7 @@ pub(super) struct ContentLoader {
     failures: BTreeMap<String, Failure>,
     /// Counts the sets of patterns, so that each request is judged by only one of them.
     generation: u32,
-    for_capture: watch::Sender<LoadedContent>,
+    pub(super) for_capture: watch::Sender<LoadedContent>,
     used: watch::Sender<ContentUse>,
 }
 
@@ -127,6 +127,16 @@ impl ContentLoader {
         // The receiver must be notified of the content that was loaded at the start.
         receiver.mark_changed();
         receiver
+    }
+
+    /// Replaces the content in use, except the honeytokens, which may have changed while it was loaded.
+    fn replace_loaded(&self, loaded: LoadedContent) {
+        // Freeing the previous content takes time, so it happens after the lock is released.
+        let mut other = loaded;
+        self.for_capture.send_modify(|used| {
+            other.honeytokens = used.honeytokens.take();
+            std::mem::swap(used, &mut other);
+        });
     }
 
     /// Returns a receiver for the reports to the cluster.
@@ -220,7 +230,7 @@ impl ContentLoader {
                 self.failures.remove(&content.name);
                 let own = Loaded { content: content.clone(), pack, since: Instant::now() };
                 self.loaded.insert(content.name, own);
-                self.for_capture.send_replace(loaded);
+                self.replace_loaded(loaded);
             }
             Err(problem) if !self.store.contains(BlobId(content.digest.0)) => {
                 self.report_unstored(content, &problem);
@@ -274,7 +284,7 @@ impl ContentLoader {
                 .map(|()| loaded)
         });
         match compiled.await {
-            Ok(Ok(loaded)) => drop(self.for_capture.send_replace(loaded)),
+            Ok(Ok(loaded)) => self.replace_loaded(loaded),
             Ok(Err(error)) => tracing::error!(error, "compiling the content that is left failed"),
             Err(error) => tracing::error!(%error, "compiling the content that is left failed"),
         }

@@ -169,6 +169,7 @@ impl LogEngine {
         while self.has_complete_marks() {
             marks.extend(self.marks.pop_front().map(|(_, mark)| mark));
         }
+        self.delivery.report(self.judge.uses.take()).await?;
         let hosts = self.judge.take_new_hosts();
         if !hosts.is_empty() {
             self.delivery.name_hosts(hosts).await?;

@@ -1,6 +1,6 @@
 //! Derives evidence of attacks from application transactions, and from outbound connections of monitored hosts.
 
-use super::{loopback, proxied::ProxiedRequests};
+use super::{honeytokens::HoneytokenDetector, loopback, proxied::ProxiedRequests};
 use crate::logs::{Observer, Witness};
 use netguard_core::{
     evidence::{Distinct, Fact},
@@ -48,6 +48,7 @@ pub(super) struct AttackDetectors {
     proxied: ProxiedRequests,
     logins: LoginTracker,
     outbound: OutboundDetector,
+    pub(super) honeytokens: HoneytokenDetector,
     /// Knows the requests that an access log of this host shows as well.
     witness: Option<Arc<Witness>>,
 }
@@ -61,6 +62,7 @@ impl AttackDetectors {
             web: AttackDetector::new(),
             logins: LoginTracker::new(seed),
             outbound: OutboundDetector::new(limits, seed),
+            honeytokens: HoneytokenDetector::default(),
         }
     }
 
@@ -136,12 +138,14 @@ impl AttackDetectors {
         evidence: &mut Accumulator,
     ) {
         let Some(flow) = &transaction.endpoints else { return };
+        let is_proven = sender == SenderProof::Proven;
+        self.honeytokens.on_transaction(transaction, is_proven, &self.proxied.proxies, evidence);
         if evidence.is_monitored(flow.source) {
             self.outbound.on_transaction(transaction);
         }
         match &transaction.fields {
             Fields::Http(http) if sender != SenderProof::Unknown => {
-                self.on_request(flow, http, sender == SenderProof::Proven, transaction.at, evidence);
+                self.on_request(flow, http, is_proven, transaction.at, evidence);
             }
             _ if sender != SenderProof::Proven => {}
             Fields::Ssh(ssh) => evidence.add_client(flow.source, ssh.client.bytes()),
@@ -242,6 +246,7 @@ impl AttackDetectors {
     /// Adds what a request attempts that a proxy on this host forwards to the evidence about the client that the proxy
     /// names.
     pub(super) fn on_forwarded_transaction(&mut self, transaction: &Transaction, evidence: &mut Accumulator) {
+        self.honeytokens.on_transaction(transaction, false, &self.proxied.proxies, evidence);
         let (Some(flow), Fields::Http(http)) = (&transaction.endpoints, &transaction.fields) else { return };
         let Some(client) = loopback::forwarded_client(http, flow.destination) else { return };
         self.on_client_request(client, flow, http, transaction.at, evidence);

@@ -34,6 +34,7 @@ impl Pipeline {
             .iter()
             .zip(self.decode_errors)
             .map(|(error, count)| (error.reason(), count, error.is_loss()));
+        let uses = self.collector.applications.iter().map(|(_, detectors)| &detectors.honeytokens.uses);
         decode
             .chain([("packet.arp", self.arp, false), ("packet.tunnelled", self.tunnelled, false)])
             .chain(self.fragments.counts().named())
@@ -54,6 +55,7 @@ impl Pipeline {
                     .map(|(_, detectors)| ("outbound.untold", detectors.dropped_findings(), true)),
             )
             .chain([("feed.contacts_dropped", self.collector.listed.dropped(), true)])
+            .chain(uses.map(|uses| ("honeytoken.uses_dropped", uses.dropped(), true)))
             .chain(self.collector.baselines.iter().flat_map(|baselines| baselines.counts().named()))
             .chain(
                 self.collector

@@ -4,7 +4,9 @@
 //! Invariants: only transactions are reported, so that neither a loopback address nor the host itself ever becomes a
 //! source of evidence; memory is allocated with the first such packet, and bounded by [`limits`].
 
-use netguard_core::{forward_auth, net::Prefix, time::Timestamp, web::RequestPatterns};
+use netguard_core::{
+    forward_auth, honeytoken::Honeytokens, net::Prefix, time::Timestamp, web::RequestPatterns,
+};
 use netguard_detect::{
     application::{ApplicationLimits, ApplicationTracker, FlowPacket, Http, Transaction},
     flow::{FlowEndReason, FlowLimits, FlowStart, FlowSummary, FlowTable, Observation, Sink},
@@ -29,11 +31,12 @@ pub(super) struct LoopbackParser {
     tables: Option<Box<(FlowTable, ApplicationTracker)>>,
     /// The patterns for requests that operators added.
     added: Option<Arc<dyn RequestPatterns>>,
+    honeytokens: Option<Arc<Honeytokens>>,
 }
 
 impl LoopbackParser {
     pub(super) fn new(seed: u64) -> Self {
-        Self { seed, tables: None, added: None }
+        Self { seed, tables: None, added: None, honeytokens: None }
     }
 
     pub(super) fn set_added_patterns(&mut self, added: Option<Arc<dyn RequestPatterns>>) {
@@ -41,6 +44,13 @@ impl LoopbackParser {
             applications.set_added_patterns(added.clone());
         }
         self.added = added;
+    }
+
+    pub(super) fn set_honeytokens(&mut self, known: Option<Arc<Honeytokens>>) {
+        if let Some((_, applications)) = self.tables.as_deref_mut() {
+            applications.set_honeytokens(known.clone());
+        }
+        self.honeytokens = known;
     }
 
     /// Processes a packet without a source outside of the host. Passes the transactions of a TCP connection to `emit`.
@@ -61,6 +71,7 @@ impl LoopbackParser {
             let mut applications = ApplicationTracker::new(application, seed);
             applications.set_fingerprints(false);
             applications.set_added_patterns(added.clone());
+            applications.set_honeytokens(self.honeytokens.clone());
             Box::new((FlowTable::new(flows, seed), applications))
         });
         if let Some(flow_match) = table.push(header, at, &mut ParserSink { applications, emit }) {

@@ -7,6 +7,7 @@ mod broadcast;
 mod connection;
 mod floods;
 mod fragments;
+mod honeytokens;
 mod limits;
 mod link;
 mod listed;

@@ -125,7 +125,7 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-fn with_decoded<T>(encoded: &[u8], read: impl FnOnce(&[u8]) -> T) -> Option<T> {
+pub(super) fn with_decoded<T>(encoded: &[u8], read: impl FnOnce(&[u8]) -> T) -> Option<T> {
     let mut plain = [0; MAX_ENCODED];
     let encoded = encoded.trim_ascii();
     if encoded.len() > MAX_ENCODED {

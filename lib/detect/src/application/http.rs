@@ -76,7 +76,9 @@ impl HttpParser {
     ) -> ParseResult {
         let mut at = 0;
         let may_contain_attack = from_initiator
-            && (out.detector.has_added() || memchr::memchr(AttackDetector::HEADER_MARKER, data).is_some());
+            && (out.detector.has_added()
+                || out.detector.honeytokens.is_some()
+                || memchr::memchr(AttackDetector::HEADER_MARKER, data).is_some());
         loop {
             let rest = data.get(at..).unwrap_or_default();
             let side = if from_initiator { &mut self.requests } else { &mut self.responses };

@@ -17,7 +17,7 @@ use crate::{
     web::AttackDetector,
 };
 use foldhash::fast::FixedState;
-use netguard_core::{time::Timestamp, web::RequestPatterns};
+use netguard_core::{honeytoken::Honeytokens, time::Timestamp, web::RequestPatterns};
 use prefetch_index::prefetch_index;
 use std::sync::Arc;
 
@@ -104,6 +104,11 @@ impl ApplicationTracker {
     /// Replaces the patterns for requests that operators added.
     pub fn set_added_patterns(&mut self, added: Option<Arc<dyn RequestPatterns>>) {
         self.shared.detector.set_added(added);
+    }
+
+    /// Replaces the honeytokens for which the headers of requests are searched.
+    pub fn set_honeytokens(&mut self, known: Option<Arc<Honeytokens>>) {
+        self.shared.detector.honeytokens = known;
     }
 
     #[must_use]

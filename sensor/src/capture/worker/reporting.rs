@@ -69,7 +69,7 @@ impl Worker {
             }
         }
         self.send_update(at, records, losses);
-        is_quiet && self.pending.is_empty() && self.losses.is_empty()
+        is_quiet && self.pending.is_empty() && self.losses.is_empty() && !self.pipeline.has_honeytoken_uses()
     }
 
     /// Sends evidence and losses to the uplink, or keeps them for the next time if it is busy.
@@ -88,7 +88,11 @@ impl Worker {
         let conditions = self.conditions();
         let has_summary = self.summaries.as_ref().is_some_and(|summaries| summaries.is_due(at));
         let has_changes = !self.losses.is_empty() || conditions != self.reported_conditions || has_summary;
-        if self.pending.is_empty() && losses.is_empty() && !has_changes {
+        if self.pending.is_empty()
+            && losses.is_empty()
+            && !has_changes
+            && !self.pipeline.has_honeytoken_uses()
+        {
             return;
         }
         match self.connections.updates.try_reserve() {
@@ -112,6 +116,7 @@ impl Worker {
                     conditions: conditions.clone(),
                     flows,
                     log_hosts: Vec::new(),
+                    events: self.pipeline.take_honeytoken_uses().into_iter().map(Into::into).collect(),
                     receipt: None,
                 });
                 self.reported_conditions = conditions;

@@ -113,3 +113,35 @@ fn evidence_for_a_slow_uplink_is_merged_bounded_and_counted() {
     assert_eq!(cut.records.len(), MAX_PENDING);
     assert_eq!(cut.losses, [("flow.evicted_embryonic", 15), ("capture.uplink_slow", 3_000 - 1_024)]);
 }
+
+#[tokio::test]
+async fn honeytokens_of_the_uplink_apply_at_once_and_a_use_waits_for_a_slow_uplink() {
+    use netguard_core::honeytoken::{Honeytokens, digest};
+    let directory = tempfile::tempdir().unwrap();
+    let (content, _link) = crate::content::SensorContent::open(directory.path()).await;
+    let (updates, mut uplink) = mpsc::channel(1);
+    let mut connections = connections(updates, CaptureMetrics::new(DropCounters::unregistered()));
+    connections.content = content.for_capture();
+    let settings = PipelineSettings {
+        application: Some(Default::default()),
+        checksums: crate::pipeline::ChecksumPolicy::Ignore,
+        ..PipelineSettings::replay()
+    };
+    let mut worker = Worker::new(0, connections, Pipeline::new(settings), 7);
+    let (honeytokens, pass_on) = content.honeytokens();
+    honeytokens.send_replace(Arc::new(Honeytokens::new([digest(b"k3vq7zt2mxw5hb4r")], [])));
+    drop(honeytokens);
+    pass_on.await;
+    worker.handle_commands();
+
+    let at = Timestamp::from_secs(2);
+    worker.send_update(at, records(0..1), Vec::new());
+    let query = b"\0\x01\x01\0\0\x01\0\0\0\0\0\0\x10k3vq7zt2mxw5hb4r\0\0\x01\0\x01";
+    let packet =
+        netguard_testkit::packets::udp(([192, 0, 2, 7].into(), 50_000), ([192, 0, 2, 2].into(), 53), query);
+    worker.pipeline.push(&Frame::new(at, LinkType::RawIp, &packet, packet.len().try_into().unwrap()));
+    for events in [0, 1] {
+        assert_eq!(worker.flush(at), events == 1, "the worker may sleep only after it has sent the use");
+        assert_eq!(uplink.try_recv().unwrap().events.len(), events);
+    }
+}

@@ -5,8 +5,9 @@
 //! fast as the cluster accepts their evidence.
 
 use crate::logs::position::{PositionMark, Positions};
-use netguard_core::evidence::EvidenceRecord;
+use netguard_core::{evidence::EvidenceRecord, honeytoken::HoneytokenUse};
 use netguard_evidence::{EvidenceQueue, QueueError, Receipt};
+use netguard_proto::v1::AgentEvent;
 use std::{collections::VecDeque, future::pending, net::IpAddr, time::Duration};
 use tokio::time::{Instant, sleep_until};
 
@@ -33,6 +34,7 @@ struct SentGroup {
     records: Vec<EvidenceRecord>,
     /// Committed when the cluster has the records, and those of all groups before.
     marks: Vec<PositionMark>,
+    events: Vec<AgentEvent>,
 }
 
 #[derive(Debug)]
@@ -67,6 +69,18 @@ impl Delivery {
         self.queue.send(Vec::new()).await.map(drop)
     }
 
+    /// Sends uses of honeytokens as a group of their own.
+    ///
+    /// Errors: as [`Self::send`].
+    pub(super) async fn report(&mut self, uses: Vec<HoneytokenUse>) -> Result<(), QueueError> {
+        let events: Vec<AgentEvent> = uses.into_iter().map(Into::into).collect();
+        if !events.is_empty() {
+            let state = GroupState::Sent(self.queue.send_with(Vec::new(), events.clone()).await?);
+            self.waiting.push_back(SentGroup { state, records: Vec::new(), marks: Vec::new(), events });
+        }
+        Ok(())
+    }
+
     /// Sends groups of records, each of which has one record for each source. The marks are those of all batches whose
     /// evidence was sent before or is among these records.
     ///
@@ -82,6 +96,7 @@ impl Delivery {
                 state: GroupState::Sent(receipt),
                 records,
                 marks: Vec::new(),
+                events: Vec::new(),
             });
         }
         match self.waiting.back_mut() {
@@ -108,7 +123,8 @@ impl Delivery {
                 }
                 GroupState::Lost(due) => {
                     sleep_until(*due).await;
-                    first.state = GroupState::Sent(self.queue.send(first.records.clone()).await?);
+                    let receipt = self.queue.send_with(first.records.clone(), first.events.clone()).await?;
+                    first.state = GroupState::Sent(receipt);
                 }
                 GroupState::Delivered => {
                     let delivered = self.waiting.pop_front();

@@ -3,8 +3,17 @@
 use super::line_time::LineTime;
 use crate::logs::{Author, Log};
 use bytes::Bytes;
-use netguard_core::{evidence::EvidenceRecord, kind::RuleId, net::Protocol, time::Timestamp};
-use netguard_detect::logs::{LogFact, Standing};
+use netguard_core::{
+    decision::Proof,
+    evidence::{EvidenceRecord, Fact},
+    kind::RuleId,
+    net::Protocol,
+    time::Timestamp,
+};
+use netguard_detect::{
+    honeytokens::Sighting,
+    logs::{LogFact, Standing},
+};
 use std::{
     net::{IpAddr, Ipv4Addr},
     sync::Arc,
@@ -33,6 +42,8 @@ pub(super) enum Found {
     Fact(LogFact),
     /// Found by a rule of a pack. If the rule names no source, the finding is about this host.
     Match { source: Option<IpAddr>, port: Option<u16>, rule: RuleId, value: Option<u64>, sample: String },
+    /// A honeytoken. It is evidence only if it may block, and its source is proven.
+    Honeytoken { sighting: Sighting, source: IpAddr, port: Option<u16>, may_block: bool },
 }
 
 /// How certain it is which address in a line is the source.
@@ -55,6 +66,7 @@ impl Finding {
     pub(super) fn source(&self) -> IpAddr {
         match &self.found {
             Found::Fact(fact) => fact.source,
+            Found::Honeytoken { source, .. } => *source,
             Found::Match { source, .. } => source.unwrap_or(Ipv4Addr::UNSPECIFIED.into()),
         }
     }
@@ -63,7 +75,7 @@ impl Finding {
     pub(super) fn port(&self) -> Option<u16> {
         match &self.found {
             Found::Fact(fact) => fact.port,
-            Found::Match { port, .. } => *port,
+            Found::Match { port, .. } | Found::Honeytoken { port, .. } => *port,
         }
     }
 
@@ -71,6 +83,7 @@ impl Finding {
     pub(super) fn rule(&self) -> &'static str {
         match &self.found {
             Found::Fact(fact) => fact.rule(),
+            Found::Honeytoken { .. } => Fact::Honeytoken.name(),
             Found::Match { rule, .. } => rule.name(),
         }
     }
@@ -78,6 +91,7 @@ impl Finding {
     pub(super) fn sample(&self) -> Option<&str> {
         let sample = match &self.found {
             Found::Fact(fact) => fact.sample.as_deref(),
+            Found::Honeytoken { .. } => None,
             Found::Match { sample, .. } => Some(sample.as_str()),
         };
         sample.filter(|sample| !sample.is_empty())
@@ -95,6 +109,11 @@ impl Finding {
     ) {
         match &self.found {
             Found::Fact(fact) => fact.add_to(record, service, count, standing),
+            Found::Honeytoken { .. } => {
+                record.counters.add(Fact::Honeytoken, 1);
+                record.add_attacked(Protocol::TCP, service.1);
+                record.proof = record.proof.max(Proof::Handshake);
+            }
             // Without proof of the source, a rule leads to a throttle at most.
             Found::Match { source: Some(_), .. } if standing == Standing::Shown => {}
             Found::Match { rule, value, .. } => {

@@ -1,5 +1,7 @@
 //! Turns lines into evidence.
 
+mod honeytokens;
+
 use super::{
     EngineSettings,
     addresses::addresses_in,
@@ -24,12 +26,14 @@ use crate::{
 use netguard_core::{
     decision::Proof,
     evidence::{EvidenceRecord, LogSummary},
+    honeytoken::Honeytokens,
     kind::RuleId,
     logs::{KnownLine, LoggedRequest, LoginMethod, Program},
     subject::{Subject, SubjectName},
     time::Timestamp,
 };
 use netguard_daemon::metrics::DropCounters;
+use netguard_detect::honeytokens::HoneytokenUses;
 use netguard_detect::logs::{LineContext, LogFact, LogFacts, LogFinding, Standing};
 use netguard_evidence::{MAX_LOG_HOSTS, now};
 use netguard_rules::logs::{LineInput, LogMatch, LogRuleEngine};
@@ -56,6 +60,8 @@ pub(super) struct LineJudge {
     /// The states by log, and by the host that sent the lines if it is another one.
     states: BTreeMap<(LogId, Option<IpAddr>), LogState>,
     facts: LogFacts,
+    honeytokens: Option<Arc<Honeytokens>>,
+    pub(super) uses: HoneytokenUses,
     content: watch::Receiver<LoadedContent>,
     /// The rules of all packs, if there are any.
     rules: Option<LogRuleEngine>,
@@ -104,6 +110,8 @@ impl LineJudge {
             facts: LogFacts::new(rand::random()),
             content,
             rules: None,
+            honeytokens: None,
+            uses: HoneytokenUses::default(),
             found: Default::default(),
             waiting: Waiting::default(),
             unconnected: Waiting::default(),
@@ -131,6 +139,7 @@ impl LineJudge {
                 _ => rules.engine(rand::random()).with_places(files.read()),
             });
             self.facts.set_added_patterns(content.web_patterns);
+            self.honeytokens = content.honeytokens;
         }
         if self.geoip.has_returned() {
             let places = self.geoip.read();
@@ -187,7 +196,7 @@ impl LineJudge {
             {
                 self.facts.on_skipped_login(login, context(line.at));
             }
-            return;
+            return self.report_unjudged_use(line, known.as_ref(), log);
         };
         if self.names_newer_connection(line, known.as_ref(), named.at) {
             clock.set_wrong(named.at, line.read_at);
@@ -222,8 +231,9 @@ impl LineJudge {
             is_spared: false,
             is_listed: false,
         };
-        for fact in facts.drain(..) {
-            self.attribute(self.with_sparing(finding(Found::Fact(fact), at), named), Some(batch));
+        let used = known.as_ref().and_then(|known| self.find_honeytoken(line, known, named));
+        for found in facts.drain(..).map(Found::Fact).chain(used) {
+            self.attribute(self.with_sparing(finding(found, at), named), Some(batch));
         }
         let mut listed: Vec<(Option<IpAddr>, RuleId)> = Vec::new();
         for LogMatch { source, rule, value, sample, at: matched_at, is_shared, .. } in matches.drain(..) {
@@ -300,7 +310,9 @@ impl LineJudge {
         let mut attribution = Attribution::of(&finding.author, (source, finding.port()), &self.witness, now);
         if self.is_named_by_proxy(&finding, now) {
             attribution = Attribution { standing: Standing::Proven, connection: None };
-            self.witness.proxies().report_attacker(Some(&finding.log));
+            if !matches!(finding.found, Found::Honeytoken { may_block: false, .. }) {
+                self.witness.proxies().report_attacker(Some(&finding.log));
+            }
         } else if (attribution.standing == Standing::Shown || self.may_be_repetition(&finding, now))
             && matches!(finding.author, Author::Service | Author::Anybody)
             && let Some(batch) = batch
@@ -356,6 +368,15 @@ impl LineJudge {
         let named = attribution.connection.filter(|_| finding.port().is_some());
         let is_new = named.is_some_and(|connection| precedes(finding.at.timestamp(), &connection, now));
         let at = if is_new { LineTime::At(now) } else { finding.at };
+        if let Found::Honeytoken { sighting, source, may_block, .. } = finding.found {
+            let is_proven = attribution.standing == Standing::Proven
+                && finding.author == Author::Service
+                && matches!(at, LineTime::At(_));
+            self.report_use(sighting, (source, is_proven), (log, &finding.author), at.timestamp());
+            if !(may_block && is_proven) {
+                return;
+            }
+        }
         let Some(target) = self.services.attacked(finding, attribution, now) else { return };
         let (source, rule) = (finding.source(), finding.rule());
         let subject = match (&finding.found, &self.host) {
@@ -432,7 +453,7 @@ impl LineJudge {
     }
 
     pub(super) fn has_evidence(&self) -> bool {
-        !self.collected.is_empty()
+        !self.collected.is_empty() || !self.uses.is_empty()
     }
 
     /// Whether evidence has to be sent before further lines are judged.

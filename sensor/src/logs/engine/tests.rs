@@ -1,5 +1,6 @@
 //! Lines of logs, judged as the cluster judges their evidence.
 
+mod honeytokens;
 mod logins;
 mod packs;
 mod requests;

@@ -59,14 +59,16 @@ fn request(client: Ipv4Addr, server: Ipv4Addr, host: &str, target: &str) -> Vec<
     })
 }
 
-fn begin_tls(client: Ipv4Addr, server: Ipv4Addr, name: &str, cipher: u8) -> Vec<String> {
+pub(super) fn tls_messages(name: &str, cipher: u8) -> [(bool, Vec<u8>); 2] {
     let sized =
         |head: &[u8], body: &[u8]| [head, &u16::try_from(body.len()).unwrap().to_be_bytes(), body].concat();
     let extension = sized(&[0, 0], &sized(&[], &sized(&[0], name.as_bytes())));
     let body = sized(&[&[3, 3][..], &[7; 32], &[0, 0, 2, 0x13, cipher, 1, 0]].concat(), &extension);
-    let messages =
-        [(true, sized(&[22, 3, 1], &sized(&[1, 0], &body))), (false, sized(&[21, 3, 3], &[2, 40]))];
-    found(|scene| run_connection(scene, (client, 50_000), (server, 443), &messages))
+    [(true, sized(&[22, 3, 1], &sized(&[1, 0], &body))), (false, sized(&[21, 3, 3], &[2, 40]))]
+}
+
+fn begin_tls(client: Ipv4Addr, server: Ipv4Addr, name: &str, cipher: u8) -> Vec<String> {
+    found(|scene| run_connection(scene, (client, 50_000), (server, 443), &tls_messages(name, cipher)))
 }
 
 #[test]

@@ -24,7 +24,7 @@ pub(crate) const HOST: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 2);
 pub(crate) const HOST6: &str = "2001:db8::2";
 
 pub(crate) struct Scene {
-    pipeline: Pipeline,
+    pub(crate) pipeline: Pipeline,
     judge: Judge,
     policy: Policy,
     now: Timestamp,

@@ -1,7 +1,9 @@
 //! Recognises repeated credentials in login requests without storing them.
 
+use crate::{application::dialog::with_decoded, honeytokens::HeaderCredential};
 use foldhash::fast::FixedState;
 use memchr::memmem;
+use netguard_core::honeytoken::Honeytokens;
 use std::hash::{BuildHasher, Hash, Hasher};
 
 /// Identifies credentials without revealing them.
@@ -28,6 +30,21 @@ pub(super) fn from_authorization(value: &[u8], digests: &FixedState) -> Option<C
         let digest = truncate_digest(digests.hash_one(rest.trim_ascii()));
         Credentials { digest, in_form: false }
     })
+}
+
+/// Returns the honeytoken in a header for credentials, such as `Authorization`, `X-API-Key` or `Private-Token`.
+pub(super) fn honeytoken(name: &[u8], value: &[u8], known: &Honeytokens) -> Option<HeaderCredential> {
+    let ends_with =
+        |end: &[u8]| name.rchunks(end.len()).next().is_some_and(|it| it.eq_ignore_ascii_case(end));
+    if !(ends_with(b"authorization") || ends_with(b"key") || ends_with(b"token")) {
+        return None;
+    }
+    let basic = value.split_at_checked(6).filter(|(scheme, _)| scheme.eq_ignore_ascii_case(b"Basic "));
+    let found = match basic {
+        Some((_, encoded)) => with_decoded(encoded, |plain| known.find(plain))??,
+        None => known.find(value)?,
+    };
+    found.is_credential.then_some(HeaderCredential { found, is_basic: basic.is_some() })
 }
 
 /// Reads a form that contains a password. Only user names and passwords count, because other fields change

@@ -118,7 +118,7 @@ impl Head {
         true
     }
 
-    /// Parses a header line. `detector` is set if a header of the request may contain an attack; see
+    /// Parses a header line. `detector` is set if a header of the request may contain an attack or a honeytoken; see
     /// [`AttackDetector::HEADER_MARKER`] and [`AttackDetector::has_added`].
     pub(super) fn add_header(
         &mut self,
@@ -147,6 +147,12 @@ impl Head {
             self.http.attacks = self.http.attacks.union(detector.inspect_header(value));
             let part = RequestPart::Header(name.trim_ascii_end());
             detector.inspect_for_added(part, value, &mut self.http.met_conditions);
+            if let Some(known) = &detector.honeytokens {
+                self.http.has_origin |= name.eq_ignore_ascii_case(b"Origin");
+                if self.http.honeytoken.is_none() {
+                    self.http.honeytoken = credentials::honeytoken(name, value, known).map(Box::new);
+                }
+            }
         }
         let bare = name.trim_ascii_end();
         self.http.flags.set_if(bare.len() < name.len(), HttpFlags::SPACE_BEFORE_COLON);

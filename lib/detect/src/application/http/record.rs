@@ -1,7 +1,7 @@
 //! The fields of an HTTP request and its response.
 
 use super::Credentials;
-use crate::application::Text;
+use crate::{application::Text, honeytokens::HeaderCredential};
 use netguard_core::web::{AttackSet, MetConditions};
 
 /// An HTTP request with its response. Lengths are those stated in the headers.
@@ -28,6 +28,10 @@ pub struct Http {
     pub forwarded_for: Text,
     /// The credentials of a login attempt.
     pub credentials: Option<Credentials>,
+    /// The first honeytoken among the credentials in headers.
+    pub honeytoken: Option<Box<HeaderCredential>>,
+    /// Whether it has the header `Origin`. Only set while there are honeytokens.
+    pub has_origin: bool,
     /// Attacks in parts that are not stored completely: in a truncated target, in any header, and in the
     /// body.
     pub attacks: AttackSet,

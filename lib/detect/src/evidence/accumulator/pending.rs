@@ -270,6 +270,10 @@ pub(super) fn priority(record: &EvidenceRecord) -> u64 {
     {
         return u64::MAX;
     }
+    // One use is enough for a block, and may be the only one.
+    if record.counters.get(Fact::Honeytoken) > 0 {
+        return u64::MAX;
+    }
     let short_sessions: u64 = record.shapes.iter().map(|shape| shape.short_sessions).sum();
     let standalone =
         Fact::STANDALONE.iter().fold(0_u64, |sum, fact| sum.saturating_add(record.counters.get(*fact)));
