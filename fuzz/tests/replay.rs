@@ -26,6 +26,8 @@ mod convert_alerts;
 mod convert_check;
 #[path = "../fuzz_targets/convert_decision.rs"]
 mod convert_decision;
+#[path = "../fuzz_targets/convert_decoy.rs"]
+mod convert_decoy;
 #[path = "../fuzz_targets/convert_evidence.rs"]
 mod convert_evidence;
 #[path = "../fuzz_targets/convert_flows.rs"]
@@ -34,6 +36,28 @@ mod convert_flows;
 mod convert_hello;
 #[path = "../fuzz_targets/convert_push.rs"]
 mod convert_push;
+#[path = "../fuzz_targets/decoy_ftp.rs"]
+mod decoy_ftp;
+#[path = "../fuzz_targets/decoy_http.rs"]
+mod decoy_http;
+#[path = "../fuzz_targets/decoy_https.rs"]
+mod decoy_https;
+#[path = "../fuzz_targets/decoy_log.rs"]
+mod decoy_log;
+#[path = "../fuzz_targets/decoy_modbus.rs"]
+mod decoy_modbus;
+#[path = "../fuzz_targets/decoy_mysql.rs"]
+mod decoy_mysql;
+#[path = "../fuzz_targets/decoy_shell.rs"]
+mod decoy_shell;
+#[path = "../fuzz_targets/decoy_smb.rs"]
+mod decoy_smb;
+#[path = "../fuzz_targets/decoy_ssh.rs"]
+mod decoy_ssh;
+#[path = "../fuzz_targets/decoy_ssh_channel.rs"]
+mod decoy_ssh_channel;
+#[path = "../fuzz_targets/decoy_telnet.rs"]
+mod decoy_telnet;
 #[path = "../fuzz_targets/dhcp.rs"]
 mod dhcp;
 #[path = "../fuzz_targets/dns.rs"]
@@ -160,10 +184,22 @@ const TARGETS: &[Target] = &[
     ("convert_alerts", convert_alerts::run),
     ("convert_check", convert_check::run),
     ("convert_decision", convert_decision::run),
+    ("convert_decoy", convert_decoy::run),
     ("convert_evidence", convert_evidence::run),
     ("convert_flows", convert_flows::run),
     ("convert_hello", convert_hello::run),
     ("convert_push", convert_push::run),
+    ("decoy_ftp", decoy_ftp::run),
+    ("decoy_http", decoy_http::run),
+    ("decoy_https", decoy_https::run),
+    ("decoy_log", decoy_log::run),
+    ("decoy_modbus", decoy_modbus::run),
+    ("decoy_mysql", decoy_mysql::run),
+    ("decoy_shell", decoy_shell::run),
+    ("decoy_smb", decoy_smb::run),
+    ("decoy_ssh", decoy_ssh::run),
+    ("decoy_ssh_channel", decoy_ssh_channel::run),
+    ("decoy_telnet", decoy_telnet::run),
     ("dhcp", dhcp::run),
     ("dns", dns::run),
     ("duration", duration::run),
