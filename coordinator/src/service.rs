@@ -7,6 +7,7 @@
 //! * [`alerts`] is about the problems of which people are notified, and [`conditions`] finds those of NetGuard itself
 //! * [`content`] is about the rule packs, indicator sets and models of sensors
 //! * `feeds` changes feeds, `indicators` shows them and their entries, and `campaigns` groups sources that act alike
+//! * `decoys` shows decoys and opens their ports, `decoy_sessions` counts their sessions, and `honeytokens` creates honeytokens
 //! * [`agents`], [`registry`], [`tokens`], [`bouncers`], [`members`], [`snapshot`] manage coordinators, agents and
 //!   bouncers
 //! * [`preview`] finds out what any of these changes would do, by trying it on a copy of the ledger (`ledger_copy`)
@@ -35,6 +36,8 @@ pub(crate) mod changes;
 mod chunks;
 pub(crate) mod content;
 pub(crate) mod decisions;
+mod decoy_sessions;
+mod decoys;
 pub(crate) mod detections;
 pub(crate) mod error;
 pub(crate) mod explain;
@@ -42,6 +45,7 @@ mod feeds;
 mod flow_request;
 pub(crate) mod flows;
 pub(crate) mod freshness;
+mod honeytokens;
 pub(crate) mod host_logs;
 pub(crate) mod import;
 mod indicators;

@@ -15,11 +15,14 @@ mod campaigns;
 mod channels;
 mod content;
 mod decisions;
+mod decoy_sessions;
+mod decoys;
 mod detections;
 mod events;
 mod explain;
 mod feeds;
 mod flows;
+mod honeytokens;
 mod import;
 mod iso_time;
 mod outputs;
@@ -44,11 +47,16 @@ pub use content::{Content, ContentDetails, ContentList, ContentVersion, SensorCo
 pub use decisions::{
     Blocklist, Claim, Decision, ScorePart, WriteResult, format_prefix, format_target, with_stopped,
 };
+pub use decoy_sessions::{
+    ContentMeasures, DecoyLogin, DecoySession, DecoySessions, DecoySummary, DroppedFile, TriedText,
+};
+pub use decoys::{Decoy, DecoyListener, DecoyModel, Decoys, FrequentSource};
 pub use detections::{Detection, Detections};
 pub use events::Event;
 pub use explain::{ExplainedDecision, Explanation, HostEffect};
 pub use feeds::{Feed, FeedSummary, Feeds, Indicators, Listing};
 pub use flows::{Conversation, Flows, Volume};
+pub use honeytokens::{Honeytoken, Honeytokens, NewHoneytoken};
 pub use import::{ImportResult, RefusedEntry};
 pub use iso_time::format_iso;
 pub use outputs::{Output, Outputs, RefusedEvent, RefusedEvents, Relay, Relays};

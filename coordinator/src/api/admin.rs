@@ -501,6 +501,45 @@ impl admin_service_server::AdminService for Admin {
         read(freshness, self.service.campaigns(request.into_inner()).await?)
     }
 
+    async fn list_decoys(&self, request: Request<ListDecoysRequest>) -> RpcResult<ListDecoysResponse> {
+        let freshness = self.freshness(&request).await;
+        read(freshness, ListDecoysResponse { decoys: self.service.decoys(request.into_inner().name).await? })
+    }
+
+    async fn set_decoy_port(&self, request: Request<SetDecoyPortRequest>) -> RpcResult<WriteResponse> {
+        let (by, SetDecoyPortRequest { name, port }) = split(request)?;
+        written(self.service.set_decoy_port(by, requests::agent_id(name)?, port.unwrap_or_default()).await)
+    }
+
+    async fn list_decoy_sessions(
+        &self,
+        request: Request<ListDecoySessionsRequest>,
+    ) -> RpcResult<ListDecoySessionsResponse> {
+        let freshness = self.freshness(&request).await;
+        read(freshness, self.service.decoy_sessions(request.into_inner()).await?)
+    }
+
+    async fn create_honeytoken(
+        &self,
+        request: Request<CreateHoneytokenRequest>,
+    ) -> RpcResult<CreateHoneytokenResponse> {
+        let (by, request) = split(request)?;
+        written(self.service.create_honeytoken(by, request).await)
+    }
+
+    async fn list_honeytokens(
+        &self,
+        request: Request<ListHoneytokensRequest>,
+    ) -> RpcResult<ListHoneytokensResponse> {
+        let freshness = self.freshness(&request).await;
+        read(freshness, ListHoneytokensResponse { honeytokens: self.service.honeytokens() })
+    }
+
+    async fn revoke_honeytoken(&self, request: Request<RevokeHoneytokenRequest>) -> RpcResult<WriteResponse> {
+        let (by, RevokeHoneytokenRequest { id }) = split(request)?;
+        written(self.service.revoke_honeytoken(by, &id).await)
+    }
+
     async fn list_shared_blocks(
         &self,
         request: Request<ListSharedBlocksRequest>,

@@ -4,7 +4,7 @@ use super::{file::IndexFile, intel::PastIntel};
 use crate::history::{EmittedEvent, History, ReadRecords, Record};
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
-    event::{DecisionEvent, Event, EventId, EventTarget, MembershipEvent},
+    event::{DecisionEvent, DecoySessionEvent, Event, EventId, EventTarget, MembershipEvent},
     time::Timestamp,
 };
 use netguard_intel::Locations;
@@ -43,6 +43,7 @@ impl Indexer {
     /// Removes what the history has deleted. It now begins with record `first`.
     pub(super) fn forget_before(&mut self, first: u64, begins_at: Option<Timestamp>) {
         self.index.forget_before(first);
+        self.intel.sessions.forget_before(first);
         self.index.coverage.deleted_before = begins_at.unwrap_or_else(now).as_micros();
         self.intel.forget_before(self.index.coverage.deleted_before);
     }
@@ -91,6 +92,12 @@ impl Indexer {
             "detection" => body_of(emitted).map(Event::Detection),
             "unblock" => body_of(emitted).map(Event::Unblock),
             "stopped" => body_of(emitted).map(Event::Stopped),
+            "decoy_session" => {
+                if let Some(event) = body_of::<DecoySessionEvent>(emitted) {
+                    self.intel.sessions.add(number, at, event.decoy.clone(), event.into());
+                }
+                None
+            }
             "import" => {
                 let actor = emitted.context.actor.as_deref().unwrap_or_default();
                 return self.index.add(number, at, actor, &emitted.event);

@@ -1,5 +1,6 @@
-//! What reports need beside the index: the newest decisions with traits, and the newest matches of feeds.
+//! What reports need beside the index: the newest decisions with traits, matches of feeds, and sessions at decoys.
 
+use super::sessions::PastSessions;
 use netguard_core::event::{DetectionEvent, Event};
 use netguard_intel::campaigns::Campaigns;
 use std::collections::VecDeque;
@@ -15,6 +16,7 @@ pub(crate) struct PastIntel {
     pub(crate) matches: VecDeque<(u64, DetectionEvent)>,
     /// The time of the last match for which there was no more room.
     pub(crate) matches_dropped_until: Option<u64>,
+    pub(crate) sessions: PastSessions,
 }
 
 impl PastIntel {

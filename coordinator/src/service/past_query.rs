@@ -18,6 +18,8 @@ pub(super) const MICROS: u64 = 1_000_000;
 const MAX_CLOCK_AHEAD: u64 = 60 * MICROS;
 /// The most gaps that get a note each.
 const MAX_NOTED_GAPS: usize = 3;
+/// The note for a cluster that is younger than the period.
+pub(super) const BEFORE_FIRST_EVENT: &str = "the period begins before the first recorded event";
 
 /// The index at the time of a query.
 #[derive(Debug, Clone, Copy)]
@@ -87,7 +89,7 @@ impl PastView<'_> {
     pub(super) fn notes(&self, period: &Range<u64>) -> Vec<String> {
         let (mut notes, mut gaps) = (Vec::new(), Vec::new());
         if self.has_not_reached(period) {
-            notes.push("the coordinator is still counting its history, so the newest decisions are missing: try again shortly".to_owned());
+            notes.push("the coordinator is still counting its history, so the newest events are missing: try again shortly".to_owned());
         }
         for omission in self.index.omissions(period) {
             match omission {
@@ -106,7 +108,7 @@ impl PastView<'_> {
         }
         let is_younger = self.index.coverage.first_at.is_none_or(|first| period.start < first);
         if is_younger && notes.is_empty() {
-            notes.push("the period begins before the first recorded event".to_owned());
+            notes.push(BEFORE_FIRST_EVENT.to_owned());
         }
         let earlier = gaps.len().saturating_sub(MAX_NOTED_GAPS);
         notes.extend(gaps.iter().skip(earlier).map(|gap| {

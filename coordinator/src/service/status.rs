@@ -39,6 +39,7 @@ pub(crate) struct ClusterStatus {
     pub(crate) allowlist: usize,
     pub(crate) sensors: AgentCounts,
     pub(crate) responders: AgentCounts,
+    pub(crate) decoys: AgentCounts,
     /// Connected responders whose kernels enforce everything up to `revision`.
     pub(crate) responders_effective: usize,
     pub(crate) leader: Option<NodeId>,
@@ -107,7 +108,7 @@ impl Service {
         let simulated = ledger.simulated_count();
         let responders = fleet.agents.values().filter(|agent| agent.role == Role::Responder.name());
         let connected = responders.filter(|agent| agent.connected);
-        let [sensors, responders] = [Role::Sensor, Role::Responder]
+        let [sensors, responders, decoys] = [Role::Sensor, Role::Responder, Role::Decoy]
             .map(|role| agent_counts(&ledger, role, &fleet, wall_clock::now()));
         ClusterStatus {
             cluster: shared.node.cluster.clone(),
@@ -118,6 +119,7 @@ impl Service {
             allowlist: ledger.allowlist_count(),
             sensors,
             responders,
+            decoys,
             responders_effective: connected
                 .filter(|agent| enforces_everything(agent, ledger.revision()))
                 .count(),

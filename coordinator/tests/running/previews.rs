@@ -55,6 +55,7 @@ async fn carry_out(admin: &mut Admin, change: Change) -> Result<String, String> 
             )
         }
         Answer::PruneAgents(pruned) => format!("{} agents are removed from the registry", pruned.count),
+        created @ Answer::CreateHoneytoken(_) => WriteResponse::from(created).outcome,
         Answer::CreateToken(_) => "a join token is created".to_owned(),
         Answer::AddBouncer(added) => format!("bouncer {} is registered and has an API key", added.name),
         Answer::CreateApiToken(created) => {
@@ -144,6 +145,13 @@ async fn changes(cluster: &Cluster) -> Vec<Change> {
             file: Some(b"45.9.20.1\n10.0.0.1\nbad-name.net\n".to_vec()),
         }),
         FeedChange::Refresh.of("bad".into()),
+        Change::SetDecoyPort(SetDecoyPortRequest { name: "dmz-1".into(), port: None }),
+        Change::CreateHoneytoken(CreateHoneytokenRequest {
+            kind: "login".into(),
+            place: "web-1".into(),
+            ..Default::default()
+        }),
+        Change::RevokeHoneytoken(RevokeHoneytokenRequest { id: "0".into() }),
         Change::UpgradeCluster(UpgradeClusterRequest {}),
     ]
 }
@@ -175,7 +183,7 @@ async fn every_change_does_what_its_preview_says() {
         assert_eq!((without_times(&expected.outcome), expected.refused), (text, why), "{change:?}");
         refusals += usize::from(outcome.is_err());
     }
-    assert!((5..=12).contains(&refusals), "most changes are possible, and {refusals} were refused");
+    assert!((5..=14).contains(&refusals), "most changes are possible, and {refusals} were refused");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

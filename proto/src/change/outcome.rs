@@ -45,6 +45,10 @@ impl From<Answer> for v1::WriteResponse {
                 (format!("{person} has an API token {name} with the role {role}"), Vec::new())
             }
             Answer::CreateToken(_) => ("a join token is created".to_owned(), Vec::new()),
+            Answer::CreateHoneytoken(new) => {
+                let v1::Honeytoken { kind, place, .. } = new.created.unwrap_or_default();
+                (format!("a honeytoken of the kind {kind} is created for {place}"), new.notes)
+            }
             Answer::AddBouncer(added) => {
                 (format!("bouncer {} is registered and has an API key", added.name), Vec::new())
             }

@@ -27,6 +27,8 @@ pub struct Status {
     /// Agents whose last certificate has expired. They are not counted in `sensors` and `responders`.
     pub sensors_gone: u32,
     pub responders_gone: u32,
+    pub decoys: u32,
+    pub decoys_connected: u32,
     pub rollouts: u32,
     pub breaker_open: bool,
     pub breaker: Vec<String>,
@@ -119,6 +121,8 @@ impl From<v1::Status> for Status {
             responders_effective: status.responders_effective,
             sensors_gone: status.sensors_gone,
             responders_gone: status.responders_gone,
+            decoys: status.decoys,
+            decoys_connected: status.decoys_connected,
             rollouts: status.rollouts,
             breaker_open: status.breaker_open,
             breaker: status.breaker,
@@ -221,7 +225,7 @@ fn find_agent_problems(status: &v1::Status) -> Vec<String> {
     found
 }
 
-/// Lists the problems on connected hosts, in packs, and of the circuit breaker.
+/// Lists the problems on connected hosts, in packs, of decoys, and of the circuit breaker.
 fn find_other_problems(status: &v1::Status) -> Vec<String> {
     let mut found = Vec::new();
     found.extend(status.conditions.iter().filter_map(describe_condition));
@@ -233,6 +237,10 @@ fn find_other_problems(status: &v1::Status) -> Vec<String> {
             "{off} {are} off in the pack {name}, such as {example} (`netguard-admin content show {name}`)"
         )
     }));
+    if status.decoys_connected < status.decoys {
+        let (away, all) = (status.decoys - status.decoys_connected, status.decoys);
+        found.push(format!("{away} of {all} decoys are not connected: `netguard-admin decoys` shows which"));
+    }
     if status.breaker_open {
         found.push(
             "the circuit breaker is open, so automatic decisions are only simulated: check them, then run `netguard-admin breaker reset`"

@@ -277,10 +277,11 @@ pub(super) fn agent_roles(name: &str) -> Result<&'static [Role], ServiceError> {
         "" => Ok(&[Role::Sensor, Role::Responder]),
         "sensor" => Ok(&[Role::Sensor]),
         "responder" => Ok(&[Role::Responder]),
+        "decoy" => Ok(&[Role::Decoy]),
         "relay" => Ok(&[Role::Relay]),
         "console" => Ok(&[Role::Console]),
         other => Err(ServiceError::invalid(format!(
-            "`{}` is not an agent role: name `sensor`, `responder`, `relay` or `console`, or nothing for the first two",
+            "`{}` is not an agent role: name `sensor`, `responder`, `decoy`, `relay` or `console`, or nothing for the first two",
             escape_input(other)
         ))),
     }
@@ -294,7 +295,7 @@ pub(super) fn role(name: &str) -> Result<Role, ServiceError> {
 pub(super) fn joining_role(name: &str) -> Result<Role, ServiceError> {
     name.parse().map_err(|_| {
         ServiceError::invalid(format!(
-            "`{}` cannot join with a token: sensor, responder, relay, console or coordinator can",
+            "`{}` cannot join with a token: sensor, responder, decoy, relay, console or coordinator can",
             escape_input(name)
         ))
     })

@@ -419,6 +419,8 @@ impl From<ClusterStatus> for v1::Status {
             responders: to_u32(status.responders.enrolled),
             responders_connected: to_u32(status.responders.connected),
             responders_gone: to_u32(status.responders.gone),
+            decoys: to_u32(status.decoys.enrolled),
+            decoys_connected: to_u32(status.decoys.connected),
             responders_effective: to_u32(status.responders_effective),
             leader: status.leader.unwrap_or_default(),
             term: status.term,
