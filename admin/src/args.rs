@@ -4,6 +4,7 @@ mod alerts;
 mod audit;
 mod authorities;
 mod content;
+mod decoys;
 mod feeds;
 mod members;
 mod names;
@@ -16,6 +17,7 @@ pub(crate) use alerts::{AlertCommand, SilenceArgs};
 pub(crate) use audit::AuditCommand;
 pub(crate) use authorities::AuthorityCommand;
 pub(crate) use content::ContentCommand;
+pub(crate) use decoys::{DecoyCommand, HoneytokenCommand, PortArgs, SessionArgs};
 pub(crate) use feeds::{CampaignCommand, FeedCommand, FeedName, FeedOptions, FeedTest};
 pub(crate) use members::{
     AdminCommand, AgentCommand, BouncerCommand, ClusterCommand, RegistryCommand, SnapshotCommand,
@@ -259,6 +261,17 @@ pub enum Command {
     Campaigns {
         #[command(subcommand)]
         command: Option<CampaignCommand>,
+    },
+    /// Show decoys and what attackers did there, or open and close their ports
+    Decoys {
+        #[command(subcommand)]
+        command: Option<DecoyCommand>,
+    },
+    /// Manage secrets that nobody needs, and whose use names the place that leaked
+    #[command(alias = "honeytokens")]
+    Honeytoken {
+        #[command(subcommand)]
+        command: Option<HoneytokenCommand>,
     },
     /// List the relays that may send events to other systems, or revoke one
     Relays {

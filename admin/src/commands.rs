@@ -16,12 +16,14 @@ mod content;
 mod coordinators;
 mod decision_table;
 mod decisions;
+mod decoys;
 mod detections;
 mod doctor;
 mod explain;
 mod export;
 mod feeds;
 mod flows;
+mod honeytokens;
 mod import;
 mod locations;
 mod outputs;
@@ -99,6 +101,8 @@ pub(crate) async fn execute(
         Command::Content { command } => content::execute(command, cluster, output).await,
         Command::Feeds { command } => feeds::execute(command, cluster, output).await,
         Command::Campaigns { command } => campaigns::execute(command, cluster, output).await,
+        Command::Decoys { command } => decoys::execute(command, cluster, output).await,
+        Command::Honeytoken { command } => honeytokens::execute(command, cluster, output).await,
         Command::People { command } => people::execute(command, cluster, output).await,
         Command::ApiTokens { command } => api_tokens::execute(command, cluster, output).await,
         Command::Consoles { command } => consoles::execute(command, cluster, output).await,

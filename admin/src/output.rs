@@ -129,8 +129,23 @@ pub(crate) fn json<T: Serialize + ?Sized>(
 
 pub(crate) fn yaml<T: Serialize + ?Sized>(value: &T) -> Result<String, Failure> {
     let text = serde_norway::to_string(value).map_err(std::io::Error::other)?;
-    // The YAML writer escapes control characters itself, but not the characters that hide or reorder text.
-    Ok(escape::lines(&text))
+    if escape::lines(&text) == text {
+        return Ok(text);
+    }
+    // The YAML writer escapes control characters itself, but not the characters that hide or reorder text. These are written out in
+    // the values, since within its quotes `\u{202e}` would be no valid YAML.
+    let mut value = serde_norway::to_value(value).map_err(std::io::Error::other)?;
+    escape_texts(&mut value);
+    Ok(escape::lines(&serde_norway::to_string(&value).map_err(std::io::Error::other)?))
+}
+
+fn escape_texts(value: &mut serde_norway::Value) {
+    match value {
+        serde_norway::Value::String(text) => *text = escape::lines(text),
+        serde_norway::Value::Sequence(values) => values.iter_mut().for_each(escape_texts),
+        serde_norway::Value::Mapping(fields) => fields.values_mut().for_each(escape_texts),
+        _ => {}
+    }
 }
 
 /// Formats rows as columns without borders, so that `awk` and `cut` work on them. Every cell is escaped.

@@ -4,6 +4,7 @@ mod address_lists;
 mod arguments;
 mod changes;
 mod connection;
+mod decoys;
 mod detailed;
 mod fake;
 mod past;

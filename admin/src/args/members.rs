@@ -77,7 +77,7 @@ pub enum TokenCommand {
     )]
     Create {
         /// Role of the new host
-        #[arg(long, value_parser = ["sensor", "responder", "relay", "console", "coordinator"])]
+        #[arg(long, value_parser = ["sensor", "responder", "decoy", "relay", "console", "coordinator"])]
         role: String,
         /// Id that the new host gets
         #[arg(long, default_value = "")]

@@ -120,7 +120,7 @@ impl From<SelectionArgs> for Selection {
     }
 }
 
-fn parse_past(text: &str) -> Result<Past, &'static str> {
+pub(super) fn parse_past(text: &str) -> Result<Past, &'static str> {
     parse_seconds(text).map(Past::SecondsAgo).or_else(|_| Past::parse_time(text))
 }
 

@@ -44,6 +44,7 @@ fn facts(explained: &ExplainedDecision, now: u64) -> String {
         (true, false) if decision.held_by_rollout > 0 => "enforced on its canaries only",
         (true, false) => "enforced",
     };
+    let sessions = format!("netguard-admin decoys sessions --source {}", decision.target);
     pairs(&[
         ("decision", decision.id.clone()),
         ("action", format!("{} {}", decision.verb, decision.target)),
@@ -54,6 +55,7 @@ fn facts(explained: &ExplainedDecision, now: u64) -> String {
         ("kinds", decision.kinds.join(", ")),
         ("technique", explained.named_techniques.iter().map(technique).collect::<Vec<_>>().join(", ")),
         ("proof", decision.proof.to_owned()),
+        ("sessions", if decision.proof == "decoy" { sessions } else { String::new() }),
         ("sensors", decision.sensors.join(", ")),
         ("flows", decision.sample_flows.join(", ")),
         ("first packet", decision.first_packet_at.clone().unwrap_or_default()),

@@ -5,7 +5,8 @@ use crate::{
     Failure,
     args::{
         AdminCommand, AgentCommand, AlertCommand, AllowlistCommand, ApiTokenCommand, BouncerCommand, Command,
-        ContentCommand, FeedCommand, PeopleCommand, RolloutCommand, TokenCommand,
+        ContentCommand, DecoyCommand, FeedCommand, HoneytokenCommand, PeopleCommand, RolloutCommand,
+        TokenCommand,
     },
     cluster::{Cluster, Retry},
     escape,
@@ -43,6 +44,11 @@ pub(super) fn has_preview(command: &Command) -> bool {
         Command::Feeds { command } => {
             !matches!(command, None | Some(FeedCommand::List | FeedCommand::Show(_)))
         }
+        Command::Decoys { command } => matches!(
+            command,
+            Some(DecoyCommand::Open(_) | DecoyCommand::Close(_) | DecoyCommand::Revoke { .. })
+        ),
+        Command::Honeytoken { command } => !matches!(command, None | Some(HoneytokenCommand::List)),
         Command::ApiTokens { command } => matches!(command, Some(ApiTokenCommand::Revoke { .. })),
         Command::Token { command } => matches!(command, TokenCommand::Revoke { .. }),
         Command::Bouncers { command } => matches!(command, BouncerCommand::Delete { .. }),

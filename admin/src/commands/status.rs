@@ -81,6 +81,7 @@ impl View for Status {
             format!("{} in progress on their canaries (netguard-admin rollouts)", self.rollouts)
         };
         let gone = |count: u32| if count == 0 { String::new() } else { format!(", {count} gone") };
+        let decoys = format!("{} of {} connected", self.decoys_connected, self.decoys);
         let facts = pairs(&[
             ("mode", mode),
             ("coordinators", format!("{live} of {} live, {leader}", self.coordinators.len())),
@@ -104,6 +105,7 @@ impl View for Status {
                     gone(self.responders_gone)
                 ),
             ),
+            ("decoys", if self.decoys == 0 { String::new() } else { decoys }),
             ("logs", describe_logs(&self.logs)),
             ("locations", locations::database(&self.locations, now)),
             ("decisions", format!("{} enforced, {} simulated", self.decisions, self.simulated)),

@@ -31,8 +31,14 @@ use tokio::{
 /// The directory of this host's settings.
 const SETTINGS_DIRECTORY: &str = "/etc/netguard";
 /// Default ports on which the roles of this host publish their metrics.
-const METRICS_PORTS: [(&str, u16); 5] =
-    [("coordinator", 9443), ("sensor", 9444), ("responder", 9445), ("console", 9448), ("relay", 9449)];
+const METRICS_PORTS: [(&str, u16); 6] = [
+    ("coordinator", 9443),
+    ("sensor", 9444),
+    ("responder", 9445),
+    ("decoy", 9447),
+    ("console", 9448),
+    ("relay", 9449),
+];
 /// Longest wait for a program, or for the metrics of a role.
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// Number of audit entries and of log lines in the archive.

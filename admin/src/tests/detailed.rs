@@ -115,6 +115,8 @@ pub(super) fn status() -> Status {
         breaker_open: true,
         sensors_gone: 27,
         responders_gone: 28,
+        decoys: 29,
+        decoys_connected: 29,
         conditions: vec![HostCondition { condition: Some(condition), hosts: 3, named: texts(["web-1"]) }],
         cluster_version: 4,
         logs: vec![HostLog { status: Some(journal), hosts: 23, named: texts(["web-1"]) }],
