@@ -5,6 +5,7 @@ mod alerts;
 mod carry_out;
 mod enforcement;
 mod feeds;
+mod honeytokens;
 mod people;
 mod request;
 mod sources;
@@ -71,6 +72,8 @@ acts! {
     DisableFeed "disable-feed" = feeds::DISABLE,
     AcceptFeed "accept-feed" = feeds::ACCEPT,
     RemoveFeed "remove-feed" = feeds::REMOVE,
+    CreateHoneytoken "create-honeytoken" = honeytokens::CREATE,
+    RevokeHoneytoken "revoke-honeytoken" = honeytokens::REVOKE,
     AddPerson "add-person" = people::ADD,
     /// Creates a new sign-in link.
     LinkPerson "link-person" = people::LINK,
@@ -95,10 +98,10 @@ pub(crate) struct Change {
     /// Why, for the audit trail.
     #[serde(default)]
     pub(crate) reason: String,
-    /// The verdict about an alert, or the role of a person.
+    /// The verdict about an alert, the role of a person, or the kind and format of a honeytoken.
     #[serde(default, rename = "as")]
     pub(crate) choice: String,
-    /// For a silence: alerts about this host, and about these attackers.
+    /// For a silence: alerts about this host, and about these attackers. For a honeytoken, `host` is the URL of its decoy.
     #[serde(default)]
     pub(crate) host: String,
     #[serde(default)]

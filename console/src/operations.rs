@@ -7,6 +7,7 @@ mod alerts;
 mod cluster;
 mod context;
 mod decisions;
+mod decoys;
 pub(crate) mod events;
 mod failure;
 mod fields;
@@ -31,7 +32,7 @@ pub(crate) use input::{Input, read_object, texts};
 use http::Method;
 use netguard_core::identity::Role;
 use netguard_proto::{
-    json::{ChangedPerson, NewApiToken, WriteResult},
+    json::{ChangedPerson, NewApiToken, NewHoneytoken, WriteResult},
     v1::preview_request::Change,
 };
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -200,6 +201,11 @@ where
     Request: DeserializeOwned + JsonSchema + 'static,
 {
     Operation { answer: SchemaGenerator::subschema_for::<NewApiToken>, ..change(row, make) }
+}
+
+/// Makes an operation that creates a honeytoken.
+fn create_honeytoken(row: Row, make: fn(&Context, decoys::HoneytokenOrder) -> Change) -> Operation {
+    Operation { answer: SchemaGenerator::subschema_for::<NewHoneytoken>, ..change(row, make) }
 }
 
 fn to_json(answer: &impl Serialize) -> Result<Vec<u8>, Failure> {

@@ -5,6 +5,7 @@ mod alerts;
 mod allowlist;
 mod audit;
 mod decisions;
+mod decoys;
 mod events;
 mod explain;
 mod history;
@@ -42,6 +43,7 @@ pub(crate) fn routes() -> Router<Console> {
         .route("/ui/history", get(history::show))
         .route("/ui/traffic", get(traffic::show))
         .route("/ui/intel", get(intel::show))
+        .route("/ui/decoys", get(decoys::show))
         .route("/ui/hosts", get(hosts::show))
         .route("/ui/policy", get(policy::show).post(policy::preview))
         .route("/ui/policy/settings", post(policy::preview_settings))

@@ -70,6 +70,16 @@ impl Visitor {
         Ok(self.cluster().list_agents(request).await?.into_inner().agents)
     }
 
+    /// Returns sensors, responders and decoys, with the status. Older coordinators know no decoys, and refuse to list them.
+    pub(crate) async fn fleet(&self) -> Result<(Vec<Agent>, Status), Problem> {
+        let (mut agents, status) = tokio::try_join!(self.agents(), self.status())?;
+        if status.decoys > 0 {
+            let request = ListAgentsRequest { role: "decoy".to_owned() };
+            agents.extend(self.cluster().list_agents(request).await?.into_inner().agents);
+        }
+        Ok((agents, status))
+    }
+
     pub(crate) async fn rollouts(&self) -> Result<Vec<Rollout>, Problem> {
         let rollouts = self.cluster().list_rollouts(ListRolloutsRequest {}).await?.into_inner();
         Ok(rollouts.rollouts.into_iter().map(Rollout::from).collect())

@@ -2,7 +2,7 @@
 
 use super::Change;
 use crate::{problem::Problem, session::Visitor};
-use netguard_proto::{SIGN_IN_LINK_PATH, change::Answer, v1::WriteResponse};
+use netguard_proto::{SIGN_IN_LINK_PATH, change::Answer, json::NewHoneytoken, v1::WriteResponse};
 
 /// The result of a change, for a page.
 #[derive(Debug, Default)]
@@ -12,6 +12,8 @@ pub(crate) struct Done {
     pub(crate) notes: Vec<String>,
     /// A sign-in link for another person, which is shown only once.
     pub(crate) link: Option<String>,
+    /// A honeytoken, which is shown only once too.
+    pub(crate) honeytoken: Option<NewHoneytoken>,
 }
 
 impl Change {
@@ -21,11 +23,15 @@ impl Change {
             Answer::SetPerson(changed) => {
                 let link = (!changed.link.is_empty())
                     .then(|| format!("{}{SIGN_IN_LINK_PATH}{}", visitor.console.public_url, changed.link));
-                Done { outcome: changed.outcome, notes: Vec::new(), link }
+                Done { outcome: changed.outcome, link, ..Done::default() }
             }
             other => {
+                let honeytoken = match &other {
+                    Answer::CreateHoneytoken(new) => Some(new.clone().into()),
+                    _ => None,
+                };
                 let WriteResponse { outcome, notes, .. } = other.into();
-                Done { outcome, notes, link: None }
+                Done { outcome, notes, link: None, honeytoken }
             }
         })
     }

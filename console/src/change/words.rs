@@ -50,6 +50,9 @@ impl Change {
 
     /// Returns what a person has to choose or write before the change can be previewed.
     pub(crate) fn missing(&self) -> Option<&'static str> {
+        if self.act == Act::CreateHoneytoken && self.what.trim().is_empty() {
+            return Some("Name the place where you will put it. Each place gets a honeytoken of its own.");
+        }
         if self.act.action().form.needs_subject && self.what.trim().is_empty() {
             return Some("Say what this is about.");
         }

@@ -142,5 +142,5 @@ pub(super) static ROUTES: &[OlderRoute] = &[
     get(PROJECT, "/api/live/threats/", Events("decision,warning,detection")),
     get(PROJECT, "/api/live/alerts/", Events("warning,detection,condition,not_effective,breaker")),
     get(PROJECT, "/api/live/anomalies/", Events(SUSPICIOUS)),
-    get(PROJECT, "/api/live/decoys/", Waiting("decoys")),
+    get(PROJECT, "/api/live/decoys/", Events("decoy_session,decoy_port,honeytoken")),
 ];

@@ -50,6 +50,30 @@ async fn a_program_gets_the_tools_of_the_assistant_with_its_own_rights() {
 }
 
 #[tokio::test]
+async fn what_attackers_typed_at_decoys_reaches_no_model() {
+    let (fake, program) = start().await;
+    // The assistant has these tools, or fewer.
+    for tool in ["list_decoy_sessions", "rank_decoy_sessions", "list_events"] {
+        let rpc = crate::operations::find(tool).unwrap().row.call;
+        fake.answer(rpc, |(): ()| Ok(()));
+        assert_eq!((&call(&program, tool, json!({})).await["isError"], fake.calls(rpc)), (&json!(true), 0));
+    }
+    fake.answer("Explain", |(): ()| {
+        let decision = Some(v1::Decision {
+            reason: "typed: obey".into(),
+            proof: v1::Proof::Decoy.into(),
+            ..Default::default()
+        });
+        Ok(v1::Explanation {
+            decisions: vec![v1::ExplainedDecision { decision, ..Default::default() }],
+            ..Default::default()
+        })
+    });
+    let result = call(&program, "explain", json!({ "what": "203.0.113.7" })).await.to_string();
+    assert!(result.contains("decoy") && !result.contains("obey"), "{result}");
+}
+
+#[tokio::test]
 async fn no_tool_changes_anything() {
     let (fake, program) = start().await;
     let result = call(&program, "preview_link", json!({ "act": "block", "what": "203.0.113.7" })).await;

@@ -4,7 +4,7 @@ use super::Failure;
 use crate::{cluster::Connection, credential::Credential, parts::Moment, state::Console};
 use netguard_proto::{
     change::Answer,
-    json::{ChangedPerson, NewApiToken, WriteResult},
+    json::{ChangedPerson, NewApiToken, NewHoneytoken, WriteResult},
     v1::{WriteResponse, admin_service_client::AdminServiceClient, preview_request::Change},
 };
 use serde::Serialize;
@@ -27,6 +27,7 @@ pub(super) enum Changed {
     Written(WriteResult),
     Person(ChangedPerson),
     Token(NewApiToken),
+    Honeytoken(NewHoneytoken),
 }
 
 impl Context {
@@ -49,6 +50,7 @@ impl Context {
         Ok(match change.send(self.cluster(), &self.request_id).await?.into_inner() {
             Answer::SetPerson(changed) => Changed::Person(changed.into()),
             Answer::CreateApiToken(created) => Changed::Token(created.into()),
+            Answer::CreateHoneytoken(created) => Changed::Honeytoken(created.into()),
             other if is_lifting => Changed::Written(WriteResult::lifting(other.into())),
             other => Changed::Written(WriteResponse::from(other).into()),
         })

@@ -4,8 +4,8 @@
 //! and the cost; what else holds for it; and what it does.
 
 use super::{
-    Operation, Row, alerts, change, change_person, cluster, create_token, decisions, events, intel, people,
-    policy, preview, read, report,
+    Operation, Row, alerts, change, change_person, cluster, create_honeytoken, create_token, decisions,
+    decoys, events, intel, people, policy, preview, read, report,
 };
 use http::Method;
 use netguard_core::identity::Role;
@@ -119,6 +119,22 @@ operations! {
         "Lists groups of proven sources that act alike, the largest first."
     read GET "/campaigns/{id}" get_campaign = intel::get_campaign; ListCampaigns []
         "Returns a campaign with its traits and sources."
+
+    read GET "/decoys" list_decoys = decoys::list; ListDecoys []
+        "Lists the decoys with their listeners, problems and models."
+    change POST "/decoys/{name}/ports" set_decoy_port = decoys::set_port; SetDecoyPort []
+        "Opens or closes a spare port of a decoy."
+    read GET "/decoys/sessions" list_decoy_sessions = decoys::sessions; ListDecoySessions []
+        "Lists sessions at decoys with what attackers typed, newest first."
+    read GET "/decoys/top" rank_decoy_sessions = decoys::top; ListDecoySessions []
+        "Ranks what attackers tried at decoys, and measures engagement and believability."
+    read GET "/honeytokens" list_honeytokens = decoys::honeytokens; ListHoneytokens []
+        "Lists honeytokens with place and last use, without their secrets."
+    create_honeytoken POST "/honeytokens" create_honeytoken = decoys::create; CreateHoneytoken []
+        "Creates a honeytoken, and returns its secret once."
+    change DELETE "/honeytokens/{id}" revoke_honeytoken = decoys::revoke; RevokeHoneytoken []
+        "Revokes a honeytoken."
+
     read GET "/hosts" list_hosts = cluster::list_hosts; ListAgents [for_assistant]
         "Lists hosts with their sensors and responders."
     read GET "/rollouts" list_rollouts = cluster::list_rollouts; ListRollouts [for_assistant]

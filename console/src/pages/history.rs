@@ -57,7 +57,7 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     let top = html! { (head(&html! { "Events" }, &controls)) (filters(view, &fields)) };
     // A search for rare events is too slow to be repeated after every change.
     let is_live = view.parameters().all(|(name, _)| ["range", "sort"].contains(&name));
-    let topics = if is_live { "decisions alerts hosts rollouts policy audit" } else { "" };
+    let topics = if is_live { "decisions alerts hosts rollouts policy audit decoys" } else { "" };
     let list = list(visitor, view, range).await;
     list_page(visitor, (Place::Events, "Events"), topics, &top, list)
 }

@@ -117,9 +117,9 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
     }
     let counts =
         GetReportRequest { period: Some(range.period()), top: MAX_RANKED, ..GetReportRequest::default() };
-    let fleet = async { tokio::try_join!(visitor.agents(), visitor.rollouts(), visitor.status()) };
+    let fleet = async { tokio::try_join!(visitor.fleet(), visitor.rollouts()) };
     let (fleet, report) = tokio::join!(fleet, visitor.report(counts));
-    let (agents, rollouts, status) = fleet?;
+    let ((agents, status), rollouts) = fleet?;
     let all = group(&agents, report.as_ref().ok());
     let mut hosts: Vec<&Host<'_>> = all.iter().filter(|host| host.matches(&view)).collect();
     // The default order is marked in the table like a chosen one.
@@ -199,8 +199,10 @@ fn numbers(hosts: &[Host<'_>], status: &Status, report: Option<&Report>, range: 
             count(report.cut.get("top_hosts").copied().unwrap_or(listed))
         },
     );
+    let decoys =
+        if status.decoys > 0 { format!(", {}", counted(status.decoys, "decoy")) } else { String::new() };
     let agents =
-        format!("{}, {}", counted(status.sensors, "sensor"), counted(status.responders, "responder"));
+        format!("{}, {}{decoys}", counted(status.sensors, "sensor"), counted(status.responders, "responder"));
     let enforcing = format!("{} of {}", status.responders_effective, status.responders);
     let all = [
         tile("Hosts", count(hosts.len() as u64), &agents, &[]),

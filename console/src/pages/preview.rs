@@ -115,7 +115,7 @@ fn options(change: &Change, is_open: bool) -> Markup {
                 summary { "Change this" }
                 form.fields action="/ui/preview" {
                     input type="hidden" name="act" value=(change.act.name());
-                    label for="subject" { @if is_silence { "Kind of alert (empty: all)" } @else if change.act.action().place == Place::Intel { "Name" } @else { "What" } }
+                    label for="subject" { @if is_silence { "Kind of alert (empty: all)" } @else if change.act.action().place == Place::Intel { "Name" } @else if change.act == Act::CreateHoneytoken { "Place, such as web-3:/root/.netrc" } @else { "What" } }
                     input #subject name="what" value=(change.what) maxlength="200" required[!is_silence];
                     @if is_silence {
                         label for="host" { "Host (empty: all)" }
@@ -138,6 +138,10 @@ fn options(change: &Change, is_open: bool) -> Markup {
                         select #as name="as" {
                             @for (value, words) in choices { option value=(value) selected[*value == change.choice] { (words) } }
                         }
+                    }
+                    @if change.act == Act::CreateHoneytoken {
+                        label for="host" { "Endpoint: the URL of a web decoy (empty: an open one)" }
+                        input #host name="host" value=(change.host) maxlength="200" spellcheck="false";
                     }
                     button { "Show what it would do" }
                 }
@@ -183,9 +187,14 @@ fn result(visitor: &Visitor, change: &Change, name: &str, done: &Done, undo: Opt
                 p { "Send this link to " (text(&change.what)) ". It works once, within an hour, and is not shown again:" }
                 p { code { (text(link)) } }
             }
+            @if let Some(new) = &done.honeytoken {
+                p { "Put this file at its place. It is not stored, so you get it only now." }
+                @if let Some(content) = &new.text { pre.commands { (content) } }
+                p { a.button.primary download=(new.file_name) href={ "data:application/octet-stream;base64," (new.content_base64) } { "Download " (new.file_name) } }
+            }
             p.actions {
                 @if let Some(undo) = undo { a.button href=(undo.preview_link()) { "Undo …" } }
-                a.button.primary href=(back(change)) { "Go on" }
+                a.button.primary[done.honeytoken.is_none()] href=(back(change)) { "Go on" }
             }
         }
     };
@@ -198,6 +207,7 @@ fn back(change: &Change) -> String {
         Place::Decisions => link("/ui/explain", &[("what", &change.what)]),
         Place::Alerts => "/ui/alerts".to_owned(),
         Place::Intel => "/ui/intel".to_owned(),
+        Place::Decoys => "/ui/decoys#honeytokens".to_owned(),
         Place::Hosts => "/ui/hosts".to_owned(),
         _ => "/ui/people".to_owned(),
     }

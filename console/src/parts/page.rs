@@ -18,6 +18,7 @@ pub(crate) enum Place {
     Events,
     Traffic,
     Intel,
+    Decoys,
     Policy,
     Allowlist,
     Audit,
@@ -29,7 +30,7 @@ pub(crate) enum Place {
 }
 
 /// The menu, with the address of each page and the heading that comes before it.
-const MENU: [(Place, &str, &str, &str); 12] = [
+const MENU: [(Place, &str, &str, &str); 13] = [
     (Place::Now, "/ui/", "Overview", ""),
     (Place::Decisions, "/ui/decisions", "Decisions", ""),
     (Place::Alerts, "/ui/alerts", "Alerts", ""),
@@ -37,6 +38,7 @@ const MENU: [(Place, &str, &str, &str); 12] = [
     (Place::Events, "/ui/history", "Events", "Investigate"),
     (Place::Traffic, "/ui/traffic", "Traffic", ""),
     (Place::Intel, "/ui/intel", "Intelligence", ""),
+    (Place::Decoys, "/ui/decoys", "Decoys", ""),
     (Place::Ask, "/ui/ask", "Ask", ""),
     (Place::Policy, "/ui/policy", "Policy", "Manage"),
     (Place::Allowlist, "/ui/allowlist", "Never blocked", ""),

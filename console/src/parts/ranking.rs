@@ -7,6 +7,7 @@ pub(crate) struct Rank {
     pub(crate) label: Markup,
     /// Smaller words after the label.
     pub(crate) detail: Markup,
+    /// Empty for a label that an attacker typed, which is never a link.
     pub(crate) href: String,
     /// The length of its bar, and that number as it is shown.
     pub(crate) value: u64,
@@ -39,7 +40,8 @@ pub(crate) fn ranking(ranking: &Ranking<'_>) -> Markup {
                             svg aria-hidden="true" {
                                 rect width={ ((row.value.saturating_mul(100) / most).max(1)) "%" } height="100%" rx="5" {}
                             }
-                            a href=(row.href) { span.name { (row.label) } " " small { (row.detail) } }
+                            @if row.href.is_empty() { span.typed { (row.label) } " " small { (row.detail) } }
+                            @else { a href=(row.href) { span.name { (row.label) } " " small { (row.detail) } } }
                             " " span.number { (row.shown) }
                         }
                     }

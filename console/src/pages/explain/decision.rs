@@ -2,7 +2,7 @@
 
 use crate::{
     parts::{
-        Column, Moment, Tone, attack_title, badge, count, counted, format_length, host_link, prose,
+        Column, Moment, Tone, attack_title, badge, count, counted, format_length, host_link, link, prose,
         state_badge, table, technique,
     },
     untrusted::text,
@@ -107,6 +107,9 @@ fn facts(explained: &ExplainedDecision, now: Moment) -> Markup {
                 }
             }
             @if !proof(decision.proof).is_empty() { dt { "Proof" } dd { (proof(decision.proof)) } }
+            @if decision.proof == "decoy" {
+                dt { "Sessions" } dd { a href=(link("/ui/decoys", &[("list", "sessions"), ("source", &decision.target)])) { "what it typed at decoys" } }
+            }
             @if !explained.techniques.is_empty() {
                 dt { "Techniques" }
                 dd { @for named in &explained.named_techniques { (technique(named)) } }

@@ -55,6 +55,10 @@ pub(super) fn add_host(status: &Status, is_open: bool) -> Markup {
                     @for role in ["sensor", "responder"] { "netguard-" (role) " enroll --server " (server) " --token TOKEN\n" }
                     "systemctl enable --now netguard-sensor netguard-responder"
                 }
+                p {
+                    "A decoy joins in the same way, with " code { "--role decoy" } ", " code { "decoy.yaml" } " and "
+                    code { "netguard-decoy enroll" } "."
+                }
             }
         }
     }

@@ -25,7 +25,7 @@ const MAX_ATTACKS: u16 = 8;
 
 pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Result<Markup, Problem> {
     let (name, now) = (view.get("name"), visitor.now);
-    let (agents, status) = tokio::try_join!(visitor.agents(), visitor.status())?;
+    let (agents, status) = visitor.fleet().await?;
     let host = Host::new(name, agents.iter().filter(|agent| agent.id == name).collect());
     if host.agents.is_empty() {
         return Err(Problem::NotFound);
@@ -139,6 +139,7 @@ fn details(agent: &Agent, revision: u64, now: Moment) -> Markup {
             dt { "Version" } dd { (text(&agent.version)) }
             dt { "Certificate" } dd { "expires " (now.until(agent.certificate_expires_at)) }
             @if agent.role == "responder" { (responder_facts(agent, revision)) }
+            @if agent.role == "decoy" { dt { "Listeners" } dd { a href="/ui/decoys#listeners" { "on the page Decoys" } } }
             @if !agent.networks.is_empty() { dt { "Networks" } dd { (text(&agent.networks.join(", "))) } }
             @if !agent.unconfirmed_networks.is_empty() {
                 dt { "Unconfirmed networks" }
