@@ -7,6 +7,7 @@
 mod agents;
 pub(crate) mod attacks;
 pub(crate) mod counts;
+pub(crate) mod decoys;
 pub(crate) mod past;
 pub(crate) mod places;
 pub(crate) mod site;
@@ -51,7 +52,11 @@ impl Week {
         println!("{days} made-up days of {} hosts, through the judge", places::HOSTS);
         let (mut past, latest) = play(&mut schedule, since, until)?;
         let mut counts = Counts::default();
-        let events = past.take_events().into_iter().inspect(|record| counts.add(record));
+        let mut events = past.take_events();
+        for session in decoys::sessions(until) {
+            events.insert(events.partition_point(|record| record.at <= session.at), session);
+        }
+        let events = events.into_iter().inspect(|record| counts.add(record));
         let site = Site::start(world, binaries, log, &places::database(), events).await?;
 
         println!("their sensors and responders, and the latest attacks");
@@ -67,6 +72,7 @@ impl Week {
         admin.wait_until_effective(&attacker, places::HOSTS, DEADLINE).await?;
         agents.wait_for_traffic(admin).await?;
         agents.silence_one(admin).await?;
+        decoys::add_honeytokens(&site).await?;
         site.wait_for_report(counts.decisions).await?;
         Ok(Self { agents, site, schedule })
     }

@@ -1,7 +1,7 @@
 //! The pages of the console, as `console/src/pages.rs` has them.
 
 use super::browser::Browser;
-use crate::made_up::{attacks::MOST_FREQUENT, site::Site};
+use crate::made_up::{attacks::MOST_FREQUENT, decoys::NEWEST_SESSION, site::Site};
 use anyhow::Context;
 use std::net::Ipv4Addr;
 
@@ -34,7 +34,7 @@ pub(super) fn all(attacker: Ipv4Addr, host: &str) -> Vec<Page> {
     let host = format!("/ui/hosts?name={host}");
     let explain = format!("/ui/explain?what={attacker}");
     let unblock = format!("/ui/preview?act=unblock&what={attacker}");
-    let pages: [(&'static str, &str); 27] = [
+    let pages: [(&'static str, &str); 30] = [
         ("overview-24h", "/ui/"),
         ("overview-7d", "/ui/?range=7d"),
         ("top", "/ui/top?by=networks"),
@@ -56,6 +56,9 @@ pub(super) fn all(attacker: Ipv4Addr, host: &str) -> Vec<Page> {
         ("traffic", "/ui/traffic"),
         ("intel", "/ui/intel"),
         ("preview-feed", "/ui/preview?act=add-feed&what=feodo"),
+        ("decoys", "/ui/decoys"),
+        ("decoy-sessions", "/ui/decoys?list=sessions"),
+        ("preview-honeytoken", "/ui/preview?act=create-honeytoken&what=web-1:/root/.netrc&as=login"),
         ("policy", "/ui/policy"),
         ("audit", "/ui/audit"),
         ("people", "/ui/people"),
@@ -71,6 +74,7 @@ pub(super) fn of_the_week() -> Vec<Page> {
     let mut pages = all(MOST_FREQUENT, "web-1");
     pages.retain(|page| page.name != "ask");
     pages.push(Page { name: "feed", path: "/ui/intel?feed=partner-scanners".to_owned() });
+    pages.push(Page { name: "decoy-session", path: format!("/ui/decoys?session={NEWEST_SESSION}") });
     pages.push(Page { name: "sign-in", path: "/ui/sign-in".to_owned() });
     pages
 }

@@ -2,7 +2,8 @@
 
 use super::{
     attacks::Attack,
-    places::{DATABASES, DNS, HOSTS, WEB, conversation, host_address, host_name, traffic},
+    decoys,
+    places::{BASTION, DATABASES, DNS, HOSTS, WEB, conversation, host_address, host_name, traffic},
     site::{DEADLINE, POLL_INTERVAL},
 };
 use crate::{
@@ -19,7 +20,9 @@ use netguard_core::{
     logs::{LogState, LogStatus},
 };
 use netguard_daemon::{client, drain::Drain, identity::JoinToken, metrics::DropCounters};
-use netguard_evidence::{Producer, UplinkMetrics, UplinkSettings, UplinkUpdate, WatchedInterfaces};
+use netguard_evidence::{
+    DecoyLink, Producer, UplinkMetrics, UplinkSettings, UplinkUpdate, WatchedInterfaces,
+};
 use netguard_proto::{
     COORDINATOR_SERVER_NAME, PUSH_FORMAT,
     v1::{self, responder_service_client::ResponderServiceClient},
@@ -42,6 +45,8 @@ const QUEUE: usize = 16;
 /// The connected agents. Dropping it disconnects them.
 pub(super) struct Agents {
     sensors: Vec<mpsc::Sender<UplinkUpdate>>,
+    /// An uplink ends with its queue.
+    _decoy: Option<mpsc::Sender<UplinkUpdate>>,
     all: Drain,
     silent: Drain,
 }
@@ -50,7 +55,7 @@ impl Agents {
     pub(super) async fn connect(world: &World, admin: &AdminClient) -> anyhow::Result<Self> {
         let coordinator = world.coordinators.first().context("the world has no coordinators")?;
         let (server, route) = (agents_address(coordinator), coordinator.address().to_string());
-        let mut agents = Self { sensors: Vec::new(), all: Drain::new(), silent: Drain::new() };
+        let mut agents = Self { sensors: Vec::new(), _decoy: None, all: Drain::new(), silent: Drain::new() };
         for host in 0..HOSTS {
             // Each host connects from its own address, which the cluster shows, and by which it limits enrolments.
             let (name, address) = (host_name(host), host_address(host));
@@ -66,8 +71,17 @@ impl Agents {
             let (sensor, responder) = tokio::try_join!(enrol(Role::Sensor), enrol(Role::Responder))?;
             let sensor = Producer::new(sensor, &directory(Role::Sensor), vec![server.clone()])?;
             let drain = if host == SILENT { &agents.silent } else { &agents.all };
-            let updates = start_sensor(sensor, host, drain).await?;
+            let updates = start_sensor(sensor, host, None, drain).await?;
             agents.sensors.push(updates);
+            if host == BASTION {
+                let decoy =
+                    Producer::new(enrol(Role::Decoy).await?, &directory(Role::Decoy), vec![server.clone()])?;
+                let link = DecoyLink {
+                    instruction: watch::channel(None).0,
+                    report: watch::channel(decoys::report(now())).1,
+                };
+                agents._decoy = Some(start_sensor(decoy, host, Some(link), drain).await?);
+            }
             let channel = client::connect(&responder, &server, COORDINATOR_SERVER_NAME).await?;
             agents.all.spawn_until_drain(respond(channel, host));
         }
@@ -167,10 +181,11 @@ impl Drop for Agents {
     }
 }
 
-/// Starts the uplink of a sensor, and returns its queue once it is connected.
+/// Starts the uplink of a sensor or a decoy, and returns its queue once it is connected.
 async fn start_sensor(
     producer: Producer,
     host: usize,
+    decoy: Option<DecoyLink>,
     drain: &Drain,
 ) -> anyhow::Result<mpsc::Sender<UplinkUpdate>> {
     let monitored = MonitoredAddresses {
@@ -192,7 +207,9 @@ async fn start_sensor(
         metrics: UplinkMetrics::default(),
         dropped: DropCounters::unregistered(),
         content: None,
-        logs: Some(logs),
+        logs: decoy.is_none().then_some(logs),
+        honeytokens: None,
+        decoy,
     };
     let (updates, received) = mpsc::channel(QUEUE);
     let mut connected = producer.start(received, watched, settings, drain).connected;
