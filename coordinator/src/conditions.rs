@@ -90,11 +90,8 @@ pub(crate) fn of_decoy(agent: &AgentStatus) -> Vec<Condition> {
     let Some(report) = &agent.decoy else { return Vec::new() };
     let off = report.listeners.iter().filter(|listener| !listener.open);
     let off: Vec<_> = off.map(|it| format!("{} on port {}: {}", it.protocol, it.port, it.reason)).collect();
-    let off = if off.is_empty() {
-        String::new()
-    } else {
-        format!("{} ({})", describe(LISTENER_OFF), off.join("; "))
-    };
+    let off =
+        if off.is_empty() { String::new() } else { format!("a decoy cannot listen: {}", off.join("; ")) };
     [
         (LISTENER_OFF, &off),
         ("decoy.worker_failing", &report.worker_problem),

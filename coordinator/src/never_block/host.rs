@@ -2,16 +2,14 @@
 
 use super::address_entry;
 use netguard_core::net::{NeverBlockEntry, parse_address};
-use netguard_daemon::host::{Files, NameCache, servers};
+use netguard_daemon::host::{Files, NameCache, gateways_v4, gateways_v6, parse_hex_v6, servers};
 use std::{
     env, fs, io,
-    net::{IpAddr, Ipv4Addr, Ipv6Addr},
+    net::{IpAddr, Ipv4Addr},
     path::{Path, PathBuf},
     time::Duration,
 };
 
-/// The flag of a route that goes through a gateway: RTF_GATEWAY in linux/route.h.
-const ROUTE_OVER_GATEWAY: u32 = 0x0002;
 /// Exists on every host that has `/proc`.
 const IPV4_ROUTES: &str = "proc/net/route";
 /// The most bytes read of each file. Only a full Internet routing table would be larger, and a coordinator's host
@@ -92,34 +90,6 @@ fn read(path: &Path) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// Parses `/proc/net/route`: `Iface Destination Gateway Flags …`, with addresses in hex, in the host's byte order.
-fn gateways_v4(text: &str) -> Vec<IpAddr> {
-    text.lines()
-        .skip(1)
-        .filter_map(|line| {
-            let mut fields = line.split_ascii_whitespace().skip(2);
-            let gateway = u32::from_str_radix(fields.next()?, 16).ok()?;
-            let flags = u32::from_str_radix(fields.next()?, 16).ok()?;
-            let over_gateway = flags & ROUTE_OVER_GATEWAY != 0 && gateway != 0;
-            over_gateway.then(|| IpAddr::V4(Ipv4Addr::from(gateway.to_ne_bytes())))
-        })
-        .collect()
-}
-
-/// Parses `/proc/net/ipv6_route`: destination and its length, source and its length, next hop, metric, two counters,
-/// flags, device.
-fn gateways_v6(text: &str) -> Vec<IpAddr> {
-    text.lines()
-        .filter_map(|line| {
-            let mut fields = line.split_ascii_whitespace().skip(4);
-            let next_hop = parse_hex_v6(fields.next()?)?;
-            let flags = u32::from_str_radix(fields.nth(3)?, 16).ok()?;
-            let over_gateway = flags & ROUTE_OVER_GATEWAY != 0 && !next_hop.is_unspecified();
-            over_gateway.then_some(IpAddr::V6(next_hop))
-        })
-        .collect()
-}
-
 /// Parses `nameserver <address>` lines. Removes a zone id, which is only valid on this host's interface.
 fn resolvers(text: &str) -> Vec<IpAddr> {
     text.lines()
@@ -157,13 +127,6 @@ fn own_addresses_v6(text: &str) -> Vec<IpAddr> {
     text.lines()
         .filter_map(|line| parse_hex_v6(line.split_ascii_whitespace().next()?).map(IpAddr::V6))
         .collect()
-}
-
-fn parse_hex_v6(text: &str) -> Option<Ipv6Addr> {
-    if text.len() != 32 || text.starts_with('+') {
-        return None;
-    }
-    u128::from_str_radix(text, 16).ok().map(Ipv6Addr::from)
 }
 
 #[cfg(test)]

@@ -4,10 +4,12 @@
 mod files;
 mod names;
 mod parse;
+mod routes;
 
 pub use files::{Files, read_prefix};
 pub use names::{NameCache, resolve_all};
 pub use parse::{Server, every_server};
+pub use routes::{gateways_v4, gateways_v6, parse_hex_v6};
 
 use parse::{api_servers, dhclient_servers, parse_server, servers_of_key, time_daemon_servers};
 use std::collections::BTreeSet;

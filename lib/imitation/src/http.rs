@@ -56,7 +56,7 @@ impl Http {
             let bytes = input.split_off(..self.body.remaining.min(input.len()))?;
             self.body.remaining -= bytes.len();
             if !std::mem::replace(&mut self.body.is_reported, true) {
-                report_harmless(&self.visit, "request body", &text(bytes));
+                report_harmless(&self.visit, "", &text(bytes));
             }
         }
         Some(Step::default().last_if(self.body.is_last && self.body.remaining == 0))

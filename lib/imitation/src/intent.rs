@@ -7,9 +7,9 @@ pub(crate) fn report_harmless(visit: &Visit, line: impl Into<String>, content: &
     visit.report(Observation::Request { line: line.into(), content: content.to_owned(), harmless: true });
 }
 
-/// Reports a name without a password, since the name of a honeytoken is proof enough.
+/// Reports a name without a password, since the name of a honeytoken is proof enough. It is no command, and is not recorded.
 pub(crate) fn report_user(visit: &Visit, user: &str) {
-    report_harmless(visit, format!("user {user}"), user);
+    report_harmless(visit, "", user);
 }
 
 /// Reports the answer to a challenge, which does not reveal its password.

@@ -99,7 +99,7 @@ impl Telnet {
                 self.is_misdirected = Some(true);
             }
             // People also type their password at this prompt, so the name is not recorded here.
-            report_harmless(&self.visit, "user name", &line);
+            report_harmless(&self.visit, "", &line);
             step.output.extend(b"Password: ");
             self.stage = Stage::Password { user: line };
             return;

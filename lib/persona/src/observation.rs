@@ -19,7 +19,7 @@ pub enum Observation {
     /// A line for the shell.
     Command { input: String },
     /// A request of another protocol. It is `harmless` if a client may send it without anybody's intent. `content` has its
-    /// headers and the start of its body, which are searched for honeytokens and not recorded.
+    /// headers and the start of its body, which are searched for honeytokens and not recorded. Without a `line`, nothing is.
     Request { line: String, content: String, harmless: bool },
     /// A URL that a command would have fetched.
     Download { url: String },

@@ -34,7 +34,9 @@ pub enum UnreadableLog {
         "it is JSON, but not one event of Cowrie a line; convert an array with `jq -c '.[]'`, indented events with `jq -c .`"
     )]
     OtherJson,
-    #[error("no line is an event of Cowrie; use cowrie.json, cowrie.log or the records of a decoy")]
+    #[error(
+        "no line is an event of Cowrie that can be learned from; use cowrie.json, cowrie.log or the records of a decoy"
+    )]
     OtherFormat,
 }
 
