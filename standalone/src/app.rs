@@ -1,4 +1,4 @@
-//! Starts all roles in one process: coordinator, responder, relay, web console and sensor.
+//! Starts all roles in one process: coordinator, decoy, responder, relay, web console and sensor.
 
 use crate::{config::ConsoleOptions, console, event_lines, mode, owner};
 use anyhow::Context as _;
@@ -10,14 +10,20 @@ use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::{
     app as coordinator,
     config::{Config, Listen},
+    enforcement::agents::Components,
     events::relay::EventsConfig,
     feeds::FeedsConfig,
     history::HistoryConfig,
 };
 use netguard_core::{identity::Role, policy::Mode, trace::TraceParent};
 use netguard_daemon::{BoxFuture, drain::Drain, say, telemetry::TelemetryConfig};
+use netguard_decoy::{
+    app as decoy,
+    config::{DecoyConfig, Decoys, Listener},
+};
 use netguard_intel::Geoip;
 use netguard_ledger::{Actor, Command, NEWEST_VERSION, RequestId};
+use netguard_proto::convert::Condition;
 use netguard_relay::{
     alert::{ChannelConfig, HeartbeatConfig, LastMessage},
     app as relay,
@@ -26,6 +32,7 @@ use netguard_relay::{
 use netguard_responder::{
     app as responder,
     config::{BackendKind, ResponderConfig},
+    decoys::DecoyEndpoints,
     forward_auth::ForwardAuthConfig,
 };
 use netguard_sensor::{
@@ -65,6 +72,7 @@ pub struct Options {
     pub alerts: Vec<ChannelConfig>,
     pub heartbeat: Option<HeartbeatConfig>,
     pub logs: LogsConfig,
+    pub decoys: Decoys,
     pub console: ConsoleOptions,
     pub listen_agents: SocketAddr,
     pub listen_peers: SocketAddr,
@@ -72,6 +80,7 @@ pub struct Options {
     pub sensor_metrics: SocketAddr,
     pub responder_metrics: SocketAddr,
     pub relay_metrics: SocketAddr,
+    pub decoy_metrics: SocketAddr,
     pub console_metrics: SocketAddr,
 }
 
@@ -103,11 +112,12 @@ pub struct Running {
     pub console_url: Option<String>,
     /// `None` without a relay.
     last_message: Option<LastMessage>,
+    decoys: Vec<Listener>,
     enforces: bool,
     drain: Drain,
 }
 
-/// Starts the coordinator, the responder, the relay if it has something to send, the console and the sensor in this
+/// Starts the coordinator, the decoy if there is one, the responder, the relay if it has something to send, the console and the sensor in this
 /// order, so that each finds the roles that it needs.
 ///
 /// Errors: a description of what the operator has to check. Roles that were already started stop with `drain`.
@@ -141,6 +151,13 @@ pub fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Res
         crate::host_name::adopt(&coordinator, &options.host_name, &mut options.alerts).await?;
         let address = coordinator.agents.to_string();
 
+        let decoys = start_decoy(&coordinator, &options, &drain).await.unwrap_or_else(|error| {
+            drain.spawn_until_drain(report_decoy_failure(
+                error,
+                coordinator.pipeline.agents().components().clone(),
+            ));
+            Vec::new()
+        });
         let responder_dir = options.data_dir.join("responder");
         coordinator
             .local_identity(Role::Responder, AGENT_ID)
@@ -155,6 +172,11 @@ pub fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Res
                 data_dir: responder_dir,
                 metrics: options.responder_metrics,
                 beside_coordinator: true,
+                // A port that a real service holds must stay closed to blocked sources.
+                decoys: DecoyEndpoints {
+                    endpoints: decoys.iter().map(|listener| listener.address.into()).collect(),
+                    open_to_blocked: options.decoys.open_to_blocked && !decoys.is_empty(),
+                },
                 ..ResponderConfig::default()
             },
             drain.clone(),
@@ -202,6 +224,7 @@ pub fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Res
             admin_dir,
             console_url,
             last_message,
+            decoys,
             enforces: mode == Mode::Enforce,
             drain,
         })
@@ -255,6 +278,39 @@ async fn raise_version(coordinator: &coordinator::Running) -> anyhow::Result<()>
         raised.outcome.context("the version of the ledger cannot be raised")?;
     }
     Ok(())
+}
+
+/// Starts the decoy if there is one, and returns its open listeners.
+async fn start_decoy(
+    coordinator: &coordinator::Running,
+    options: &Options,
+    drain: &Drain,
+) -> anyhow::Result<Vec<Listener>> {
+    if options.decoys.is_empty() {
+        coordinator.remove_local_decoy().await?;
+        return Ok(Vec::new());
+    }
+    raise_version(coordinator).await?;
+    let config = DecoyConfig {
+        coordinators: vec![coordinator.agents.to_string()],
+        data_dir: options.data_dir.join("decoy"),
+        metrics: options.decoy_metrics,
+        decoys: options.decoys.clone(),
+        ..DecoyConfig::default()
+    };
+    coordinator.local_identity(Role::Decoy, AGENT_ID).await?.store(&config.data_dir.join("identity"))?;
+    Ok(decoy::run(config, drain.clone()).await?.listeners)
+}
+
+/// Keeps reporting a decoy that could not start. The host is protected without it.
+async fn report_decoy_failure(error: anyhow::Error, components: Components) {
+    let what = format!("it cannot be started: {error}: correct that, and restart NetGuard");
+    tracing::warn!(why = what.as_str(), "there is no decoy");
+    let condition = ("decoy".to_owned(), Condition { name: "decoy.worker_failing".to_owned(), what });
+    loop {
+        components.report("decoy of netguard run", vec![condition.clone()]);
+        tokio::time::sleep(console::RETRY_EVERY).await;
+    }
 }
 
 async fn start_relay(
@@ -311,6 +367,12 @@ impl Running {
                 "The web console is at {url}. This prints a link to sign in: {admin} people add NAME --role owner"
             ),
             (None, _) => {}
+        }
+        if !self.decoys.is_empty() {
+            say!(
+                "Decoys listen on {}. This shows their sessions: {admin} decoys",
+                decoy::names(&self.decoys)
+            );
         }
         let stop = self.drain.token();
         let failure = loop {

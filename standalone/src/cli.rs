@@ -18,6 +18,7 @@ use netguard_daemon::{
     service_manager,
     telemetry::{self, TelemetryConfig},
 };
+use netguard_decoy::config::Listener;
 use netguard_relay::config::check_targets;
 use netguard_responder::config::BackendKind;
 use netguard_sensor::config::Switch;
@@ -27,7 +28,7 @@ use tokio::runtime::Builder;
 /// The default log filter. Decisions are printed anyway, so the log contains only problems.
 const DEFAULT_LOG: &str = "warn,openraft=error";
 const OTHER_PROGRAMS: &str = "The commands of the other programs work too: `netguard admin status` is `netguard-admin status`, \
-    and likewise with console, coordinator, relay, responder and sensor.";
+    and likewise with console, coordinator, decoy, relay, responder and sensor.";
 
 /// Protects this host: sensor, coordinator and responder in one process.
 #[derive(Debug, Parser)]
@@ -62,6 +63,9 @@ struct Run {
     /// Parse payloads, for attacks that only show there and for the names and URLs of feeds
     #[arg(long)]
     application: bool,
+    /// Services that nobody has a reason to use, such as telnet,ssh:2222; a source that tries a password there is blocked
+    #[arg(long, value_delimiter = ',', value_name = "SERVICE")]
+    decoys: Vec<Listener>,
     /// Print a link with which this person signs in to the web console once; a new person becomes an owner
     #[arg(long, value_name = "NAME")]
     sign_in: Option<String>,
@@ -89,6 +93,9 @@ struct Run {
     /// Address for health and metrics of the relay, which runs if the configuration file has `outputs:` or `alerts:`
     #[arg(long, default_value = "127.0.0.1:9449", value_name = "ADDR:PORT")]
     listen_relay_metrics: SocketAddr,
+    /// Address for health and metrics of the decoy
+    #[arg(long, default_value = "127.0.0.1:9447", value_name = "ADDR:PORT")]
+    listen_decoy_metrics: SocketAddr,
     /// Address of the web console [default: 127.0.0.1:7445]
     #[arg(long, value_name = "ADDR:PORT")]
     listen_console: Option<SocketAddr>,
@@ -181,6 +188,11 @@ impl Run {
             "no interface to watch, since none has an address: use --interface NAME, or set `interfaces:` in the configuration file"
         );
         file.logs.check()?;
+        let mut decoys = file.decoys;
+        if !self.decoys.is_empty() {
+            decoys.listen = self.decoys;
+        }
+        decoys.check()?;
         // This host is protected also if a secret or a certificate cannot be read. The relay reports that as a condition.
         check_targets(&file.outputs, &file.alerts, file.heartbeat.as_ref())?;
         let telemetry = TelemetryConfig {
@@ -206,6 +218,8 @@ impl Run {
             alerts: file.alerts,
             heartbeat: file.heartbeat,
             logs: file.logs,
+            decoys,
+            decoy_metrics: self.listen_decoy_metrics,
             listen_agents: self.listen_agents,
             listen_peers: self.listen_peers,
             listen_health: self.listen_health,
@@ -215,6 +229,16 @@ impl Run {
             console: ConsoleOptions { listen: self.listen_console.or(file.console.listen), ..file.console },
             console_metrics: self.listen_console_metrics,
         };
+        let own = [options.listen_agents, options.listen_peers, options.console.settings().listen];
+        let mut ports = options.decoys.listen.iter().map(|listener| listener.address);
+        if let Some(taken) = ports.find(|decoy| {
+            own.iter().any(|own| own == decoy || (own.port() == decoy.port() && decoy.ip().is_unspecified()))
+        }) {
+            anyhow::bail!(
+                "`decoys` names port {}, which NetGuard itself uses: choose another one",
+                taken.port()
+            );
+        }
         Ok((options, telemetry, file.sandbox))
     }
 }

@@ -4,6 +4,7 @@ use netguard_console::config::{AssistantConfig, ConsoleConfig, TlsFiles};
 use netguard_coordinator::{events::relay::EventsConfig, feeds::FeedsConfig, history::HistoryConfig};
 use netguard_core::net::Prefix;
 use netguard_daemon::{privileges::Sandbox, telemetry::TelemetryConfig};
+use netguard_decoy::config::{Decoys, list_or_settings};
 use netguard_intel::{Geoip, stix::Tlp};
 use netguard_relay::{
     alert::{ChannelConfig, HeartbeatConfig},
@@ -56,6 +57,9 @@ pub struct StandaloneConfig {
     pub feeds: FeedsConfig,
     /// Whether payloads are parsed, for attacks that only show there and for the names and URLs of feeds.
     pub application: Switch,
+    /// Services that nobody has a reason to use, as in `decoy.yaml`. A list, such as `[ssh, telnet]`, stands for `listen`.
+    #[serde(deserialize_with = "list_or_settings")]
+    pub decoys: Decoys,
     /// The web console.
     pub console: ConsoleOptions,
     /// Whether the program gives up the rights that it does not need while it runs.

@@ -12,7 +12,7 @@ use std::{
 use tokio::time::sleep;
 
 /// Interval of the attempts to start the console, and of the reports to the coordinator.
-const RETRY_EVERY: Duration = Duration::from_secs(2);
+pub(crate) const RETRY_EVERY: Duration = Duration::from_secs(2);
 
 /// Starts the console, and returns its address. After a failure, it is started as soon as that is possible.
 pub(crate) async fn start(config: ConsoleConfig, components: Components, drain: &Drain) -> Option<String> {

@@ -7,6 +7,8 @@ pub(crate) fn line(record: &EventRecord) -> Option<String> {
     let is_shown = match &record.event {
         Event::Decision(_)
         | Event::Detection(_)
+        | Event::Honeytoken(_)
+        | Event::DecoyPort(_)
         | Event::HeldBack(_)
         | Event::Unblock(_)
         | Event::Expire(ExpireEvent::Decision(_))

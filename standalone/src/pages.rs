@@ -16,12 +16,13 @@ pub struct PagesArgs {
 
 /// Returns the command lines of all installed programs.
 #[must_use]
-pub fn programs() -> [Command; 7] {
+pub fn programs() -> [Command; 8] {
     [
         crate::cli::Cli::command(),
         netguard_admin::Cli::command(),
         netguard_console::cli::Cli::command(),
         netguard_coordinator::cli::Cli::command(),
+        netguard_decoy::cli::Cli::command(),
         netguard_relay::cli::Cli::command(),
         netguard_responder::cli::Cli::command(),
         netguard_sensor::cli::Cli::command(),

@@ -1,7 +1,7 @@
 //! The rights that one process with all roles keeps: those of each role.
 
 use crate::app::Options;
-use netguard_daemon::privileges::{self, CapabilitySet, Needs, Restrictions, Sandbox};
+use netguard_daemon::privileges::{self, CapabilitySet, Needs, Programs, Restrictions, Sandbox};
 use netguard_relay::config::{RelayConfig, check_targets};
 use netguard_responder::config::ResponderConfig;
 use netguard_sensor::logs::LogsConfig;
@@ -25,6 +25,12 @@ fn needs(options: &Options) -> Needs {
     if options.logs != LogsConfig::off() {
         // Without this, root reads only its own logs, and those of its groups.
         needs.capabilities |= CapabilitySet::DAC_READ_SEARCH;
+    }
+    if !options.decoys.is_empty() {
+        needs.capabilities |= netguard_decoy::config::CAPABILITIES;
+        if needs.programs == Programs::Never {
+            needs.programs = Programs::ReadOnly;
+        }
     }
     let syslog = options.logs.syslog.iter().map(|listener| listener.address);
     let forward = options.logs.forward.map(|listener| listener.address);
@@ -53,6 +59,7 @@ fn can_read_files(options: &Options) -> bool {
     let mut tls = options.console.tls.iter().flat_map(|tls| [&tls.certificate, &tls.key]);
     secrets.is_ok_and(|unreadable| unreadable.is_empty())
         && tls.all(|file| File::open(file).is_ok())
+        && options.decoys.read_certificate().is_ok()
         && !options.geoip.is_denied()
 }
 
@@ -79,6 +86,8 @@ mod tests {
         } = StandaloneConfig::default();
         let address = |port: u16| SocketAddr::from(([127, 0, 0, 1], port));
         let options = Options {
+            decoys: Default::default(),
+            decoy_metrics: ([127, 0, 0, 1], 9447).into(),
             host_name: "web-1".to_owned(),
             interfaces: vec!["lo".to_owned()],
             enforce: false,

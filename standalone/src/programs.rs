@@ -5,10 +5,11 @@ use std::{ffi::OsString, path::Path, process::ExitCode};
 type Main = fn(Vec<OsString>) -> ExitCode;
 
 /// The other programs, by their names without `netguard-`.
-const PROGRAMS: [(&str, Main); 6] = [
+const PROGRAMS: [(&str, Main); 7] = [
     ("admin", netguard_admin::main),
     ("console", netguard_console::cli::main),
     ("coordinator", netguard_coordinator::cli::main),
+    ("decoy", netguard_decoy::cli::main),
     ("relay", netguard_relay::cli::main),
     ("responder", netguard_responder::cli::main),
     ("sensor", netguard_sensor::cli::main),

@@ -39,7 +39,7 @@ fn check_data_dir(data_dir: &Path) -> anyhow::Result<String> {
     Ok(data_dir.display().to_string())
 }
 
-/// Checks the ports of the coordinator, those for metrics, and the console.
+/// Checks the ports of the coordinator, those for metrics, the decoys, and the console.
 async fn check_listeners(options: &Options, report: &mut SelfTestReport) {
     let is_taken = console::check_port(options.listen_agents).is_err_and(|error| is_in_use(&error));
     let is_running = is_taken && answers(options).await;
@@ -52,6 +52,9 @@ async fn check_listeners(options: &Options, report: &mut SelfTestReport) {
     let required = required
         .and_then(|()| options.forward_auth.as_ref().map_or(Ok(()), |settings| check(settings.listen)));
     report.add("ports", required.map(|()| text.to_owned()));
+    if !options.decoys.is_empty() {
+        netguard_decoy::self_test::check_decoys(&options.decoys, is_running, report).await;
+    }
     let relay = options.needs_relay().then_some(options.relay_metrics);
     let metrics =
         [options.listen_health, options.sensor_metrics, options.responder_metrics, options.console_metrics];

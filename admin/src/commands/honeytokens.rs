@@ -114,6 +114,6 @@ impl View for Honeytokens {
             let used = if it.last_used_us == 0 { "never".to_owned() } else { ago(it.last_used_us, now) };
             [it.id, it.kind, it.place, ago(it.created_at_us, now), used, it.created_by]
         });
-        table(["ID", "KIND", "PLACE", "CREATED", "LAST USE", "BY"], rows)
+        table(["ID", "KIND", "PLACE", "CREATED", "LAST USE", "CREATED BY"], rows)
     }
 }

@@ -74,7 +74,10 @@ fn numbers(decoys: &[Decoy], summary: &DecoySummary, tokens: &Honeytokens, all: 
         html! { @if number > 0 { b.bad { (number) " " (words) } } @else { "none " (words) } }
     };
     let listeners = |open| decoys.iter().flat_map(|it| &it.listeners).filter(|it| it.open == open).count();
-    let faulty = decoys.iter().filter(|decoy| !decoy.problems.is_empty()).count();
+    let faulty = decoys
+        .iter()
+        .filter(|decoy| !decoy.problems.is_empty() || decoy.listeners.iter().any(|it| !it.open))
+        .count();
     let used = tokens.honeytokens.iter().filter(|token| token.last_used_us > 0).count();
     let all = [
         tile("Sessions", summary.total, html! { "from " (counted(summary.sources, "source")) }, all),

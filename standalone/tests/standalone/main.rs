@@ -1,6 +1,7 @@
 //! Tests of `netguard` on hosts in network namespaces.
 
 mod conditions;
+mod decoys;
 mod feeds;
 mod one_host;
 mod trace;
