@@ -17,13 +17,13 @@ export CARGO_TERM_COLOR ?= never
 # One build for `run`, `demo`, `shop` and `screenshots`: they select the same crates, so that these get the same features.
 DEMO_PROGRAMS ?= target/demo
 BUILD_DEMO = $(CARGO) build --locked --profile demo --no-default-features -p netguard -p netguard-lab -p netguard-admin \
-	-p netguard-console -p netguard-coordinator -p netguard-relay -p netguard-responder -p netguard-sensor
+	-p netguard-console -p netguard-coordinator -p netguard-decoy -p netguard-relay -p netguard-responder -p netguard-sensor
 # Kafka's library needs Rust 1.95.
 KAFKA = $(shell printf '1.95\n%s\n' "$$(rustc -V | cut -d' ' -f2)" | sort -CV && echo netguard-relay/kafka)
 LINTED = --locked --workspace --features "netguard-fuzz/targets $(KAFKA)"
 TIMED := scripts/timed.sh
 
-.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test simulate-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test go-tools
+.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test decoys-test simulate-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test go-tools
 
 help:
 	@echo "make run     watches this host without enforcing, and prints the link to its web console (root or sudo)"
@@ -37,6 +37,7 @@ help:
 	@echo "make relay-test  events and alerts in the systems that people use, also while relays, leaders and targets fail (root or sudo)"
 	@echo "make console-test  the web console in a browser, with programs, a sign-in provider, a model and a million events (root or sudo)"
 	@echo "make intel-test  feeds, matching, TAXII and campaigns at full size, beside ipset, real clients and DBSCAN (root or sudo)"
+	@echo "make decoys-test  decoys beside the real servers, Cowrie and OpenCanary, and under a million connections (root or sudo)"
 	@echo "make screenshots   takes pictures of all pages of the web console with a made-up week, and renews the one in README.md (root or sudo)"
 	@echo "make simulate-test  SEEDS clusters (2,000) on a simulated network, disk and clock, and faults that have to be found"
 	@echo "make upgrade-test  upgrades a fleet of the last release, built from the history, while it is attacked (root or sudo)"
@@ -121,6 +122,14 @@ intel-test:
 	scripts/peers/intel.sh
 	scripts/as-root.sh target/release/netguard-lab intel --data $(NETGUARD_DATA) --json
 
+decoys-test:
+	$(CARGO) build --locked --release --bins -p netguard-lab -p netguard-coordinator -p netguard-decoy -p netguard-sensor \
+		-p netguard-responder -p netguard-admin
+	scripts/install-tools.sh
+	scripts/install-clients.sh
+	scripts/peers/decoys.sh
+	scripts/as-root.sh target/release/netguard-lab decoys --data $(NETGUARD_DATA) --json
+
 screenshots:
 	$(BUILD_DEMO)
 	scripts/install-tools.sh
@@ -140,7 +149,7 @@ upgrade-test:
 
 package:
 	$(CARGO) build --locked --release --bins -p netguard -p netguard-admin -p netguard-console -p netguard-coordinator \
-		-p netguard-relay -p netguard-responder -p netguard-sensor --features netguard-relay/kafka
+		-p netguard-decoy -p netguard-relay -p netguard-responder -p netguard-sensor --features netguard-relay/kafka
 	scripts/package.sh release
 
 package-test:

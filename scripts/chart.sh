@@ -52,7 +52,7 @@ bouncers.enabled=true,bouncers.certManager.enabled=true
 EOT
 
 # `helm upgrade --reuse-values` leaves out every value that the installed release did not have, here 0.1.0.
-render --set console=null,relay=null,geoip=null,feeds=null,coordinator.history=null,coordinator.secret=null >"$work/reused.yaml"
+render --set console=null,decoy=null,relay=null,geoip=null,feeds=null,coordinator.history=null,coordinator.secret=null >"$work/reused.yaml"
 
 # Without Helm, these files must also create both namespaces.
 plain=(--set createNamespace=true --skip-tests)

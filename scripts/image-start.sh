@@ -52,13 +52,15 @@ as 65532 none netguard-coordinator init --cluster image --data-dir $state/coordi
     --advertise-agents 127.0.0.1:7443 --advertise-peers 127.0.0.1:7444 >/dev/null
 ready coordinator 9443 2000 as 65532 none netguard-coordinator run --data-dir $state/coordinator
 admin() { as 65532 none netguard-admin --server 127.0.0.1:7443 --identity $state/admin "$@"; }
-for role in sensor responder relay console; do
+for role in sensor responder decoy relay console; do
     token=$(admin -o json token create --role $role | sed -n 's/.*"token": *"\([^"]*\)".*/\1/p')
     case $role in sensor | responder) user=0 ;; *) user=65532 ;; esac
     NETGUARD_TOKEN=$token as $user none netguard-$role enroll --server 127.0.0.1:7443 --data-dir $state/$role
 done
 ready sensor 9444 500 as 0 cap_net_raw netguard-sensor run --interface lo --coordinator 127.0.0.1:7443
 ready responder 9445 500 as 0 cap_net_admin netguard-responder run --coordinator 127.0.0.1:7443 --backend nftables
+ready decoy 9447 500 as 65532 none netguard-decoy run --coordinator 127.0.0.1:7443 --decoys ftp:2121
+[[ $(timeout 10 head -n 1 </dev/tcp/127.0.0.1/2121) == 220* ]] || { echo "the decoy's worker does not greet" >&2; exit 1; }
 ready relay 9449 500 as 65532 none netguard-relay run --coordinator 127.0.0.1:7443
 ready console 9448 500 as 65532 none netguard-console run --coordinator 127.0.0.1:7443
 admin block 203.0.113.7 --ttl 1m >/dev/null

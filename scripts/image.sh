@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 name=${1:-netguard/netguard:$(sed -n 's/^appVersion: //p' helm/netguard/Chart.yaml)}
 # Size limit of the unpacked image. A node downloads less than half of that.
-limit_mib=50
+limit_mib=53
 # Mozilla's list has well over 100 certificate authorities.
 min_authorities=100
 target=$(uname -m)-unknown-linux-musl
@@ -37,7 +37,7 @@ cargo build --locked --profile image --target "$target" -p netguard --bin netgua
 rm -rf "$context"
 mkdir -p "$context"/{usr/bin,usr/sbin,etc/netguard,etc/ssl/certs,var/lib/netguard,run/netguard}
 install -m 755 "target/$target/image/netguard" "$context/usr/bin/netguard"
-for program in coordinator sensor responder relay console admin; do
+for program in coordinator sensor responder decoy relay console admin; do
     ln -s netguard "$context/usr/bin/netguard-$program"
 done
 nft=$(command -v nft)
@@ -76,7 +76,7 @@ else
     trap 'buildah rm "$container" >/dev/null' EXIT
     start() { buildah run "$container" -- "$@"; }
 fi
-for program in netguard netguard-{coordinator,sensor,responder,relay,console,admin}; do
+for program in netguard netguard-{coordinator,sensor,responder,decoy,relay,console,admin}; do
     start "/usr/bin/$program" --version
 done
 start /usr/sbin/nft --version

@@ -6,5 +6,11 @@ need() { PATH="$PATH:/usr/sbin:/sbin" command -v "$1" >/dev/null || missing+=("$
 need ansible-playbook ansible-core
 need mariadbd mariadb-server-core
 need mariadb mariadb-client-core
+need vsftpd vsftpd
+need smbd samba
+need smbclient smbclient
+need ssh-audit ssh-audit
+# The package busybox has the same command, and no telnetd.
+[[ $(busybox --list 2>/dev/null) == *telnetd* ]] || missing+=(busybox-static)
 compgen -G "/usr/lib/postgresql/*/bin/pgbench" >/dev/null || missing+=(postgresql)
 [ "${#missing[@]}" -eq 0 ] || "$(dirname "$0")/install-packages.sh" "${missing[@]}"

@@ -13,6 +13,7 @@ declare -A package_of=(
     [iodine]=iodine [dns2tcpc]=dns2tcp [slowhttptest]=slowhttptest [arpspoof]=dsniff [sqlmap]=sqlmap [wapiti]=wapiti
     [git]=git [ssh-copy-id]=openssh-client [rsync]=rsync [rclone]=rclone [wrk]=wrk [dnsperf]=dnsperf [dnsmasq]=dnsmasq-base
     [openssl]=openssl [location]=location
+    [sshpass]=sshpass [telnet]=inetutils-telnet [tnftp]=tnftp [mbpoll]=mbpoll [pdftotext]=poppler-utils [sqlite3]=sqlite3 [unzip]=unzip
 )
 missing=()
 # The Lua module of nginx has no command to look for, nor has the JSON library that bouncers use there.

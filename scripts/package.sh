@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 profile=${1:-release}
 version=${2:-$(sed -n '/^\[workspace.package\]/,/^\[/s/^version = "\(.*\)"/\1/p' Cargo.toml)}
-binaries=(netguard netguard-admin netguard-console netguard-coordinator netguard-relay netguard-responder netguard-sensor)
+binaries=(netguard netguard-admin netguard-console netguard-coordinator netguard-decoy netguard-relay netguard-responder netguard-sensor)
 built=target/$profile
 for binary in "${binaries[@]}"; do
     if [ ! -x "$built/$binary" ]; then

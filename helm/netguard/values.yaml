@@ -171,6 +171,35 @@ responder:
   # -- Further settings of the configuration file, see docs/reference/configuration.md
   config: {}
 
+decoy:
+  # -- Whether a decoy runs, see docs/decoys.md
+  enabled: false
+  # -- Its services, on their usual ports or as in `ssh:2222`
+  listen: [ssh, telnet, mysql]
+  # -- Ports that it opens when the fleet sees them attacked
+  sparePorts: []
+  # -- Whether it stores dropped files, and not only their digests
+  keepFiles: false
+  # -- `LoadBalancer`, `NodePort`, or `ClusterIP` for attackers inside the cluster. A load balancer has to keep the addresses of clients
+  serviceType: LoadBalancer
+  # -- Annotations of its Service
+  serviceAnnotations: {}
+  # -- Size of the volume with its persona and records. Without one, each new pod is another machine
+  storage: 1Gi
+  # -- Storage class of that volume; empty for the default
+  storageClass: ""
+  # -- Its worker limits itself to 512 MiB
+  resources:
+    requests:
+      cpu: 20m
+      memory: 64Mi
+    limits:
+      memory: 768Mi
+  # -- Labels of the nodes that it may run on
+  nodeSelector: {}
+  # -- Taints of nodes that it may run on nevertheless
+  tolerations: []
+
 relay:
   # -- The systems that get all events, as `outputs` in docs/outputs.md. Parquet files need an `s3://` address here
   outputs: []

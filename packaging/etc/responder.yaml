@@ -20,6 +20,9 @@ backend: auto
 # The address for metrics and health checks.
 #metrics: 127.0.0.1:9445
 
+# The ports of a decoy on this host. With open_to_blocked, blocked sources still reach them, and nothing else.
+#decoys: { endpoints: [2222, 23], open_to_blocked: true }
+
 #telemetry:
 #  log: info
 #  log_format: json                       # text

@@ -44,6 +44,10 @@ backend: auto
 #feeds:
 #  sources: [{ name: spamhaus-drop }, { name: feodo }]
 
+# Services that nobody has a reason to use, on free ports. A source that tries a password there is blocked, see
+# /usr/share/doc/netguard/decoys.md.
+#decoys: ["ssh:2222", telnet]
+
 # Parse payloads, for attacks that only show there and for the names and URLs of feeds.
 #application: on
 

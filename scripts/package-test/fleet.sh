@@ -95,6 +95,12 @@ curl --fail --silent --cacert fullchain.pem "$link" | grep 'Welcome, ' >/dev/nul
 rm fullchain.pem privkey.pem
 systemd-analyze security --no-pager netguard-console | tail -n 1
 
+say "a decoy greets on a low port, from a worker without rights"
+sed -i 's/coordinator.example/c1.example/' /etc/netguard/decoy.yaml
+netguard-decoy enroll --server c1.example:7443 --token "$(admin token create --role decoy)"
+systemctl enable --now netguard-decoy
+decoy_greets 23
+
 say "the services have given up their rights"
 capabilities() { sed -n 's/^CapEff:[[:space:]]*0*//p' "/proc/$(systemctl show -P MainPID "$1")/status"; }
 for unit in netguard-{coordinator,sensor,relay,console}; do

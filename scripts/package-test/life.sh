@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the first host from the arrival of the second coordinator until the package is purged.
 . /test/shell.sh
-roles=(netguard-coordinator netguard-sensor netguard-responder netguard-relay netguard-console)
+roles=(netguard-coordinator netguard-sensor netguard-responder netguard-decoy netguard-relay netguard-console)
 identities() { find /var/lib/netguard -name '*.pem' -print0 | sort -z | xargs -0 sha256sum; }
 
 say "the second coordinator is added"
@@ -67,6 +67,9 @@ run_documented journalctl 's/-fu/-u/'
 netguard-admin --identity /var/lib/netguard/standalone/admin status
 eventually session_kept
 rm /shared/port
+echo 'decoys: [telnet]' >>/etc/netguard/standalone.yaml
+systemctl restart netguard
+decoy_greets 23
 
 say "purge leaves nothing"
 dpkg -P netguard

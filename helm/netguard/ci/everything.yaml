@@ -153,3 +153,8 @@ monitoring:
   dashboards: true
   alerts: true
   alertsConfigMap: true
+decoy:
+  enabled: true
+  listen: [ssh, telnet, ftp, http, https, mysql, smb, modbus, "ssh:2222"]
+  sparePorts: [2323]
+  keepFiles: true

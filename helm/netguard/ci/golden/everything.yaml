@@ -154,6 +154,62 @@ spec:
       - ipBlock:
           cidr: 192.0.2.10/32
 ---
+# Source: netguard/templates/decoy/network.yaml
+# A decoy has this policy also without networkPolicy.enabled.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: netguard-decoy
+  namespace: netguard-system
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: decoy
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.3.0
+    team: platform
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: netguard
+      app.kubernetes.io/instance: netguard
+      app.kubernetes.io/component: decoy
+  policyTypes: [Ingress, Egress]
+  ingress:
+    - ports:
+        - port: 2323
+        - port: 22
+        - port: 23
+        - port: 21
+        - port: 80
+        - port: 443
+        - port: 3306
+        - port: 445
+        - port: 502
+        - port: 2222
+    - ports:
+        - port: metrics
+      from:
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: monitoring
+  egress:
+    - to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: netguard
+              app.kubernetes.io/instance: netguard
+              app.kubernetes.io/component: coordinator
+      ports:
+        - port: agents
+    - ports:
+        - port: 53
+          protocol: UDP
+        - port: 53
+          protocol: TCP
+---
 # Source: netguard/templates/quotas.yaml
 apiVersion: v1
 kind: ResourceQuota
@@ -357,6 +413,23 @@ metadata:
     helm.sh/chart: netguard-0.3.0
     team: platform
 ---
+# Source: netguard/templates/decoy/decoy.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: netguard-decoy
+  namespace: netguard-system
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: decoy
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.3.0
+    team: platform
+automountServiceAccountToken: false
+---
 # Source: netguard/templates/relay/relay.yaml
 apiVersion: v1
 kind: ServiceAccount
@@ -513,6 +586,7 @@ data:
         netguard-system/netguard-test: admin:viewer
         netguard-system/netguard-relay: relay
         netguard-system/netguard-console: console
+        netguard-system/netguard-decoy: decoy
         security-agents/netguard-sensor: sensor
         security-agents/netguard-responder: responder
     history: {"keep":"90d","max_size":"8GiB"}
@@ -539,6 +613,31 @@ data:
         roles:
           netguard-owners: owner
     store: redb
+---
+# Source: netguard/templates/decoy/decoy.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: netguard-decoy
+  namespace: netguard-system
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: decoy
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.3.0
+    team: platform
+data:
+  decoy.yaml: |
+    coordinators: ["netguard.netguard-system.svc:7443"]
+    data_dir: /var/lib/netguard/decoy
+    decoys:
+      listen: ["ssh","telnet","ftp","http","https","mysql","smb","modbus","ssh:2222"]
+      spare_ports: [2323]
+      keep_files: on
+    telemetry: {"log":"info,netguard_coordinator=debug","log_format":"text","sample":0.01}
 ---
 # Source: netguard/templates/monitoring/files.yaml
 apiVersion: v1
@@ -1132,6 +1231,51 @@ spec:
       port: 7444
       targetPort: peers
 ---
+# Source: netguard/templates/decoy/network.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: netguard-decoy
+  namespace: netguard-system
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: decoy
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.3.0
+    team: platform
+spec:
+  type: LoadBalancer
+  # Otherwise the decoy would take a node for the source.
+  externalTrafficPolicy: Local
+  selector:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: decoy
+  ports:
+    - name: tcp-2323
+      port: 2323
+    - name: tcp-22
+      port: 22
+    - name: tcp-23
+      port: 23
+    - name: tcp-21
+      port: 21
+    - name: tcp-80
+      port: 80
+    - name: tcp-443
+      port: 443
+    - name: tcp-3306
+      port: 3306
+    - name: tcp-445
+      port: 445
+    - name: tcp-502
+      port: 502
+    - name: tcp-2222
+      port: 2222
+---
 # Source: netguard/templates/agents/responder.yaml
 apiVersion: apps/v1
 kind: DaemonSet
@@ -1675,7 +1819,7 @@ spec:
         team: platform
       annotations:
         # A changed configuration restarts the coordinators one after the other.
-        checksum/config: c21f940439e7c7bc95c2f2b1883e23f5f8ccff7091e0bada27ee8a023eda0201
+        checksum/config: 4897319d2a6f5b1f6de7b9d04cb936117be8000f133afaf1beef9173f2bcd72d
         example.com/owner: platform
     spec:
       serviceAccountName: netguard
@@ -1838,6 +1982,159 @@ spec:
         resources:
           requests:
             storage: 10Gi
+---
+# Source: netguard/templates/decoy/decoy.yaml
+# A decoy that is replaced keeps its name, and with its volume its persona, its host keys and its records.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: netguard-decoy
+  namespace: netguard-system
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: decoy
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.3.0
+    team: platform
+spec:
+  serviceName: netguard-decoy
+  replicas: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: netguard
+      app.kubernetes.io/instance: netguard
+      app.kubernetes.io/component: decoy
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: netguard
+        app.kubernetes.io/instance: netguard
+        app.kubernetes.io/component: decoy
+        app.kubernetes.io/part-of: netguard
+        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/managed-by: Helm
+        helm.sh/chart: netguard-0.3.0
+        team: platform
+      annotations:
+        checksum/config: b40a734a5194349ce7b4aaa17eee86f14a4a8c9bcde0ddc45856ea95720be3b5
+    spec:
+      serviceAccountName: netguard-decoy
+      automountServiceAccountToken: false
+      imagePullSecrets:
+        - name: registry
+      terminationGracePeriodSeconds: 30
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        # Low ports need no capability then. Every level of the Pod Security Standards allows this.
+        sysctls:
+          - name: net.ipv4.ip_unprivileged_port_start
+            value: "0"
+        seccompProfile:
+          type: RuntimeDefault
+      nodeSelector:
+        kubernetes.io/os: linux
+      containers:
+        - name: decoy
+          image: registry.example:5000/security/netguard@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
+          imagePullPolicy: Always
+          command: [/usr/bin/netguard-decoy]
+          # The decoy enrols when it starts.
+          args:
+            - run
+            - --config=/etc/netguard/decoy.yaml
+            - --service-account-token=/var/run/secrets/netguard/token
+            - --ca=/etc/netguard/cluster/ca.pem
+          env:
+            - name: NETGUARD_DECOY_METRICS
+              value: "[::]:9447"
+          ports:
+            - name: tcp-2323
+              containerPort: 2323
+            - name: tcp-22
+              containerPort: 22
+            - name: tcp-23
+              containerPort: 23
+            - name: tcp-21
+              containerPort: 21
+            - name: tcp-80
+              containerPort: 80
+            - name: tcp-443
+              containerPort: 443
+            - name: tcp-3306
+              containerPort: 3306
+            - name: tcp-445
+              containerPort: 445
+            - name: tcp-502
+              containerPort: 502
+            - name: tcp-2222
+              containerPort: 2222
+            - name: metrics
+              containerPort: 9447
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: metrics
+            periodSeconds: 5
+          livenessProbe:
+            httpGet:
+              path: /healthz
+              port: metrics
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            limits:
+              memory: 768Mi
+            requests:
+              cpu: 20m
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/netguard
+            - name: config
+              mountPath: /etc/netguard/decoy.yaml
+              subPath: decoy.yaml
+              readOnly: true
+            - name: credentials
+              mountPath: /var/run/secrets/netguard
+              readOnly: true
+            - name: cluster
+              mountPath: /etc/netguard/cluster
+              readOnly: true
+      volumes:
+        - name: config
+          configMap:
+            name: netguard-decoy
+        - name: credentials
+          projected:
+            sources:
+              - serviceAccountToken:
+                  audience: netguard
+                  expirationSeconds: 600
+                  path: token
+        - name: cluster
+          configMap:
+            name: netguard-ca
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 1Gi
 ---
 # Source: netguard/templates/relay/relay.yaml
 # A relay that is replaced keeps its name, under which it is enrolled.
@@ -2138,6 +2435,35 @@ spec:
       app.kubernetes.io/name: netguard
       app.kubernetes.io/instance: netguard
       app.kubernetes.io/component: console
+  podMetricsEndpoints:
+    - port: metrics
+      interval: 15s
+      relabelings:
+        - sourceLabels: [__meta_kubernetes_pod_node_name]
+          targetLabel: node
+---
+# Source: netguard/templates/monitoring/podmonitors.yaml
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: netguard-decoy
+  namespace: netguard-system
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: decoy
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.3.0
+    team: platform
+    release: prometheus
+spec:
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: netguard
+      app.kubernetes.io/instance: netguard
+      app.kubernetes.io/component: decoy
   podMetricsEndpoints:
     - port: metrics
       interval: 15s

@@ -31,6 +31,9 @@ kubernetes:
     {{ .Release.Namespace }}/{{ $name }}-test: admin:viewer
     {{ .Release.Namespace }}/{{ $name }}-relay: relay
     {{ .Release.Namespace }}/{{ $name }}-console: console
+    {{- if (.Values.decoy).enabled }}
+    {{ .Release.Namespace }}/{{ $name }}-decoy: decoy
+    {{- end }}
     {{ .Values.agents.namespace }}/{{ $name }}-sensor: sensor
     {{ .Values.agents.namespace }}/{{ $name }}-responder: responder
 {{- with .Values.coordinator.history }}

@@ -1,0 +1,20 @@
+# The settings of a NetGuard decoy. `netguard-decoy run --test` checks this file and the ports. Read in
+# /usr/share/doc/netguard/decoys.md where not to put one.
+
+# List all your coordinators here, so that the decoy continues if one of them is down.
+coordinators:
+  - coordinator.example:7443
+
+# ssh, telnet, ftp, http, https, mysql, smb and modbus, on ports that no real service of this host uses. If the host has a responder,
+# name the same ports under `decoys:` in responder.yaml.
+decoys:
+  listen: ["ssh:2222", telnet]
+#  spare_ports: [2323, 8888]              # opened when the fleet sees them attacked
+#  keep_files: on                         # store dropped files, and not only their digests
+
+# The address for metrics and health checks.
+#metrics: 127.0.0.1:9447
+
+#telemetry:
+#  log: info
+#  log_format: json                       # text
