@@ -5,6 +5,7 @@ use crate::{
     authorities::{self, AuthoritiesArgs},
     bench::{self, BenchArgs},
     console::{self, ConsoleArgs},
+    decoys::{self, DecoysArgs},
     demo::{self, DemoArgs},
     evaluate::{self, EvaluateArgs},
     idle_connections::{self, IdleConnectionsArgs},
@@ -70,6 +71,8 @@ pub enum Command {
     Pages(PagesArgs),
     /// Measure threat intelligence: sets beside ipset, matching, feeds in a fleet, sharing with real clients, campaigns.
     Intel(IntelArgs),
+    /// Measure decoys: time to a block, likeness to real servers beside Cowrie and OpenCanary, load, confinement, adaptation.
+    Decoys(DecoysArgs),
     /// Measure the overview of a long history beside one plain pass over its events, and the coordinator's memory.
     Report(ReportArgs),
     /// Measure the responder's firewall backends: conformance, speed, gaps in protection, repair, memory.
@@ -143,6 +146,10 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             runtime()?.block_on(outputs::run(&args))
         }
         Command::Pages(args) => exit_code(pages::run(&args)),
+        Command::Decoys(args) => {
+            become_root()?;
+            decoys::run(&args)
+        }
         Command::Intel(args) => {
             become_root()?;
             intel::run(&args)

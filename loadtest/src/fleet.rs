@@ -6,6 +6,7 @@ pub mod admin_client;
 pub mod admin_program;
 pub mod consoles;
 pub mod coordinators;
+pub mod decoys;
 pub mod hosts;
 pub mod relays;
 

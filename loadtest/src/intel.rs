@@ -6,12 +6,9 @@ mod matching;
 mod sets;
 mod sharing;
 
-use crate::figures::{finish, write_section};
+use crate::subjects::{self, Measure, Measured, Options};
 use clap::{Args, builder::PossibleValuesParser};
-use serde_json::{Map, Value};
-use std::{path::PathBuf, process::ExitCode, thread};
-
-type Measure = fn(&Options) -> anyhow::Result<Measured>;
+use std::process::ExitCode;
 
 const SUBJECTS: [(&str, Measure); 5] = [
     ("sets", sets::measure),
@@ -29,58 +26,8 @@ pub struct IntelArgs {
     only: Vec<String>,
     #[command(flatten)]
     options: Options,
-    /// Write the figures between their marks in this file.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["only", "quick"])]
-    write: Option<PathBuf>,
-    /// End with the figures as one JSON object.
-    #[arg(long)]
-    json: bool,
 }
 
-#[derive(Debug, Clone, Args)]
-struct Options {
-    /// The directory with samples of feeds and captures.
-    #[arg(long, value_name = "DIR", env = "NETGUARD_DATA", default_value = "../shared/data")]
-    data: PathBuf,
-    /// Use small sizes, which show the behaviour and give no figures worth keeping.
-    #[arg(long)]
-    quick: bool,
-}
-
-/// The result of one subject.
-#[derive(Debug)]
-struct Measured {
-    /// What was measured, the result, and the aim.
-    rows: Vec<[String; 3]>,
-    figures: Value,
-    /// Whether the behaviour holds. A missed aim does not count.
-    ok: bool,
-}
-
-/// Measures the subjects one after another. The exit code is a failure if a behaviour does not hold.
 pub fn run(args: &IntelArgs) -> anyhow::Result<ExitCode> {
-    let (mut figures, mut failures) = (Map::new(), Vec::new());
-    let mut table = vec!["| measured | result | aim |".to_owned(), "|---|---|---|".to_owned()];
-    for (name, measure) in SUBJECTS
-        .into_iter()
-        .filter(|(name, _)| args.only.is_empty() || args.only.iter().any(|only| only == name))
-    {
-        eprintln!("measuring {name}");
-        // A subject may move its thread into a namespace.
-        let measured = thread::scope(|scope| scope.spawn(|| measure(&args.options)).join());
-        match measured.unwrap_or_else(|_| Err(anyhow::anyhow!("it panicked"))) {
-            Ok(measured) => {
-                table.extend(measured.rows.iter().map(|row| format!("| {} |", row.join(" | "))));
-                failures.extend((!measured.ok).then(|| format!("{name}: {}", measured.figures)));
-                figures.insert(name.to_owned(), measured.figures);
-            }
-            Err(error) => failures.push(format!("{name}: {error:#}")),
-        }
-    }
-    println!("{}", table.join("\n"));
-    if let Some(path) = &args.write {
-        write_section(path, "intel", "netguard-lab intel --data DIR", &table.join("\n"))?;
-    }
-    figures.insert("ok".to_owned(), failures.is_empty().into());
-    finish(&figures, &failures, args.json)
+    subjects::run("intel", &SUBJECTS, &args.only, &args.options)
 }

@@ -19,6 +19,7 @@ pub mod bench;
 pub mod cli;
 pub mod collector;
 pub mod console;
+pub mod decoys;
 pub mod demo;
 pub mod evaluate;
 pub mod figures;
@@ -38,6 +39,7 @@ pub mod schedules;
 pub mod shop;
 #[cfg(feature = "simulate")]
 pub mod simulate;
+mod subjects;
 mod traffic;
 pub mod upgrade;
 pub mod web;

@@ -2,6 +2,7 @@
 //! each.
 
 mod checks;
+mod decoy;
 mod listed;
 mod mail;
 mod response;
@@ -74,6 +75,7 @@ pub(super) async fn demonstrate(
         Console::start_with(world, binaries, admin, open_port()?, log, "console-2", json!({})).await?;
     let attackers_shown = demonstration.check_overview(&inside).await?;
     let listed_alert = demonstration.call_listed_address(binaries).await?;
+    let (_decoy, decoy_hosts_enforced) = demonstration.try_a_password(binaries).await?;
     let client = demonstration.stop_client()?;
     let mail = demonstration.show_mail().await?;
     let outcome = Outcome {
@@ -86,6 +88,7 @@ pub(super) async fn demonstrate(
         mail,
         attackers_shown,
         listed_alert,
+        decoy_hosts_enforced,
     };
     println!("\n{}", report::table(&outcome));
     demonstration.console.check()?;

@@ -19,6 +19,8 @@ pub(super) struct Outcome {
     pub(super) attackers_shown: Option<u64>,
     /// The alert about the host that called an address of a feed.
     pub(super) listed_alert: String,
+    /// The number of hosts that block the source of one password at a decoy.
+    pub(super) decoy_hosts_enforced: usize,
 }
 
 /// One attack and its outcome.
@@ -112,10 +114,11 @@ mod tests {
             mail: Some("lab: notice: port_scan".into()),
             attackers_shown: Some(1),
             listed_alert: "listed".into(),
+            decoy_hosts_enforced: 4,
         };
         assert_eq!(
             serde_json::to_string(&outcome).unwrap(),
-            r#"{"ok":true,"coordinators":3,"hosts":4,"leader_killed":true,"attacks":[{"name":"connect scan","tool":"nmap -sT","source":"10.77.0.101","kind":"port_scan","verb":"block","first_packet_to_decision_ms":120.5,"decision_to_enforced_ms":{"min":1.0,"p50":2.0,"max":4.0},"hosts_enforced":4,"packets_after":0}],"innocent":{"requests":10,"failed":0},"mail":"lab: notice: port_scan","attackers_shown":1,"listed_alert":"listed"}"#
+            r#"{"ok":true,"coordinators":3,"hosts":4,"leader_killed":true,"attacks":[{"name":"connect scan","tool":"nmap -sT","source":"10.77.0.101","kind":"port_scan","verb":"block","first_packet_to_decision_ms":120.5,"decision_to_enforced_ms":{"min":1.0,"p50":2.0,"max":4.0},"hosts_enforced":4,"packets_after":0}],"innocent":{"requests":10,"failed":0},"mail":"lab: notice: port_scan","attackers_shown":1,"listed_alert":"listed","decoy_hosts_enforced":4}"#
         );
         assert!(table(&outcome).contains("1.0 / 2.0 / 4.0 ms"));
     }

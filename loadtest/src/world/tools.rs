@@ -52,6 +52,7 @@ pub const SHOP: &[Tool] = &[
 pub const DEMO: &[Tool] = &[
     tool("nmap", "nmap"),
     tool("hping3", "hping3"),
+    tool("sshpass", "sshpass"),
     tool("hydra", "hydra"),
     tool("sshd", "openssh-server"),
     tool("ssh-keygen", "openssh-client"),

@@ -2,6 +2,7 @@
 
 mod canary;
 mod console_lab;
+mod decoys_lab;
 mod intel_lab;
 mod relay_lab;
 mod responders;

@@ -8,6 +8,7 @@ use clap::{Command, CommandFactory};
 use netguard_cluster::kubernetes::KubernetesConfig;
 use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::config::Config;
+use netguard_decoy::config::DecoyConfig;
 use netguard_relay::config::RelayConfig;
 use netguard_responder::config::ResponderConfig;
 use netguard_sensor::config::SensorConfig;
@@ -54,6 +55,7 @@ fn parser(program: &str) -> Command {
         "/usr/bin/netguard-coordinator" => netguard_coordinator::cli::Cli::command(),
         "/usr/bin/netguard-sensor" => netguard_sensor::cli::Cli::command(),
         "/usr/bin/netguard-responder" => netguard_responder::cli::Cli::command(),
+        "/usr/bin/netguard-decoy" => netguard_decoy::cli::Cli::command(),
         "/usr/bin/netguard-relay" => netguard_relay::cli::Cli::command(),
         "/usr/bin/netguard-console" => netguard_console::cli::Cli::command(),
         "/usr/bin/netguard-admin" => netguard_admin::Cli::command(),
@@ -158,6 +160,21 @@ fn every_configuration_is_valid_and_matches_the_ports_of_its_container() {
             let relay: RelayConfig = parse_config("relay.yaml", text);
             assert_eq!(relay.coordinators, sensor.coordinators);
             assert!(!relay.outputs.is_empty() && !relay.alerts.is_empty(), "{file}");
+        }
+
+        if let Some(text) = configurations.get("decoy.yaml") {
+            let decoy: DecoyConfig = parse_config("decoy.yaml", text);
+            decoy.check().unwrap();
+            let listens = decoy.decoys.listen.iter().map(|listener| listener.address.port());
+            let mut listens: Vec<_> = listens
+                .chain(decoy.decoys.spare_ports.clone())
+                .chain([decoy.metrics.port()])
+                .map(u64::from)
+                .collect();
+            let mut declared: Vec<_> = ports(&objects, "decoy").into_values().collect();
+            listens.sort_unstable();
+            declared.sort_unstable();
+            assert_eq!(declared, listens, "{file}");
         }
 
         let console: ConsoleConfig = parse_config("console.yaml", &configurations["console.yaml"]);

@@ -56,6 +56,7 @@ fn no_program_reports_an_error_if_the_reader_of_its_output_has_ended() {
         "netguard-admin",
         "netguard-console",
         "netguard-coordinator",
+        "netguard-decoy",
         "netguard-relay",
         "netguard-responder",
         "netguard-sensor",

@@ -7,6 +7,7 @@ use netguard::config::StandaloneConfig;
 use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::config::Config;
 use netguard_daemon::config;
+use netguard_decoy::config::DecoyConfig;
 use netguard_relay::config::RelayConfig;
 use netguard_responder::config::ResponderConfig;
 use netguard_sensor::config::SensorConfig;
@@ -20,13 +21,15 @@ use std::{
 
 /// The highest exposure level that `systemd-analyze security` may report for each unit, in tenths. The level
 /// rises with what a compromised unit could do to its host.
-const MAX_EXPOSURE: [(&str, u32); 7] = [
+const MAX_EXPOSURE: [(&str, u32); 8] = [
     ("netguard-coordinator", 16),
     ("netguard-relay", 16),
+    ("netguard-decoy", 16),
     ("netguard-console", 16),
     ("netguard-sensor", 16),
     ("netguard-responder", 23),
-    ("netguard", 23),
+    // Four tenths are for the capabilities of a decoy, which the program gives up if it has none.
+    ("netguard", 27),
     ("netguard-sets", 16),
 ];
 
@@ -57,6 +60,9 @@ fn configuration_files_are_valid_with_and_without_their_optional_settings() {
         config.check().unwrap();
     }
     for config in parse_with_and_without_optional_settings::<ResponderConfig>("responder.yaml") {
+        config.check().unwrap();
+    }
+    for config in parse_with_and_without_optional_settings::<DecoyConfig>("decoy.yaml") {
         config.check().unwrap();
     }
     let [installed, _]: [Config; 2] = parse_with_and_without_optional_settings("coordinator.yaml");

@@ -71,6 +71,8 @@ async fn every_example_of_netguard_admin_works() {
     in_world_with_hosts(1, async |world| {
         let programs = Path::new(env!("CARGO_BIN_EXE_netguard-lab")).parent().context("no directory")?;
         let fleet = Fleet::start(world, &Binaries::find(Some(programs))?, "info,openraft=error").await?;
+        let decoys = serde_json::json!({ "listen": ["telnet", "http"], "spare_ports": [2323] });
+        let _decoy = fleet.start_decoy(world, &Binaries::find(Some(programs))?, decoys).await?;
         let shell = Shell::new(world, programs)?;
         shell.run(SETUP)?;
         let (mut count, mut failures) = (0, Vec::new());

@@ -6,6 +6,7 @@ use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::config::Config;
 use netguard_core::policy::Policy;
 use netguard_daemon::config::parse;
+use netguard_decoy::config::DecoyConfig;
 use netguard_relay::config::RelayConfig;
 use netguard_responder::config::ResponderConfig;
 use netguard_sensor::config::SensorConfig;
@@ -32,6 +33,7 @@ fn error_of(file: &str, block: &str) -> Option<String> {
         "coordinator.yaml" => parse::<Config>(path, block).err(),
         "sensor.yaml" => parse::<SensorConfig>(path, block).err(),
         "responder.yaml" => parse::<ResponderConfig>(path, block).err(),
+        "decoy.yaml" => parse::<DecoyConfig>(path, block).err(),
         "relay.yaml" => parse::<RelayConfig>(path, block).err(),
         "console.yaml" => parse::<ConsoleConfig>(path, block).err(),
         "standalone.yaml" => parse::<StandaloneConfig>(path, block).err(),

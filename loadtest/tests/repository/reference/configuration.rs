@@ -5,6 +5,7 @@ use netguard::config::StandaloneConfig;
 use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::config::Config;
 use netguard_core::policy::Policy;
+use netguard_decoy::config::DecoyConfig;
 use netguard_relay::config::RelayConfig;
 use netguard_responder::config::ResponderConfig;
 use netguard_sensor::config::SensorConfig;
@@ -255,6 +256,7 @@ fn the_page_of_settings_matches_the_types_of_the_configuration_files() {
             read_by: "netguard-responder",
             schema: schema_for!(ResponderConfig),
         },
+        ConfigFile { name: "decoy.yaml", read_by: "netguard-decoy", schema: schema_for!(DecoyConfig) },
         ConfigFile { name: "relay.yaml", read_by: "netguard-relay", schema: schema_for!(RelayConfig) },
         ConfigFile { name: "console.yaml", read_by: "netguard-console", schema: schema_for!(ConsoleConfig) },
         ConfigFile { name: "standalone.yaml", read_by: "netguard", schema: schema_for!(StandaloneConfig) },

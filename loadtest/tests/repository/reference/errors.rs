@@ -126,6 +126,7 @@ fn refusals() -> Vec<Refusal> {
         Refusal::NoEarlierContent { name: "shop".into() },
         Refusal::NoAlert { id: 7 },
         Refusal::NoSilence { id: 3 },
+        Refusal::NoHoneytoken { id: "3".into() },
         Refusal::NoPerson { name: "alice".into() },
         Refusal::NoApiToken { person: "alice".into(), name: "backup".into() },
         Refusal::PersonExists { name: "alice".into() },

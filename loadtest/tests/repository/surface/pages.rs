@@ -7,7 +7,7 @@ use std::{fs, path::Path};
 
 pub(super) fn read(root: &Path, surface: &mut Surface) {
     let page = |name: &str| fs::read_to_string(root.join("docs/reference").join(name)).unwrap();
-    for program in ["", "-admin", "-console", "-coordinator", "-relay", "-responder", "-sensor"] {
+    for program in ["", "-admin", "-console", "-coordinator", "-decoy", "-relay", "-responder", "-sensor"] {
         add_commands(&page(&format!("netguard{program}.md")), surface);
     }
     add_settings(&page("configuration.md"), surface);
