@@ -99,6 +99,9 @@ impl View for AlertDetails {
             ("resolved", by(alert.resolved_by.as_deref(), verdict)),
         ];
         let details = pairs(&details.into_iter().chain(remedy).collect::<Vec<_>>());
+        if self.channels.is_empty() {
+            return format!("{details}\n\nNo channel has been notified.");
+        }
         let message = |notice: &ChannelNotice| match (notice.end_delivered, notice.delivered) {
             (true, _) => "knows that it is over",
             (false, true) => "notified",

@@ -207,8 +207,9 @@ fn observe(record: &EventRecord) -> Option<Observation> {
             // A leak stays open until a person resolves it, and its repeated use notifies nobody again.
             let ends_at = if event.credential { None } else { later(DAY) };
             let seen = Seen { are_new: false, sources, ..Seen::occurrence(ends_at) };
-            // Each honeytoken has its own alert, so that no place hides another.
-            let concern = Concern::Host(format!("honeytoken-{}", event.honeytoken));
+            // Each honeytoken has its own alert, so that no place hides another, and no opened link hides a leak.
+            let suffix = if event.credential { "" } else { "-link" };
+            let concern = Concern::Host(format!("honeytoken-{}{suffix}", event.honeytoken));
             Some(Observation::seen(Kind::Honeytoken.name(), concern, seen))
         }
         Event::NotEffective(event) => {

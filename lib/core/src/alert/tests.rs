@@ -489,3 +489,26 @@ fn an_alert_about_a_condition_says_what_it_means() {
     assert_eq!(summary("clock.off"), "the clock of the host is wrong");
     assert_eq!(summary("of.newer_version"), "web-1: of.newer_version begins");
 }
+
+#[test]
+fn an_opened_link_does_not_reword_the_alert_of_a_leak() {
+    let mut collector = Collector::default();
+    for credential in [true, false] {
+        let event = Event::Honeytoken(crate::event::HoneytokenEvent {
+            honeytoken: "a".into(),
+            honeytoken_kind: "record".into(),
+            place: "db".into(),
+            credential,
+            target: None,
+            proven: false,
+            agent: "web-1".into(),
+            seen_in: "a query".into(),
+            techniques: Vec::new(),
+        });
+        let mut record = blocked(0, 1, "decoy", &[], false);
+        record.event = event;
+        collector.add(&record, &Silences::default(), at(0));
+    }
+    let concerns: Vec<_> = collector.into_changes().into_iter().map(|change| change.concern).collect();
+    assert_eq!(concerns, ["honeytoken-a", "honeytoken-a-link"].map(|name| Concern::Host(name.into())));
+}
