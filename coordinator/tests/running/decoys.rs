@@ -395,7 +395,7 @@ async fn decoys_and_attacked_ports_are_known_at_every_coordinator() {
     let status =
         owner_at(&cluster, &second).await.get_status(v1::GetStatusRequest {}).await.unwrap().into_inner();
     assert!(
-        format!("{:?}", status.conditions).contains("another one (ssh on port 2222: in use)"),
+        format!("{:?}", status.conditions).contains("cannot listen: ssh on port 2222: in use"),
         "{status:?}"
     );
     assert_eq!(status.sensors_connected, 1);
