@@ -11,6 +11,7 @@ use netguard_coordinator::{
 };
 use netguard_core::identity::Role;
 use netguard_daemon::drain::Drain;
+use netguard_lab::{fleet::POLL_INTERVAL, world::process::Process};
 use netguard_responder::{
     app as responder,
     config::{BackendKind, ResponderConfig},
@@ -97,9 +98,41 @@ async fn scrape(address: SocketAddr) -> Metrics {
     parse_open_metrics(&lines.collect::<Vec<_>>().join("\n"))
 }
 
-/// Runs a coordinator, a responder and a sensor with every optional part that has metrics, and returns the
+/// Runs a decoy as a process, since it starts its own program again as the worker.
+async fn scrape_decoy(coordinator: &coordinator::Running, data_dir: &Path) -> Metrics {
+    let identity = coordinator.local_identity(Role::Decoy, "local").await.unwrap();
+    identity.store(&data_dir.join("identity")).unwrap();
+    let config = serde_json::json!({
+        "coordinators": [coordinator.agents], "data_dir": data_dir, "metrics": FREE_PORT, "decoys": ["ftp:127.0.0.1:0"],
+    });
+    let path = data_dir.join("decoy.yaml");
+    fs::write(&path, config.to_string()).unwrap();
+    let mut command = Command::new(crate::lab::binaries().unwrap().path("netguard-decoy").unwrap());
+    command.args(["run", "--config"]).arg(path);
+    let mut decoy = Process::spawn(command, data_dir, "decoy").unwrap();
+    let deadline = Instant::now() + TIMEOUT;
+    let address_after = |output: &str, field: &str| {
+        let line = output.lines().find(|line| line.contains("the decoy is running"))?;
+        let rest = line.split_once(field)?.1.split_once("127.0.0.1:")?.1;
+        let port = rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()?;
+        Some(SocketAddr::new(FREE_PORT.ip(), port))
+    };
+    loop {
+        decoy.check().unwrap();
+        let output = decoy.output();
+        if let [Some(ftp), Some(metrics)] = ["listeners", "metrics"].map(|it| address_after(&output, it)) {
+            // The counter of a protocol appears with its first connection.
+            TcpStream::connect(ftp).await.unwrap().read_u8().await.unwrap();
+            return scrape(metrics).await;
+        }
+        assert!(Instant::now() < deadline, "{output}");
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Runs a coordinator, a responder, a sensor and a decoy with every optional part that has metrics, and returns the
 /// metrics of each once they are complete.
-async fn scrape_all_roles() -> [(&'static str, Metrics); 3] {
+async fn scrape_all_roles() -> [(&'static str, Metrics); 4] {
     netguard_daemon::crypto::install();
     let directory = tempfile::tempdir().unwrap();
     let drain = Drain::new();
@@ -160,6 +193,7 @@ async fn scrape_all_roles() -> [(&'static str, Metrics); 3] {
         ("coordinator", scrape(running_coordinator.health).await),
         ("responder", scrape(running_responder.metrics).await),
         ("sensor", sensor_metrics),
+        ("decoy", scrape_decoy(&running_coordinator, &directory.path().join("decoy")).await),
     ];
     drain.start();
     running_sensor.finished().await;
@@ -181,8 +215,8 @@ fn write_table(metrics: &Metrics, page: &mut String) {
 
 fn render(roles: &[(&str, Metrics)]) -> String {
     let mut page = format!(
-        "# Metrics\n\nPrometheus scrapes these metrics at `/metrics`: from coordinators at port 9443, from sensors at port 9444 \
-         and from\nresponders at port 9445. At the same ports, `/healthz` succeeds while the process runs, and `/readyz` once it \
+        "# Metrics\n\nPrometheus scrapes these metrics at `/metrics`: from coordinators at port 9443, from sensors at port 9444, \
+         from\nresponders at port 9445 and from decoys at port 9447. At the same ports, `/healthz` succeeds while the process runs, and `/readyz` once it \
          can do its\nwork. Queries use a histogram with the suffix `_bucket`, `_sum` or `_count`. Alert rules and dashboards for \
          these metrics\nare in `packaging/alerts` and `packaging/dashboards` (installed: `/usr/share/netguard`).\n\nThis page is \
          rendered from running processes: `{BLESS_COMMAND}`.\n\n## All programs\n"
