@@ -11,6 +11,8 @@ out=$PWD/target/package
 base=${DEBIAN_ROOT:-$out/debian}
 shared=$out/shared
 packages=systemd,systemd-sysv,libpam-systemd,dbus,nftables,iproute2,procps,sudo,openssh-server,nginx,apache2,rsyslog,curl,openssl,ca-certificates
+# The hosts reach no mirror, so they already have what the package recommends.
+packages+=,libloc-database
 for tool in debootstrap systemd-nspawn ip; do
     command -v "$tool" >/dev/null || { echo "scripts/package-test.sh: $tool is missing" >&2; exit 1; }
 done
