@@ -28,7 +28,9 @@ cat >/etc/apache2/sites-enabled/000-default.conf <<'END'
 </VirtualHost>
 END
 a2enmod --quiet ssl
-systemctl start ssh nginx apache2
+# The connections of a blocked client stay open, and from ten on sshd would drop those of the next client at random.
+echo 'MaxStartups 100' >/etc/ssh/sshd_config.d/test.conf
+systemctl restart ssh nginx apache2
 
 run_documented 'apt install' 's/_\*/_1.1_*/'
 run_documented 'enable --now netguard$'
