@@ -32,7 +32,7 @@ const MAX_PROBLEM: usize = 1_024;
 
 /// A pcapng file. It ends with an error unless it is complete.
 pub(crate) type Packets = Pin<Box<dyn Stream<Item = Result<PacketsChunk, Status>> + Send>>;
-type Instructions = mpsc::Sender<Result<v1::SensorInstruction, Status>>;
+type Instructions = mpsc::Sender<Box<Result<v1::SensorInstruction, Status>>>;
 
 #[derive(Debug)]
 pub(crate) struct CaptureHub {
@@ -173,7 +173,8 @@ async fn pass_on(
 
 async fn send(instructions: &Instructions, of: Of) {
     // If the sensor has gone, its session ends.
-    let _ = instructions.send(Ok(v1::SensorInstruction { of: Some(of), ..Default::default() })).await;
+    let _ =
+        instructions.send(Box::new(Ok(v1::SensorInstruction { of: Some(of), ..Default::default() }))).await;
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

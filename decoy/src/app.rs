@@ -25,6 +25,8 @@ use std::{
 
 /// Evidence that is kept while no coordinator can be reached: five minutes of a hundred records a second.
 const RETAINED_BYTES: usize = 8 << 20;
+/// Disk space for evidence while no coordinator can be reached: an hour of ten records a second.
+const SPOOL_BYTES: u64 = 16 << 20;
 
 /// A running decoy.
 #[derive(Debug)]
@@ -64,7 +66,8 @@ pub fn run(config: DecoyConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
             }),
         };
         uplink.metrics.register("decoy", &mut shown.registry);
-        let producer = Producer::new(identity, &config.data_dir.join("identity"), config.coordinators)?;
+        let producer = Producer::new(identity, &config.data_dir.join("identity"), config.coordinators)?
+            .with_spool(config.data_dir.join("spool"), SPOOL_BYTES);
         let producer = producer.start(updates, setup.watched.subscribe(), uplink, &drain);
         shown.registry.register_collector(CertificateTimeLeft::of([producer.identity]));
         shown.registry.register_collector(DataDirectory::at(&config.data_dir));

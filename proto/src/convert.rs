@@ -24,6 +24,7 @@ mod flows;
 mod logs;
 mod net;
 mod newer;
+mod packed;
 mod report;
 mod rollout;
 mod scalar;
@@ -40,12 +41,14 @@ pub use enforcement::{ClusterTime, Delta, Digest, MAX_CHANGES, MAX_NEVER_BLOCK, 
 pub use envoy::AuthorizationCheck;
 pub use event::severity;
 pub use evidence::{
-    Batch, Hello, MAX_CONDITIONS, MAX_INTERFACES, MAX_LOSSES, MAX_NETWORKS, MAX_RECORDS, write_batch,
+    Batch, Hello, MAX_CONDITIONS, MAX_INTERFACES, MAX_LOSSES, MAX_NETWORKS, MAX_RECORDS, evidence_totals,
+    write_batch, write_records,
 };
 pub use flows::{FlowEntry, FlowWindow, MAX_CONVERSATIONS, flow_totals, sensor_conversation};
 pub use logs::{LogReport, MAX_SERVICE_PORTS, MAX_SERVICES};
 pub use net::{address, address_bytes, signature_text};
 pub use newer::LeftOut;
+pub use packed::{packed_delta, packed_snapshot};
 pub use report::{Condition, Drift, NotEffective, Probe, Stopped};
 pub use rollout::{KnownPeersReport, MAX_CANARY_REPORTS};
 pub use scalar::{

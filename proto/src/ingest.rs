@@ -21,10 +21,19 @@ mod generated {
     tonic::include_proto!("netguard.v1.SensorService");
 }
 
+/// The response header of a coordinator that gives credits.
+pub const CREDITS_HEADER: &str = "netguard-credits";
+
+/// Returns the credit that an encoded batch costs. A message takes as much time as about 512 bytes of records.
+#[must_use]
+pub const fn cost(batch: &[u8]) -> u64 {
+    batch.len() as u64 + 512
+}
+
 /// A [`v1::SensorMessage`] whose batch stays encoded.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct SensorMessage {
-    #[prost(oneof = "Of", tags = "1, 2, 3, 4, 5, 6, 7, 8")]
+    #[prost(oneof = "Of", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9")]
     pub of: Option<Of>,
 }
 
@@ -48,4 +57,6 @@ pub enum Of {
     Samples(v1::Samples),
     #[prost(message, tag = "8")]
     Packets(v1::PacketsChunk),
+    #[prost(message, tag = "9")]
+    Totals(v1::EvidenceTotals),
 }

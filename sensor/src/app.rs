@@ -120,7 +120,8 @@ pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Res
             "this host is not enrolled: run `netguard-sensor enroll --server HOST:7443 --token TOKEN`",
         )?;
         let host = identity.spiffe.id.clone();
-        let producer = Producer::new(identity, &directory, config.coordinators.clone())?;
+        let producer = Producer::new(identity, &directory, config.coordinators.clone())?
+            .with_spool(config.data_dir.join("spool"), config.spool_size.0);
         let endpoints = producer.endpoints().clone();
         let (content, content_link) = SensorContent::open(&config.data_dir).await;
 

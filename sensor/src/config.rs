@@ -46,6 +46,9 @@ pub struct SensorConfig {
     // [`MemoryLimit`] divides it among the tables; the capture threads divide each of these shares again.
     #[schemars(extend("x-default" = format!("{}MiB", MemoryLimit::default().bytes() >> 20)))]
     pub memory_limit: Option<HumanSize>,
+    /// Disk space in `data_dir` for evidence that waits while no coordinator can be reached. `0B` keeps it only in memory.
+    #[schemars(extend("x-default" = "64MiB"))]
+    pub spool_size: HumanSize,
     /// How frames are captured from the interfaces.
     pub capture: CaptureConfig,
     /// Limits of the flow table.
@@ -211,6 +214,7 @@ impl Default for SensorConfig {
             data_dir: PathBuf::from("/var/lib/netguard/sensor"),
             metrics: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), METRICS_PORT),
             memory_limit: None,
+            spool_size: HumanSize(64 << 20),
             capture: CaptureConfig::default(),
             flows: FlowsConfig::default(),
             logs: LogsConfig::default(),

@@ -7,6 +7,7 @@
 
 mod clock;
 mod conditions;
+mod credits;
 mod filter;
 mod log_changes;
 mod networks;
@@ -32,22 +33,23 @@ use crate::{
     samples::Samples,
     token_bucket::{Bucket, Rate},
 };
+use credits::Credits;
 use netguard_cluster::raft::Consensus;
 use netguard_proto::{
-    ingest::{SensorMessage, SensorService},
+    ingest::{CREDITS_HEADER, SensorMessage, SensorService},
     v1,
 };
 use networks::AcceptedNetworks;
-use session::{IngestState, SharedMemory};
+use session::{IngestState, MAX_BYTES};
 use std::{
     sync::{Arc, Mutex},
     time::Instant,
 };
 use throttle::ExcessThrottle;
 use tokio::sync::mpsc;
-use tokio_stream::wrappers::ReceiverStream;
+use tokio_stream::{StreamExt as _, wrappers::ReceiverStream};
 use tokio_util::sync::CancellationToken;
-use tonic::{Request, Response, Status, Streaming};
+use tonic::{Request, Response, Status, Streaming, codegen::BoxStream, metadata::MetadataValue};
 
 /// The most instructions that wait between a session and the transport. A sensor that does not read them has to wait.
 const MAX_QUEUED_INSTRUCTIONS: usize = 64;
@@ -77,12 +79,12 @@ impl SensorIngest {
         honeytokens: Arc<HoneytokenHub>,
         capture: Arc<CaptureHub>,
         samples: Samples,
+        waiting_bytes: usize,
         metrics: PipelineMetrics,
         stop: CancellationToken,
     ) -> Self {
         let cluster = consensus.cluster();
-        let (networks, memory, pace) =
-            (AcceptedNetworks::new(consensus), SharedMemory::default(), ExcessThrottle::default());
+        let (networks, pace) = (AcceptedNetworks::new(consensus), ExcessThrottle::default());
         let history_share = events.history().capacity().map(|(bytes, keep)| {
             let per_second = bytes as f64 * DECOY_SHARE / keep.as_secs_f64().max(1.0);
             Mutex::new(Bucket::full(Rate { burst: bytes as f64 * DECOY_BURST, per_second }, Instant::now()))
@@ -102,17 +104,22 @@ impl SensorIngest {
             history_share,
             networks,
             metrics,
-            memory,
+            credits: Credits::new(waiting_bytes.max(MAX_BYTES)),
             throttle: pace,
             stop,
         };
-        Self { shared: Arc::new(shared) }
+        let shared = Arc::new(shared);
+        let state = shared.clone();
+        tokio::spawn(async move {
+            state.stop.run_until_cancelled(state.credits.supply(|| state.sensors())).await
+        });
+        Self { shared }
     }
 }
 
 #[tonic::async_trait]
 impl SensorService for SensorIngest {
-    type StreamEvidenceStream = ReceiverStream<Result<v1::SensorInstruction, Status>>;
+    type StreamEvidenceStream = BoxStream<v1::SensorInstruction>;
 
     async fn stream_evidence(
         &self,
@@ -122,6 +129,10 @@ impl SensorService for SensorIngest {
         let (outbound, instructions) = mpsc::channel(MAX_QUEUED_INSTRUCTIONS);
         // The stream runs in a task of its own, so that the response headers are sent before the hello arrives.
         tokio::spawn(session::serve(self.shared.clone(), caller, request.into_inner(), outbound));
-        Ok(Response::new(ReceiverStream::new(instructions)))
+        let instructions: Self::StreamEvidenceStream =
+            Box::pin(ReceiverStream::new(instructions).map(|boxed| *boxed));
+        let mut response = Response::new(instructions);
+        response.metadata_mut().insert(CREDITS_HEADER, MetadataValue::from_static("1"));
+        Ok(response)
     }
 }

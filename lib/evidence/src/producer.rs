@@ -7,11 +7,13 @@ use crate::{
 };
 use netguard_client::{
     connection::ClientError, endpoints::Endpoints, enrolment::keep_renewed, identity::Identity,
+    leaving::leave_on_stop,
 };
 use netguard_core::honeytoken::Honeytokens;
 use netguard_daemon::{drain::Drain, metrics::DropCounters};
 use netguard_proto::convert::LogReport;
 use std::{
+    net::IpAddr,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -23,12 +25,13 @@ pub struct Producer {
     identity: Identity,
     directory: PathBuf,
     endpoints: Endpoints,
+    spool: Option<(PathBuf, u64)>,
 }
 
 /// The limits and counters of an uplink.
 #[derive(Debug)]
 pub struct UplinkSettings {
-    /// Largest total size of the batches that are kept for repetition, in encoded bytes. Five minutes of a hundred
+    /// Largest total size of the evidence in memory, waiting or kept for repetition. Five minutes of a hundred
     /// records a second with 200 bytes each are 6 MB.
     pub retained_bytes: usize,
     pub metrics: UplinkMetrics,
@@ -65,7 +68,19 @@ impl Producer {
     /// Errors: an address is wrong.
     pub fn new(identity: Identity, directory: &Path, coordinators: Vec<String>) -> Result<Self, ClientError> {
         let endpoints = Endpoints::new(coordinators)?.remembering(directory);
-        Ok(Self { identity, directory: directory.to_owned(), endpoints })
+        Ok(Self { identity, directory: directory.to_owned(), endpoints, spool: None })
+    }
+
+    /// Keeps up to `max_bytes` of evidence in `directory` while it cannot be sent; none with 0.
+    #[must_use]
+    pub fn with_spool(self, directory: PathBuf, max_bytes: u64) -> Self {
+        Self { spool: (max_bytes > 0).then_some((directory, max_bytes)), ..self }
+    }
+
+    /// Connects from this address.
+    #[must_use]
+    pub fn with_source(self, source: IpAddr) -> Self {
+        Self { endpoints: self.endpoints.with_source(source), ..self }
     }
 
     #[must_use]
@@ -82,16 +97,20 @@ impl Producer {
         settings: UplinkSettings,
         drain: &Drain,
     ) -> RunningProducer {
-        let Self { identity, directory, endpoints } = self;
+        let Self { identity, directory, endpoints, spool } = self;
         let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
+        drain.spawn(leave_on_stop(&endpoints, drain.token()));
         let UplinkSettings { retained_bytes, metrics, dropped, content, logs, honeytokens, decoy, sensor } =
             settings;
-        let uplink = Uplink::new(endpoints, identity.clone(), watched, retained_bytes, dropped, metrics)
+        let mut uplink = Uplink::new(endpoints, identity.clone(), watched, retained_bytes, dropped, metrics)
             .with_content(content)
             .with_logs(logs)
             .with_honeytokens(honeytokens)
             .with_decoy(decoy)
             .with_sensor(sensor);
+        if let Some((directory, max_bytes)) = spool {
+            uplink.outbox.open_spool(directory, max_bytes);
+        }
         let connected = uplink.connected.subscribe();
         drain.spawn(uplink.run(updates, drain.clone()));
         RunningProducer { identity, connected }

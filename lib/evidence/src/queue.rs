@@ -83,7 +83,7 @@ impl EvidenceQueue {
         self.log_hosts.lock().unwrap_or_else(PoisonError::into_inner).push(host);
     }
 
-    /// Sends records, and waits while the queue is full.
+    /// Sends records, and waits while the queue is full. They are not spooled: the caller keeps them until its receipt.
     ///
     /// Errors: [`QueueError::Stopped`].
     pub async fn send(&self, records: Vec<EvidenceRecord>) -> Result<Receipt, QueueError> {
@@ -99,16 +99,16 @@ impl EvidenceQueue {
         events: Vec<v1::AgentEvent>,
     ) -> Result<Receipt, QueueError> {
         let permit = self.updates.reserve().await.map_err(|_| QueueError::Stopped)?;
-        let (update, receipt) = self.update(records);
-        permit.send(UplinkUpdate { events, ..update });
-        Ok(receipt)
+        let (receipt, acknowledged) = oneshot::channel();
+        permit.send(UplinkUpdate { events, receipt: Some(receipt), ..self.update(records) });
+        Ok(Receipt(acknowledged))
     }
 
     /// Sends records if the queue has space. For threads that must not wait. Other records are dropped, counted and
     /// reported to the cluster.
     ///
     /// Errors: [`QueueError`].
-    pub fn try_send(&self, records: Vec<EvidenceRecord>) -> Result<Receipt, QueueError> {
+    pub fn try_send(&self, records: Vec<EvidenceRecord>) -> Result<(), QueueError> {
         self.try_send_with(records, Vec::new())
     }
 
@@ -119,12 +119,11 @@ impl EvidenceQueue {
         &self,
         records: Vec<EvidenceRecord>,
         events: Vec<v1::AgentEvent>,
-    ) -> Result<Receipt, QueueError> {
+    ) -> Result<(), QueueError> {
         match self.updates.try_reserve() {
             Ok(permit) => {
-                let (update, receipt) = self.update(records);
-                permit.send(UplinkUpdate { events, ..update });
-                Ok(receipt)
+                permit.send(UplinkUpdate { events, ..self.update(records) });
+                Ok(())
             }
             Err(mpsc::error::TrySendError::Full(())) => {
                 let lost = u64::try_from(records.len() + events.len()).unwrap_or(u64::MAX);
@@ -136,19 +135,16 @@ impl EvidenceQueue {
         }
     }
 
-    fn update(&self, records: Vec<EvidenceRecord>) -> (UplinkUpdate, Receipt) {
+    fn update(&self, records: Vec<EvidenceRecord>) -> UplinkUpdate {
         let lost = self.unreported.swap(0, Ordering::Relaxed);
-        let (receipt, acknowledged) = oneshot::channel();
-        let update = UplinkUpdate {
+        UplinkUpdate {
             at: now(),
             records,
             losses: if lost > 0 { vec![("uplink.queue_full", lost)] } else { Vec::new() },
             thread: QUEUE_NUMBER,
             log_hosts: std::mem::take(&mut *self.log_hosts.lock().unwrap_or_else(PoisonError::into_inner)),
-            receipt: Some(receipt),
             ..UplinkUpdate::default()
-        };
-        (update, Receipt(acknowledged))
+        }
     }
 }
 

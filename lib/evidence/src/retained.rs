@@ -1,259 +1,232 @@
-//! The batches that were sent last, kept to be sent again.
+//! The batches that were sent last, kept until they are acknowledged, and then for the next owners of their subjects.
 
-use netguard_core::{time::Timestamp, trace::TraceParent};
-use netguard_proto::v1::EvidenceBatch;
+use crate::{receipts::SharedReceipt, totals::Totals};
+use netguard_core::{shard, subject::Subject, time::Timestamp, trace::TraceParent};
+use netguard_proto::{
+    convert::{Batch, write_records},
+    v1::{EvidenceBatch, Owner},
+};
 use prost::Message as _;
-use std::{collections::VecDeque, time::Duration};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 /// How long batches are kept. A take-over never needs older ones, and judges rely on it that none are sent again
 /// (`lib/judge/src/dedup.rs`).
-pub(crate) const MAX_AGE: Duration = Duration::from_secs(300);
-
-/// The last batches in the order of their sequence numbers, acknowledged or not.
-#[derive(Debug)]
-pub(crate) struct RetainedBatches {
-    /// Largest total size of the batches, in encoded bytes.
-    max_bytes: usize,
-    batches: VecDeque<RetainedBatch>,
-    bytes: usize,
-    next_sequence: u64,
-    acknowledged: u64,
-    /// The sequence number to send next.
-    next_to_send: u64,
-    /// The highest sequence number that was sent.
-    highest_sent: u64,
-}
+const MAX_AGE: Duration = Duration::from_secs(300);
 
 /// A batch whose records stay encoded, since they take a third of the memory that way.
-#[derive(Debug)]
-struct RetainedBatch {
+#[derive(Debug, Clone)]
+pub(crate) struct Outgoing {
     /// Everything but the records.
-    header: EvidenceBatch,
-    /// An [`EvidenceBatch`] with nothing but the records.
-    records: Vec<u8>,
-    /// The size of both when the batch was added.
-    bytes: usize,
+    pub(crate) header: EvidenceBatch,
+    /// An [`EvidenceBatch`] with nothing but the records, and their number.
+    pub(crate) records: Vec<u8>,
+    pub(crate) count: u64,
 }
 
-impl RetainedBatch {
-    fn new(mut batch: EvidenceBatch) -> Self {
-        let records = std::mem::take(&mut batch.records);
-        let records = EvidenceBatch { records, ..EvidenceBatch::default() }.encode_to_vec();
-        Self { bytes: batch.encoded_len() + records.len(), header: batch, records }
+impl Outgoing {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        [self.header.encode_to_vec().as_slice(), &self.records].concat()
     }
 
-    /// Returns the whole batch.
-    fn decode(&self) -> EvidenceBatch {
+    pub(crate) fn decode(&self) -> EvidenceBatch {
         let mut batch = self.header.clone();
-        // What was encoded above can always be read.
+        // What this program has encoded can always be read.
         let _ = batch.merge(self.records.as_slice());
         batch
     }
+
+    /// Keeps the records whose subjects have another owner now, or one that may have restarted.
+    fn keep_moved(&mut self, before: &[Owner], now: &[Owner]) {
+        let owner = |subject: &Subject, owners: &[Owner]| {
+            let node = shard::owner(subject, &owners.iter().map(|owner| owner.node).collect::<Vec<_>>())?;
+            owners.iter().copied().find(|owner| owner.node == node && owner.incarnation != 0)
+        };
+        let mut records = Batch::read(&self.encode()).map(|batch| batch.records).unwrap_or_default();
+        records.retain(|record| {
+            owner(&record.subject, now).is_none_or(|now| Some(now) != owner(&record.subject, before))
+        });
+        (self.records, self.count) = (Vec::new(), records.len() as u64);
+        write_records(&records, &mut self.records);
+    }
+}
+
+#[derive(Debug)]
+struct RetainedBatch {
+    batch: Outgoing,
+    /// Its size when it was added.
+    bytes: usize,
+    receipts: Vec<SharedReceipt>,
+    /// The coordinators that it was last sent to; empty if they are not known.
+    owners: Arc<[Owner]>,
+    /// Its number among the batches of this stream, or 0.
+    position: u64,
+}
+
+/// The last batches in the order of their sequence numbers, acknowledged or not.
+#[derive(Debug, Default)]
+pub(crate) struct RetainedBatches {
+    batches: VecDeque<RetainedBatch>,
+    pub(crate) bytes: usize,
+    pub(crate) unacknowledged_bytes: usize,
+    pub(crate) unacknowledged_records: u64,
+    /// The sequence numbers up to which batches were removed, acknowledged, sent on this stream, and repeated for `owners`.
+    removed: u64,
+    pub(crate) acknowledged: u64,
+    sent: u64,
+    repeated: u64,
+    owners: Arc<[Owner]>,
+    /// The number of batches on this stream, and of those that the judges have.
+    position: u64,
+    confirmed: u64,
 }
 
 impl RetainedBatches {
-    /// Keeps at most `max_bytes` of encoded batches. Five minutes of a hundred records a second with 200 bytes each are
-    /// 6 MB.
-    pub(crate) fn new(max_bytes: usize) -> Self {
-        Self {
-            max_bytes,
-            batches: VecDeque::new(),
-            bytes: 0,
-            next_sequence: 1,
-            acknowledged: 0,
-            next_to_send: 1,
-            highest_sent: 0,
-        }
+    /// Numbers a batch and keeps it.
+    pub(crate) fn push(&mut self, mut batch: Outgoing, receipts: Vec<SharedReceipt>) {
+        batch.header.sequence = self.next_sequence();
+        let bytes = size_of::<RetainedBatch>() + batch.header.encoded_len() + batch.records.len();
+        self.bytes += bytes;
+        self.unacknowledged_bytes += bytes;
+        self.unacknowledged_records += batch.count;
+        self.batches.push_back(RetainedBatch { batch, bytes, receipts, owners: Arc::default(), position: 0 });
     }
 
-    /// Numbers a batch and keeps it. Returns how many unacknowledged batches were dropped for lack of space.
-    pub(crate) fn push(&mut self, mut batch: EvidenceBatch) -> u64 {
-        batch.sequence = self.next_sequence;
-        self.next_sequence += 1;
-        let (now, batch) = (Timestamp::from_micros(batch.cut_at), RetainedBatch::new(batch));
-        self.bytes += batch.bytes;
-        self.batches.push_back(batch);
-        self.shrink(now)
+    /// Drops the oldest acknowledged batches while the total is too large.
+    pub(crate) fn shrink(&mut self, max_bytes: usize) {
+        self.remove_while(|bytes, _| bytes > max_bytes);
     }
 
-    /// Drops the oldest batches while they are too old, or the total is too large. Never drops the newest.
-    fn shrink(&mut self, now: Timestamp) -> u64 {
-        let mut lost = 0;
-        while self.batches.len() > 1 {
-            let Some(RetainedBatch { header, bytes, .. }) = self.batches.front() else { break };
-            let aged = now.since(Timestamp::from_micros(header.cut_at)) > MAX_AGE;
-            if !aged && self.bytes <= self.max_bytes {
-                break;
-            }
-            lost += u64::from(header.sequence > self.acknowledged);
-            self.bytes -= bytes;
+    pub(crate) fn expire(&mut self, now: Timestamp) {
+        self.remove_while(|_, header| is_old(header.cut_at, now));
+    }
+
+    fn remove_while(&mut self, is_excess: impl Fn(usize, &EvidenceBatch) -> bool) {
+        while self.removed < self.acknowledged
+            && let Some(oldest) = self.batches.front()
+            && is_excess(self.bytes, &oldest.batch.header)
+        {
+            self.bytes -= oldest.bytes;
             self.batches.pop_front();
+            self.removed += 1;
         }
-        lost
+        (self.sent, self.repeated) = (self.sent.max(self.removed), self.repeated.max(self.removed));
     }
 
-    /// Records that the judges received everything up to `sequence`.
-    pub(crate) fn acknowledge(&mut self, sequence: u64) {
+    /// Returns the index of the batch after this sequence number.
+    fn after(&self, sequence: u64) -> usize {
+        usize::try_from(sequence.wrapping_sub(self.removed)).unwrap_or(usize::MAX)
+    }
+
+    /// Records that the judges received everything up to `sequence`. Returns the number of records for which that is new.
+    pub(crate) fn acknowledge(&mut self, sequence: u64) -> u64 {
+        let before = self.unacknowledged_records;
         // An acknowledgement of batches that were never sent is ignored.
-        if sequence <= self.highest_sent {
-            self.acknowledged = self.acknowledged.max(sequence);
+        while (self.acknowledged + 1..self.next_sequence()).contains(&sequence)
+            && let Some(retained) = self.batches.get_mut(self.after(self.acknowledged))
+        {
+            self.acknowledged += 1;
+            self.unacknowledged_bytes -= retained.bytes;
+            self.unacknowledged_records -= retained.batch.count;
+            // A new judge needs the records again, but events and losses are in the history already.
+            (retained.batch.header.events, retained.batch.header.losses) = Default::default();
+            retained.receipts.drain(..).for_each(SharedReceipt::confirm);
         }
+        before - self.unacknowledged_records
+    }
+
+    /// Records how many batches of this stream the judges have, and the owners if they have changed.
+    pub(crate) fn confirm(&mut self, batches: u64, owners: &[Owner]) {
+        if !owners.is_empty() {
+            self.change_owners(owners);
+        }
+        self.confirmed = batches;
+    }
+
+    fn change_owners(&mut self, owners: &[Owner]) {
+        for retained in &mut self.batches {
+            // A batch that was on its way may have reached the old owners, the new ones, or none.
+            if std::mem::take(&mut retained.position) > self.confirmed {
+                retained.owners = Arc::default();
+            }
+        }
+        (self.owners, self.repeated) = (owners.into(), self.removed);
+    }
+
+    pub(crate) fn begin_stream(&mut self) {
+        self.change_owners(&[]);
+        (self.sent, self.position, self.confirmed) = (self.acknowledged, 0, 0);
     }
 
     /// Lets everything that is kept be sent again.
     pub(crate) fn send_again(&mut self) {
-        self.next_to_send = self.oldest_sequence();
+        self.sent = self.removed;
     }
 
     pub(crate) fn has_unsent(&self) -> bool {
-        self.next_to_send < self.next_sequence
+        self.sent + 1 < self.next_sequence()
     }
 
-    /// Returns the next batch to send, with the time of sending and whether it was sent before.
-    pub(crate) fn take_next(&mut self, now: Timestamp) -> Option<EvidenceBatch> {
-        let first = self.batches.front()?.header.sequence;
-        let sequence = self.next_to_send.max(first);
-        let at = usize::try_from(sequence.checked_sub(first)?).ok()?;
-        let retained = self.batches.get_mut(at)?;
-        let again = sequence <= self.highest_sent;
-        if !again {
-            retained.header.sent_at = now.as_micros();
+    pub(crate) fn has_repeats(&self) -> bool {
+        !self.owners.is_empty() && self.repeated < self.acknowledged
+    }
+
+    /// Returns the next batch that this stream has not carried.
+    pub(crate) fn take_next(&mut self, now: Timestamp, totals: &mut Totals) -> Option<Outgoing> {
+        let retained = self.batches.get_mut(self.after(self.sent))?;
+        (self.sent, self.position) = (self.sent + 1, self.position + 1);
+        (retained.owners, retained.position) = (self.owners.clone(), self.position);
+        let kept = &mut retained.batch;
+        if is_old(kept.header.sent_at, now) {
+            if self.sent > self.acknowledged {
+                totals.shed("unconfirmed", kept.count);
+                self.unacknowledged_records -= kept.count;
+                retained.receipts.drain(..).for_each(SharedReceipt::fail);
+            }
+            (kept.records, kept.count) = (Vec::new(), 0);
         }
-        if sequence <= self.acknowledged {
-            // A new judge needs the records again, but the events are in the history already.
-            retained.header.events = Vec::new();
+        let batch = kept.clone();
+        kept.header.again = true;
+        Some(batch)
+    }
+
+    /// Returns the records of the next acknowledged batch that their owners have not seen, if it has any.
+    pub(crate) fn take_repeat(&mut self, now: Timestamp) -> Option<Outgoing> {
+        let retained = self.batches.get_mut(self.after(self.repeated))?;
+        self.repeated += 1;
+        let before = std::mem::replace(&mut retained.owners, self.owners.clone());
+        let is_unchanged = Arc::ptr_eq(&before, &self.owners)
+            || (before == self.owners && before.iter().all(|owner| owner.incarnation != 0));
+        if is_unchanged || is_old(retained.batch.header.cut_at, now) {
+            return None;
         }
-        let batch = EvidenceBatch { again, sent_at: now.as_micros(), ..retained.decode() };
-        self.highest_sent = self.highest_sent.max(sequence);
-        self.next_to_send = sequence + 1;
+        let mut batch = retained.batch.clone();
+        batch.keep_moved(&before, &self.owners);
+        if batch.count == 0 {
+            return None;
+        }
+        self.position += 1;
+        retained.position = self.position;
         Some(batch)
     }
 
     /// Marks the trace of a batch as sampled, because the batch contributed to a decision. Returns the batch if its
     /// trace was not sampled before.
     pub(crate) fn mark_decided(&mut self, sequence: u64) -> Option<EvidenceBatch> {
-        let first = self.batches.front()?.header.sequence;
-        let at = usize::try_from(sequence.checked_sub(first)?).ok()?;
-        let retained = self.batches.get_mut(at).filter(|_| sequence <= self.highest_sent)?;
-        let trace = TraceParent::parse(&retained.header.traceparent);
+        let batch = &mut self.batches.get_mut(self.after(sequence.checked_sub(1)?))?.batch;
+        let trace = TraceParent::parse(&batch.header.traceparent);
         if trace.is_sampled() {
             return None;
         }
-        trace.sampled().as_str().clone_into(&mut retained.header.traceparent);
-        Some(retained.decode())
-    }
-
-    /// Returns the sequence number of the oldest batch that is kept, or of the next one if there is none.
-    pub(crate) fn oldest_sequence(&self) -> u64 {
-        self.batches.front().map_or(self.next_sequence, |oldest| oldest.header.sequence)
+        trace.sampled().as_str().clone_into(&mut batch.header.traceparent);
+        Some(batch.decode())
     }
 
     /// Returns the sequence number of the next batch that is added.
     pub(crate) fn next_sequence(&self) -> u64 {
-        self.next_sequence
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        self.bytes
-    }
-
-    pub(crate) fn acknowledged(&self) -> u64 {
-        self.acknowledged
+        self.removed + self.batches.len() as u64 + 1
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use netguard_proto::v1::EvidenceRecord;
-
-    const MAX_BYTES: usize = 8 << 20;
-
-    fn batch(at_seconds: u64, bytes: usize) -> EvidenceBatch {
-        EvidenceBatch {
-            cut_at: at_seconds * 1_000_000,
-            traceparent: "x".repeat(bytes),
-            ..EvidenceBatch::default()
-        }
-    }
-
-    fn drain(retained: &mut RetainedBatches) -> Vec<(u64, bool)> {
-        std::iter::from_fn(|| retained.take_next(Timestamp::from_secs(1)))
-            .map(|b| (b.sequence, b.again))
-            .collect()
-    }
-
-    #[test]
-    fn events_are_sent_again_only_until_they_are_acknowledged() {
-        let mut retained = RetainedBatches::new(MAX_BYTES);
-        for at in 1..=2 {
-            retained.push(EvidenceBatch { events: vec![Default::default()], ..batch(at, 1) });
-        }
-        drain(&mut retained);
-        retained.acknowledge(1);
-        retained.send_again();
-        let again = std::iter::from_fn(|| retained.take_next(Timestamp::from_secs(3)));
-        assert_eq!(again.map(|batch| batch.events.len()).collect::<Vec<_>>(), [0, 1]);
-    }
-
-    #[test]
-    fn batches_are_sent_once_and_again_on_request() {
-        let mut retained = RetainedBatches::new(MAX_BYTES);
-        for at in 1..=3 {
-            assert_eq!(retained.push(batch(at, 1)), 0);
-        }
-        assert_eq!(drain(&mut retained), [(1, false), (2, false), (3, false)]);
-        assert!(!retained.has_unsent());
-        retained.acknowledge(2);
-        retained.push(batch(4, 1));
-        retained.send_again();
-        assert_eq!(drain(&mut retained), [(1, true), (2, true), (3, true), (4, false)]);
-        retained.acknowledge(99);
-        assert_eq!(retained.acknowledged(), 2);
-    }
-
-    #[test]
-    fn a_batch_is_sent_with_all_its_records() {
-        let record =
-            |start| EvidenceRecord { start, flows: vec!["a".to_owned()], ..EvidenceRecord::default() };
-        let mut batch = batch(1, 55);
-        batch.records = [7, 8].map(record).into();
-        batch.losses.insert("capture.full".to_owned(), 3);
-        let mut retained = RetainedBatches::new(MAX_BYTES);
-        retained.push(batch.clone());
-        let sent = retained.take_next(Timestamp::from_secs(2));
-        assert_eq!(sent, Some(EvidenceBatch { sequence: 1, sent_at: 2_000_000, ..batch }));
-    }
-
-    #[test]
-    fn the_trace_of_a_batch_behind_a_decision_is_exported_once() {
-        let mut retained = RetainedBatches::new(MAX_BYTES);
-        for sequence in 1..=2 {
-            let traceparent = TraceParent::for_batch(1, sequence).as_str().to_owned();
-            retained.push(EvidenceBatch { cut_at: 1_000_000, traceparent, ..EvidenceBatch::default() });
-        }
-        assert!(retained.mark_decided(1).is_none(), "it was never sent");
-        drain(&mut retained);
-        let batch = retained.mark_decided(1).unwrap();
-        assert_eq!((batch.sequence, batch.sent_at), (1, 1_000_000));
-        assert_eq!(batch.traceparent, TraceParent::for_batch(1, 1).sampled().as_str());
-        assert!(
-            retained.mark_decided(1).is_none()
-                && retained.mark_decided(3).is_none()
-                && retained.mark_decided(0).is_none()
-        );
-    }
-
-    #[test]
-    fn age_and_bytes_are_bounded_and_loss_is_counted() {
-        let mut retained = RetainedBatches::new(MAX_BYTES);
-        retained.push(batch(1, 1));
-        retained.push(batch(2, 1));
-        drain(&mut retained);
-        retained.acknowledge(1);
-        assert_eq!(retained.push(batch(400, 1)), 1, "the second was never acknowledged");
-        assert_eq!(drain(&mut retained), [(3, false)]);
-        let lost: u64 = (0..20).map(|_| retained.push(batch(401, 1 << 20))).sum();
-        assert!(retained.bytes() <= MAX_BYTES && lost >= 12, "{} {lost}", retained.bytes());
-    }
+fn is_old(micros: u64, now: Timestamp) -> bool {
+    now.since(Timestamp::from_micros(micros)) > MAX_AGE
 }

@@ -1,6 +1,9 @@
 //! Gives a sensor its instructions about models and capture, and sends its samples and packets.
 
-use netguard_proto::v1::{self, SensorMessage};
+use netguard_proto::{
+    ingest::{Of, SensorMessage},
+    v1,
+};
 use std::{
     future::pending,
     time::{Duration, Instant},
@@ -35,7 +38,12 @@ impl SensorLink {
                 outgoing.reserve_many(outgoing.max_capacity()).await.map(|mut all| all.next())
             && let Some(message) = link.messages.recv().await
         {
-            return permit.send(SensorMessage { of: Some(message) });
+            let of = match message {
+                v1::sensor_message::Of::Samples(samples) => Of::Samples(samples),
+                v1::sensor_message::Of::Packets(chunk) => Of::Packets(chunk),
+                _ => return,
+            };
+            return permit.send(SensorMessage { of: Some(of) });
         }
         pending().await
     }

@@ -13,9 +13,13 @@ pub(crate) struct SubjectFilter {
 }
 
 impl SubjectFilter {
+    pub(crate) fn reads_all(&self) -> bool {
+        self.reads_all == Some(true)
+    }
+
     /// Removes the records that the coordinator may be unable to read.
     pub(crate) fn filter(&mut self, batch: &mut EvidenceBatch) {
-        if self.reads_all == Some(true) {
+        if self.reads_all() {
             return;
         }
         let all = batch.records.len();

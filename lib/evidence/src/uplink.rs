@@ -9,23 +9,21 @@ use crate::{
     clock::now,
     content::{ContentLink, ContentOutbox},
     logs::LogOutbox,
-    receipts::Receipts,
-    retained::RetainedBatches,
+    outbox::Outbox,
     spans,
     subject_filter::SubjectFilter,
     summaries::SummaryOutbox,
+    totals::Totals,
     update::{UplinkUpdate, WatchedInterfaces},
 };
 use anyhow::Context as _;
 use netguard_client::{backoff::Backoff, endpoints::Endpoints, identity::Identity};
-use netguard_core::{honeytoken::Honeytokens, net::Prefix, trace::TraceParent};
+use netguard_core::{honeytoken::Honeytokens, net::Prefix};
 use netguard_daemon::{drain::Drain, metrics::DropCounters};
 use netguard_proto::{
     convert::{LogReport, address_bytes},
-    v1::{
-        EvidenceBatch, SensorHello, SensorInstruction, SensorMessage, sensor_instruction, sensor_message,
-        sensor_service_client::SensorServiceClient,
-    },
+    ingest::{CREDITS_HEADER, Of, SensorMessage, SensorServiceClient},
+    v1::{Credit, EvidenceTotals, SensorHello, SensorInstruction, sensor_instruction},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -40,8 +38,8 @@ use tonic::Streaming;
 /// Most messages between the uplink and the gRPC stream: enough to keep the connection busy, and few enough to
 /// notice at once if it stalls.
 const MAX_OUTGOING: usize = 16;
-/// Interval at which the networks of the interfaces are compared with those in the last hello.
-const NETWORKS_EVERY: Duration = Duration::from_secs(10);
+/// Interval at which the networks of the interfaces are compared with those in the last hello, and changed totals are sent.
+const CHECK_EVERY: Duration = Duration::from_secs(10);
 /// Interval at which flow summaries are sent.
 const FLOWS_EVERY: Duration = Duration::from_secs(10);
 /// After a connection of at least this duration, the next attempt starts without a delay.
@@ -73,10 +71,10 @@ pub(crate) struct Uplink {
     addresses: Vec<IpAddr>,
     /// Other hosts whose logs the program receives, and how many of them the last hello contained.
     log_hosts: (BTreeSet<IpAddr>, usize),
-    epoch: u64,
-    retained: RetainedBatches,
-    receipts: Receipts,
-    losses: BTreeMap<String, u64>,
+    pub(crate) outbox: Outbox,
+    /// Whether the coordinator of this stream gives credits.
+    has_credits: bool,
+    reported_conditions: Vec<String>,
     losses_reported_at: tokio::time::Instant,
     /// The current conditions of each thread.
     conditions: BTreeMap<usize, Vec<&'static str>>,
@@ -114,11 +112,9 @@ impl Uplink {
             addresses: Vec::new(),
             log_hosts: (BTreeSet::new(), 0),
             watched,
-            // Random, so that each run has another epoch. Protobuf cannot distinguish 0 from a missing value.
-            epoch: rand::random::<u64>().max(1),
-            retained: RetainedBatches::new(retained),
-            receipts: Receipts::default(),
-            losses: BTreeMap::new(),
+            outbox: Outbox::new(retained, Totals::new(metrics.clone(), dropped.clone())),
+            has_credits: false,
+            reported_conditions: Vec::new(),
             losses_reported_at: tokio::time::Instant::now(),
             conditions: BTreeMap::new(),
             flows: SummaryOutbox::default(),
@@ -169,6 +165,7 @@ impl Uplink {
                     Err(error) => tracing::warn!(error = format!("{error:#}"), "cannot send evidence to a coordinator; trying again"),
                 },
             }
+            self.outbox.disconnect();
             self.metrics.connected.set(0);
             self.connected.send_replace(false);
             // A renewal is no failure, however short the lifetime of certificates is.
@@ -176,13 +173,31 @@ impl Uplink {
                 backoff.reset();
             }
             let pause = tokio::time::sleep(backoff.next_delay());
-            tokio::pin!(pause);
-            loop {
-                tokio::select! {
-                    () = &mut pause => break,
-                    () = drain.started() => break,
-                    Some(update) = updates.recv() => self.enqueue(update),
-                }
+            self.outbox.expire(now());
+            tokio::select! {
+                () = self.accept_during(pause, &mut updates) => {}
+                () = drain.started() => {}
+            }
+        }
+        while let Ok(update) = updates.try_recv() {
+            self.enqueue(update);
+        }
+        self.outbox.close().await;
+    }
+
+    /// Accepts and spools updates until `work` is done.
+    async fn accept_during<T>(
+        &mut self,
+        work: impl Future<Output = T>,
+        updates: &mut mpsc::Receiver<UplinkUpdate>,
+    ) -> T {
+        tokio::pin!(work);
+        loop {
+            tokio::select! {
+                biased;
+                done = &mut work => return done,
+                () = self.outbox.run_spool() => {}
+                Some(update) = updates.recv() => self.enqueue(update),
             }
         }
     }
@@ -193,32 +208,25 @@ impl Uplink {
         let identity = self.identity.borrow_and_update().clone();
         let (endpoints, last) = (self.endpoints.clone(), self.last_coordinator.take());
         let connecting = endpoints.connect_avoiding(&identity, last.as_deref());
-        tokio::pin!(connecting);
-        let (address, channel) = loop {
-            tokio::select! {
-                connected = &mut connecting => break connected?,
-                Some(update) = updates.recv() => self.enqueue(update),
-            }
-        };
+        let (address, channel) = self.accept_during(Box::pin(connecting), updates).await?;
         self.last_coordinator = Some(address.clone());
         let (outgoing, stream) = mpsc::channel(MAX_OUTGOING);
         self.refresh_networks();
-        let hello = SensorMessage { of: Some(sensor_message::Of::Hello(self.hello(&identity))) };
+        let hello = SensorMessage { of: Some(Of::Hello(self.hello(&identity))) };
         outgoing.send(hello).await.context("the stream ended before it began")?;
         let mut client = SensorServiceClient::new(channel)
             .max_decoding_message_size(netguard_proto::MAX_MESSAGE_BYTES)
             .max_encoding_message_size(netguard_proto::MAX_MESSAGE_BYTES);
-        let mut instructions = client
-            .stream_evidence(ReceiverStream::new(stream))
+        let response = self
+            .accept_during(Box::pin(client.stream_evidence(ReceiverStream::new(stream))), updates)
             .await
-            .with_context(|| format!("{address} refused the stream of evidence"))?
-            .into_inner();
-        tracing::info!(coordinator = %address, epoch = self.epoch, "connected");
+            .with_context(|| format!("{address} refused the stream of evidence"))?;
+        self.has_credits = response.metadata().contains_key(CREDITS_HEADER);
+        let mut instructions = response.into_inner();
+        tracing::info!(coordinator = %address, epoch = self.outbox.epoch, "connected");
         self.metrics.connected.set(1);
         self.connected.send_replace(true);
-        // Subjects may have new owners since the last connection. So the batches of the last minutes are sent
-        // again, and count only once.
-        self.retained.send_again();
+        self.outbox.connect(self.has_credits);
         // Flow summaries are sent only after the coordinator has reported how much it accepts.
         self.flows.budget = None;
         self.reads_samples = false;
@@ -241,71 +249,73 @@ impl Uplink {
         instructions: &mut Streaming<SensorInstruction>,
         updates: &mut mpsc::Receiver<UplinkUpdate>,
     ) -> anyhow::Result<()> {
-        let mut networks = tokio::time::interval(NETWORKS_EVERY);
+        let mut checks = tokio::time::interval(CHECK_EVERY);
+        let (mut reported_totals, mut has_totals) = (EvidenceTotals::default(), false);
         let mut flows = tokio::time::interval(FLOWS_EVERY);
         flows.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
+            // Evidence about a host that was in no hello would count as invalid.
+            if self.log_hosts.0.len() > self.log_hosts.1 {
+                return Ok(());
+            }
+            // Repeated batches let updates pass.
+            let may_send = self.outbox.may_send() && (self.outbox.has_unsent() || updates.is_empty());
             tokio::select! {
                 biased;
                 Ok(()) = self.identity.changed() => return Ok(()),
                 // The coordinator refuses evidence about networks that were not in the hello, so a new connection
                 // with a new hello is needed.
-                _ = networks.tick() => if self.refresh_networks() {
+                _ = checks.tick() => if self.refresh_networks() {
                     tracing::info!("the networks of the interfaces changed; connecting again to report them");
                     return Ok(());
+                } else {
+                    self.outbox.expire(now());
+                    self.report_changes();
+                    has_totals = self.has_credits && reported_totals != self.outbox.totals.sums;
                 },
                 instruction = instructions.message() => match instruction? {
                     None => anyhow::bail!("it ended the stream"),
                     Some(instruction) => self.handle_instruction(instruction),
                 },
-                Some(update) = updates.recv() => {
-                    self.enqueue(update);
-                    // Evidence about a host that was in no hello would count as invalid.
-                    if self.log_hosts.0.len() > self.log_hosts.1 {
-                        return Ok(());
-                    }
-                }
-                permit = outgoing.reserve(), if self.retained.has_unsent() => {
+                permit = outgoing.reserve(), if has_totals => {
+                    (reported_totals, has_totals) = (self.outbox.totals.sums.clone(), false);
+                    let of = Some(Of::Totals(reported_totals.clone()));
+                    permit.context("the stream ended")?.send(SensorMessage { of });
+                },
+                () = self.outbox.run_spool() => self.report_changes(),
+                permit = outgoing.reserve(), if may_send => {
                     let permit = permit.context("the stream ended")?;
-                    if let Some(mut batch) = self.retained.take_next(now()) {
-                        // Every batch reports the current conditions, even if it is sent again.
-                        batch.conditions = self.active_conditions();
-                        self.withhold_unreadable(&mut batch);
-                        self.metrics.batches.inc();
-                        self.metrics.resent.inc_by(u64::from(batch.again));
-                        self.metrics.records.inc_by(batch.records.len() as u64);
-                        if !batch.again && TraceParent::parse(&batch.traceparent).is_sampled() {
-                            spans::export(&self.identity.borrow().spiffe.id, &batch);
-                        }
-                        permit.send(SensorMessage { of: Some(sensor_message::Of::Batch(batch)) });
+                    if let Some(batch) = self.next_batch() {
+                        permit.send(batch);
                     }
                 },
+                Some(update) = updates.recv() => self.enqueue(update),
                 () = ContentOutbox::changed(&mut self.content) => {}
                 permit = outgoing.reserve(), if self.has_content_report() => {
                     let permit = permit.context("the stream ended")?;
                     let report = self.content.as_mut().map(ContentOutbox::take_report);
-                    permit.send(SensorMessage { of: report.map(sensor_message::Of::Content) });
+                    permit.send(SensorMessage { of: report.map(Of::Content) });
                 },
                 () = LogOutbox::changed(&mut self.logs) => {}
                 permit = outgoing.reserve(), if self.logs.as_ref().is_some_and(LogOutbox::has_report) => {
                     let permit = permit.context("the stream ended")?;
                     let report = self.logs.as_mut().map(LogOutbox::take_report);
-                    permit.send(SensorMessage { of: report.map(sensor_message::Of::Logs) });
+                    permit.send(SensorMessage { of: report.map(Of::Logs) });
                 },
                 () = DecoyLink::changed(&mut self.decoy) => self.has_decoy_report = true,
                 permit = outgoing.reserve(), if self.has_decoy_report => {
                     let permit = permit.context("the stream ended")?;
                     self.has_decoy_report = false;
                     let report = self.decoy.as_mut().map(|decoy| decoy.report.borrow_and_update().clone());
-                    permit.send(SensorMessage { of: report.map(sensor_message::Of::Decoy) });
+                    permit.send(SensorMessage { of: report.map(Of::Decoy) });
                 },
                 // Flow summaries are sent only if no evidence waits and the stream has capacity.
-                _ = flows.tick() => if !self.retained.has_unsent()
+                _ = flows.tick() => if !self.outbox.has_unsent()
                     && let Ok(permit) = outgoing.try_reserve()
                     && let Some(window) = self.flows.take(std::time::Instant::now())
                 {
                     self.metrics.flow_windows.inc();
-                    permit.send(SensorMessage { of: Some(sensor_message::Of::Flows(window)) });
+                    permit.send(SensorMessage { of: Some(Of::Flows(window)) });
                 },
                 () = SensorLink::forward(&mut self.sensor, outgoing), if self.reads_samples => {}
             }
@@ -335,41 +345,36 @@ impl Uplink {
         changed
     }
 
-    /// Removes records that an older coordinator cannot read from a batch, and counts them as losses.
-    fn withhold_unreadable(&mut self, batch: &mut EvidenceBatch) {
-        self.subjects.filter(batch);
+    fn acknowledge(&mut self, sequence: u64, credit: Option<&Credit>) {
         let missed = self.subjects.take_missed();
-        if missed > 0 {
-            self.dropped.count_many("uplink", "old_coordinator", missed);
-            *self.losses.entry("uplink.old_coordinator".to_owned()).or_default() += missed;
-        }
+        self.outbox.totals.count_dropped("old_coordinator", missed);
+        self.outbox.totals.withheld += missed;
+        self.outbox.acknowledge(sequence, credit);
+        self.metrics.acknowledged.set(i64::try_from(self.outbox.retained.acknowledged).unwrap_or(i64::MAX));
     }
 
     fn handle_instruction(&mut self, instruction: SensorInstruction) {
         self.endpoints.known().remember(&instruction.coordinators);
         if self.subjects.learn(instruction.reads_all_subjects) {
-            self.retained.send_again();
+            self.outbox.retained.send_again();
         }
         if let Some(logs) = self.logs.as_mut().filter(|_| instruction.reads_logs) {
             logs.resume();
         }
         match instruction.of {
-            Some(sensor_instruction::Of::Acknowledged(sequence)) => {
-                self.retained.acknowledge(sequence);
-                self.receipts.settle(self.retained.acknowledged(), self.retained.oldest_sequence());
-                self.metrics
-                    .acknowledged
-                    .set(i64::try_from(self.retained.acknowledged()).unwrap_or(i64::MAX));
+            Some(sensor_instruction::Of::Acknowledged(sequence)) => self.acknowledge(sequence, None),
+            Some(sensor_instruction::Of::Credit(credit)) => {
+                self.acknowledge(credit.acknowledged, Some(&credit))
             }
             Some(sensor_instruction::Of::Resend(resend)) => {
                 tracing::debug!(why = %resend.why.escape_debug(), "sending the retained batches again");
-                self.retained.send_again();
+                self.outbox.retained.send_again();
             }
             Some(sensor_instruction::Of::FlowBudget(budget)) => {
                 self.flows.budget = Some(budget.bytes_per_second);
             }
             Some(sensor_instruction::Of::Decided(sequence)) => {
-                if let Some(batch) = self.retained.mark_decided(sequence) {
+                if let Some(batch) = self.outbox.retained.mark_decided(sequence) {
                     spans::export(&self.identity.borrow().spiffe.id, &batch);
                 }
             }
@@ -422,16 +427,18 @@ impl Uplink {
 
     fn hello(&mut self, identity: &Identity) -> SensorHello {
         self.log_hosts.1 = self.log_hosts.0.len();
+        self.reported_conditions = self.active_conditions();
         SensorHello {
             sensor_id: identity.spiffe.id.clone(),
-            epoch: self.epoch,
+            epoch: self.outbox.epoch,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             networks: self.networks.iter().copied().map(Into::into).collect(),
             interfaces: self.watched.borrow().interfaces.clone(),
-            conditions: self.active_conditions(),
+            conditions: self.reported_conditions.clone(),
             addresses: self.addresses.iter().map(|address| address_bytes(*address)).collect(),
             reads_content: self.content.is_some(),
             reads_honeytokens: self.honeytokens.is_some(),
+            settled: Some(self.outbox.retained.acknowledged),
             reads_models: self.sensor.is_some(),
             log_hosts: self.log_hosts.0.iter().map(|address| address_bytes(*address)).collect(),
         }

@@ -31,12 +31,20 @@ async fn enrol(cluster: &Coordinators) -> PathBuf {
 
 /// Starts a program that sends evidence about connections to [`SERVER`].
 fn start(directory: &Path, coordinators: &[String], drain: &Drain) -> EvidenceQueue {
+    start_counting(directory, coordinators, UplinkMetrics::default(), drain)
+}
+
+fn start_counting(
+    directory: &Path,
+    coordinators: &[String],
+    metrics: UplinkMetrics,
+    drain: &Drain,
+) -> EvidenceQueue {
     let dropped = DropCounters::unregistered();
     let (queue, updates) = EvidenceQueue::new(dropped.clone());
     let networks = vec!["192.0.2.0/24".parse().unwrap()];
     let monitored = MonitoredAddresses { addresses: [SERVER].into(), networks };
     let (_, watched) = watch::channel(WatchedInterfaces { interfaces: Vec::new(), monitored });
-    let metrics = UplinkMetrics::default();
     let settings = UplinkSettings {
         retained_bytes: 1 << 20,
         metrics,
@@ -47,7 +55,10 @@ fn start(directory: &Path, coordinators: &[String], drain: &Drain) -> EvidenceQu
         decoy: None,
         sensor: None,
     };
-    Producer::open(directory, coordinators.to_vec()).unwrap().start(updates, watched, settings, drain);
+    Producer::open(directory, coordinators.to_vec())
+        .unwrap()
+        .with_spool(directory.join("spool"), 16 << 20)
+        .start(updates, watched, settings, drain);
     queue
 }
 
@@ -72,6 +83,44 @@ async fn a_program_learns_when_the_cluster_has_its_record() {
     assert_ne!(notes("203.0.113.7").await, notes("203.0.113.8").await, "the judge knows only the first one");
     drain.start();
     cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn evidence_from_an_outage_is_judged_after_a_restart_and_former_networks_bring_no_quarantine() {
+    let cluster = Coordinators::start(1).await;
+    let (directory, drain) = (enrol(&cluster).await, Drain::new());
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let queue = start(&directory, &[silent.local_addr().unwrap().to_string()], &drain);
+    let at = now();
+    let record = |number: u32| EvidenceRecord {
+        destinations: vec![if number < 2_000 { CLIENT } else { SERVER }],
+        ..EvidenceRecord::new(Subject::Source(Ipv4Addr::from(0xc612_0000 + number).into()), at, at)
+    };
+    queue.try_send((0..9_000).map(record).collect()).unwrap();
+    let queued = now();
+    drain.start();
+    drain.finish(TIMEOUT).await.unwrap();
+    until(|| now().since(queued) > Duration::from_secs(2)).await;
+
+    let (metrics, drain) = (UplinkMetrics::default(), Drain::new());
+    let _queue = start_counting(&directory, &cluster.addresses, metrics.clone(), &drain);
+    until(|| metrics.totals().judged + metrics.totals().shed.values().sum::<u64>() >= 9_000).await;
+    let totals = metrics.totals();
+    assert_eq!(
+        (totals.sent, totals.judged, totals.shed),
+        (9_000, 7_000, [("invalid".to_owned(), 2_000)].into())
+    );
+    drain.start();
+    cluster.stop().await;
+}
+
+async fn until(holds: impl Fn() -> bool) {
+    let waiting = async {
+        while !holds() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    timeout(TIMEOUT, waiting).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,7 +4,7 @@ mod fields;
 mod read;
 mod write;
 
-pub use write::write_batch;
+pub use write::{write_batch, write_records};
 
 use super::{
     ConvertError, at_most, known_time, name,
@@ -132,6 +132,7 @@ impl From<Hello> for v1::SensorHello {
             reads_content: hello.reads_content,
             reads_honeytokens: hello.reads_honeytokens,
             reads_models: hello.reads_models,
+            settled: None,
         }
     }
 }
@@ -318,6 +319,14 @@ impl From<PacketPattern> for v1::Stream {
             packets: stream.packets,
         }
     }
+}
+
+/// Checks the totals of a sensor.
+///
+/// Errors: too many reasons, or one that is no short name.
+pub fn evidence_totals(wire: v1::EvidenceTotals) -> Result<v1::EvidenceTotals, ConvertError> {
+    conditions("totals.shed", wire.shed.keys().cloned().collect())?;
+    Ok(wire)
 }
 
 fn conditions(field: &'static str, wire: Vec<String>) -> Result<BTreeSet<String>, ConvertError> {

@@ -15,8 +15,6 @@ use tokio::time::Instant;
 /// names.
 const MAX_COMMANDS: u32 = 5;
 const WINDOW: Duration = Duration::from_secs(60);
-/// From this number of sensors on, those without a recent command are removed from the table.
-const CLEAN_UP_AT: usize = 1_024;
 
 /// The networks that a sensor names, and the address from which it connects.
 #[derive(Debug, Clone)]
@@ -59,8 +57,10 @@ impl AcceptedNetworks {
 
     fn may_propose(&self, sensor: &Arc<str>) -> bool {
         let mut counts = self.command_counts.lock().unwrap_or_else(PoisonError::into_inner);
-        if counts.len() >= CLEAN_UP_AT {
+        if counts.len() == counts.capacity() {
             counts.retain(|_, (since, _)| since.elapsed() < WINDOW);
+            let kept = counts.len();
+            counts.reserve(kept);
         }
         let (since, count) = counts.entry(sensor.clone()).or_insert_with(|| (Instant::now(), 0));
         if since.elapsed() >= WINDOW {

@@ -18,6 +18,11 @@ pub(crate) enum SequenceStep {
 }
 
 impl BatchSequence {
+    /// Continues after the batches that were acknowledged on an earlier stream.
+    pub(crate) const fn after(highest: u64) -> Self {
+        Self { highest }
+    }
+
     /// Records the sequence number of a batch. The first one may have any number, because sensors continue counting
     /// when they reconnect.
     pub(crate) fn record(&mut self, sequence: u64) -> SequenceStep {

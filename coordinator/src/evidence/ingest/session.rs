@@ -1,5 +1,6 @@
 //! The stream of one sensor, from its hello to its end.
 
+mod acknowledgements;
 mod batch;
 mod deception;
 mod hello;
@@ -9,6 +10,7 @@ mod window;
 
 use super::{
     conditions::ReportedConditions,
+    credits::Credits,
     filter::{BatchFilter, ErrorBudget},
     log_changes::LogChanges,
     networks::{AcceptedNetworks, NamedNetworks},
@@ -18,7 +20,7 @@ use super::{
 use crate::{
     caller::Caller,
     capture::{CaptureHub, CaptureLink},
-    content::ContentHub,
+    content::{Announcer, ContentHub},
     enforcement::agents::{Agents, Connection},
     events::EventHub,
     evidence::{
@@ -32,7 +34,7 @@ use crate::{
 };
 use deception::EventLimits;
 use hello::open_session;
-use instructions::request_resends;
+use instructions::send;
 use losses::UnreportedLosses;
 use netguard_cluster::{raft::ClusterView, wall_clock::now};
 use netguard_core::{
@@ -40,24 +42,22 @@ use netguard_core::{
     identity::Role,
 };
 use netguard_proto::{
-    convert::{ContentReport, LogReport, decoy_report},
+    convert::{ContentReport, LogReport, decoy_report, evidence_totals},
     ingest::{Of, SensorMessage},
     v1,
 };
 use std::{
-    pin::pin,
     sync::{Arc, Mutex},
     time::Duration,
 };
 use tokio::{
     sync::{mpsc, watch},
-    task::JoinSet,
     time::Instant,
 };
-use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
+use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
+pub(super) use window::MAX_BYTES;
 use window::PendingWindow;
-pub(super) use window::SharedMemory;
 
 /// What all sessions share.
 #[derive(Debug)]
@@ -77,15 +77,24 @@ pub(super) struct IngestState {
     pub(super) history_share: Option<Mutex<Bucket>>,
     pub(super) networks: AcceptedNetworks,
     pub(super) metrics: PipelineMetrics,
-    pub(super) memory: SharedMemory,
+    pub(super) credits: Credits,
     pub(super) throttle: ExcessThrottle,
     pub(super) stop: CancellationToken,
+}
+
+impl IngestState {
+    /// Returns the number of sensors and decoys that are connected here.
+    pub(super) fn sensors(&self) -> usize {
+        usize::try_from(self.metrics.sensors_connected.get() + self.metrics.decoys_connected.get())
+            .unwrap_or(0)
+    }
 }
 
 /// How often the accepted networks are read again. An admin's decision takes effect after at most this time.
 const NETWORKS_REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
-pub(super) type Outbound = mpsc::Sender<Result<v1::SensorInstruction, Status>>;
+/// The items are boxed, since a channel allocates 32 of them at once.
+pub(super) type Outbound = mpsc::Sender<Box<Result<v1::SensorInstruction, Status>>>;
 
 /// A stream after its hello.
 struct SensorSession {
@@ -108,8 +117,7 @@ struct SensorSession {
     log_changes: LogChanges,
     event_limits: EventLimits,
     capture: Option<Arc<CaptureLink>>,
-    /// The tasks that send instructions. They end with the session, because an open sender keeps the stream open.
-    _instructions: JoinSet<()>,
+    content: Option<Announcer>,
 }
 
 /// Serves a sensor's stream until either side ends it.
@@ -119,13 +127,24 @@ pub(super) async fn serve(
     mut inbound: Streaming<SensorMessage>,
     outbound: Outbound,
 ) {
-    let result = match open_session(shared, &caller, &mut inbound, outbound.clone()).await {
-        Ok(session) => session.run(&caller, inbound, outbound.clone()).await,
+    let result = match Box::pin(open_session(shared.clone(), &caller, &mut inbound, outbound.clone())).await {
+        Ok((session, instructing)) => {
+            let connection = session.connection.clone();
+            // A sensor that has ended its half of the stream still gets its acknowledgements.
+            let result = tokio::select! {
+                result = wait_for_end(&shared, &connection, &outbound) => result,
+                Err(status) = session.read(&mut inbound, &outbound) => Err(status),
+                () = instructing => Ok(()),
+            };
+            let described = describe_connection(&connection, &caller, String::new());
+            shared.events.emit_agent(AgentEvent::Disconnected(described));
+            result
+        }
         Err(status) => Err(status),
     };
     if let Err(status) = result {
         // If the sensor has gone, the status is not needed.
-        let _ = outbound.send(Err(status)).await;
+        let _ = outbound.send(Box::new(Err(status))).await;
     }
 }
 
@@ -141,9 +160,9 @@ fn describe_connection(connection: &Connection, caller: &Caller, detail: String)
 
 /// Waits until the stream has to end for a reason other than a message, and returns the status for the sensor.
 async fn wait_for_end(
-    shared: Arc<IngestState>,
-    connection: Arc<Connection>,
-    outbound: Outbound,
+    shared: &IngestState,
+    connection: &Connection,
+    outbound: &Outbound,
 ) -> Result<(), Status> {
     tokio::select! {
         () = connection.replaced.cancelled() => Err(Status::aborted("the sensor has opened another stream")),
@@ -170,29 +189,24 @@ impl SensorSession {
         }
     }
 
-    async fn run(
-        mut self,
-        caller: &Caller,
-        mut inbound: Streaming<SensorMessage>,
-        outbound: Outbound,
+    /// Processes the sensor's messages, and announces content to it.
+    async fn read(
+        mut self: Box<Self>,
+        inbound: &mut Streaming<SensorMessage>,
+        outbound: &Outbound,
     ) -> Result<(), Status> {
-        let _resend = AbortOnDropHandle::new(tokio::spawn(request_resends(
-            self.shared.ownership.handovers(),
-            self.shared.cluster.clone(),
-            outbound.clone(),
-            self.shared.metrics.clone(),
-        )));
-        // A single future for the whole stream: creating a new one for each message would cost as much as
-        // processing the message.
-        let mut end = pin!(wait_for_end(self.shared.clone(), self.connection.clone(), outbound));
-        let result = loop {
+        loop {
             let message = tokio::select! {
+                biased;
+                Some(wanted) = async { Some(self.content.as_mut()?.next().await) } => {
+                    send(outbound, || v1::sensor_instruction::Of::Content(wanted)).await;
+                    continue;
+                }
                 message = inbound.message() => message,
-                result = &mut end => break result,
             };
             match message {
                 Ok(Some(SensorMessage { of: Some(Of::Batch(batch)) })) => {
-                    if let Err(status) = self.process_batch(&batch).await {
+                    if let Err(status) = Box::pin(self.process_batch(&batch)).await {
                         break Err(status);
                     }
                 }
@@ -202,6 +216,9 @@ impl SensorSession {
                         // The stream stays open, since the same report would end the next one too.
                         Err(_) => self.shared.metrics.count_dropped("ingest", "report_malformed", 1),
                     }
+                }
+                Ok(Some(SensorMessage { of: Some(Of::Totals(totals)) })) => {
+                    self.connection.record_totals(evidence_totals(totals)?);
                 }
                 Ok(Some(_)) if self.role == Role::Decoy => {
                     break Err(Status::permission_denied("a decoy sends only batches and its report"));
@@ -219,7 +236,10 @@ impl SensorSession {
                 }
                 Ok(Some(SensorMessage { of: Some(Of::Content(report)) })) => {
                     match ContentReport::try_from(report) {
-                        Ok(report) => self.connection.record_content(report.0),
+                        Ok(report) => {
+                            self.content.iter_mut().for_each(|content| content.reported(&report.0));
+                            self.connection.record_content(report.0);
+                        }
                         Err(error) => break Err(error.into()),
                     }
                 }
@@ -235,9 +255,6 @@ impl SensorSession {
                 Ok(None) => break Ok(()),
                 Err(status) => break Err(status),
             }
-        };
-        let connection = describe_connection(&self.connection, caller, String::new());
-        self.shared.events.emit_agent(AgentEvent::Disconnected(connection));
-        result
+        }
     }
 }

@@ -34,7 +34,7 @@ struct FeedbackStreams {
 #[derive(Debug)]
 struct SensorStream {
     epoch: u64,
-    stream: WeakSender<Result<SensorInstruction, Status>>,
+    stream: WeakSender<Box<Result<SensorInstruction, Status>>>,
 }
 
 impl TraceFeedback {
@@ -43,7 +43,7 @@ impl TraceFeedback {
         &self,
         id: Arc<str>,
         epoch: u64,
-        stream: &Sender<Result<SensorInstruction, Status>>,
+        stream: &Sender<Box<Result<SensorInstruction, Status>>>,
     ) {
         let mut streams = self.lock_streams();
         if streams.sensors.len() >= streams.clean_at {
@@ -82,7 +82,7 @@ impl TraceFeedback {
         };
         let Some(stream) = stream else { return false };
         let of = Some(sensor_instruction::Of::Decided(sequence));
-        let _ = stream.try_send(Ok(SensorInstruction { of, ..Default::default() }));
+        let _ = stream.try_send(Box::new(Ok(SensorInstruction { of, ..Default::default() })));
         true
     }
 

@@ -5,7 +5,7 @@ use arc_swap::ArcSwap;
 use netguard_client::testing::Ca;
 use netguard_daemon::server;
 use netguard_proto::v1::{
-    EvidenceBatch, LearningInstruction, Samples,
+    EvidenceBatch, LearningInstruction, Samples, SensorMessage, sensor_message,
     sensor_service_server::{SensorService, SensorServiceServer},
 };
 use tonic::{Request, Response, Status};

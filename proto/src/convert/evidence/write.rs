@@ -19,17 +19,22 @@ const RECORD_BYTES: usize = 256;
 #[must_use]
 pub fn write_batch(sequence: u64, at: Timestamp, trace: &TraceParent, records: &[EvidenceRecord]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(RECORD_BYTES * (records.len() + 1));
-    let (mut encoded, mut entry) = (Vec::with_capacity(RECORD_BYTES), Vec::new());
     write_number(1, sequence, &mut bytes);
     write_number(2, at.as_micros(), &mut bytes);
-    for record in records {
-        encoded.clear();
-        write_record(record, &mut encoded, &mut entry);
-        write_bytes(3, &encoded, &mut bytes);
-    }
+    write_records(records, &mut bytes);
     write_bytes(4, trace.as_str().as_bytes(), &mut bytes);
     write_number(7, at.as_micros(), &mut bytes);
     bytes
+}
+
+/// Appends records to an encoded [`v1::EvidenceBatch`].
+pub fn write_records(records: &[EvidenceRecord], bytes: &mut Vec<u8>) {
+    let (mut encoded, mut entry) = (Vec::with_capacity(RECORD_BYTES), Vec::new());
+    for record in records {
+        encoded.clear();
+        write_record(record, &mut encoded, &mut entry);
+        write_bytes(3, &encoded, bytes);
+    }
 }
 
 /// Appends an encoded [`v1::EvidenceRecord`]. `entry` is a buffer for the fields that contain messages.

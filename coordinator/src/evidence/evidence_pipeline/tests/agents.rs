@@ -136,6 +136,7 @@ impl Sensor {
                 | sensor_instruction::Of::Decoy(_)
                 | sensor_instruction::Of::Learning(_)
                 | sensor_instruction::Of::PausedFor(_)
+                | sensor_instruction::Of::Credit(_)
                 | sensor_instruction::Of::Packets(_)) => {
                     panic!("not announced: {other:?}")
                 }
@@ -298,8 +299,10 @@ impl Responder {
                         | Change::BreakerResets(_) => {}
                     }
                 }
-                self.revision = delta.revision;
-                self.revisions.push(delta.revision);
+                if !delta.more {
+                    self.revision = delta.revision;
+                    self.revisions.push(delta.revision);
+                }
                 false
             }
             push::Of::Digest(digest) => {
@@ -326,7 +329,7 @@ async fn subscribe(
         version: "test".into(),
         backend: "memory".into(),
         reads: netguard_proto::PUSH_FORMAT,
-        at_least: 0,
+        ..v1::SubscribeRequest::default()
     };
     let mut client = ResponderServiceClient::new(cluster.channel(node));
     client.subscribe(identified(request, &format!("responder/{id}"))).await.unwrap().into_inner()

@@ -1,10 +1,15 @@
 //! Processes batches of evidence and windows of flow summaries: forwards what is valid, and counts what is dropped.
 
-use super::SensorSession;
+use super::{SensorSession, window::BatchOutcome};
 use crate::{
     enforcement::agents::QuarantineChange,
     evidence::{
-        ingest::{clock::ClockOffset, filter::UNREADABLE_BATCH_ERRORS, sequence::SequenceStep},
+        ingest::{
+            clock::{CLOCK_TOLERANCE, ClockOffset},
+            credits::is_small_fleet,
+            filter::UNREADABLE_BATCH_ERRORS,
+            sequence::SequenceStep,
+        },
         routing::SubBatch,
     },
 };
@@ -16,6 +21,7 @@ use netguard_core::{
 };
 use netguard_proto::{
     convert::{Batch, ConvertError, FlowWindow},
+    ingest::cost,
     v1,
 };
 use prost::Message as _;
@@ -26,17 +32,26 @@ impl SensorSession {
     /// Processes a batch. Delays the sensor if the batch contains nothing usable, or more than the judge can take.
     pub(super) async fn process_batch(&mut self, batch: &[u8]) -> Result<(), Status> {
         let began = Instant::now();
-        let filtered = self.filter_batch(batch);
+        let mut outcome = BatchOutcome { cost: cost(batch), ..BatchOutcome::default() };
+        let filtered = self.filter_batch(batch, &mut outcome);
         let is_usable = matches!(&filtered, Ok(Some(accepted)) if !accepted.records.is_empty());
         // A sensor whose evidence waits for the judge sends more than its share.
         if !is_usable || self.window.is_full() {
             self.shared.throttle.record_excess(&self.sensor, began.elapsed());
             self.shared.throttle.wait(&self.sensor).await;
         }
-        let Some(accepted) = filtered? else { return Ok(()) };
-        let records = accepted.records.len();
+        let accepted = filtered?;
+        // An unreadable batch has cost credit too.
+        if accepted.is_none() && !self.window.has_credits {
+            return Ok(());
+        }
+        let records = accepted.as_ref().map_or(0, |accepted| accepted.records.len());
+        (outcome.sequence, outcome.judged) = (Batch::sequence_of(batch).unwrap_or(0), records as u64);
         match self.window.reserve(records, batch.len()).await {
-            Some(place) => place.add(accepted.sequence, self.shared.router.forward(accepted)),
+            Some(place) => place.add(
+                outcome,
+                accepted.map(|accepted| self.shared.router.forward(accepted)).unwrap_or_default(),
+            ),
             None => {
                 self.shared.metrics.count_dropped("ingest", "window_full", records as u64);
                 self.losses.add("coordinator.window_full", records as u64);
@@ -46,7 +61,7 @@ impl SensorSession {
     }
 
     /// Returns the records of a batch that are to be judged, or `None` if the batch is unreadable.
-    fn filter_batch(&mut self, batch: &[u8]) -> Result<Option<SubBatch>, Status> {
+    fn filter_batch(&mut self, batch: &[u8], outcome: &mut BatchOutcome) -> Result<Option<SubBatch>, Status> {
         self.refresh_networks();
         let shared = self.shared.clone();
         let metrics = &shared.metrics;
@@ -79,10 +94,12 @@ impl SensorSession {
             metrics.count_dropped("ingest", "not_on_sensors_networks", filtered.foreign);
         }
         if filtered.unsupported > 0 {
+            outcome.needs_cluster_upgrade = filtered.unsupported;
             metrics.count_dropped("ingest", "needs_cluster_upgrade", filtered.unsupported);
             self.losses.add("coordinator.needs_cluster_upgrade", filtered.unsupported);
         }
         if filtered.unconfirmed > 0 {
+            outcome.network_not_accepted = filtered.unconfirmed;
             metrics.count_dropped("ingest", "network_not_accepted", filtered.unconfirmed);
             self.losses.add("coordinator.network_not_accepted", filtered.unconfirmed);
         }
@@ -90,6 +107,10 @@ impl SensorSession {
             self.report_clock_offset(offset);
         }
         self.connection.record_batch(&batch.losses);
+        if !is_small_fleet(shared.sensors()) {
+            // In an overload all sensors shed. Their conditions and totals show that without an event every few seconds.
+            batch.losses.remove("uplink.retained_full");
+        }
         for (what, count) in &batch.losses {
             self.losses.add(what, *count);
         }
@@ -98,13 +119,17 @@ impl SensorSession {
         for (name, action) in self.conditions.update(&batch.conditions, now()) {
             self.shared.events.emit_condition(Role::Sensor, &self.sensor, &name, action);
         }
-        self.check_error_budget(valid, invalid)?;
+        // Evidence from the spool may be from before the host's networks changed.
+        let has_waited = batch.sent_at.is_some_and(|at| at.since(batch.cut_at) > CLOCK_TOLERANCE);
+        let foreign = if self.window.has_credits && has_waited { 0 } else { filtered.foreign };
+        self.check_error_budget(valid, batch.refused + foreign)?;
         // Repeated batches may be about networks that the host had before. Such records are dropped, but do not count
         // against the sensor.
-        let (foreign, malformed) = if batch.again { (0, 0) } else { (filtered.foreign, batch.refused) };
+        let (foreign, malformed) = if batch.again { (0, 0) } else { (foreign, batch.refused) };
         if self.update_quarantine(foreign, malformed) {
             metrics.count_dropped("ingest", "quarantined", valid);
             self.losses.add("coordinator.quarantined", valid);
+            outcome.quarantined = valid;
             filtered.records.clear();
         } else if step != SequenceStep::Repeated {
             self.process_events(&batch.events);

@@ -1,8 +1,10 @@
 //! The start of a stream: checks the hello, and creates the session.
 
 use super::{
-    EventLimits, IngestState, Outbound, SensorSession, describe_connection,
-    instructions::{acknowledge, send_changes, send_decoy_instructions, send_wanted_content},
+    EventLimits, IngestState, Outbound, SensorSession,
+    acknowledgements::acknowledge,
+    describe_connection,
+    instructions::{request_resends, run_all, send_changes, send_decoy_instructions},
     losses::UnreportedLosses,
     window::PendingWindow,
 };
@@ -21,6 +23,7 @@ use crate::{
     },
 };
 use netguard_core::{event::AgentEvent, identity::Role, net::canonical};
+use netguard_daemon::BoxFuture;
 use netguard_ledger::ReportedNetworks;
 use netguard_proto::{
     convert::Hello,
@@ -28,18 +31,19 @@ use netguard_proto::{
     v1::{self, sensor_instruction},
 };
 use std::{sync::Arc, time::Duration};
-use tokio::{task::JoinSet, time::Instant};
+use tokio::time::Instant;
 use tonic::{Status, Streaming};
 
 /// How long a sensor may take to send its hello.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Returns the session, and the future that sends its instructions until its last batch is acknowledged.
 pub(super) async fn open_session(
     shared: Arc<IngestState>,
     caller: &Caller,
     inbound: &mut Streaming<SensorMessage>,
     outbound: Outbound,
-) -> Result<SensorSession, Status> {
+) -> Result<(Box<SensorSession>, BoxFuture<'static, ()>), Status> {
     // A sensor cannot avoid this delay by opening another stream.
     shared.throttle.wait(&caller.spiffe.id).await;
     let first = tokio::time::timeout(HELLO_TIMEOUT, inbound.message())
@@ -48,6 +52,7 @@ pub(super) async fn open_session(
     let Some(Of::Hello(hello)) = first.and_then(|message| message.of) else {
         return Err(Status::invalid_argument("the first message must be the hello"));
     };
+    let settled = hello.settled;
     let hello = Hello::try_from(hello)?;
     let mut filter = BatchFilter::from_hello(&hello, &caller.spiffe.id).map_err(|error| {
         shared.metrics.count_dropped("ingest", "bad_hello", 1);
@@ -79,32 +84,36 @@ pub(super) async fn open_session(
     for (name, action) in conditions.changes_at_hello() {
         shared.events.emit_condition(Role::Sensor, connection.id(), name, *action);
     }
-    let (window, pending) = PendingWindow::new(shared.memory.clone());
+    let (window, pending) = PendingWindow::new(shared.credits.memory.clone(), settled.is_some());
     let budget = FlowSummaries::rate_per_sensor(shared.agents.connected_count(Role::Sensor));
     let of = Some(sensor_instruction::Of::FlowBudget(v1::FlowBudget { bytes_per_second: budget }));
     // If the sensor has gone already, the session notices it later.
     let coordinators = shared.cluster.borrow().agent_addresses();
     let first = v1::SensorInstruction { of, coordinators, reads_all_subjects: true, reads_logs: true };
-    let _ = outbound.send(Ok(first)).await;
+    let _ = outbound.send(Box::new(Ok(first))).await;
     let sensor: Arc<str> = hello.sensor_id.into();
-    let mut instructions = JoinSet::new();
-    if reads_content {
-        instructions.spawn(send_wanted_content(
-            shared.content.clone(),
-            sensor.clone(),
-            reads_models,
-            outbound.clone(),
-        ));
+    let content = reads_content.then(|| shared.content.announcer(sensor.clone(), reads_models));
+    let mut instructions: Vec<BoxFuture<'static, ()>> = Vec::new();
+    if settled.is_none() {
+        instructions.push(Box::pin(request_resends(shared.clone(), outbound.clone())));
     }
     if hello.reads_honeytokens {
         let digests = shared.honeytokens.digests();
-        instructions.spawn(send_changes(digests, sensor_instruction::Of::Honeytokens, outbound.clone()));
+        instructions.push(Box::pin(send_changes(
+            digests,
+            sensor_instruction::Of::Honeytokens,
+            outbound.clone(),
+        )));
     }
     let capture = reads_models.then(|| shared.capture.connect(sensor.clone(), outbound.clone()));
     if reads_models {
         let learning = shared.samples.instruction();
-        instructions.spawn(send_changes(learning, sensor_instruction::Of::Learning, outbound.clone()));
-        instructions.spawn(shared.capture.clone().send_pauses(sensor.clone(), outbound.clone()));
+        instructions.push(Box::pin(send_changes(
+            learning,
+            sensor_instruction::Of::Learning,
+            outbound.clone(),
+        )));
+        instructions.push(Box::pin(shared.capture.clone().send_pauses(sensor.clone(), outbound.clone())));
     }
     let own = ReportedNetworks {
         networks: hello.networks.into_iter().collect(),
@@ -114,13 +123,24 @@ pub(super) async fn open_session(
     let named = NamedNetworks { sensor: sensor.clone(), from: canonical(caller.remote.ip()), own };
     if role == Role::Decoy {
         // A decoy can only report its own clients, so its networks need no acceptance.
-        instructions.spawn(send_decoy_instructions(shared.decoys.clone(), sensor.clone(), outbound.clone()));
+        instructions.push(Box::pin(send_decoy_instructions(
+            shared.decoys.clone(),
+            sensor.clone(),
+            outbound.clone(),
+        )));
     } else {
         filter.set_accepted(shared.networks.accepted_place(&named));
         shared.router.trace_feedback().add_sensor(sensor.clone(), hello.epoch, &outbound);
     }
-    tokio::spawn(acknowledge(shared.router.clone(), connection.clone(), pending, outbound));
-    Ok(SensorSession {
+    let (state, acknowledged) = (shared.clone(), connection.clone());
+    let instructing = Box::pin(async move {
+        tokio::select! {
+            biased;
+            () = run_all(instructions) => {}
+            () = acknowledge(&state, &acknowledged, settled, pending, &outbound) => {}
+        }
+    });
+    let session = Box::new(SensorSession {
         shared,
         connection,
         role,
@@ -130,7 +150,7 @@ pub(super) async fn open_session(
         filter,
         named,
         networks_refreshed: Instant::now(),
-        sequence: BatchSequence::default(),
+        sequence: BatchSequence::after(settled.unwrap_or(0)),
         error_budget: ErrorBudget::default(),
         window,
         losses: UnreportedLosses::default(),
@@ -139,6 +159,7 @@ pub(super) async fn open_session(
         log_changes: LogChanges::default(),
         event_limits: EventLimits::new(),
         capture,
-        _instructions: instructions,
-    })
+        content,
+    });
+    Ok((session, instructing))
 }
