@@ -6,9 +6,19 @@ mod operations;
 use prost::Message;
 use tonic_prost_build::manual;
 
+const CODEC: &str = "crate::codec::SmallBuffers";
+
 /// Messages that the types of `src/json` contain as they are, so that the names of their fields must stay.
-const SHOWN_AS_JSON: [&str; 6] =
-    ["LabelCount", "MeasureDrift", "ModelBudget", "ModelFigures", "ModelThreshold", "QualityFigure"];
+const SHOWN_AS_JSON: [&str; 8] = [
+    "LabelCount",
+    "MeasureDrift",
+    "ModelBudget",
+    "ModelFigures",
+    "ModelThreshold",
+    "OtherHosts",
+    "QualityFigure",
+    "SafetyLimits",
+];
 
 /// Generates the Rust code. protox compiles the files, so that no protoc has to be installed.
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -36,7 +46,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     std::fs::write(out.join("methods.rs"), operations::role_table(&methods))?;
     std::fs::write(out.join("change.rs"), operations::changes(&pool, &methods)?)?;
     std::fs::write(out.join("change_metadata.rs"), operations::change_metadata(&methods))?;
-    let mut builder = tonic_prost_build::configure();
+    let mut builder = tonic_prost_build::configure().codec_path(CODEC);
     for name in SHOWN_AS_JSON {
         let derive = "#[derive(serde::Serialize, schemars::JsonSchema)]";
         builder = builder.type_attribute(format!(".netguard.v1.{name}"), derive);
@@ -44,6 +54,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     builder
         .bytes(".netguard.peer.v1.ForwardedEvidence")
         .bytes(".netguard.v1.ContentPart")
+        .bytes(".netguard.v1.Delta.packed")
+        .bytes(".netguard.v1.SnapshotPart.packed")
         .compile_fds(files)?;
     manual::Builder::new().compile(&[ingest()]);
     // Compiled separately, because it is Envoy's interface. Responders serve it, and the role table does not
@@ -61,7 +73,7 @@ fn ingest() -> manual::Service {
         .route_name("StreamEvidence")
         .input_type("crate::ingest::SensorMessage")
         .output_type("crate::v1::SensorInstruction")
-        .codec_path("tonic_prost::ProstCodec")
+        .codec_path(CODEC)
         .client_streaming()
         .server_streaming();
     manual::Service::builder().name("SensorService").package("netguard.v1").method(stream.build()).build()

@@ -2,11 +2,15 @@
 //! them.
 //!
 //! * `access` decides who may call
+//! * `agent_load` and `balance` spread agents over the coordinators
 //! * `listeners` serves agents, admins, bouncers and other coordinators
 //! * `tasks` runs what needs no caller
 
 mod access;
+mod agent_load;
+mod balance;
 mod listeners;
+mod raft_threads;
 mod tasks;
 
 use crate::{
@@ -31,8 +35,9 @@ use netguard_daemon::{
     readiness::Readiness,
     server,
 };
+use raft_threads::RaftThreads;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
-use tokio::time::timeout;
+use tokio::{runtime::Handle, time::timeout};
 
 /// How long a stopping leader waits for another one to be elected, which usually takes a second.
 const LEADER_HANDOVER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -60,6 +65,7 @@ pub struct Running {
     pub sessions: Sessions,
     ring: Arc<KeyRing>,
     drain: Drain,
+    raft_threads: RaftThreads,
 }
 
 /// What services and tasks use.
@@ -78,7 +84,23 @@ struct Components<'a> {
 ///
 /// Errors: what to check, in words.
 pub fn run(config: Config, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
+    start(config, drain, RaftThreads::default())
+}
+
+/// Does the same with further threads for Raft, so that it never waits for agents or evidence. They end with [`Running`].
+pub fn run_with_raft_threads(config: Config, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
+    Box::pin(async {
+        start(config, drain, RaftThreads::start().context("cannot start the threads of Raft")?).await
+    })
+}
+
+fn start(
+    config: Config,
+    drain: Drain,
+    raft_threads: RaftThreads,
+) -> BoxFuture<'static, anyhow::Result<Running>> {
     Box::pin(async move {
+        let raft = raft_threads.handle();
         let timing = config.raft.timing()?;
         let mut node = Node::load(&config.data_dir)?;
         let ring = Arc::new(KeyRing::open(&config.data_dir, config.longest_certificate.0)?);
@@ -89,8 +111,10 @@ pub fn run(config: Config, drain: Drain) -> BoxFuture<'static, anyhow::Result<Ru
         let without_leader = readiness.block("leader");
         let agents =
             server::bind(config.listen.agents).await?.with_drop_counters(AGENTS_STAGE, metrics.dropped());
-        let peers =
-            server::bind(config.listen.peers).await?.with_drop_counters(PEERS_STAGE, metrics.dropped());
+        let peers = raft
+            .spawn(server::bind(config.listen.peers))
+            .await??
+            .with_drop_counters(PEERS_STAGE, metrics.dropped());
         let (agents_address, peers_address) = (agents.local_addr()?, peers.local_addr()?);
         let advertise = config.advertise.clone();
         node.advertise_agents =
@@ -98,7 +122,7 @@ pub fn run(config: Config, drain: Drain) -> BoxFuture<'static, anyhow::Result<Ru
         node.advertise_peers =
             advertise.peers.unwrap_or(node.advertise_peers).with_bound_port(peers_address.port());
 
-        let consensus = start_consensus(&config, &node, &own, timing, &drain).await?;
+        let consensus = start_consensus(&raft, &config, &node, &own, timing, &drain).await?;
         let pipeline = start_pipeline(&config, &consensus, &mut metrics, &drain).await?;
         let access = AccessControl::start(&consensus, &node, &ring, &mut metrics, &drain);
         let components = Components {
@@ -112,7 +136,7 @@ pub fn run(config: Config, drain: Drain) -> BoxFuture<'static, anyhow::Result<Ru
             drain: &drain,
         };
         let bouncers = components.serve_bouncers(&mut metrics).await?;
-        components.serve_peers(peers);
+        components.serve_peers(peers, &raft);
         if node.first {
             initialise_cluster(&consensus, &node).await?;
             if config.advertise.agents.is_some() && config.advertise.peers.is_some() {
@@ -166,19 +190,21 @@ pub fn run(config: Config, drain: Drain) -> BoxFuture<'static, anyhow::Result<Ru
             sessions,
             ring,
             drain,
+            raft_threads,
         })
     })
 }
 
 /// Starts the Raft node, and corrects the clock of this process by those of the other coordinators.
 async fn start_consensus(
+    raft: &Handle,
     config: &Config,
     node: &Node,
     own: &OwnIdentities,
     timing: Timing,
     drain: &Drain,
 ) -> anyhow::Result<Consensus> {
-    let consensus = Consensus::start(RaftSettings {
+    let start = Consensus::start(RaftSettings {
         node_id: node.node_id,
         cluster: node.cluster.clone(),
         data_dir: config.data_dir.clone(),
@@ -186,9 +212,8 @@ async fn start_consensus(
         peers: own.dialer.clone(),
         timing,
         clock: MachineClock::default(),
-    })
-    .await
-    .map_err(with_advice_for_single_node)?;
+    });
+    let consensus = raft.spawn(start).await?.map_err(with_advice_for_single_node)?;
     let timekeeper = consensus.clone();
     drain.spawn_until_drain(async move { timekeeper.monitor_clocks(clock::follow).await });
     Ok(consensus)
@@ -210,10 +235,14 @@ async fn start_pipeline(
         archive,
         history,
         locations.clone(),
+        config.memory(),
         metrics,
         drain.token(),
     )?;
     let components = pipeline.agents().components().clone();
+    if let Some(limit) = config.known_memory() {
+        drain.spawn_until_drain(limit.watch(components.clone(), consensus.node_id()));
+    }
     drain.spawn_until_drain(geoip::follow(locations, config.geoip.clone(), components, consensus.node_id()));
     let relays = relay::start(&config.events, pipeline.events(), consensus, metrics, &drain.token());
     let (leader, sending) = (consensus.clone(), relays.clone());
@@ -246,6 +275,7 @@ impl Running {
             tracing::warn!("the last events are not in the history, because the disk is too slow");
         }
         self.consensus.shutdown().await;
+        self.raft_threads.stop().await;
         match failure {
             None => {
                 tracing::info!("stopped");

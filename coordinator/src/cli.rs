@@ -145,6 +145,9 @@ struct RunArgs {
     /// Listener for health and metrics
     #[arg(long, env = "NETGUARD_LISTEN_HEALTH")]
     listen_health: Option<SocketAddr>,
+    /// Memory from which the coordinator's limits follow, such as 1GiB [default: that of its container or unit, or 2GiB]
+    #[arg(long, env = "NETGUARD_MEMORY_LIMIT")]
+    memory_limit: Option<crate::memory::MemoryLimit>,
     /// Listener for CrowdSec bouncers, which read decisions there [default: none]
     #[arg(long, env = "NETGUARD_BOUNCER_LISTEN", value_name = "ADDRESS:PORT")]
     bouncer_listen: Option<SocketAddr>,
@@ -369,7 +372,7 @@ async fn run(args: RunArgs) -> anyhow::Result<()> {
             () = drain.started() => return Ok(()),
         }
     }
-    let running = app::run(config, drain.clone()).await?;
+    let running = app::run_with_raft_threads(config, drain.clone()).await?;
     service_manager::report_state(&running.readiness, &drain);
     running.finished().await
 }
@@ -421,6 +424,7 @@ impl RunArgs {
         for prefix in self.never_block {
             never_block.push(prefix.to_string().try_into()?);
         }
+        config.memory_limit = self.memory_limit.or(config.memory_limit);
         Ok(config)
     }
 }

@@ -2,14 +2,14 @@
 
 use crate::{
     api::bouncers, audit_heads::AuditConfig, events::relay::EventsConfig, evidence::archive::ArchiveConfig,
-    feeds::FeedsConfig, history::HistoryConfig, sign_in::oidc::SignInConfig,
+    feeds::FeedsConfig, history::HistoryConfig, memory::MemoryLimit, sign_in::oidc::SignInConfig,
 };
 use netguard_cluster::{
     authority::AGENT_LIFETIME, kubernetes::KubernetesConfig, node::Advertise, raft::Timing, store::StoreKind,
 };
 use netguard_core::net::{Prefix, PrefixError};
 use netguard_daemon::{
-    config::{self, HumanDuration},
+    config::{self, HumanDuration, HumanSize},
     privileges::{Needs, Sandbox},
     telemetry::TelemetryConfig,
 };
@@ -19,6 +19,7 @@ use serde::Deserialize;
 use std::{
     fs::File,
     net::{IpAddr, Ipv4Addr, SocketAddr},
+    num::NonZeroU32,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -49,6 +50,12 @@ pub struct Config {
     pub store: Option<StoreKind>,
     /// How soon a leader that does not respond is replaced. All coordinators need the same values.
     pub raft: RaftConfig,
+    /// Memory from which the limits of connections, sources and waiting evidence follow, 64MiB to 1TiB. By default the limit of the
+    /// container or systemd unit, or else 2GiB. Three coordinators with 1GiB each carry 10,000 hosts.
+    #[schemars(with = "Option<HumanSize>")]
+    pub memory_limit: Option<MemoryLimit>,
+    /// Limits for each IPv4 address or IPv6 /64. Raise them if a load balancer or NAT hides the addresses of agents.
+    pub per_address: PerAddress,
     /// Evidence stored on disk, for `netguard-admin policy test --since`.
     pub evidence_archive: ArchiveConfig,
     /// Events stored on disk, for `netguard-admin watch --since` and for log servers that were away.
@@ -92,6 +99,8 @@ impl Default for Config {
             advertise: Advertise::default(),
             store: None,
             raft: RaftConfig::default(),
+            memory_limit: None,
+            per_address: PerAddress::default(),
             evidence_archive: ArchiveConfig::default(),
             history: HistoryConfig::default(),
             geoip: Geoip::default(),
@@ -110,6 +119,22 @@ impl Default for Config {
     }
 }
 
+/// What one address may use of the listener for agents and admins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct PerAddress {
+    /// Open connections, by default 4096. Each sensor, responder and decoy has one.
+    pub connections: NonZeroU32,
+    /// Attempts to enrol that are in progress or have failed within 20 s, by default 40. All addresses together have 400.
+    pub enrolments: NonZeroU32,
+}
+
+impl Default for PerAddress {
+    fn default() -> Self {
+        const { Self { connections: NonZeroU32::new(4_096).unwrap(), enrolments: NonZeroU32::new(40).unwrap() } }
+    }
+}
+
 impl Config {
     /// Reads `file`. Without one, reads [`DEFAULT_FILE`] if it exists, or returns the defaults.
     ///
@@ -120,6 +145,15 @@ impl Config {
             None if Path::new(DEFAULT_FILE).exists() => config::load(Path::new(DEFAULT_FILE)),
             None => Ok(Self::default()),
         }
+    }
+
+    /// Returns the limit that the settings or the system have set.
+    pub(crate) fn known_memory(&self) -> Option<MemoryLimit> {
+        self.memory_limit.or_else(MemoryLimit::of_control_group)
+    }
+
+    pub(crate) fn memory(&self) -> MemoryLimit {
+        self.known_memory().unwrap_or_default()
     }
 
     /// Returns what the coordinator needs after its start.

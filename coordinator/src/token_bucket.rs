@@ -45,6 +45,11 @@ impl Bucket {
         self.tokens -= 1.0;
     }
 
+    /// Takes back an attempt that was counted.
+    pub(crate) fn refund(&mut self) {
+        self.tokens = (self.tokens + 1.0).min(self.rate.burst);
+    }
+
     /// Counts several attempts if all of them are allowed now, and returns whether they are.
     pub(crate) fn try_spend(&mut self, attempts: f64, now: Instant) -> bool {
         self.refill(now);

@@ -50,7 +50,8 @@ pub(crate) fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyh
         let coordinator_dir = options.data_dir.join("coordinator");
         prepare_cluster(&options, &coordinator_dir, &admin_dir)?;
         drain.spawn_until_drain(owner::keep_renewed(coordinator_dir.clone(), admin_dir.clone()));
-        let coordinator = coordinator::run(options.coordinator.clone(), drain.clone()).await?;
+        let coordinator =
+            coordinator::run_with_raft_threads(options.coordinator.clone(), drain.clone()).await?;
         let components = coordinator.pipeline.agents().components().clone();
         components.set_settings_file(std::path::absolute(&options.file)?.display().to_string());
         tokio::select! {

@@ -5,7 +5,7 @@ use netguard_console::config::{AssistantConfig, ConsoleConfig, TlsFiles};
 use netguard_coordinator::{
     api::bouncers,
     audit_heads::AuditConfig,
-    config::{NeverBlockPrefix, RaftConfig},
+    config::{NeverBlockPrefix, PerAddress, RaftConfig},
     events::relay::EventsConfig,
     evidence::archive::ArchiveConfig,
     feeds::FeedsConfig,
@@ -133,6 +133,8 @@ pub struct StandaloneConfig {
     pub store: Option<StoreKind>,
     /// How soon a leader that does not respond is replaced, once other coordinators have joined.
     pub raft: RaftConfig,
+    /// Limits for each address from which agents of other hosts connect.
+    pub per_address: PerAddress,
     /// Whether the program gives up the rights that it does not need while it runs.
     pub sandbox: Sandbox,
     /// Logs and traces.

@@ -133,6 +133,7 @@ fn coordinator(settings: StandaloneConfig, data_dir: PathBuf) -> Config {
         listen: Listen { agents: listen.agents, peers: listen.peers, health: listen.health },
         store: settings.store,
         raft: settings.raft,
+        per_address: settings.per_address,
         evidence_archive: settings.evidence_archive,
         history: settings.history,
         geoip: settings.geoip,

@@ -17,8 +17,10 @@ mod service_accounts;
 use crate::{
     api::refusal::{propose_status, status_of},
     caller::Caller,
+    departures::Departures,
 };
 use error::EnrolmentError;
+use netguard_client::pacing::SMALL_FLEET;
 use netguard_cluster::{
     authority::{Authorities, AuthorityError, AuthoritySet, Issued, public_key_of},
     key_ring::KeyRing,
@@ -71,6 +73,7 @@ pub struct EnrolmentService {
     limit: EnrolmentLimits,
     notices: RotationNotices,
     reviewer: Option<Reviewer>,
+    departures: Option<Departures>,
     refusals: Refusals,
     count: Box<dyn Fn(&'static str) + Send + Sync>,
 }
@@ -99,6 +102,7 @@ impl EnrolmentService {
             limit: EnrolmentLimits::new(Instant::now()),
             notices: RotationNotices::until(stop),
             reviewer: None,
+            departures: None,
             refusals,
             count: Box::new(count),
         }
@@ -108,6 +112,23 @@ impl EnrolmentService {
     #[must_use]
     pub fn with_reviewer(self, reviewer: Option<Reviewer>) -> Self {
         Self { reviewer, ..self }
+    }
+
+    /// Also lets ephemeral agents leave.
+    pub(crate) fn with_departures(self, departures: Departures) -> Self {
+        Self { departures: Some(departures), ..self }
+    }
+
+    /// Sets how many attempts of one address may be in progress or have failed recently.
+    #[must_use]
+    pub fn with_attempts_per_address(self, attempts: u32) -> Self {
+        Self { limit: self.limit.with_source_burst(attempts), ..self }
+    }
+
+    /// Returns the size of the fleet for agents that have to take turns when they connect, and 0 for all others.
+    fn fleet_agents(&self, role: Role) -> u32 {
+        let agents = u32::try_from(self.consensus.ledger().agent_count()).unwrap_or(u32::MAX);
+        if role.is_on_host() && agents > SMALL_FLEET { agents } else { 0 }
     }
 
     async fn check_request(&self, request: &EnrollRequest) -> Result<AcceptedRequest, EnrolmentError> {
@@ -219,6 +240,9 @@ impl EnrolmentService {
             })?,
             None => enrol(agent),
         };
+        if let (Command::Join(join), Some(departures)) = (&command, &self.departures) {
+            Box::pin(departures.free_name(join)).await?;
+        }
         let mut outcome = self.propose(actor.clone(), command).await?.outcome;
         if let Some(name) = &accepted.spare_name
             && matches!(outcome, Err(Refusal::AgentExists { .. } | Refusal::Revoked { .. }))
@@ -354,6 +378,7 @@ impl EnrolmentService {
             not_after: timestamp(not_after).as_micros(),
             coordinators: self.consensus.cluster().borrow().agent_addresses(),
             coordinator: None,
+            fleet_agents: self.fleet_agents(identity.role),
         }
     }
 }
@@ -397,6 +422,7 @@ impl EnrollService for EnrolmentService {
         };
         match done.await {
             Ok((identity, response)) => {
+                self.limit.refund(remote.ip());
                 (self.count)("enrolled");
                 tracing::info!(%identity, %remote, "enrolled");
                 Ok(Response::new(response))
@@ -418,10 +444,23 @@ impl EnrollService for EnrolmentService {
         &self,
         request: Request<v1::AwaitRotationRequest>,
     ) -> Result<Response<v1::AwaitRotationResponse>, Status> {
-        let issuer = Caller::of(&request)?.certificate.issuer;
+        let (role, issuer) =
+            Caller::of(&request).map(|caller| (caller.spiffe.role, caller.certificate.issuer))?;
+        // The headers are freed before the long wait.
+        let (_, _, known) = request.into_parts();
         self.check_not_isolated()?;
-        let renew = self.notices.wait(&self.ring, issuer, request.get_ref().trusts_two).await?;
-        Ok(Response::new(v1::AwaitRotationResponse { renew }))
+        let fleet = self.fleet_agents(role);
+        let is_outdated = known.fleet_agents.is_some_and(|agents| agents.abs_diff(fleet) > fleet / 4);
+        let renew = !is_outdated && self.notices.wait(&self.ring, issuer, known.trusts_two).await?;
+        Ok(Response::new(v1::AwaitRotationResponse { renew, fleet_agents: self.fleet_agents(role) }))
+    }
+
+    async fn leave(&self, request: Request<v1::LeaveRequest>) -> Result<Response<v1::LeaveResponse>, Status> {
+        let SpiffeId { role, id, .. } = Caller::of(&request)?.spiffe;
+        if let Some(departures) = &self.departures {
+            departures.stop(role, &id).await.map_err(|error| propose_status(&error))?;
+        }
+        Ok(Response::new(v1::LeaveResponse {}))
     }
 
     async fn renew(&self, request: Request<RenewRequest>) -> Result<Response<EnrollResponse>, Status> {

@@ -1,6 +1,6 @@
 //! The listeners for bouncers, for other coordinators, and for agents and admins, with the services of each.
 
-use super::Components;
+use super::{Components, agent_load::AgentLoad};
 use crate::{
     api::{
         admin::Admin,
@@ -15,9 +15,10 @@ use netguard_cluster::{
     rotation::KeyReceiver,
 };
 use netguard_daemon::{
+    client::Lane,
     drain::Drain,
     metrics::Metrics,
-    server::{self, TlsListener},
+    server::{self, Limits, TlsListener},
 };
 use netguard_proto::{
     MAX_MESSAGE_BYTES,
@@ -27,13 +28,16 @@ use netguard_proto::{
         session_service_server::SessionServiceServer,
     },
 };
-use std::net::SocketAddr;
-use tonic::transport::server::Router;
+use std::{net::SocketAddr, time::Duration};
+use tokio::runtime::Handle;
+use tonic::{service::Routes, transport::server::Router};
 
 /// The largest message from a caller without a certificate: a token and two signing requests.
 const MAX_ENROL_MESSAGE_BYTES: usize = 64 << 10;
 /// The largest message of somebody who signs in: a password, or what the browser kept of a sign-in elsewhere.
 const MAX_SIGN_IN_MESSAGE_BYTES: usize = 64 << 10;
+/// Time without a message after which an agent of a large fleet gets a ping.
+const QUIET_KEEPALIVE: Duration = Duration::from_secs(60);
 
 impl Components<'_> {
     /// Serves decisions to bouncers, if that is configured. Returns the bound address.
@@ -52,9 +56,14 @@ impl Components<'_> {
         Ok(Some(bound))
     }
 
-    /// Serves other coordinators.
-    pub(super) fn serve_peers(&self, listener: TlsListener) {
-        let incoming = server::incoming(listener, self.own.peers_tls.clone());
+    /// Serves other coordinators. The connections of Raft stay on its threads, but for those of 0.2.0, which announce no lane.
+    pub(super) fn serve_peers(&self, listener: TlsListener, raft: &Handle) {
+        let on_raft_threads = raft.enter();
+        let [of_raft, incoming] = server::incoming_apart(listener, self.own.peers_tls.clone(), Lane::Urgent);
+        let router = self.access.server().add_service(self.consensus.raft_service());
+        self.drain.spawn(serve(router, of_raft, self.drain.clone(), "peers"));
+        drop(on_raft_threads);
+
         let keys = KeyReceiver { consensus: self.consensus.clone(), ring: self.ring.clone() };
         let router = self
             .access
@@ -78,10 +87,7 @@ impl Components<'_> {
         let alerts = AlertApi::new(consensus.clone(), node.cluster.clone());
         let (health, health_service) = tonic_health::server::health_reporter();
         health.set_serving::<AdminServiceServer<Admin>>().await;
-        let incoming = server::incoming(listener, self.own.agents_tls.clone());
-        let router = access
-            .server()
-            .add_service(health_service)
+        let routes = Routes::new(health_service)
             .add_service(pipeline.sensor_service())
             .add_service(pipeline.responder_service())
             .add_service(pipeline.content_service())
@@ -98,8 +104,30 @@ impl Components<'_> {
             .add_service(
                 EnrollServiceServer::new(enrolment).max_decoding_message_size(MAX_ENROL_MESSAGE_BYTES),
             );
-        drain.spawn(serve(router, incoming, drain.clone(), "agents"));
+        let listener = listener.with_limits(self.agent_limits());
+        let [quiet, others] = server::incoming_apart(listener, self.own.agents_tls.clone(), Lane::Quiet);
+        let mut with_few_pings = access.server().http2_keepalive_interval(Some(QUIET_KEEPALIVE));
+        drain.spawn(serve(with_few_pings.add_routes(routes.clone()), quiet, drain.clone(), "agents"));
+        drain.spawn(serve(access.server().add_routes(routes), others, drain.clone(), "agents"));
+        let load = AgentLoad {
+            consensus: consensus.clone(),
+            sessions: access.sessions.clone(),
+            components: pipeline.agents().components().clone(),
+            dropped: metrics.dropped(),
+        };
+        drain.spawn_until_drain(load.run());
         Ok(())
+    }
+
+    fn agent_limits(&self) -> Limits {
+        let (usual, per_address) = (Limits::default(), self.config.per_address.connections.get() as usize);
+        Limits {
+            max_connections: self.config.memory().connections(),
+            max_per_address: per_address,
+            max_unknown_per_address: usual.max_unknown_per_address
+                * per_address.div_ceil(usual.max_per_address),
+            ..usual
+        }
     }
 
     fn enrolment_service(&self, metrics: &Metrics) -> anyhow::Result<EnrolmentService> {
@@ -115,7 +143,10 @@ impl Components<'_> {
             Some(kubernetes) => Some(Reviewer::new(ApiClient::from_config(kubernetes)?, kubernetes)),
             None => None,
         };
-        Ok(service.with_reviewer(reviewer))
+        Ok(service
+            .with_reviewer(reviewer)
+            .with_attempts_per_address(self.config.per_address.enrolments.get())
+            .with_departures(self.departures()))
     }
 }
 

@@ -1,10 +1,11 @@
 //! The running streams, and the reasons to end them.
 
 use super::{Caller, EnrolmentStatus, Registry};
+use netguard_client::pacing::SMALL_FLEET;
 use netguard_core::{identity::Role, time::Timestamp};
 use std::{
-    collections::{BTreeSet, HashMap},
-    net::IpAddr,
+    collections::{BTreeMap, BTreeSet, HashMap},
+    net::{IpAddr, SocketAddr},
     sync::{Arc, Mutex, OnceLock, PoisonError},
     time::Duration,
 };
@@ -13,6 +14,8 @@ use tonic::Status;
 
 /// How often running streams are checked against the registry and the clock. The documented limit is 5 s.
 pub const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
+/// The same in a large fleet, where a check takes some milliseconds.
+const SLOW_SWEEP_INTERVAL: Duration = Duration::from_secs(4);
 
 /// The running streams, which are ended when their callers lose access. An entry exists as long as its stream, so the
 /// listener's limit of streams is the bound.
@@ -26,7 +29,10 @@ struct SessionTable {
     next: u64,
     /// Why agents, or all callers, have to connect to another coordinator.
     redirect: Option<RedirectReason>,
-    sessions: HashMap<u64, Session>,
+    /// The oldest first.
+    sessions: BTreeMap<u64, Box<Session>>,
+    /// The number of streams on each connection of a sensor, responder or decoy.
+    agents: HashMap<SocketAddr, usize>,
 }
 
 /// Why a coordinator sends callers to another one.
@@ -36,13 +42,15 @@ enum RedirectReason {
     /// problem.
     Isolated,
     Stopping,
+    /// It has more agents than the others.
+    Crowded,
 }
 
 impl RedirectReason {
     const fn applies_to(self, role: Role) -> bool {
         matches!(
             (self, role),
-            (Self::Stopping, _)
+            (Self::Stopping | Self::Crowded, _)
                 | (Self::Isolated, Role::Sensor | Role::Responder | Role::Relay | Role::Decoy)
         )
     }
@@ -52,6 +60,7 @@ impl RedirectReason {
             Self::Isolated => {
                 "this coordinator has lost contact with the majority of the others: connect to another one"
             }
+            Self::Crowded => "this coordinator has more than its share of the agents: connect to another one",
             Self::Stopping => "this coordinator is stopping: connect to another one",
         }
     }
@@ -65,6 +74,11 @@ struct Session {
 }
 
 impl Session {
+    /// Returns the other end of the connection, if that is a sensor, responder or decoy.
+    fn agent(&self) -> Option<SocketAddr> {
+        self.caller.spiffe.role.is_on_host().then_some(self.caller.remote)
+    }
+
     fn redirect(&self, reason: RedirectReason) {
         if reason.applies_to(self.caller.spiffe.role) {
             let _ = self.redirect_reason.set(reason);
@@ -95,7 +109,12 @@ impl SessionGuard {
 
 impl Drop for SessionGuard {
     fn drop(&mut self) {
-        self.sessions.lock().sessions.remove(&self.number);
+        let mut running = self.sessions.lock();
+        if let Some(remote) = running.sessions.remove(&self.number).and_then(|session| session.agent())
+            && let Some(streams @ 2..) = running.agents.remove(&remote)
+        {
+            running.agents.insert(remote, streams - 1);
+        }
     }
 }
 
@@ -113,7 +132,10 @@ impl Sessions {
         let reason = Arc::clone(&session.redirect_reason);
         let number = running.next;
         running.next = running.next.wrapping_add(1);
-        running.sessions.insert(number, session);
+        if let Some(remote) = session.agent() {
+            *running.agents.entry(remote).or_default() += 1;
+        }
+        running.sessions.insert(number, Box::new(session));
         SessionGuard { sessions: self.clone(), number, reason }
     }
 
@@ -123,7 +145,7 @@ impl Sessions {
     }
 
     /// Ends the streams of sensors and responders, and later ones immediately, as long as the coordinator is isolated
-    /// from the majority.
+    /// from the majority. Those of a large fleet stay until [`Self::release`].
     pub fn set_isolated(&self, is_isolated: bool) {
         if is_isolated {
             self.redirect_all(RedirectReason::Isolated);
@@ -137,7 +159,28 @@ impl Sessions {
         if running.redirect != Some(RedirectReason::Stopping) {
             running.redirect = Some(reason);
         }
-        running.sessions.values().for_each(|session| session.redirect(reason));
+        let keeps_agents = reason == RedirectReason::Isolated && running.agents.len() > SMALL_FLEET as usize;
+        let leaving = running.sessions.values().filter(|session| !keeps_agents || session.agent().is_none());
+        leaving.for_each(|session| session.redirect(reason));
+    }
+
+    /// Returns the number of connected sensors, responders and decoys.
+    pub(crate) fn agents(&self) -> u32 {
+        u32::try_from(self.lock().agents.len()).unwrap_or(u32::MAX)
+    }
+
+    /// Sends the agents that have been connected longest to another coordinator. An agent leaves when one of its streams ends.
+    pub(crate) fn release(&self, agents: u32) {
+        let (running, mut released) = (self.lock(), BTreeSet::new());
+        for session in running.sessions.values() {
+            if released.len() >= agents as usize {
+                return;
+            }
+            if let Some(remote) = session.agent().filter(|_| !session.caller.session.is_cancelled()) {
+                session.redirect(running.redirect.unwrap_or(RedirectReason::Crowded));
+                released.insert(remote);
+            }
+        }
     }
 
     /// Returns the addresses from which callers with this role have running streams.
@@ -157,7 +200,7 @@ impl Sessions {
     /// Ends every stream whose caller has lost its access. Returns the number of streams ended.
     pub fn sweep(&self, registry: &dyn Registry, now: Timestamp) -> usize {
         let mut ended = 0;
-        for Session { caller, .. } in self.lock().sessions.values() {
+        for caller in self.lock().sessions.values().map(|session| &session.caller) {
             if caller.session.is_cancelled() {
                 continue;
             }
@@ -177,12 +220,11 @@ impl Sessions {
         clock: fn() -> Timestamp,
         stop: CancellationToken,
     ) {
-        let mut tick = tokio::time::interval(SWEEP_INTERVAL);
-        tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
+            let pause = if self.agents() > SMALL_FLEET { SLOW_SWEEP_INTERVAL } else { SWEEP_INTERVAL };
             tokio::select! {
                 () = stop.cancelled() => return,
-                _ = tick.tick() => { self.sweep(registry.as_ref(), clock()); }
+                () = tokio::time::sleep(pause) => { self.sweep(registry.as_ref(), clock()); }
             }
         }
     }
@@ -289,6 +331,22 @@ mod tests {
         let _late = sessions.register(late.clone());
         assert!(early.session.is_cancelled() && late.session.is_cancelled());
         assert_eq!(guard.end_status().code(), tonic::Code::Unavailable);
+    }
+
+    #[test]
+    fn a_large_fleet_stays_through_a_short_isolation_and_is_released_oldest_first() {
+        let sessions = Sessions::default();
+        let at = |port| Caller { remote: ([192, 0, 2, 1], port).into(), ..caller("a", 200) };
+        let streams: Vec<_> = (0..2_000).map(|stream| at(stream / 2)).collect();
+        let mut guards: Vec<_> = streams.iter().map(|caller| sessions.register(caller.clone())).collect();
+        sessions.set_isolated(true);
+        sessions.set_isolated(false);
+        sessions.release(3);
+        let ended = streams.iter().filter(|caller| caller.session.is_cancelled());
+        assert_eq!(ended.map(|caller| caller.remote.port()).collect::<BTreeSet<_>>(), [0, 1, 2].into());
+        assert_eq!(guards[0].end_status().code(), tonic::Code::Unavailable);
+        guards.truncate(3);
+        assert_eq!(sessions.agents(), 2);
     }
 
     #[test]

@@ -1,15 +1,17 @@
 //! Connections to a coordinator over mutual TLS.
 //!
 //! Invariants: the server is verified against the CA of this process's own identity and against the expected name;
-//! an attempt to connect ends after 3 s, and a dead peer is noticed within 10 s.
+//! an attempt to connect ends after 3 s, and a dead peer is noticed within 10 s, in a large fleet within 20 s.
 
+mod lane;
 mod tls;
 
 use crate::{
     crypto,
     identity::{Identity, IdentityError},
 };
-use std::{error::Error as _, time::Duration};
+pub use lane::Lane;
+use std::{error::Error as _, io::ErrorKind, time::Duration};
 pub(crate) use tls::Connector;
 use tonic::transport::{Channel, Endpoint};
 
@@ -24,7 +26,12 @@ pub enum ClientError {
     #[error("`{address}` is not a coordinator's address ({why}); write it as host:port")]
     Address { address: String, why: &'static str },
     #[error("{address} cannot be reached: {why}; check that the coordinator runs and the port is open")]
-    Unreachable { address: String, why: String },
+    Unreachable {
+        address: String,
+        why: String,
+        /// The connection was accepted and then closed, as by a coordinator that is busy or full.
+        was_closed: bool,
+    },
     #[error("{address} answered, but its certificate was refused: {why}")]
     Untrusted { address: String, why: String },
     #[error("TLS cannot be set up: {0}")]
@@ -41,8 +48,10 @@ impl ClientError {
         // tonic's own text is only "transport error". The cause is at the end of the chain.
         let mut why = error.to_string();
         let mut source = error.source();
-        let mut tls = false;
+        let (mut tls, mut was_closed) = (false, false);
         while let Some(error) = source {
+            let kind = error.downcast_ref::<std::io::Error>().map(std::io::Error::kind);
+            was_closed |= matches!(kind, Some(ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset));
             let inside = error.downcast_ref::<std::io::Error>().and_then(std::io::Error::get_ref);
             let refusal = error
                 .downcast_ref::<rustls::Error>()
@@ -60,14 +69,14 @@ impl ClientError {
             why = error.to_string();
             source = error.source();
         }
-        if tls { Self::Untrusted { address, why } } else { Self::Unreachable { address, why } }
+        if tls { Self::Untrusted { address, why } } else { Self::Unreachable { address, why, was_closed } }
     }
 }
 
 /// Connects to one coordinator. The channel reconnects by itself with the same identity, so create a new one after
 /// a renewal.
 pub async fn connect(identity: &Identity, address: &str, server_name: &str) -> Result<Channel, ClientError> {
-    let connector = Connector::new(server_name, tls::mutual_tls_config(identity)?)?;
+    let connector = Connector::mutual(identity, server_name, Lane::of(identity))?;
     connect_with(connector, address).await
 }
 
@@ -83,13 +92,24 @@ pub fn connect_lazy_within(
     address: &str,
     server_name: &str,
 ) -> Result<Channel, ClientError> {
-    let connector = Connector::new(server_name, tls::mutual_tls_config(identity)?)?;
+    let connector = Connector::mutual(identity, server_name, Lane::of(identity))?;
     Ok(endpoint(address)?.connect_timeout(time_limit).connect_with_connector_lazy(connector))
+}
+
+/// Returns a channel like [`connect_lazy`] in another lane than that of the identity's role.
+pub fn connect_lazy_in(
+    lane: Lane,
+    identity: &Identity,
+    address: &str,
+    server_name: &str,
+) -> Result<Channel, ClientError> {
+    Ok(endpoint(address)?.connect_with_connector_lazy(Connector::mutual(identity, server_name, lane)?))
 }
 
 /// Connects over a connector's TLS settings.
 pub(crate) async fn connect_with(connector: Connector, address: &str) -> Result<Channel, ClientError> {
-    let connected = endpoint(address)?.connect_with_connector(connector).await;
+    let endpoint = endpoint(address)?.http2_keep_alive_interval(connector.lane.keepalive());
+    let connected = endpoint.connect_with_connector(connector).await;
     connected.map_err(|error| ClientError::from_transport(address, error))
 }
 

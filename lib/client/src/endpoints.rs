@@ -1,12 +1,14 @@
 //! The coordinators that a program can connect to.
 
 use crate::{
-    connection::{ClientError, connect, split_address},
+    connection::{ClientError, Connector, Lane, connect_with, split_address},
     identity::Identity,
     known_coordinators::KnownCoordinators,
+    pacing::{Pacing, SMALL_FLEET},
 };
 use netguard_proto::COORDINATOR_SERVER_NAME;
-use std::path::Path;
+use rand::seq::SliceRandom as _;
+use std::{net::IpAddr, path::Path};
 use tokio::sync::watch;
 use tonic::transport::Channel;
 
@@ -17,6 +19,8 @@ pub struct Endpoints {
     configured: Vec<String>,
     known: KnownCoordinators,
     last: watch::Sender<Option<LastConnection>>,
+    source: Option<IpAddr>,
+    pub(crate) pacing: Pacing,
 }
 
 /// The connection that was opened last, with the serial number of the certificate that it presents.
@@ -35,13 +39,35 @@ impl Endpoints {
             return Err(ClientError::NoAddress);
         }
         configured.iter().try_for_each(|address| split_address(address).map(|_| ()))?;
-        Ok(Self { configured, known: KnownCoordinators::default(), last: watch::Sender::new(None) })
+        Ok(Self {
+            configured,
+            known: KnownCoordinators::default(),
+            last: watch::Sender::new(None),
+            source: None,
+            pacing: Pacing::default(),
+        })
     }
 
-    /// Adds the coordinators that are remembered beside the identity in `directory`.
+    /// Adds the coordinators and the size of the fleet that are remembered beside the identity in `directory`.
     #[must_use]
     pub fn remembering(self, directory: &Path) -> Self {
-        Self { known: KnownCoordinators::beside_identity(directory), ..self }
+        Self {
+            known: KnownCoordinators::beside_identity(directory),
+            pacing: Pacing::beside_identity(directory),
+            ..self
+        }
+    }
+
+    /// Sets the local address of its connections.
+    #[must_use]
+    pub fn with_source(self, source: IpAddr) -> Self {
+        Self { source: Some(source), ..self }
+    }
+
+    /// Returns endpoints for connections that end after their calls. Others stay open to await a rotation.
+    #[must_use]
+    pub fn for_short_calls(&self) -> Self {
+        Self { last: watch::Sender::new(None), pacing: Pacing::default(), ..self.clone() }
     }
 
     /// Returns the coordinators that the cluster has sent, to read or to replace them.
@@ -73,9 +99,23 @@ impl Endpoints {
         identity: &Identity,
         left: Option<&str>,
     ) -> Result<(String, Channel), ClientError> {
+        self.pacing.set_connecting(true);
+        self.pacing.wait().await;
+        let connected = Box::pin(self.try_each(identity, left)).await;
+        self.pacing.set_connecting(connected.is_err());
+        connected.inspect_err(|_| self.pacing.pause())
+    }
+
+    pub(crate) async fn try_each(
+        &self,
+        identity: &Identity,
+        left: Option<&str>,
+    ) -> Result<(String, Channel), ClientError> {
+        let lane = if self.pacing.fleet_agents() > SMALL_FLEET { Lane::Quiet } else { Lane::of(identity) };
+        let connector = Connector::mutual(identity, COORDINATOR_SERVER_NAME, lane)?.with_source(self.source);
         let mut last = ClientError::NoAddress;
         for address in in_random_order(&self.configured, left) {
-            match self.open(identity, &address).await {
+            match self.open(&connector, identity, &address).await {
                 Ok(channel) => return Ok((address, channel)),
                 Err(error) => last = error,
             }
@@ -84,7 +124,7 @@ impl Endpoints {
         // attempt at the configured ones by much.
         let others: Vec<_> = self.addresses().split_off(self.configured.len());
         if let Some(address) = in_random_order(&others, left).into_iter().next()
-            && let Ok(channel) = self.open(identity, &address).await
+            && let Ok(channel) = self.open(&connector, identity, &address).await
         {
             tracing::info!(coordinator = %address, "no configured coordinator answers; connected to one that the cluster has sent");
             return Ok((address, channel));
@@ -97,8 +137,13 @@ impl Endpoints {
         self.last.subscribe()
     }
 
-    async fn open(&self, identity: &Identity, address: &str) -> Result<Channel, ClientError> {
-        let channel = connect(identity, address, COORDINATOR_SERVER_NAME).await?;
+    async fn open(
+        &self,
+        connector: &Connector,
+        identity: &Identity,
+        address: &str,
+    ) -> Result<Channel, ClientError> {
+        let channel = connect_with(connector.clone(), address).await?;
         // Without a receiver, the connection is not kept.
         let _ = self
             .last
@@ -107,11 +152,10 @@ impl Endpoints {
     }
 }
 
-/// Returns the addresses from a random one on, and `left` last.
+/// Returns the addresses in random order, and `left` last.
 fn in_random_order(addresses: &[String], left: Option<&str>) -> Vec<String> {
-    let count = addresses.len();
-    let start = if count > 1 { rand::random_range(0..count) } else { 0 };
-    let mut addresses: Vec<_> = addresses.iter().cycle().skip(start).take(count).cloned().collect();
+    let mut addresses = addresses.to_vec();
+    addresses.shuffle(&mut rand::rng());
     addresses.sort_by_key(|address| Some(address.as_str()) == left);
     addresses
 }
@@ -129,6 +173,13 @@ mod tests {
         let mut all = in_random_order(&addresses, None);
         all.sort();
         assert_eq!(all, addresses);
+    }
+
+    #[test]
+    fn the_agents_of_a_lost_coordinator_spread_evenly_over_the_others() {
+        let addresses = ["a:1", "b:1", "c:1"].map(str::to_owned);
+        let at_first = (0..10_000).filter(|_| in_random_order(&addresses, Some("b:1"))[0] == "a:1").count();
+        assert!((4_500..5_500).contains(&at_first), "{at_first}");
     }
 
     #[test]

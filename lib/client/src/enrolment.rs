@@ -3,9 +3,11 @@
 use crate::{
     BoxFuture,
     backoff::Backoff,
+    connection::ClientError,
     endpoints::Endpoints,
     identity::{EnrolmentCredential, Identity, IdentityDir, IdentityError, pending_key, remove_pending_key},
     known_coordinators, machine, ownership,
+    pacing::Pacing,
     renewal::{self, RenewedCertificate},
     rotation,
 };
@@ -28,8 +30,10 @@ pub const BUSY_METADATA: &str = "netguard-busy";
 /// Longest wait for the coordinator's answer. It needs a commit on a majority, possibly after the election of a new
 /// leader.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
-/// Longest wait for a busy coordinator. At 50 agents a second, 10,000 hosts take 7 minutes.
+/// Longest wait for a busy coordinator. One of 0.2.0 takes 7 minutes for 10,000 hosts.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+/// Longest wait while connections are closed at once. A load balancer without coordinators does that too.
+const CLOSED_TIMEOUT: Duration = Duration::from_secs(60);
 const BUSY_PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
 
 /// The refusal of a coordinator to issue a certificate. Its text says what the operator has to check.
@@ -95,6 +99,7 @@ pub async fn enrol_client(
         return Err(IdentityError::NotIssuedByCa).context("the answer contains another CA than the token");
     }
     known_coordinators::remember_enrolment(directory, server, &answer.coordinators);
+    Pacing::beside_identity(directory).set_fleet_agents(answer.fleet_agents);
     store.store(&identity)?;
     remove_pending_key(directory);
     Ok(identity)
@@ -110,14 +115,20 @@ fn request_enrolment<'a>(
     Box::pin(async move {
         let (began, mut backoff) = (Instant::now(), Backoff::between(BUSY_PAUSES.0, BUSY_PAUSES.1));
         loop {
-            let (server, channel) = credential.connect(server).await?;
+            let may_wait = |limit| !credential.servers().is_empty() && began.elapsed() < limit;
+            let (server, channel) = match credential.connect(server).await {
+                Err(ClientError::Unreachable { was_closed: true, .. }) if may_wait(CLOSED_TIMEOUT) => {
+                    backoff.wait().await;
+                    continue;
+                }
+                connected => connected?,
+            };
             let answer = timeout(ANSWER_TIMEOUT, EnrollServiceClient::new(channel).enroll(request.clone()))
                 .await
                 .with_context(|| format!("{server} gave no answer within {} s", ANSWER_TIMEOUT.as_secs()))?;
-            let may_wait = !credential.servers().is_empty() && began.elapsed() < BUSY_TIMEOUT;
             match answer {
                 Ok(answer) => return Ok((server, answer.into_inner())),
-                Err(status) if may_wait && status.metadata().contains_key(BUSY_METADATA) => {
+                Err(status) if may_wait(BUSY_TIMEOUT) && status.metadata().contains_key(BUSY_METADATA) => {
                     backoff.wait().await
                 }
                 Err(status) => {
@@ -150,7 +161,14 @@ pub fn keep_renewed(
         let (endpoints, directory) = (endpoints.clone(), stored.clone());
         async move {
             // The identity stored last is the one in use.
-            let (_, channel) = endpoints.connect(&Identity::load(&directory)?).await?;
+            let channel = match endpoints.for_short_calls().connect(&Identity::load(&directory)?).await {
+                Ok((_, channel)) => channel,
+                // Coordinators that accept no further connections still serve the open one.
+                Err(error @ ClientError::Unreachable { was_closed: true, .. }) => {
+                    endpoints.connections().borrow().clone().ok_or(error)?.channel
+                }
+                Err(error) => return Err(error.into()),
+            };
             let answer = request_renewal(channel, csr).await?;
             endpoints.known().remember(&answer.coordinators);
             Ok(RenewedCertificate::from(answer))

@@ -53,7 +53,7 @@ impl Failure {
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
         match error {
-            ClientError::Unreachable { address, why } => Self::Unreachable(format!("{address}: {why}")),
+            ClientError::Unreachable { address, why, .. } => Self::Unreachable(format!("{address}: {why}")),
             ClientError::Untrusted { .. } => Self::Refused(error.to_string()),
             ClientError::Address { .. } => Self::Usage(format!("--server: {error}")),
             ClientError::NoAddress => {

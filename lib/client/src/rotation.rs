@@ -1,11 +1,13 @@
 //! Learns that the cluster replaces its authorities, so that an agent renews its certificate at once.
 //!
-//! The call waits on the connection that the agent opened last, so that a fleet needs no further connections.
+//! The call waits on the connection that the agent opened last, so that a fleet needs no further connections. It also
+//! brings the size of the fleet, and its failure shows that the coordinator is lost to all its agents.
 
 use crate::{
     backoff::Backoff,
     endpoints::{Endpoints, LastConnection},
     identity::{Identity, certificates},
+    pacing::Pacing,
 };
 use netguard_proto::v1::{AwaitRotationRequest, enroll_service_client::EnrollServiceClient};
 use std::{sync::Arc, time::Duration};
@@ -30,14 +32,17 @@ pub(crate) async fn follow(
         let last = connections.borrow_and_update().clone().filter(|last| last.serial == current.serial);
         let requested = async {
             if let Some(last) = last
-                && is_requested(last, &current).await
+                && is_requested(last, &current, &endpoints.pacing).await
             {
                 return;
             }
             // The agent may have no reason to connect. A success changes `connections`.
             loop {
+                endpoints.pacing.wait().await;
                 backoff.wait().await;
-                let _ = endpoints.connect(&current).await;
+                if !endpoints.pacing.is_connecting() {
+                    let _ = Box::pin(endpoints.try_each(&current, None)).await;
+                }
             }
         };
         let renewed = tokio::select! {
@@ -56,17 +61,21 @@ pub(crate) async fn follow(
 }
 
 /// Waits for the request to renew. Returns false if the connection fails.
-async fn is_requested(connection: LastConnection, identity: &Identity) -> bool {
+async fn is_requested(connection: LastConnection, identity: &Identity, pacing: &Pacing) -> bool {
     let trusts_two = certificates("the CA certificate", &identity.ca_pem).is_ok_and(|all| all.len() > 1);
     let mut client = EnrollServiceClient::new(connection.channel);
     loop {
-        match client.await_rotation(AwaitRotationRequest { trusts_two }).await {
+        let fleet_agents = Some(pacing.fleet_agents());
+        match client.await_rotation(AwaitRotationRequest { trusts_two, fleet_agents }).await {
             Ok(answer) if answer.get_ref().renew => return true,
-            Ok(_) => {}
+            Ok(answer) => pacing.set_fleet_agents(answer.get_ref().fleet_agents),
             Err(status) if matches!(status.code(), Code::PermissionDenied | Code::Unimplemented) => {
                 sleep(OLD_COORDINATOR_PAUSE).await;
             }
-            Err(_) => return false,
+            Err(_) => {
+                pacing.pause();
+                return false;
+            }
         }
     }
 }

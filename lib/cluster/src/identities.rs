@@ -13,7 +13,7 @@ use netguard_core::{
     shard::NodeId,
 };
 use netguard_daemon::{
-    client::connect_lazy,
+    client::{Lane, connect_lazy_in},
     clock,
     identity::{Identity, IdentityDir, peer_identity_from_pem},
     renewal::{self, RenewedCertificate},
@@ -177,8 +177,18 @@ pub struct RenewingDialer {
 
 impl PeerDialer for RenewingDialer {
     fn dial(&self, _: NodeId, address: &str) -> anyhow::Result<Channel> {
+        self.dial_in(Lane::Ordinary, address)
+    }
+
+    fn dial_for_raft(&self, _: NodeId, address: &str) -> anyhow::Result<Channel> {
+        self.dial_in(Lane::Urgent, address)
+    }
+}
+
+impl RenewingDialer {
+    fn dial_in(&self, lane: Lane, address: &str) -> anyhow::Result<Channel> {
         let mut identity = Identity::clone(&self.identity.borrow());
         identity.ca_pem = self.ring.set().peers_ca();
-        Ok(connect_lazy(&identity, address, PEER_SERVER_NAME)?)
+        Ok(connect_lazy_in(lane, &identity, address, PEER_SERVER_NAME)?)
     }
 }

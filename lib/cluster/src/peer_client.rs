@@ -18,3 +18,8 @@ pub fn peer_client(consensus: &Consensus, node: NodeId) -> Option<PeerClient> {
             .max_encoding_message_size(MAX_MESSAGE_BYTES),
     )
 }
+
+/// Returns a client with a connection of its own, so that neither proposals nor events wait for evidence.
+pub fn evidence_client(consensus: &Consensus, node: NodeId) -> Option<PeerClient> {
+    Some(PeerClient::new(consensus.evidence_channel(node)?).max_encoding_message_size(MAX_MESSAGE_BYTES))
+}

@@ -11,6 +11,7 @@
 
 #![allow(clippy::result_large_err, reason = "openraft defines the size of its errors")]
 
+mod agent_counts;
 mod applied_ledger;
 mod clock;
 mod cluster_state;
@@ -41,6 +42,7 @@ mod retry;
 mod rollback_detector;
 mod runtime;
 mod server;
+mod shared_sync;
 mod start;
 mod state_machine;
 mod stored;
@@ -52,6 +54,7 @@ mod timekeeping;
 mod types;
 mod writer;
 
+pub use agent_counts::AgentCounts;
 pub use clock::{ClockDifferences, MachineClock};
 pub use cluster_state::ClusterState;
 pub use consensus::Consensus;

@@ -9,12 +9,14 @@ mod acceptor;
 mod connection_limits;
 mod connections;
 mod files;
+mod handshake_turns;
 pub mod http;
 mod limits;
 mod stream;
 mod tls;
 mod tls_listener;
 
+pub use connection_limits::{ADDRESS_AT_LIMIT, AT_LIMIT};
 pub use connections::{Connection, Connections, HandshakeError};
 pub use files::{CertificateFiles, ClientsCa};
 pub use limits::{Limits, MAX_HEADER_BYTES, MAX_STREAMS};
@@ -22,10 +24,13 @@ pub use stream::{PeerInfo, TlsStream};
 pub use tls::{
     TlsError, browser_config, own_https_config, reload_on_renewal, renewing_config, server_config,
 };
-pub use tls_listener::{TlsListener, bind, incoming};
+pub use tls_listener::{TlsListener, bind, incoming, incoming_apart};
 
 use crate::client::KEEPALIVE;
 use std::time::Duration;
+
+/// A connection ends after this number of streams that broke the protocol. tonic removes the same limit of h2.
+const MAX_FAULTY_STREAMS: usize = 1_024;
 
 /// Returns a tonic server with the limits of every listener.
 #[must_use]
@@ -33,6 +38,7 @@ pub fn grpc() -> tonic::transport::Server {
     tonic::transport::Server::builder()
         .http2_keepalive_interval(Some(KEEPALIVE))
         .http2_keepalive_timeout(Some(Duration::from_secs(10)))
+        .http2_max_local_error_reset_streams(Some(MAX_FAULTY_STREAMS))
         .max_concurrent_streams(Some(MAX_STREAMS))
         .http2_max_header_list_size(Some(MAX_HEADER_BYTES))
 }

@@ -29,6 +29,8 @@ use tower::{Layer, Service};
 /// Reads the peer's address and certificate from a request's extensions.
 pub type ReadPresented = fn(&http::Extensions) -> Option<(SocketAddr, PresentedCertificate)>;
 
+type Answer<E> = Pin<Box<dyn Future<Output = Result<Response<Body>, E>> + Send>>;
+
 /// The state of the layer, which all its services use.
 struct LayerState {
     registry: Arc<dyn Registry>,
@@ -106,7 +108,7 @@ where
 {
     type Response = Response<Body>;
     type Error = S::Error;
-    type Future = Pin<Box<dyn Future<Output = Result<Response<Body>, S::Error>> + Send>>;
+    type Future = Answer<S::Error>;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
         self.inner.poll_ready(context)
@@ -117,17 +119,27 @@ where
         let next = self.inner.clone();
         let mut inner = std::mem::replace(&mut self.inner, next);
         let shared = self.shared.clone();
-        Box::pin(async move {
+        // Each step is boxed, so that a call that lasts for hours keeps the memory of none but the last.
+        #[allow(clippy::async_yields_async, reason = "the first step is freed before the second runs")]
+        let starting = Box::pin(async move {
             let call = IncomingCall {
                 method: request.uri().path().to_owned(),
                 presented: (shared.presented)(request.extensions()),
                 console: ConsoleHeaders::read(request.headers()),
             };
-            match admit(&shared, &call).await {
-                Err(denied) => Ok(refuse(&shared, &call, &denied)),
-                Ok(None) => inner.call(request).await,
-                Ok(Some(caller)) => run_admitted(&shared, inner, request, caller).await,
-            }
+            let answer: Self::Future = match admit(&shared, &call).await {
+                Err(denied) => {
+                    let refusal = refuse(&shared, &call, &denied);
+                    Box::pin(async { Ok(refusal) })
+                }
+                Ok(None) => Box::pin(inner.call(request)),
+                Ok(Some(caller)) => start_admitted(&shared, inner, request, caller).await,
+            };
+            answer
+        });
+        Box::pin(async {
+            let answer = starting.await;
+            answer.await
         })
     }
 }
@@ -179,42 +191,36 @@ fn refuse(shared: &LayerState, call: &IncomingCall, denied: &Denied) -> Response
     denied.status().into_http()
 }
 
-async fn run_admitted<S>(
+async fn start_admitted<S>(
     shared: &LayerState,
     mut inner: S,
     mut request: Request<Body>,
     caller: Caller,
-) -> Result<Response<Body>, S::Error>
+) -> Answer<S::Error>
 where
-    S: Service<Request<Body>, Response = Response<Body>>,
+    S: Service<Request<Body>, Response = Response<Body>, Future: Send + 'static>,
 {
     (shared.on_admitted)(&caller);
     request.extensions_mut().insert(caller.clone());
-    let Some(row) = rules_of(request.uri().path()).filter(|row| !row.is_streaming) else {
-        return run_stream(shared, inner, request, caller).await;
-    };
-    let _permits = shared.calls.acquire(&caller, row).await;
-    inner.call(request).await
-}
-
-async fn run_stream<S>(
-    shared: &LayerState,
-    mut inner: S,
-    request: Request<Body>,
-    caller: Caller,
-) -> Result<Response<Body>, S::Error>
-where
-    S: Service<Request<Body>, Response = Response<Body>>,
-{
+    if let Some(row) = rules_of(request.uri().path()).filter(|row| !row.is_streaming) {
+        let permits = shared.calls.acquire(&caller, row).await;
+        let response = Box::pin(inner.call(request));
+        return Box::pin(async move {
+            let _permits = permits;
+            response.await
+        });
+    }
     let session = caller.session.clone();
     let guard = Arc::new(shared.sessions.register(caller));
-    let request = request.map(|body| {
+    let response = Box::pin(inner.call(request.map(|body| {
         Body::new(RevocableBody::new(BodyDirection::ToHandler, body, session.clone(), guard.clone()))
-    });
-    tokio::select! {
-        response = inner.call(request) => {
-            Ok(response?.map(|body| Body::new(RevocableBody::new(BodyDirection::ToCaller, body, session.clone(), guard.clone()))))
+    })));
+    Box::pin(async move {
+        tokio::select! {
+            response = response => {
+                Ok(response?.map(|body| Body::new(RevocableBody::new(BodyDirection::ToCaller, body, session.clone(), guard.clone()))))
+            }
+            () = session.cancelled() => Ok(guard.end_status().into_http()),
         }
-        () = session.cancelled() => Ok(guard.end_status().into_http()),
-    }
+    })
 }

@@ -1,4 +1,4 @@
-//! Limits how often clients may try to enrol.
+//! Limits how often clients may try to enrol. An attempt counts until it succeeds.
 //!
 //! Invariant: a source that exceeds its limit is refused while others are still accepted. The same holds for the wider
 //! IPv6 prefixes that one customer or one provider may have, so that none of them can use up the limit of all sources.
@@ -12,20 +12,15 @@ use std::{
     time::Instant,
 };
 
-/// Limit of one source. It is enough for a rack of hosts behind one NAT.
+/// Default limit of one source. It is enough for a rack of hosts behind one NAT.
 const SOURCE_RATE: Rate = Rate { burst: 40.0, per_second: 2.0 };
 /// Limit of all sources together, so that enrolments do not overload the leader: each takes a signature and a Raft
 /// entry.
 const TOTAL_RATE: Rate = Rate { burst: 400.0, per_second: 50.0 };
-/// Limits that apply to an attempt over IPv6, the widest prefix first. A customer may have a whole /48 with 65,536
+/// Limits of the prefixes around an IPv6 source, the widest first. A customer may have a whole /48 with 65,536
 /// sources (RFC 6177), and a provider has a /32. They get half and three quarters of the limit of all sources.
-const IPV6_RATES: [(u8, Rate); 3] = [
-    (32, Rate { burst: 300.0, per_second: 37.5 }),
-    (48, Rate { burst: 200.0, per_second: 25.0 }),
-    (64, SOURCE_RATE),
-];
-/// The limit that applies to an attempt over IPv4.
-const IPV4_RATES: [(u8, Rate); 1] = [(32, SOURCE_RATE)];
+const IPV6_RATES: [(u8, Rate); 2] =
+    [(32, Rate { burst: 300.0, per_second: 37.5 }), (48, Rate { burst: 200.0, per_second: 25.0 })];
 /// Largest number of prefixes whose attempts are counted. When it is reached, prefixes that have regained their whole
 /// limit are removed. If that is not enough, the attempt is refused.
 const MAX_BUCKETS: usize = 4_096;
@@ -34,6 +29,7 @@ const MAX_BUCKETS: usize = 4_096;
 /// prefixes of an IPv6 source, and for all sources together.
 #[derive(Debug)]
 pub(crate) struct EnrolmentLimits {
+    source_rate: Rate,
     buckets: Mutex<Buckets>,
 }
 
@@ -45,16 +41,40 @@ struct Buckets {
 
 impl EnrolmentLimits {
     pub(crate) fn new(now: Instant) -> Self {
-        Self { buckets: Mutex::new(Buckets { all: Bucket::full(TOTAL_RATE, now), sources: HashMap::new() }) }
+        Self {
+            source_rate: SOURCE_RATE,
+            buckets: Mutex::new(Buckets { all: Bucket::full(TOTAL_RATE, now), sources: HashMap::new() }),
+        }
+    }
+
+    pub(crate) fn with_source_burst(self, attempts: u32) -> Self {
+        let burst = f64::from(attempts);
+        Self {
+            source_rate: Rate { burst, per_second: burst * SOURCE_RATE.per_second / SOURCE_RATE.burst },
+            ..self
+        }
+    }
+
+    fn limits_of(&self, source: IpAddr) -> Vec<(Prefix, Rate)> {
+        let (wider, own) = if canonical(source).is_ipv6() { (&IPV6_RATES[..], 64) } else { (&[][..], 32) };
+        let levels = wider.iter().copied().chain([(own, self.source_rate)]);
+        levels.map(|(len, rate)| (Prefix::containing(source, len), rate)).collect()
+    }
+
+    /// Takes back an attempt that has succeeded.
+    pub(crate) fn refund(&self, source: IpAddr) {
+        let mut buckets = self.buckets.lock().unwrap_or_else(PoisonError::into_inner);
+        buckets.all.refund();
+        for (prefix, _) in self.limits_of(source) {
+            buckets.sources.entry(prefix).and_modify(Bucket::refund);
+        }
     }
 
     /// Returns whether `source` may try to enrol now, and counts the attempt if so.
     pub(crate) fn allow(&self, source: IpAddr, now: Instant) -> bool {
         let mut buckets = self.buckets.lock().unwrap_or_else(PoisonError::into_inner);
         let Buckets { all, sources } = &mut *buckets;
-        let levels = if canonical(source).is_ipv6() { &IPV6_RATES[..] } else { &IPV4_RATES };
-        let own = levels.iter().map(|(len, rate)| (Prefix::containing(source, *len), *rate));
-        let own: Vec<_> = own.collect();
+        let own = self.limits_of(source);
         if sources.len() + own.len() > MAX_BUCKETS {
             sources.retain(|_, bucket| !bucket.is_full(now));
             if sources.len() + own.len() > MAX_BUCKETS {
@@ -104,6 +124,19 @@ mod tests {
         assert!(!limit.allow("2001:db8::2".parse().unwrap(), start), "the same /64");
         assert!(limit.allow(honest, start));
         assert!(limit.allow(attacker, start + Duration::from_secs(1)));
+    }
+
+    #[test]
+    fn only_failed_attempts_use_up_the_limit() {
+        for source in ["192.0.2.1", "2001:db8::1"] {
+            let (now, source) = (Instant::now(), source.parse().unwrap());
+            let limit = EnrolmentLimits::new(now).with_source_burst(100);
+            for _ in 0..20_000 {
+                assert!(limit.allow(source, now));
+                limit.refund(source);
+            }
+            assert_eq!((0..1_000).filter(|_| limit.allow(source, now)).count(), 100);
+        }
     }
 
     #[test]

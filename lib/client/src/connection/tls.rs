@@ -4,7 +4,7 @@
 //! stolen. One that is not valid yet is accepted, since it was issued already: then this host's clock is behind,
 //! and only the cluster can correct it.
 
-use super::ClientError;
+use super::{ClientError, Lane};
 use crate::{
     clock, crypto,
     identity::{Identity, IdentityError, certificates},
@@ -21,6 +21,7 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem:
 use std::{
     future::Future,
     io,
+    net::IpAddr,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
@@ -37,23 +38,35 @@ pub(crate) struct Connector {
     tcp: HttpConnector,
     tls: TlsConnector,
     name: ServerName<'static>,
+    pub(super) lane: Lane,
 }
 
 impl Connector {
     /// Creates a connector whose server has to prove that it is `server_name`.
-    pub(crate) fn new(server_name: &str, mut config: ClientConfig) -> Result<Self, ClientError> {
+    pub(crate) fn new(server_name: &str, mut config: ClientConfig, lane: Lane) -> Result<Self, ClientError> {
         let name = ServerName::try_from(server_name.to_owned()).map_err(|_| ClientError::Address {
             address: server_name.to_owned(),
             why: "the server name is not a DNS name",
         })?;
         let mut tcp = HttpConnector::new();
         tcp.set_nodelay(true);
-        tcp.set_keepalive(Some(super::KEEPALIVE));
+        tcp.set_keepalive(Some(lane.keepalive()));
         // If a name has several addresses, they share this time.
         tcp.set_connect_timeout(Some(super::CONNECT_TIMEOUT));
         config.alpn_protocols = vec![b"h2".to_vec()];
+        config.alpn_protocols.extend(lane.protocol().map(<[u8]>::to_vec));
         config.resumption = Resumption::disabled();
-        Ok(Self { tcp, tls: TlsConnector::from(Arc::new(config)), name })
+        Ok(Self { tcp, tls: TlsConnector::from(Arc::new(config)), name, lane })
+    }
+
+    /// Creates a connector that presents `identity`.
+    pub(crate) fn mutual(identity: &Identity, server_name: &str, lane: Lane) -> Result<Self, ClientError> {
+        Self::new(server_name, mutual_tls_config(identity)?, lane)
+    }
+
+    pub(crate) fn with_source(mut self, source: Option<IpAddr>) -> Self {
+        self.tcp.set_local_address(source);
+        self
     }
 
     async fn connect(self, address: Uri) -> io::Result<TokioIo<TlsStream<TcpStream>>> {
@@ -77,7 +90,7 @@ impl Service<Uri> for Connector {
 }
 
 /// Returns settings that present `identity`, and accept coordinators of the same cluster.
-pub(super) fn mutual_tls_config(identity: &Identity) -> Result<ClientConfig, ClientError> {
+fn mutual_tls_config(identity: &Identity) -> Result<ClientConfig, ClientError> {
     let provider = crypto::provider();
     let mut roots = RootCertStore::empty();
     for ca in certificates("the CA certificate", &identity.ca_pem)? {

@@ -1,10 +1,10 @@
 //! The credential with which a new host enrols.
 
-use super::{JoinToken, TokenError, ca_spki_sha256, pinned_channel};
-use crate::connection::ClientError;
+use super::{JoinToken, TokenError, ca_spki_sha256, pin::pinned_connector};
+use crate::connection::{ClientError, connect_with};
 use anyhow::Context as _;
 use netguard_proto::COORDINATOR_SERVER_NAME;
-use std::{fmt, fs, path::Path, str::FromStr};
+use std::{fmt, fs, net::IpAddr, path::Path, str::FromStr};
 use tonic::transport::Channel;
 
 /// A secret that the cluster exchanges for a certificate, and the key of the cluster's CA. The secret is only sent
@@ -14,6 +14,7 @@ pub struct EnrolmentCredential {
     pub(crate) text: String,
     pub(crate) ca_spki_sha256: [u8; 32],
     servers: Vec<String>,
+    source: Option<IpAddr>,
 }
 
 impl EnrolmentCredential {
@@ -29,7 +30,14 @@ impl EnrolmentCredential {
             text: text.trim().to_owned(),
             ca_spki_sha256: ca_spki_sha256(ca_pem)?,
             servers: Vec::new(),
+            source: None,
         })
+    }
+
+    /// Sets the local address of its connections.
+    #[must_use]
+    pub fn with_source(self, source: IpAddr) -> Self {
+        Self { source: Some(source), ..self }
     }
 
     /// Returns the secret in the form in which the request contains it.
@@ -54,7 +62,9 @@ impl EnrolmentCredential {
     ///
     /// Errors: that of `server`, if no coordinator proves the key of the CA.
     pub async fn connect<'a>(&'a self, server: &'a str) -> Result<(&'a str, Channel), ClientError> {
-        let connect = |server| pinned_channel(server, self.ca_spki_sha256, COORDINATOR_SERVER_NAME);
+        let connector =
+            pinned_connector(self.ca_spki_sha256, COORDINATOR_SERVER_NAME)?.with_source(self.source);
+        let connect = |server| connect_with(connector.clone(), server);
         let error = match connect(server).await {
             Ok(channel) => return Ok((server, channel)),
             Err(error) => error,
@@ -73,7 +83,7 @@ impl EnrolmentCredential {
 impl From<JoinToken> for EnrolmentCredential {
     fn from(mut token: JoinToken) -> Self {
         let servers = std::mem::take(&mut token.servers);
-        Self { text: token.to_string(), ca_spki_sha256: token.ca_spki_sha256, servers }
+        Self { text: token.to_string(), ca_spki_sha256: token.ca_spki_sha256, servers, source: None }
     }
 }
 

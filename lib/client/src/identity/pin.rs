@@ -26,6 +26,13 @@ const MAX_CHAIN: usize = 4;
 
 /// Connects to `address` (`host:port`) for enrolment. The server must present the CA whose key has the hash `pin`.
 pub async fn pinned_channel(address: &str, pin: [u8; 32], server_name: &str) -> Result<Channel, ClientError> {
+    connection::connect_with(pinned_connector(pin, server_name)?, address).await
+}
+
+pub(super) fn pinned_connector(
+    pin: [u8; 32],
+    server_name: &str,
+) -> Result<connection::Connector, ClientError> {
     let provider = crypto::provider();
     let config = ClientConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&[&rustls::version::TLS13])
@@ -33,7 +40,7 @@ pub async fn pinned_channel(address: &str, pin: [u8; 32], server_name: &str) -> 
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(PinnedCa { pin, provider }))
         .with_no_client_auth();
-    connection::connect_with(connection::Connector::new(server_name, config)?, address).await
+    connection::Connector::new(server_name, config, connection::Lane::Ordinary)
 }
 
 struct PinnedCa {

@@ -1,6 +1,7 @@
 //! A node of the Raft cluster: gives access to its state, and stops it. `start.rs` starts it.
 
 use super::{
+    agent_counts::AgentCounts,
     applied_ledger::AppliedLedger,
     clock::{ClockDifferences, ClusterClock},
     configuration::{MAX_RAFT_MESSAGE_BYTES, TypeConfig},
@@ -61,6 +62,7 @@ pub(super) struct Inner {
     pub(super) failovers: Histogram,
     pub(super) leader_changes: Counter,
     pub(super) isolated: watch::Receiver<bool>,
+    pub(super) agent_counts: AgentCounts,
     pub(super) contact: Arc<LeaderContact>,
     pub(super) clock: Arc<ClusterClock>,
     pub(super) writer: CommandWriter,
@@ -205,6 +207,11 @@ impl Consensus {
         self.inner.isolated.clone()
     }
 
+    #[must_use]
+    pub fn agent_counts(&self) -> &AgentCounts {
+        &self.inner.agent_counts
+    }
+
     /// Connects to the other members again, with the new identity of this node. Calls in progress go on.
     pub(crate) fn reconnect_peers(&self) {
         self.inner.peers.drop_all();
@@ -213,13 +220,21 @@ impl Consensus {
     /// Returns a channel to another member's peers' listener, or `None` if the node is not a member.
     #[must_use]
     pub fn peer_channel(&self, id: NodeId) -> Option<Channel> {
+        self.channel_for(ChannelUse::Requests, id)
+    }
+
+    pub(crate) fn evidence_channel(&self, id: NodeId) -> Option<Channel> {
+        self.channel_for(ChannelUse::Evidence, id)
+    }
+
+    fn channel_for(&self, purpose: ChannelUse, id: NodeId) -> Option<Channel> {
         let address = {
             let metrics = self.inner.raft.metrics();
             let metrics = metrics.borrow();
             let (_, member) = metrics.membership_config.nodes().find(|(node, _)| **node == id)?;
             member.peer.clone()
         };
-        self.inner.peers.channel(id, &address, ChannelUse::Requests).ok()
+        self.inner.peers.channel(id, &address, purpose).ok()
     }
 
     /// Returns the gRPC service for the peers' listener.
@@ -233,6 +248,7 @@ impl Consensus {
             rollback_detector: Arc::clone(&self.inner.rollback_detector),
             newest_version: self.inner.newest_version,
             published: Arc::clone(&self.inner.published),
+            agent_counts: self.inner.agent_counts.clone(),
             contact: Arc::clone(&self.inner.contact),
             clock: Arc::clone(&self.inner.clock),
         };

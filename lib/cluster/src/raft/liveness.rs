@@ -1,6 +1,7 @@
 //! Pings the other members, and stands for election when necessary.
 
 use super::{
+    agent_counts::AgentCounts,
     applied_ledger::AppliedLedger,
     clock::ClusterClock,
     configuration::{Metrics, TypeConfig},
@@ -63,6 +64,7 @@ pub(super) struct ClusterMonitor {
     pub(super) leader_changes: Counter,
     /// Whether this node is cut off from the majority.
     pub(super) isolated: watch::Sender<bool>,
+    pub(super) agent_counts: AgentCounts,
     pub(super) contact: Arc<LeaderContact>,
     pub(super) syncs: SyncTimes,
     pub(super) clock: Arc<ClusterClock>,
@@ -126,6 +128,7 @@ impl ClusterMonitor {
                         let _ = self.network.rollback_detector.check(node, answer.remembered);
                         newest_versions.insert(node, newest_version(&answer));
                         statuses.insert(node, PeerStatus::from_answer(&answer, Instant::now()));
+                        self.agent_counts.set(node, answer.agents);
                         self.clock.observe_ping(node, &answer, took);
                         self.peer_guard.store_members(MemberList {
                             configuration_index: answer.configuration_index,

@@ -13,6 +13,8 @@ use tonic::transport::Channel;
 pub(super) enum ChannelUse {
     Raft,
     Requests,
+    /// Evidence that its owner does not read fills the window of the whole connection.
+    Evidence,
 }
 
 /// The channels to other members, one for each use, created when they are first needed.
@@ -35,7 +37,10 @@ impl PeerChannels {
         {
             return Ok(channel.clone());
         }
-        let channel = self.dialer.dial(node, address)?;
+        let channel = match lane {
+            ChannelUse::Raft => self.dialer.dial_for_raft(node, address)?,
+            ChannelUse::Requests | ChannelUse::Evidence => self.dialer.dial(node, address)?,
+        };
         channels.insert((node, lane), (address.to_owned(), channel.clone()));
         Ok(channel)
     }

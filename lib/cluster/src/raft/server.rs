@@ -1,6 +1,7 @@
 //! Receives Raft's messages from other members.
 
 use super::{
+    agent_counts::AgentCounts,
     applied_ledger::AppliedLedger,
     clock::ClusterClock,
     configuration::TypeConfig,
@@ -33,6 +34,7 @@ pub struct RaftRpc {
     pub(super) rollback_detector: Arc<RollbackDetector>,
     pub(super) newest_version: u16,
     pub(super) published: Arc<AppliedLedger>,
+    pub(super) agent_counts: AgentCounts,
     pub(super) contact: Arc<LeaderContact>,
     pub(super) clock: Arc<ClusterClock>,
 }
@@ -185,6 +187,7 @@ impl RaftService for RaftRpc {
             wall_clock: Some(wall_clock),
             cluster_time,
             clock_set_at: self.published.ledger().clock_set_at(),
+            agents: self.agent_counts.get(self.node_id),
             steps_aside: self.contact.is_handing_over.load(Ordering::Relaxed),
             remembered,
         }))

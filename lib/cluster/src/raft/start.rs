@@ -1,6 +1,7 @@
 //! Starts a node of the Raft cluster.
 
 use super::{
+    agent_counts::AgentCounts,
     clock::ClusterClock,
     configuration::{Member, configuration},
     consensus::{Consensus, Inner},
@@ -61,6 +62,7 @@ impl Consensus {
             let RaftSettings { node_id, cluster, peers, timing, clock, .. } = settings;
             let configuration = configuration(&cluster, timing)?;
             let OpenStore { store, mut log, mut machine } = store;
+            log.share_syncs(node_id);
             let syncs = store.syncs().clone();
             let log_at_start = LogAtStart::read(&store, &mut log).await?;
             let published = machine.published();
@@ -89,6 +91,7 @@ impl Consensus {
             let (view_sender, view) = watch::channel(ClusterView { node_id, ..ClusterView::default() });
             let (failovers, leader_changes) = (Histogram::new(failover::BUCKETS), Counter::default());
             let (isolated_sender, isolated) = watch::channel(false);
+            let agent_counts = AgentCounts::default();
             let monitor = ClusterMonitor {
                 network,
                 raft: raft.clone(),
@@ -99,6 +102,7 @@ impl Consensus {
                 failovers: failovers.clone(),
                 leader_changes: leader_changes.clone(),
                 isolated: isolated_sender,
+                agent_counts: agent_counts.clone(),
                 contact: Arc::clone(&contact),
                 syncs: syncs.clone(),
                 clock: Arc::clone(&clock),
@@ -124,6 +128,7 @@ impl Consensus {
                 failovers,
                 leader_changes,
                 isolated,
+                agent_counts,
                 contact,
                 clock,
                 writer,

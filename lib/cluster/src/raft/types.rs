@@ -20,6 +20,11 @@ pub trait PeerDialer: Debug + Send + Sync + 'static {
     ///
     /// Errors: the address or this node's identity is not valid.
     fn dial(&self, node: NodeId, address: &str) -> anyhow::Result<Channel>;
+
+    /// Returns such a channel that the other coordinator serves on the threads of Raft.
+    fn dial_for_raft(&self, node: NodeId, address: &str) -> anyhow::Result<Channel> {
+        self.dial(node, address)
+    }
 }
 
 /// The settings with which a node takes part in the consensus.

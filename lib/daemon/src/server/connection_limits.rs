@@ -17,6 +17,13 @@ use std::{
 };
 use tokio_util::sync::CancellationToken;
 
+/// The reason for the drop counter when connections with certificates leave only the reserve.
+pub const AT_LIMIT: &str = "at_limit";
+/// The same for the connections of one address.
+pub const ADDRESS_AT_LIMIT: &str = "address_at_limit";
+/// This fraction of the connections is reserved for urgent clients, and for handshakes.
+const RESERVE_FRACTION: usize = 32;
+
 /// The open connections of a listener.
 #[derive(Debug)]
 pub(super) struct ConnectionSlots {
@@ -167,6 +174,21 @@ impl ConnectionSlot {
     /// Returns a token that is cancelled when the connection has to be closed in favour of another one.
     pub(super) fn closed(&self) -> &CancellationToken {
         &self.closed
+    }
+
+    /// Checks that one more connection with a certificate leaves the reserve. The error is the reason for the drop counter.
+    pub(super) fn check_reserve(&self) -> Result<(), &'static str> {
+        let (connections, limits) = (self.slots.lock(), &self.slots.limits);
+        let is_full = |known: usize, limit: usize| known >= limit - limit / RESERVE_FRACTION;
+        if is_full(connections.all - connections.unknown, limits.max_connections) {
+            return Err(AT_LIMIT);
+        }
+        match connections.addresses.get(&self.address) {
+            Some(own) if is_full(own.all - own.unknown.len(), limits.max_per_address) => {
+                Err(ADDRESS_AT_LIMIT)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Marks the connection as just used. Among those without a certificate, others are closed before it.

@@ -1,7 +1,7 @@
 //! An accepted connection, and its peer.
 
 use super::{connection_limits::ConnectionSlot, limits::MAX_UNKNOWN_BYTES};
-use crate::identity::PeerCert;
+use crate::{client::Lane, identity::PeerCert};
 use std::{
     fmt, io,
     net::SocketAddr,
@@ -28,8 +28,10 @@ pub struct PeerInfo {
 
 /// A connection that finished its handshake.
 pub struct TlsStream {
-    inner: tokio_rustls::server::TlsStream<TcpStream>,
+    /// Boxed, since the task of a connection has room for several copies of this type.
+    inner: Box<tokio_rustls::server::TlsStream<TcpStream>>,
     info: PeerInfo,
+    pub(super) lane: Lane,
     /// The limits of a connection without a certificate.
     unknown: Option<UnknownLimits>,
     /// Completes when the connection has to be closed in favour of another one.
@@ -47,8 +49,9 @@ struct UnknownLimits {
 impl TlsStream {
     /// Wraps a connection. `unknown_lifetime` is the maximum duration of one without a certificate.
     pub(super) fn new(
-        inner: tokio_rustls::server::TlsStream<TcpStream>,
+        inner: Box<tokio_rustls::server::TlsStream<TcpStream>>,
         info: PeerInfo,
+        lane: Lane,
         unknown_lifetime: Option<Duration>,
         slot: ConnectionSlot,
     ) -> Self {
@@ -57,7 +60,7 @@ impl TlsStream {
             deadline: Box::pin(tokio::time::sleep(lifetime)),
             remaining_bytes: MAX_UNKNOWN_BYTES,
         });
-        Self { inner, info, unknown, closed, _slot: slot }
+        Self { inner, info, lane, unknown, closed, _slot: slot }
     }
 
     #[must_use]

@@ -4,10 +4,11 @@ use super::{
     Limits,
     acceptor::{Acceptor, listen},
     connection_limits::ConnectionSlot,
+    handshake_turns::HandshakeTurns,
     stream::{PeerInfo, TlsStream},
     tls::handshake_error,
 };
-use crate::{identity::peer_identity_from_cert, metrics::DropCounters};
+use crate::{client::Lane, identity::peer_identity_from_cert, metrics::DropCounters};
 use arc_swap::ArcSwap;
 use rustls::ServerConfig;
 use std::{io, net::SocketAddr, sync::Arc};
@@ -16,7 +17,7 @@ use tokio::{
     sync::mpsc,
     task::JoinSet,
 };
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::LazyConfigAcceptor;
 use tokio_stream::{Stream, wrappers::ReceiverStream};
 
 /// Number of finished handshakes that may wait for the server, which accepts them as fast as it can spawn tasks.
@@ -70,32 +71,65 @@ pub fn incoming(
     tls: Arc<ArcSwap<ServerConfig>>,
 ) -> impl Stream<Item = io::Result<TlsStream>> + Send + Unpin + 'static {
     let (ready, stream) = mpsc::channel(READY_QUEUE);
-    tokio::spawn(async move {
-        let listening = accept(listener, tls, ready.clone());
-        tokio::select! { () = listening => {} () = ready.closed() => {} }
-    });
+    start(listener, tls, Queues { apart: None, others: ready });
     ReceiverStream::new(stream)
 }
 
-async fn accept(
+/// Returns two streams like that of [`incoming`]: the connections in `lane`, and all others, with which the port closes.
+pub fn incoming_apart(
     listener: TlsListener,
     tls: Arc<ArcSwap<ServerConfig>>,
-    ready: mpsc::Sender<io::Result<TlsStream>>,
-) {
+    lane: Lane,
+) -> [ReceiverStream<io::Result<TlsStream>>; 2] {
+    let (apart, in_lane) = mpsc::channel(READY_QUEUE);
+    let (others, remaining) = mpsc::channel(READY_QUEUE);
+    start(listener, tls, Queues { apart: Some((lane, apart)), others });
+    [in_lane, remaining].map(ReceiverStream::new)
+}
+
+/// Where connections wait for their servers.
+#[derive(Clone)]
+struct Queues {
+    apart: Option<(Lane, mpsc::Sender<io::Result<TlsStream>>)>,
+    others: mpsc::Sender<io::Result<TlsStream>>,
+}
+
+/// Why a connection reaches no server.
+#[derive(Debug, thiserror::Error)]
+enum Refusal {
+    #[error("{0}")]
+    Limit(&'static str),
+    #[error(transparent)]
+    Failed(#[from] io::Error),
+}
+
+fn start(listener: TlsListener, tls: Arc<ArcSwap<ServerConfig>>, ready: Queues) {
+    tokio::spawn(async move {
+        let listening = accept(listener, tls, ready.clone());
+        tokio::select! { () = listening => {} () = ready.others.closed() => {} }
+    });
+}
+
+async fn accept(listener: TlsListener, tls: Arc<ArcSwap<ServerConfig>>, ready: Queues) {
     let TlsListener { tcp, limits, stage, dropped } = listener;
     let mut connections = Acceptor::new(tcp, limits, stage, dropped.clone());
     // When this future is dropped, all handshakes are dropped too.
     let mut handshakes = JoinSet::new();
+    let turns = Arc::new(HandshakeTurns::new());
     loop {
         let (stream, remote, slot) = tokio::select! {
             accepted = connections.next() => accepted,
             Some(_) = handshakes.join_next(), if !handshakes.is_empty() => continue,
         };
-        let acceptor = TlsAcceptor::from(tls.load_full());
+        let (tls, turns) = (tls.load_full(), turns.clone());
         let (ready, dropped) = (ready.clone(), dropped.clone());
         let ended = slot.closed().clone();
         handshakes.spawn(async move {
-            let attempt = handshake(acceptor, stream, remote, slot, limits);
+            let attempt = async {
+                // A client that sends nothing only uses a socket.
+                stream.readable().await?;
+                Box::pin(handshake(tls, &turns, stream, remote, slot, limits)).await
+            };
             let attempt = tokio::time::timeout(limits.handshake_timeout, attempt);
             // A connection that was closed in favour of another one has been counted there.
             let Some(result) = ended.run_until_cancelled(attempt).await else { return };
@@ -104,10 +138,15 @@ async fn accept(
                     if had_too_many {
                         dropped.count(stage, "identity_connections_full");
                     }
+                    let queue = match ready.apart {
+                        Some((lane, queue)) if lane == stream.lane => queue,
+                        _ => ready.others,
+                    };
                     // Sending fails only when the server is gone.
-                    drop(ready.send(Ok(stream)).await);
+                    drop(queue.send(Ok(stream)).await);
                 }
-                Ok(Err(error)) => {
+                Ok(Err(Refusal::Limit(reason))) => dropped.count(stage, reason),
+Ok(Err(Refusal::Failed(error))) => {
                     dropped.count(stage, "handshake_failed");
                     tracing::info!(%remote, error = %handshake_error(&error), stage, "a TLS handshake was refused");
                 }
@@ -119,19 +158,29 @@ async fn accept(
 
 /// Returns the connection, and whether an older one of the same identity was closed for it.
 async fn handshake(
-    acceptor: TlsAcceptor,
+    tls: Arc<ServerConfig>,
+    turns: &HandshakeTurns,
     stream: TcpStream,
     remote: SocketAddr,
     mut slot: ConnectionSlot,
     limits: Limits,
-) -> io::Result<(TlsStream, bool)> {
+) -> Result<(TlsStream, bool), Refusal> {
     stream.set_nodelay(true)?;
-    // A client that sends nothing only uses a socket.
-    stream.readable().await?;
-    let inner = acceptor.accept(stream).await?;
+    let hello = LazyConfigAcceptor::new(rustls::server::Acceptor::default(), stream).await?;
+    let lane = Lane::announced(hello.client_hello().alpn().into_iter().flatten());
+    let check_reserve = || if lane == Lane::Urgent { Ok(()) } else { slot.check_reserve() };
+    check_reserve().map_err(Refusal::Limit)?;
+    let work = Box::pin(async {
+        // Connections that have cost nothing yet are replaced before this one.
+        slot.mark_used();
+        hello.into_stream(tls).await.map(Box::new)
+    });
+    let inner = turns.run(lane, work).await.ok_or(Refusal::Limit("handshakes_busy"))??;
+    // Other handshakes may have ended in the meantime.
+    check_reserve().map_err(Refusal::Limit)?;
     let session = inner.get_ref().1;
     if session.alpn_protocol() != Some(b"h2") {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "the client did not offer h2"));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "the client did not offer h2").into());
     }
     let cert = match session.peer_certificates().and_then(<[_]>::first) {
         Some(leaf) => Some(Arc::new(
@@ -143,5 +192,5 @@ async fn handshake(
     let had_too_many = cert.as_ref().is_some_and(|cert| slot.set_identity(&cert.uri));
     let unknown_lifetime = cert.is_none().then_some(limits.unknown_lifetime);
     let info = PeerInfo { remote, cert };
-    Ok((TlsStream::new(inner, info, unknown_lifetime, slot), had_too_many))
+    Ok((TlsStream::new(inner, info, lane, unknown_lifetime, slot), had_too_many))
 }
