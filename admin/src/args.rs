@@ -8,6 +8,7 @@ mod content;
 mod decoys;
 mod feeds;
 mod help;
+mod hosts;
 mod members;
 mod models;
 mod names;
@@ -23,6 +24,7 @@ pub(crate) use capture::{CaptureCommand, SaveArgs};
 pub(crate) use content::ContentCommand;
 pub(crate) use decoys::{DecoyCommand, HoneytokenCommand, PortArgs, SessionArgs};
 pub(crate) use feeds::{CampaignCommand, FeedCommand, FeedName, FeedOptions, FeedTest};
+pub(crate) use hosts::HostArgs;
 pub(crate) use members::{
     AdminCommand, AgentCommand, BouncerCommand, ClusterCommand, RegistryCommand, SnapshotCommand,
     SupportCommand, TokenCommand,
@@ -92,7 +94,7 @@ pub struct Connection {
 /// Selects the decisions to lift together: those that match every option given.
 #[derive(Debug, Clone, Args)]
 pub struct DecisionFilter {
-    /// Every decision based on evidence of this sensor alone
+    /// Every decision based on evidence of this sensor alone, or mainly
     #[arg(long, value_name = "ID")]
     pub sensor: Option<String>,
     /// Every decision for this kind alone, such as port_scan
@@ -152,18 +154,24 @@ pub enum Command {
     },
     /// List the hosts, each with its sensor and responder
     Hosts {
-        /// Only hosts whose names contain this text
+        /// Short for --search
         name: Option<String>,
+        #[command(flatten)]
+        list: HostArgs,
     },
     /// List the sensors with what they lost, or revoke one
     Sensors {
         #[command(subcommand)]
         command: Option<AgentCommand>,
+        #[command(flatten)]
+        list: HostArgs,
     },
     /// List the responders with what their kernels enforce, or revoke one
     Responders {
         #[command(subcommand)]
         command: Option<AgentCommand>,
+        #[command(flatten)]
+        list: HostArgs,
     },
     /// Manage the cluster's registry of sensors and responders
     Agents {
@@ -334,6 +342,9 @@ pub enum Command {
         /// URL of a trace in your tracing system, such as http://jaeger:16686/trace/{trace_id}: adds a link to each decision
         #[arg(long, env = "NETGUARD_TRACE_URL", value_name = "URL")]
         trace_url: Option<TraceUrl>,
+        /// List every host, also if there are more than 100. JSON and YAML always do
+        #[arg(long)]
+        all_hosts: bool,
     },
     /// List what was found about accounts, hosts and networks, on which no firewall can act
     #[command(

@@ -87,12 +87,15 @@ pub(crate) async fn execute(
         Command::Token { command } => {
             tokens::execute(command.unwrap_or(TokenCommand::List), cluster, output).await
         }
-        Command::Hosts { name } => {
-            agents::list_hosts(&unless_list(name).unwrap_or_default(), cluster, output).await
+        Command::Hosts { name, mut list } => {
+            list.search = list.search.or(unless_list(name));
+            agents::list(None, list, cluster, output).await
         }
-        Command::Sensors { command } => agents::execute(agents::Role::Sensor, command, cluster, output).await,
-        Command::Responders { command } => {
-            agents::execute(agents::Role::Responder, command, cluster, output).await
+        Command::Sensors { command, list } => {
+            agents::execute(agents::Role::Sensor, command, list, cluster, output).await
+        }
+        Command::Responders { command, list } => {
+            agents::execute(agents::Role::Responder, command, list, cluster, output).await
         }
         Command::Agents { command } => registry::execute(command, cluster, output).await,
         Command::Admins { command } => {
@@ -137,7 +140,9 @@ pub(crate) async fn execute(
         Command::Allowlist { command } => {
             allowlist::execute(command.unwrap_or(AllowlistCommand::List), cluster, output).await
         }
-        Command::Explain { subject, trace_url } => explain::show(subject, trace_url, cluster, output).await,
+        Command::Explain { subject, trace_url, all_hosts } => {
+            explain::show(subject, trace_url, all_hosts, cluster, output).await
+        }
         Command::Detections { subject, last } => detections::list(subject, last, cluster, output).await,
         Command::Flows { source, destination, either, port, sensor, since, top, by_flows } => {
             let request = ListFlowsRequest {

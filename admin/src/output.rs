@@ -6,6 +6,7 @@
 use crate::{Failure, cluster::ClusterClock, escape, moment};
 use clap::ValueEnum;
 use comfy_table::{Cell, Table};
+use netguard_proto::hosts::SMALL_FLEET;
 use serde::Serialize;
 use std::io::Write;
 
@@ -85,6 +86,11 @@ impl<'a> Output<'a> {
             Format::Yaml => yaml(view)?,
         };
         self.write(&text)
+    }
+
+    /// Returns the most hosts to show, or `None` for all. Unless a limit is given, people get a page and programs get all.
+    pub(crate) fn host_limit(&self, given: Option<u32>) -> Option<u32> {
+        given.or((self.format == Format::Table).then_some(SMALL_FLEET)).filter(|limit| *limit > 0)
     }
 
     /// Shows a list with the field `more`. If it is cut, `remedy` says how to see the rest.

@@ -13,7 +13,7 @@ use netguard_client::{
     cluster::ClusterClock, coordinators::Coordinators, endpoints::Endpoints, identity::Identity,
 };
 use netguard_proto::{
-    MAX_MESSAGE_BYTES,
+    MAX_LIST_BYTES,
     v1::{admin_service_client::AdminServiceClient, session_service_client::SessionServiceClient},
 };
 use places::Places;
@@ -60,7 +60,7 @@ impl Cluster {
         credential: &Credential,
     ) -> AdminServiceClient<Connection> {
         let connection = Connection::for_person(self, time_limit, credential);
-        AdminServiceClient::new(connection).max_decoding_message_size(MAX_MESSAGE_BYTES)
+        AdminServiceClient::new(connection).max_decoding_message_size(MAX_LIST_BYTES)
     }
 
     /// Returns a client for the session of a person.

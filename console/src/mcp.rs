@@ -76,8 +76,8 @@ struct Tools {
 impl Tools {
     async fn call(&self, request: CallToolRequestParams) -> CallToolResult {
         // Without the names of hosts, the reader keeps these back too.
-        let agents = self.visitor.agents().await.unwrap_or_default();
-        let mut reader = FactReader::new(agents, 0);
+        let names = netguard_proto::v1::HostQuery { with_names: true, limit: Some(0), ..Default::default() };
+        let mut reader = FactReader::new(self.visitor.hosts(names).await.unwrap_or_default().1.names, 0);
         let arguments = request.arguments.unwrap_or_default();
         match Tool::call(&self.visitor, &mut reader, &request.name, arguments).await {
             Outcome::Facts(facts) => CallToolResult::structured(facts.into_value()),

@@ -1,6 +1,7 @@
 //! What pages read from the cluster, each with the rights of the person who looks at them.
 
 use crate::{problem::Problem, session::Visitor};
+use netguard_core::net::Prefix;
 use netguard_proto::{
     change::with_id,
     json::{
@@ -9,13 +10,21 @@ use netguard_proto::{
     },
     v1::{
         Agent, ApplyPolicyRequest, ExplainRequest, GetPolicyRequest, GetReportRequest, GetStatusRequest,
-        ListAgentsRequest, ListAlertsRequest, ListAllowlistRequest, ListAuditRequest, ListDecisionsRequest,
-        ListFlowsRequest, ListIndicatorsRequest, ListPeopleRequest, ListRolloutsRequest, ListSilencesRequest,
-        PolicyDocument, PreviewRequest, PreviewResponse, TestPolicyRequest,
-        preview_request::Change as Request,
+        HostPage, HostQuery, ListAgentsRequest, ListAlertsRequest, ListAllowlistRequest, ListAuditRequest,
+        ListDecisionsRequest, ListFlowsRequest, ListIndicatorsRequest, ListPeopleRequest,
+        ListRolloutsRequest, ListSilencesRequest, PolicyDocument, PreviewRequest, PreviewResponse,
+        TestPolicyRequest, preview_request::Change as Request,
     },
 };
 use std::time::Duration;
+
+/// The most hosts whose addresses get names on a page.
+pub(crate) const MAX_NAMED_HOSTS: u32 = 1_000;
+
+/// Returns the query for up to `limit` hosts that are not revoked. With 0, they are only counted.
+pub(crate) fn first_hosts(limit: u32) -> HostQuery {
+    HostQuery { limit: Some(limit), without_revoked: true, ..HostQuery::default() }
+}
 
 impl Visitor {
     pub(crate) async fn status(&self) -> Result<Status, Problem> {
@@ -64,20 +73,24 @@ impl Visitor {
         Ok(silences.silences.into_iter().map(Silence::from).collect())
     }
 
-    /// Returns all sensors and responders.
-    pub(crate) async fn agents(&self) -> Result<Vec<Agent>, Problem> {
-        let request = ListAgentsRequest { role: String::new() };
-        Ok(self.cluster().list_agents(request).await?.into_inner().agents)
+    /// Returns the agents of a page of hosts, in its order, and the sums of all hosts.
+    pub(crate) async fn hosts(&self, query: HostQuery) -> Result<(Vec<Agent>, HostPage), Problem> {
+        let request = ListAgentsRequest { role: String::new(), hosts: Some(query.clone()) };
+        let found = self.cluster().list_agents(request).await?.into_inner();
+        let found = found.paged(&query).map_err(tonic::Status::from)?;
+        Ok((found.agents, found.page.unwrap_or_default()))
     }
 
-    /// Returns sensors, responders and decoys, with the status. Older coordinators know no decoys, and refuse to list them.
-    pub(crate) async fn fleet(&self) -> Result<(Vec<Agent>, Status), Problem> {
-        let (mut agents, status) = tokio::try_join!(self.agents(), self.status())?;
-        if status.decoys > 0 {
-            let request = ListAgentsRequest { role: "decoy".to_owned() };
-            agents.extend(self.cluster().list_agents(request).await?.into_inner().agents);
+    /// Returns the agents of the first hosts that connect from these prefixes or from the ends of these flows. They only give
+    /// names to addresses, so a failure returns none.
+    pub(crate) async fn agents_at(&self, prefix: Option<Prefix>, flows: Option<&Flows>) -> Vec<Agent> {
+        let ends = flows.iter().flat_map(|it| &it.conversations).flat_map(|it| [&it.source, &it.destination]);
+        let prefixes = ends.filter_map(|end| end.parse().ok()).chain(prefix);
+        let within: Vec<_> = prefixes.map(|prefix| prefix.to_string()).collect();
+        if within.is_empty() {
+            return Vec::new();
         }
-        Ok((agents, status))
+        self.hosts(HostQuery { within, ..first_hosts(MAX_NAMED_HOSTS) }).await.unwrap_or_default().0
     }
 
     pub(crate) async fn rollouts(&self) -> Result<Vec<Rollout>, Problem> {
@@ -86,7 +99,7 @@ impl Visitor {
     }
 
     pub(crate) async fn explain(&self, what: &str) -> Result<Explanation, Problem> {
-        let request = ExplainRequest { what: what.to_owned() };
+        let request = ExplainRequest { what: what.to_owned(), brief: true };
         Ok(Explanation::new(what.to_owned(), self.cluster().explain(request).await?.into_inner()))
     }
 

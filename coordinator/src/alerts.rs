@@ -6,6 +6,7 @@
 mod comparison;
 mod current;
 mod standing;
+mod widespread;
 
 use crate::{
     content::ContentHub,
@@ -142,17 +143,28 @@ impl Recorder {
             self.comparison.search_lifted();
         }
         let Some(read_to) = self.read_to.take() else { return Ok(()) };
-        self.commit(read_to.to_string(), collector.into_changes()).await
+        self.commit(read_to.to_string(), self.fold(collector.into_changes())).await
     }
 
     /// Ends or creates alerts for changes without an event.
     async fn change(&mut self, changes: Vec<AlertChange>) -> Result<(), Interrupted> {
-        let mut changes = changes.into_iter().peekable();
+        let mut changes = self.fold(changes).into_iter().peekable();
         while changes.peek().is_some() {
             let some = changes.by_ref().take(MAX_CHANGES).collect();
             self.commit(self.stored.clone(), some).await?;
         }
         Ok(())
+    }
+
+    fn fold(&self, changes: Vec<AlertChange>) -> Vec<AlertChange> {
+        let ledger = self.consensus.ledger();
+        if widespread::is_large(&ledger) {
+            let routed: Vec<_> =
+                ledger.alert_routes().iter().flat_map(|it| &it.hosts).map(String::as_str).collect();
+            widespread::fold(changes, ledger.alerts(), &routed, wall_clock::now())
+        } else {
+            changes
+        }
     }
 
     async fn commit(&mut self, read_to: String, changes: Vec<AlertChange>) -> Result<(), Interrupted> {

@@ -9,7 +9,7 @@ pub(crate) use feeds::{of_feed, of_unused_sets};
 pub(crate) use models::NO_ROOM_FOR_MODELS;
 pub(crate) use relay::has_channels;
 
-use crate::enforcement::agents::{COMPONENT_ROLE, ClusterAgents};
+use crate::enforcement::agents::{COMPONENT_ROLE, Fleet};
 use netguard_core::{alert::Problem, identity::Role, logs::LogState, time::Timestamp};
 use netguard_ledger::Ledger;
 use netguard_proto::convert::{AgentStatus, Condition};
@@ -17,6 +17,9 @@ use relay::{condition, relay_conditions};
 
 pub(crate) const DECISIONS_FULL: &str = "decisions.full";
 pub(crate) const EVIDENCE_IGNORED: &str = "evidence.ignored";
+const SENSOR_QUOTA: &str = "sensor.quota";
+/// The most sensors that are named with that condition.
+const MAX_AT_QUOTA: usize = 32;
 const PROXY_NOT_ENFORCING: &str = "proxy.not_enforcing";
 /// The condition of a sensor that reports networks which no admin has accepted yet.
 pub(crate) const UNCONFIRMED_NETWORKS: &str = "networks.unconfirmed";
@@ -32,9 +35,9 @@ pub(crate) struct HostCondition {
 }
 
 /// Returns the conditions that components such as outputs and channels report themselves, and that of reverse proxies.
-pub(crate) fn of_components(fleet: &ClusterAgents) -> Vec<HostCondition> {
+pub(crate) fn of_components(fleet: &Fleet) -> Vec<HostCondition> {
     let mut found = Vec::new();
-    for component in fleet.agents.values().filter(|agent| agent.role == COMPONENT_ROLE) {
+    for component in fleet.connected().filter(|agent| agent.role == COMPONENT_ROLE) {
         let explained = component.explained.iter();
         found.extend(explained.map(|it| condition(component.id.clone(), &it.name, it.what.clone())));
     }
@@ -42,8 +45,7 @@ pub(crate) fn of_components(fleet: &ClusterAgents) -> Vec<HostCondition> {
     found.extend(models::of_sensors(fleet));
     let is_behind_proxy =
         |agent: &AgentStatus| agent.logs.iter().any(|log| log.state == LogState::BehindProxy);
-    if fleet.agents.values().any(|agent| agent.connected && is_behind_proxy(agent)) && !fleet.serves_proxies()
-    {
+    if fleet.connected().any(is_behind_proxy) && !fleet.serves_proxies() {
         found.push(condition("reverse proxy".to_owned(), PROXY_NOT_ENFORCING, describe(PROXY_NOT_ENFORCING)));
     }
     found
@@ -60,6 +62,10 @@ pub(crate) fn of_ledger(
     found.retain(|derived| reported.iter().all(|own| own.named != derived.named));
     found.extend(ledger.feeds().filter_map(|feed| of_feed(feed, now)));
     found.extend(models::of_training(ledger));
+    for sensor in ledger.sensors_at_quota().into_iter().take(MAX_AT_QUOTA) {
+        let what = describe(SENSOR_QUOTA).replace("HOST", sensor);
+        found.push(condition(format!("sensor {sensor}"), SENSOR_QUOTA, what));
+    }
     let room = ledger.decision_room();
     if room.is_full() || room.is_nearly_full() {
         let name = if room.is_full() { DECISIONS_FULL } else { "decisions.nearly_full" };
@@ -131,8 +137,10 @@ mod tests {
         let sensor = AgentStatus { connected: true, logs: vec![log], ..AgentStatus::default() };
         let with = |role: &str, serves_proxies| {
             let other = AgentStatus { role: role.to_owned(), serves_proxies, ..AgentStatus::default() };
-            let agents = [sensor.clone(), other].map(|agent| ((agent.role.clone(), String::new()), agent));
-            of_components(&ClusterAgents { agents: agents.into(), silent: Vec::new() }).len()
+            let agents = vec![sensor.clone().into(), other.into()];
+            let state = netguard_proto::peer::LocalState { agents, ..Default::default() };
+            let here = crate::enforcement::agents::Agents::new(1, Default::default());
+            of_components(&here.merge(vec![(1, Some(state))])).len()
         };
         assert_eq!([with("responder", false), with("responder", true), with("bouncer", false)], [1, 0, 0]);
     }

@@ -21,6 +21,7 @@ mod decoy_sessions;
 mod decoys;
 mod detections;
 mod events;
+mod evidence;
 mod explain;
 mod feeds;
 mod flows;
@@ -61,6 +62,7 @@ pub use decoy_sessions::{
 pub use decoys::{Decoy, DecoyListener, DecoyModel, Decoys, FrequentSource};
 pub use detections::{Detection, Detections};
 pub use events::Event;
+pub use evidence::EvidenceSums;
 pub use explain::{ExplainedDecision, Explanation, HostEffect};
 pub use feeds::{Feed, FeedSummary, Feeds, Indicators, Listing};
 pub use flows::{Conversation, Flows, Volume};

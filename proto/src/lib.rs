@@ -5,8 +5,10 @@
 //! Invariant: nothing that was received is used before a `TryFrom` in [`convert`] has checked it.
 
 pub mod change;
+mod codec;
 pub mod convert;
 pub mod error;
+pub mod hosts;
 pub mod ingest;
 pub mod json;
 pub mod methods;
@@ -55,11 +57,16 @@ pub const FILE_DESCRIPTOR_SET: &[u8] = tonic::include_file_descriptor_set!("netg
 /// The largest message that either side accepts, in bytes. A batch of evidence is much smaller, and a
 /// snapshot is sent in parts.
 pub const MAX_MESSAGE_BYTES: usize = 4 << 20;
+/// The largest response that admins and consoles accept: a list of all agents of a large fleet.
+pub const MAX_LIST_BYTES: usize = 64 << 20;
 
 /// The format of pushes that a responder can read (`SubscribeRequest.reads`). 0, as in version 0.1.0, stands
 /// for whole never-block lists and one message for each revision. 1 adds single changes of the list, and
-/// revisions in several messages.
-pub const PUSH_FORMAT: u32 = 1;
+/// revisions in several messages. 2 adds packed changes, and several revisions in one delta.
+pub const PUSH_FORMAT: u32 = 2;
+
+/// The most revisions of delayed reports in one report (`EnforcementReport.earlier`).
+pub const MAX_EARLIER_STEPS: usize = 32;
 
 /// Metadata of a request to `AdminService`: the coordinator answers with what it knows, without confirming
 /// that it is current.

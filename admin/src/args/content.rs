@@ -42,6 +42,9 @@ pub enum ContentCommand {
         /// Its name, as `content list` shows it
         #[arg(value_parser = NonEmptyStringValueParser::new())]
         name: String,
+        /// Maximum number of sensors, exceptions first; 0 for all [default: 100 in a table, all in JSON and YAML]
+        #[arg(long)]
+        limit: Option<u32>,
     },
     /// Let all sensors use the version that a few of them try, without waiting any longer
     Promote {

@@ -3,7 +3,7 @@
 use super::change;
 use crate::{
     Failure,
-    args::AgentCommand,
+    args::{AgentCommand, HostArgs},
     cluster::{Cluster, Retry},
     moment::{ago, time_left},
     output::{Output, View, table},
@@ -11,8 +11,12 @@ use crate::{
 use netguard_core::alert::FIREWALL_BYPASSED;
 use netguard_proto::{
     json::{Agent, Hosts, Responder, Responders, Sensor, Sensors},
-    v1::{ListAgentsRequest, RevokeAgentRequest, preview_request::Change},
+    v1::{
+        HostPage, HostQuery, ListAgentsRequest, ListAgentsResponse, RevokeAgentRequest,
+        preview_request::Change,
+    },
 };
+use serde::Serialize;
 
 /// The role of the agents to show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -176,11 +180,12 @@ fn join_by_reason(not_effective: &[String]) -> String {
 pub(super) async fn execute(
     role: Role,
     command: Option<AgentCommand>,
+    args: HostArgs,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     match command.unwrap_or(AgentCommand::List) {
-        AgentCommand::List => list(role, cluster, output).await,
+        AgentCommand::List => list(Some(role), args, cluster, output).await,
         AgentCommand::Revoke { id, reason } => revoke(role.name(), id, reason, cluster, output).await,
     }
 }
@@ -197,27 +202,79 @@ pub(super) async fn revoke(
     change::make(Retry::Safe, Change::RevokeAgent(request), cluster, output).await
 }
 
-pub(super) async fn list_hosts(
-    name: &str,
+/// Requests a page of the agents with a role, or of hosts.
+pub(super) async fn fetch(
+    role: Option<Role>,
+    query: HostQuery,
+    cluster: &mut Cluster,
+) -> Result<ListAgentsResponse, Failure> {
+    let request =
+        ListAgentsRequest { role: role.map_or("", Role::name).to_owned(), hosts: Some(query.clone()) };
+    let mut listed =
+        cluster.call(Retry::Safe, async |mut client| client.list_agents(request.clone()).await).await?;
+    listed.agents.retain(|agent| role.is_none_or(|role| agent.role == role.name()));
+    listed.paged(&query).map_err(|error| Failure::Refused(error.to_string()))
+}
+
+/// A list, and where it continues.
+#[derive(Serialize)]
+struct Paged<'a, T> {
+    #[serde(flatten)]
+    list: T,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    next_page: &'a str,
+}
+
+impl<T: View> View for Paged<'_, T> {
+    fn text(&self, now: u64) -> String {
+        self.list.text(now)
+    }
+}
+
+/// Counts the hosts in each state that is an exception.
+pub(super) fn describe_exceptions(page: &HostPage) -> String {
+    let counts: Vec<_> = page.exceptions().map(|(state, hosts)| format!("{hosts} {state}")).collect();
+    if counts.is_empty() { "all reporting".to_owned() } else { counts.join(", ") }
+}
+
+/// Lists the agents with a role, or hosts.
+pub(super) async fn list(
+    role: Option<Role>,
+    args: HostArgs,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
-    let mut listed = cluster
-        .call(Retry::Safe, async |mut client| client.list_agents(ListAgentsRequest::default()).await)
-        .await?;
-    listed.agents.retain(|agent| agent.id.contains(name));
-    output.show(&Hosts::from(listed))
-}
-
-async fn list(role: Role, cluster: &mut Cluster, output: &mut Output<'_>) -> Result<(), Failure> {
-    let request = ListAgentsRequest { role: role.name().to_owned() };
-    let mut listed =
-        cluster.call(Retry::Safe, async |mut client| client.list_agents(request.clone()).await).await?;
-    listed.agents.retain(|agent| agent.role == role.name());
+    let limit = output.host_limit(args.limit);
+    let query = HostQuery {
+        search: args.search.unwrap_or_default(),
+        state: args.state.unwrap_or_default(),
+        problem: args.problem.unwrap_or_default(),
+        version: args.agent_version.unwrap_or_default(),
+        coordinator: args.connected_to.unwrap_or_default(),
+        log: args.log.unwrap_or_default(),
+        service: args.service.unwrap_or_default(),
+        order: args.sort.unwrap_or_default(),
+        page: args.page.unwrap_or_default(),
+        limit,
+        ..HostQuery::default()
+    };
+    let listed = fetch(role, query, cluster).await?;
+    let page = listed.page.clone().unwrap_or_default();
+    let HostPage { next_page, total, hosts, .. } = &page;
     match role {
-        Role::Sensor => output.show(&Sensors::from(listed)),
-        Role::Responder => output.show(&Responders::from(listed)),
+        None => output.show(&Paged { list: Hosts::from(listed), next_page })?,
+        Some(Role::Sensor) => output.show(&Paged { list: Sensors::from(listed), next_page })?,
+        Some(Role::Responder) => output.show(&Paged { list: Responders::from(listed), next_page })?,
     }
+    if let Some(limit) = limit.filter(|_| !next_page.is_empty()) {
+        output.remark(&format!(
+            "{hosts} {}s: {}",
+            role.map_or("host", Role::name),
+            describe_exceptions(&page)
+        ));
+        output.remark_cut(&format!("these are {limit} of {total}; --page {next_page} shows the next ones, --limit 0 all; --state and --search select"));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -46,6 +46,9 @@ fn progress(rotation: &AuthorityRotation) -> String {
     if !rotation.named.is_empty() {
         lines.push(format!("waits for {}", rotation.named.join(", ")));
     }
+    if let more @ 1.. = (rotation.unrenewed as usize).saturating_sub(rotation.named.len()) {
+        lines.push(format!("and for {more} more: `netguard-admin hosts --state unrenewed` lists the hosts"));
+    }
     if !rotation.bouncers.is_empty() {
         lines.push(format!(
             "bouncers need the certificates of `ca show` before `ca rotate --finish`: {}",

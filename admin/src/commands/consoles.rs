@@ -33,7 +33,7 @@ pub(super) async fn execute(
 ) -> Result<(), Failure> {
     match command.unwrap_or(AgentCommand::List) {
         AgentCommand::List => {
-            let request = ListAgentsRequest { role: ROLE.to_owned() };
+            let request = ListAgentsRequest { role: ROLE.to_owned(), hosts: None };
             let enrolled = cluster
                 .call(Retry::Safe, async |mut client| client.list_agents(request.clone()).await)
                 .await?;

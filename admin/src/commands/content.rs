@@ -63,12 +63,17 @@ pub(super) async fn execute(
                 .await?;
             output.show(&ContentList::from(listed))
         }
-        ContentCommand::Show { name } => {
-            let request = ListContentsRequest { name };
+        ContentCommand::Show { name, limit } => {
+            let request = ListContentsRequest { name, limit: output.host_limit(limit).unwrap_or_default() };
             let listed = cluster
                 .call(Retry::Safe, async |mut client| client.list_contents(request.clone()).await)
                 .await?;
-            output.show(&ContentDetails::from(listed))
+            let more = listed.contents.first().map_or(0, |content| content.more_sensors);
+            output.show(&ContentDetails::from(listed))?;
+            if more > 0 {
+                output.remark_cut(&format!("there are {more} more sensors; --limit 0 shows all"));
+            }
+            Ok(())
         }
         ContentCommand::Promote { name, reason } => {
             let request = change(name, reason);

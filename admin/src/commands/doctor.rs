@@ -148,7 +148,7 @@ async fn check_cluster(mut cluster: Cluster, found: &mut Findings) {
         found.add(Grade::Notice, "cluster", notice, "");
     }
     for role in ["sensor", "responder"].into_iter().chain((status.decoys > 0).then_some("decoy")) {
-        let request = || ListAgentsRequest { role: role.to_owned() };
+        let request = || ListAgentsRequest { role: role.to_owned(), hosts: None };
         let listed = cluster
             .call(crate::cluster::Retry::Safe, async |mut client| client.list_agents(request()).await)
             .await;

@@ -111,7 +111,7 @@ fn claims_table(decision: &Decision, now: u64) -> String {
 }
 
 fn hosts_table(explained: &ExplainedDecision) -> String {
-    let effective = explained.hosts.iter().filter(|host| host.effective).count();
+    let (effective, all) = explained.host_counts();
     let rows = explained.hosts.iter().map(|host| {
         [
             host.responder.clone(),
@@ -121,8 +121,24 @@ fn hosts_table(explained: &ExplainedDecision) -> String {
             host.why_not.clone(),
         ]
     });
+    let others = explained.other_hosts.iter().map(|others| {
+        let effective = if others.effective { "yes" } else { "NO" }.to_owned();
+        [
+            format!("{} more", others.count),
+            effective,
+            String::new(),
+            others.packets.to_string(),
+            others.why_not.clone(),
+        ]
+    });
+    let (mut rows, mut hint): (Vec<_>, _) = (rows.chain(others).collect(), "");
+    if !explained.other_hosts.is_empty() {
+        // Each sum follows its examples.
+        rows.sort_by_key(|[_, effective, .., why_not]| (effective == "yes", why_not.clone()));
+        hint = " (--all-hosts lists each)";
+    }
     let hosts = table(["HOST", "EFFECTIVE", "AFTER", "STOPPED", "WHY NOT"], rows);
-    format!("\n\neffective on {effective} of {} hosts\n{hosts}", explained.hosts.len())
+    format!("\n\neffective on {effective} of {all} hosts{hint}\n{hosts}")
 }
 
 impl View for Explanation {
@@ -159,9 +175,10 @@ impl View for Explanation {
 pub(super) async fn fetch(
     query: String,
     traces: Option<TraceUrl>,
+    brief: bool,
     cluster: &mut Cluster,
 ) -> Result<Explanation, Failure> {
-    let request = ExplainRequest { what: query.clone() };
+    let request = ExplainRequest { what: query.clone(), brief };
     let explained =
         cluster.call(Retry::Safe, async |mut client| client.explain(request.clone()).await).await?;
     let mut explanation = Explanation::new(query, explained);
@@ -175,10 +192,12 @@ pub(super) async fn fetch(
 pub(super) async fn show(
     query: String,
     traces: Option<TraceUrl>,
+    all_hosts: bool,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
-    output.show(&fetch(query, traces, cluster).await?)
+    let brief = !all_hosts && output.host_limit(None).is_some();
+    output.show(&fetch(query, traces, brief, cluster).await?)
 }
 
 #[cfg(test)]

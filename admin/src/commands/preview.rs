@@ -64,8 +64,8 @@ pub(super) fn has_preview(command: &Command) -> bool {
             command,
             ContentCommand::Promote { .. } | ContentCommand::Rollback { .. } | ContentCommand::Remove { .. }
         ),
-        Command::Sensors { command }
-        | Command::Responders { command }
+        Command::Sensors { command, .. }
+        | Command::Responders { command, .. }
         | Command::Relays { command }
         | Command::Consoles { command } => matches!(command, Some(AgentCommand::Revoke { .. })),
         _ => false,

@@ -42,7 +42,7 @@ pub(super) async fn execute(
 }
 
 async fn list(cluster: &mut Cluster, output: &mut Output<'_>) -> Result<(), Failure> {
-    let request = ListAgentsRequest { role: ROLE.to_owned() };
+    let request = ListAgentsRequest { role: ROLE.to_owned(), hosts: None };
     let enrolled =
         cluster.call(Retry::Safe, async |mut client| client.list_agents(request.clone()).await).await?;
     let outputs = cluster

@@ -103,6 +103,12 @@ impl View for Status {
         };
         let gone = |count: u32| if count == 0 { String::new() } else { format!(", {count} gone") };
         let decoys = format!("{} of {} connected", self.decoys_connected, self.decoys);
+        let shares = self
+            .coordinators
+            .iter()
+            .filter_map(|it| Some(format!("{} on coordinator {}", it.agents?, it.id)));
+        let shares = if self.is_large() { shares.collect::<Vec<_>>().join(", ") } else { String::new() };
+        let evidence = self.evidence.as_ref().filter(|sums| self.is_large() || !sums.shed.is_empty());
         let facts = pairs(&[
             ("mode", mode),
             ("coordinators", format!("{live} of {} live, {leader}", self.coordinators.len())),
@@ -127,6 +133,9 @@ impl View for Status {
                 ),
             ),
             ("decoys", if self.decoys == 0 { String::new() } else { decoys }),
+            ("agents", shares),
+            ("evidence", evidence.map(ToString::to_string).unwrap_or_default()),
+            ("limits", self.describe_limits().unwrap_or_default()),
             ("protected", describe_protected(&self.services)),
             ("unprotected", name_services(&self.services, &[])),
             ("logs", describe_logs(&self.logs)),

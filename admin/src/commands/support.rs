@@ -8,7 +8,7 @@ mod settings;
 use super::{agents, audit, policy, status};
 use crate::{
     Failure,
-    args::{AgentCommand, PolicyCommand, SupportCommand},
+    args::{HostArgs, PolicyCommand, SupportCommand},
     cluster::Cluster,
     moment,
     output::{Format, Output},
@@ -141,7 +141,7 @@ async fn query_output(query: Query, cluster: &mut Cluster) -> String {
     let mut output = Output::new(Format::Json, &mut out, &mut remarks);
     let result = match query {
         Query::Status => status::show(cluster, &mut output).await,
-        Query::Agents(role) => agents::execute(role, Some(AgentCommand::List), cluster, &mut output).await,
+        Query::Agents(role) => agents::list(Some(role), HostArgs::default(), cluster, &mut output).await,
         Query::Policy => policy::execute(PolicyCommand::Show { version: 0 }, cluster, &mut output).await,
         Query::Audit => audit::show(0, MAX_RECORDS, cluster, &mut output).await,
     };

@@ -79,6 +79,7 @@ fn shield() -> Decision {
 
 pub(super) fn status() -> Status {
     let coordinator = Coordinator {
+        agents: None,
         id: 1,
         peer_address: "10.0.0.1:7444".into(),
         membership: "voter".into(),
@@ -94,6 +95,9 @@ pub(super) fn status() -> Status {
     let condition = Condition { name: "clock.off".into(), what: "the clock is 15m ahead".into() };
     let journal = LogStatus { log: "journal".into(), state: LogState::Read.into(), ..LogStatus::default() };
     Status {
+        more_logs_and_services: 0,
+        evidence: None,
+        limits: None,
         cluster: "prod".into(),
         version: "1.2.3".into(),
         revision: 12,
@@ -145,6 +149,7 @@ pub(super) fn explanation() -> Explanation {
         bytes: 1_020,
     };
     let explained = ExplainedDecision {
+        other_hosts: Vec::new(),
         decision: Some(detected()),
         active: true,
         hosts: vec![host("web-1", at(6), ""), host("web-2", 0, "set full")],
@@ -217,7 +222,7 @@ pub(super) fn agents(role: String) -> ListAgentsResponse {
         explained: vec![Condition { name: "clock.off".into(), what: "the clock is 15m ahead".into() }],
         ..Agent::default()
     };
-    ListAgentsResponse { agents: vec![agent], revision: 12 }
+    ListAgentsResponse { agents: vec![agent], revision: 12, page: None }
 }
 
 pub(super) fn tokens() -> ListTokensResponse {
@@ -432,6 +437,7 @@ pub(super) fn contents() -> ListContentsResponse {
         sensors: 3,
     };
     let shop = Content {
+        more_sensors: 0,
         name: "shop".into(),
         content_type: "web-patterns".into(),
         versions: vec![active, canary],

@@ -207,3 +207,27 @@ async fn the_last_events_are_printed_oldest_first() {
         assert_eq!((code, &cursors[..3]), (0, &expected.map(str::to_owned)[..]));
     }
 }
+
+#[tokio::test]
+async fn people_get_a_page_of_ten_thousand_hosts_and_programs_get_all() {
+    use netguard_proto::v1::{Agent, ListAgentsResponse};
+    let fake = FakeCoordinator::start().await;
+    // Like NetGuard 0.2.0, it ignores the query. Its response has more than 4 MiB.
+    fake.server.answer("ListAgents", |(): ()| {
+        let agent = |number| Agent {
+            id: format!("web-{number:04}"),
+            role: "sensor".into(),
+            connected: number != 7_000,
+            backend: "x".repeat(500),
+            ..Agent::default()
+        };
+        Ok(ListAgentsResponse { agents: (0..10_000).map(agent).collect(), ..Default::default() })
+    });
+    let (_, out, err) = run(&[&fake.address], &["hosts"]).await;
+    assert!(out.lines().count() == 101 && out.lines().nth(1).unwrap().starts_with("web-7000"), "{out}{err}");
+    assert!(err.contains("10000 hosts: 1 silent") && err.contains("--page 8~web-0098"), "{err}");
+    let (_, out, err) = run(&[&fake.address], &["sensors", "list", "--page", "8~web-0098"]).await;
+    assert!(out.lines().nth(1).unwrap().starts_with("web-0099"), "{out}{err}");
+    let (_, out, err) = run(&[&fake.address], &["-o", "json", "sensors"]).await;
+    assert_eq!(out.matches("\"id\"").count(), 10_000, "{err}");
+}

@@ -4,10 +4,10 @@
 //! differ: model servers remember what they have read up to the first difference.
 
 use super::facts::{FactReader, Facts};
-use crate::{problem::Problem, session::Visitor};
+use crate::{problem::Problem, queries::first_hosts, session::Visitor};
 use netguard_proto::{
     json::{Alert, Decision, Status, format_iso},
-    v1::{Agent, ListAlertsRequest, ListDecisionsRequest},
+    v1::{Agent, HostQuery, ListAlertsRequest, ListDecisionsRequest},
 };
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -15,6 +15,8 @@ use std::collections::BTreeMap;
 /// Number of decisions and of alerts in the state.
 const MAX_DECISIONS: u32 = 3;
 const MAX_ALERTS: u32 = 3;
+/// Number of hosts in the state. With the number of the others, they fill a brief list.
+const MAX_HOSTS: u32 = 9;
 /// Length of a time with its minute, such as `2026-12-24T13:59`.
 const MINUTE_LEN: usize = 16;
 
@@ -26,14 +28,15 @@ pub(super) async fn read_state(
     let newest =
         ListDecisionsRequest { newest: true, limit: MAX_DECISIONS, ..ListDecisionsRequest::default() };
     let open = ListAlertsRequest { limit: MAX_ALERTS, ..ListAlertsRequest::default() };
-    let (status, (newest, _), open, agents) = tokio::try_join!(
+    let (status, (newest, _), open, (agents, all)) = tokio::try_join!(
         visitor.status(),
         visitor.decisions(newest),
         visitor.alerts(open),
-        visitor.agents()
+        visitor.hosts(HostQuery { with_names: true, ..first_hosts(MAX_HOSTS) })
     )?;
-    let hosts = list_hosts(&agents);
-    let mut reader = FactReader::new(agents, earlier_texts).brief();
+    let mut hosts = list_hosts(&agents);
+    hosts.extend((all.total > MAX_HOSTS).then(|| json!({ "more": all.total - MAX_HOSTS })));
+    let mut reader = FactReader::new(all.names, earlier_texts).brief();
     let alerts: Vec<Value> = open.alerts.iter().map(summarise_alert).collect();
     let decisions: Vec<Value> = newest.decisions.iter().map(summarise_decision).collect();
     let state = reader.read(&json!({

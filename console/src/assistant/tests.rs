@@ -83,7 +83,7 @@ fn attack(fake: &FakeCoordinator) {
             quarantined_for: LURE.into(),
             ..v1::Agent::default()
         };
-        Ok(v1::ListAgentsResponse { agents: vec![agent], revision: 1 })
+        Ok(v1::ListAgentsResponse { agents: vec![agent], revision: 1, page: None })
     });
 }
 
@@ -239,7 +239,7 @@ async fn a_small_model_has_little_to_read_and_the_same_beginning_each_time() {
             conditions: vec![LURE.into()],
             ..v1::Agent::default()
         };
-        Ok(v1::ListAgentsResponse { agents: (0..1_000).map(agent).collect(), revision: 1 })
+        Ok(v1::ListAgentsResponse { agents: (0..1_000).map(agent).collect(), revision: 1, page: None })
     });
     let server = ModelServer::start(|_| say("Yes.")).await;
     let browser = open(&fake, &server).await;

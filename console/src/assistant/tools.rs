@@ -21,7 +21,7 @@ const FOR_SMALL_MODELS: [(&str, &str, &[&str]); 7] = [
     ("explain", "Returns whether an address is blocked, why, and on which hosts.", &["what"]),
     ("list_decisions", "Searches what is blocked or throttled now.", &["search"]),
     ("list_alerts", "Lists the open alerts, the most severe first.", &[]),
-    ("list_hosts", "Returns the state of hosts, with their sensors and responders.", &["search"]),
+    ("list_hosts", "Returns the state of hosts, those with problems first.", &["search"]),
     ("list_flows", "Lists who communicated with whom.", &["source", "destination", "since_seconds"]),
     ("check_allowlist", "Returns whether an address is exempt from blocks.", &["prefix"]),
     ("get_policy", "Returns the settings of the policy.", &[]),

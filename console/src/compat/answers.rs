@@ -118,14 +118,14 @@ pub(super) fn check(context: Context, fields: Fields) -> Answering {
 
 pub(super) fn responders(context: Context, _: Fields) -> Answering {
     Box::pin(async move {
-        let request = ListAgentsRequest { role: "responder".to_owned() };
+        let request = ListAgentsRequest { role: "responder".to_owned(), hosts: None };
         let found = context.cluster().list_agents(request).await?.into_inner();
         respond(&context, &Responders::from(found))
     })
 }
 
 async fn list_sensors(context: &Context) -> Result<Sensors, Failure> {
-    let request = ListAgentsRequest { role: "sensor".to_owned() };
+    let request = ListAgentsRequest { role: "sensor".to_owned(), hosts: None };
     Ok(context.cluster().list_agents(request).await?.into_inner().into())
 }
 

@@ -10,7 +10,7 @@ use netguard_core::net::Prefix;
 use netguard_proto::{
     json::{AuditEntry, Flows, Host, Hosts, Rollouts, Session, Status},
     v1::{
-        AuditFilter, EndRolloutRequest, GetSessionRequest, GetStatusRequest, ListAgentsRequest,
+        AuditFilter, EndRolloutRequest, GetSessionRequest, GetStatusRequest, HostQuery, ListAgentsRequest,
         ListAuditRequest, ListFlowsRequest, ListRolloutsRequest, ResetBreakerRequest,
         preview_request::Change,
     },
@@ -30,19 +30,66 @@ pub(super) async fn status(context: Context, _: NoFields) -> Result<Status, Fail
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct HostList {
-    /// A part of the name.
+    /// A part of the name, the address or the version.
     search: String,
+    /// `attention`, `reporting`, `silent`, `ignored`, `impaired`, `not_effective`, `behind`, `gone`, `unprotected`, `unrenewed` or `revoked`.
+    state: String,
+    /// The beginning of the name of a problem, such as `clock.off`, or of content that the host cannot use.
+    problem: String,
+    /// The version of one of its agents.
+    version: String,
+    /// The coordinator to which one of its agents is connected.
+    coordinator: Option<u64>,
+    /// A part of the name of one of its logs.
+    log: String,
+    /// A service that listens on it, such as `sshd`.
+    service: String,
+    /// `name`, `state` or `version`. By default, exceptions come first unless all hosts fit on the page.
+    sort: String,
     limit: Limit,
     /// `next` of the previous page.
     next: String,
 }
 
 pub(super) async fn list_hosts(context: Context, query: HostList) -> Result<Page<Hosts>, Failure> {
-    let mut found = context.cluster().list_agents(ListAgentsRequest::default()).await?.into_inner();
-    found.agents.retain(|agent| agent.id.contains(&query.search));
-    let all = Hosts::from(found);
-    let (hosts, next) = page_of(all.hosts, query.limit, &query.next, |host: &Host| host.name.clone())?;
-    Ok(Page { list: Hosts { hosts, ..all }, next })
+    let HostList {
+        search,
+        state,
+        problem,
+        version,
+        coordinator,
+        log,
+        service,
+        sort: order,
+        limit,
+        next: page,
+    } = query;
+    let (coordinator, limit) = (coordinator.unwrap_or_default(), Some(limit.0));
+    read_hosts(
+        &context,
+        HostQuery {
+            search,
+            state,
+            problem,
+            version,
+            coordinator,
+            log,
+            service,
+            order,
+            limit,
+            page,
+            ..HostQuery::default()
+        },
+    )
+    .await
+}
+
+async fn read_hosts(context: &Context, query: HostQuery) -> Result<Page<Hosts>, Failure> {
+    let request = ListAgentsRequest { role: String::new(), hosts: Some(query.clone()) };
+    let found = context.cluster().list_agents(request).await?.into_inner();
+    let found = found.paged(&query).map_err(tonic::Status::from)?;
+    let next = found.page.as_ref().map(|page| page.next_page.clone()).filter(|next| !next.is_empty());
+    Ok(Page { list: found.into(), next })
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -53,8 +100,8 @@ pub(super) struct HostName {
 }
 
 pub(super) async fn get_host(context: Context, HostName { name }: HostName) -> Result<Host, Failure> {
-    let found = context.cluster().list_agents(ListAgentsRequest::default()).await?.into_inner();
-    let host = Hosts::from(found).hosts.into_iter().find(|host| host.name == name);
+    let query = HostQuery { names: vec![name], ..HostQuery::default() };
+    let host = read_hosts(&context, query).await?.list.hosts.pop();
     host.ok_or_else(|| Failure::new(StatusCode::NOT_FOUND, "there is no host with this name"))
 }
 

@@ -5,6 +5,7 @@ use super::{
     input::{Limit, page_of},
     policy, preview, read_object, texts,
 };
+use netguard_proto::v1::{Agent, HostQuery, ListAgentsResponse};
 
 /// Reads a body as the requests of several operations, each from JSON and from texts.
 ///
@@ -26,6 +27,11 @@ pub fn read_all(body: &[u8]) {
     for (_, next) in address {
         if let Ok((page, _)) = page_of(vec![1, 2, 3], Limit(2), &next, u32::to_string) {
             assert!(page.len() <= 2);
+        }
+        let agents = ["a", "b", "c"].map(|id| Agent { id: id.to_owned(), ..Agent::default() }).into();
+        let query = HostQuery { page: next, limit: Some(2), ..HostQuery::default() };
+        if let Ok(page) = (ListAgentsResponse { agents, ..Default::default() }).paged(&query) {
+            assert!(page.agents.len() <= 2);
         }
     }
 }

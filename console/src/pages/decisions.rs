@@ -10,6 +10,7 @@ use crate::{
         selection,
     },
     problem::Problem,
+    queries::first_hosts,
     session::Visitor,
     untrusted::sentence,
 };
@@ -118,9 +119,12 @@ async fn list(visitor: &Visitor, view: &View, range: Option<&Range>) -> Result<M
         with_previous: false,
         ..GetReportRequest::default()
     };
-    let (found, agents, report) =
-        tokio::join!(read(visitor, request(view, range)), visitor.agents(), visitor.report(counts));
-    let ((found, next), enforcement, report) = (found?, Enforcement::of(&agents?), report.ok());
+    let (found, hosts, report) = tokio::join!(
+        read(visitor, request(view, range)),
+        visitor.hosts(first_hosts(0)),
+        visitor.report(counts)
+    );
+    let ((found, next), enforcement, report) = (found?, Enforcement(hosts?.1), report.ok());
     let only: Vec<_> = view.parameters().filter(|(name, _)| SELECTING.contains(name)).collect();
     let chart = report
         .as_ref()

@@ -50,8 +50,8 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Response, Probl
         Some((own, flows))
     };
     let past = async { Some(read_past(&visitor, source?, &range).await) };
-    let (agents, flows, past) = tokio::join!(visitor.agents(), flows, past);
-    let agents = agents.unwrap_or_default();
+    let (flows, past) = tokio::join!(flows, past);
+    let agents = visitor.agents_at(address, flows.as_ref().and_then(|(_, flows)| flows.as_ref().ok())).await;
 
     let asked = explanation.decisions.iter().find(|it| it.decision.id.eq_ignore_ascii_case(what));
     let known = asked.or_else(|| verdict::leading(&target, &explanation)).or(explanation.decisions.first());

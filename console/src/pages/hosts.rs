@@ -12,6 +12,7 @@ use crate::{
         counted, describe_gap, filters, gap, head, host_link, page, range_links, table, tiles,
     },
     problem::Problem,
+    queries::first_hosts,
     session::Visitor,
     untrusted::text,
 };
@@ -19,7 +20,7 @@ use maud::{Markup, html};
 use netguard_core::alert::FIREWALL_BYPASSED;
 use netguard_proto::{
     json::{Report, Status},
-    v1::{Agent, GetReportRequest},
+    v1::{Agent, GetReportRequest, HostPage, HostQuery},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,16 +28,30 @@ use std::{
 };
 
 /// Hosts on a page.
-const PAGE: usize = 100;
+const PAGE: u32 = 100;
 /// Hosts whose attacks are counted: the most rows of a ranking.
 const MAX_RANKED: u32 = 1_000;
-const FILTERS: [Field<'static>; 2] = [
+const FILTERS: [Field<'static>; 4] = [
     Field::Text("q", "Name, address or version"),
     Field::Choice(
         "state",
         "State",
-        &[("", "All"), ("attention", "Need attention"), ("reporting", "Reporting")],
+        &[
+            ("", "All"),
+            ("attention", "Need attention"),
+            ("reporting", "Reporting"),
+            ("silent", "Silent"),
+            ("ignored", "Ignored"),
+            ("impaired", "Impaired"),
+            ("not_effective", "Not effective"),
+            ("behind", "Behind"),
+            ("gone", "Gone"),
+            ("unprotected", "With an unprotected service"),
+            ("unrenewed", "Certificate not replaced yet"),
+        ],
     ),
+    Field::Text("problem", "Problem"),
+    Field::Text("coordinator", "Coordinator"),
 ];
 const COLUMNS: [Column; 6] = [
     Column::new("Host", "name", ""),
@@ -96,20 +111,6 @@ impl<'a> Host<'a> {
             }
         }
     }
-
-    /// Returns whether it matches the filters of a page.
-    fn matches(&self, view: &View) -> bool {
-        let word = view.get("q").to_lowercase();
-        let has_state = match view.get("state") {
-            "attention" => self.gap.is_some(),
-            "reporting" => self.gap.is_none(),
-            _ => true,
-        };
-        has_state
-            && (self.id.to_lowercase().contains(&word)
-                || self.versions().contains(&word)
-                || self.addresses().iter().any(|address| address.to_string().contains(&word)))
-    }
 }
 
 pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem> {
@@ -119,21 +120,19 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
     }
     let counts =
         GetReportRequest { period: Some(range.period()), top: MAX_RANKED, ..GetReportRequest::default() };
-    let fleet = async { tokio::try_join!(visitor.fleet(), visitor.rollouts()) };
-    let (fleet, report) = tokio::join!(fleet, visitor.report(counts));
-    let ((agents, status), rollouts) = fleet?;
-    let all = group(&agents, report.as_ref().ok());
-    let mut hosts: Vec<&Host<'_>> = all.iter().filter(|host| host.matches(&view)).collect();
+    let cluster = async { tokio::try_join!(visitor.status(), visitor.rollouts()) };
+    let (cluster, report) = tokio::join!(cluster, visitor.report(counts));
+    let (status, rollouts) = cluster?;
     // The default order is marked in the table like a chosen one.
     let sort = if view.get("sort").is_empty() { "state" } else { view.get("sort") };
     let address = view.with(&[("sort", sort)]);
     let sorted = View::new(&view.path, address.split_once('?').unwrap_or_default().1);
-    order(&mut hosts, sorted.order());
     let number: usize = view.get("page").parse().unwrap_or_default();
-    let shown = hosts.iter().skip(number.saturating_mul(PAGE)).take(PAGE);
-    let rows = html! { @for host in shown { (row(host, &range, status.revision, now)) } };
+    let (agents, all) = visitor.hosts(query(&sorted, number, report.as_ref().ok())).await?;
+    let shown = group(&agents, report.as_ref().ok());
+    let rows = html! { @for host in &shown { (row(host, &range, status.revision, now)) } };
     let caption = html! {
-        @if hosts.len() < all.len() { (count(hosts.len() as u64)) " of " } (counted(all.len(), "host"))
+        @if all.total < all.hosts { (count(all.total.into())) " of " } (counted(all.hosts, "host"))
         ", with the decisions about attacks on them " (range.words(now)) "."
         @if report.as_ref().is_ok_and(|report| report.cut.contains_key("top_hosts")) {
             " Only those of the " (count(MAX_RANKED.into())) " most attacked hosts are counted."
@@ -142,13 +141,13 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
     let main = html! {
         (head(&html! { "Hosts" }, &html! { a.button href="#add" { "Add a host" } (range_links(&view, Some(&range), None)) }))
         (numbers(&all, &status, report.as_ref().ok(), &range))
-        @if !all.is_empty() { (filters(&view, &FILTERS)) }
+        @if all.hosts > 0 { (filters(&view, &FILTERS)) }
         section #hosts data-part {
-            @if all.is_empty() { p.empty { "No host has joined yet." } }
-            @else if hosts.is_empty() { p.empty { "No host matches." } }
+            @if all.hosts == 0 { p.empty { "No host has joined yet." } }
+            @else if all.total == 0 { p.empty { "No host matches." } }
             @else { (table(&caption, &COLUMNS, Some(&sorted), &rows)) }
             @if let Err(problem) = &report { p.hint { "Attacks cannot be counted. " (problem.explanation()) } }
-            (pages(&view, number, hosts.len()))
+            (pages(&view, number, all.total as usize))
         }
         div.columns { (cluster::coordinators(&status)) (rollouts::list(&visitor, &rollouts)) }
         (add::section(&visitor, &status))
@@ -156,36 +155,55 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
     Ok(page(&visitor, Place::Hosts, "Hosts", "hosts rollouts decisions", &main))
 }
 
-/// Groups agents by their hosts, in the order of the names.
+/// Groups agents by their hosts, in the order of the page.
 fn group<'a>(agents: &'a [Agent], report: Option<&Report>) -> Vec<Host<'a>> {
-    let mut by_id: BTreeMap<&str, Vec<&Agent>> = BTreeMap::new();
-    for agent in agents.iter().filter(|agent| !agent.revoked) {
-        by_id.entry(&agent.id).or_default().push(agent);
-    }
     let ranked = report.into_iter().flat_map(|report| &report.top_hosts);
     let ranked: BTreeMap<&str, u64> = ranked.map(|row| (row.key.as_str(), row.tally.decisions)).collect();
     let unranked = report.filter(|report| !report.cut.contains_key("top_hosts")).map(|_| 0);
-    let host = |(id, agents): (&'a str, Vec<&'a Agent>)| Host {
-        decisions: ranked.get(id).copied().or(unranked),
-        ..Host::new(id, agents)
+    let host = |agents: &'a [Agent]| {
+        let id = agents.first()?.id.as_str();
+        Some(Host {
+            decisions: ranked.get(id).copied().or(unranked),
+            ..Host::new(id, agents.iter().collect())
+        })
     };
-    by_id.into_iter().map(host).collect()
+    agents.chunk_by(|a, b| a.id == b.id).filter_map(host).collect()
 }
 
-/// Sorts hosts. Equal ones stay in the order of their names.
-fn order(hosts: &mut [&Host<'_>], (column, is_ascending): (&str, bool)) {
-    hosts.sort_by(|a, b| {
-        let order = match column {
-            "name" => a.id.cmp(b.id),
-            "decisions" => a.decisions.cmp(&b.decisions),
-            "version" => a.versions().cmp(&b.versions()),
-            _ => (a.gap.is_none(), a.gap).cmp(&(b.gap.is_none(), b.gap)),
-        };
-        if is_ascending { order } else { order.reverse() }
-    });
+/// Returns the query for the page with this number, which counts from 0.
+fn query(view: &View, number: usize, report: Option<&Report>) -> HostQuery {
+    let (order, descending) = match view.order() {
+        ("decisions", is_ascending) => ("ranking", is_ascending),
+        (column @ ("name" | "version"), is_ascending) => (column, !is_ascending),
+        (_, is_ascending) => ("state", !is_ascending),
+    };
+    let mut ranked: Vec<_> = report.iter().flat_map(|report| &report.top_hosts).collect();
+    ranked.retain(|row| order == "ranking" && row.tally.decisions > 0);
+    ranked.sort_by_key(|row| (std::cmp::Reverse(row.tally.decisions), &row.key));
+    let [search, state, problem, log, service] =
+        ["q", "state", "problem", "log", "service"].map(|name| view.get(name).to_owned());
+    HostQuery {
+        search,
+        state,
+        problem,
+        log,
+        service,
+        // No coordinator has a text as its number.
+        coordinator: if view.get("coordinator").is_empty() {
+            0
+        } else {
+            view.get("coordinator").parse().unwrap_or(u64::MAX)
+        },
+        with_decoys: true,
+        order: order.to_owned(),
+        descending,
+        ranking: ranked.into_iter().map(|row| row.key.clone()).collect(),
+        skip: u32::try_from(number).unwrap_or(u32::MAX).saturating_mul(PAGE),
+        ..first_hosts(PAGE)
+    }
 }
 
-fn numbers(hosts: &[Host<'_>], status: &Status, report: Option<&Report>, range: &Range) -> Markup {
+fn numbers(hosts: &HostPage, status: &Status, report: Option<&Report>, range: &Range) -> Markup {
     let tile = |label, value, note: &str, parameters: &[(&str, &str)]| Tile {
         label,
         value,
@@ -193,7 +211,6 @@ fn numbers(hosts: &[Host<'_>], status: &Status, report: Option<&Report>, range: 
         href: range.link("/ui/hosts", parameters),
         trend: Vec::new(),
     };
-    let with_gaps = hosts.iter().filter(|host| host.gap.is_some()).count() as u64;
     let attacked = report.map_or_else(
         || "?".to_owned(),
         |report| {
@@ -205,12 +222,13 @@ fn numbers(hosts: &[Host<'_>], status: &Status, report: Option<&Report>, range: 
         if status.decoys > 0 { format!(", {}", counted(status.decoys, "decoy")) } else { String::new() };
     let agents =
         format!("{}, {}{decoys}", counted(status.sensors, "sensor"), counted(status.responders, "responder"));
-    let enforcing = format!("{} of {}", status.responders_effective, status.responders);
+    let enforcing =
+        format!("{} of {}", count(status.responders_effective.into()), count(status.responders.into()));
     let all = [
-        tile("Hosts", count(hosts.len() as u64), &agents, &[]),
+        tile("Hosts", count(hosts.hosts.into()), &agents, &[]),
         tile(
             "Need attention",
-            count(with_gaps),
+            count(hosts.attention.into()),
             "silent, impaired or not effective",
             &[("state", "attention")],
         ),
@@ -253,7 +271,7 @@ fn rules(host: &Host<'_>, revision: u64) -> Markup {
 
 /// Returns the links to other pages than that with this number, which counts from 0.
 fn pages(view: &View, number: usize, hosts: usize) -> Markup {
-    let last = hosts.saturating_sub(1) / PAGE;
+    let last = hosts.saturating_sub(1) / PAGE as usize;
     let address = |page: usize| view.with(&[("page", &page.to_string())]);
     html! {
         @if last > 0 {

@@ -10,13 +10,17 @@ use crate::{
         location_credit, page, range_links,
     },
     problem::Problem,
+    queries::first_hosts,
     session::Visitor,
     untrusted::text,
 };
 use maud::{Markup, html};
 use netguard_proto::{
+    hosts::SMALL_FLEET,
     json::{AuditEntry, Blocklist},
-    v1::{AuditFilter, GetReportRequest, ListAlertsRequest, ListAuditRequest, ListDecisionsRequest},
+    v1::{
+        AuditFilter, GetReportRequest, HostQuery, ListAlertsRequest, ListAuditRequest, ListDecisionsRequest,
+    },
 };
 
 /// Rows of a ranking, and of the latest attacks.
@@ -41,11 +45,11 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
     // The state of the fleet is shown even if its past cannot be read.
     let past =
         async { Ok::<_, Problem>(tokio::try_join!(visitor.report(counts), visitor.decisions(latest))) };
-    let (status, (in_force, _), alerts, agents, changes, past) = tokio::try_join!(
+    let (status, (in_force, _), alerts, (agents, hosts), changes, past) = tokio::try_join!(
         visitor.status(),
         visitor.decisions(ListDecisionsRequest { limit: 1, ..newest }),
         visitor.alerts(ListAlertsRequest { limit: MAX_ALERTS, ..ListAlertsRequest::default() }),
-        visitor.agents(),
+        visitor.hosts(HostQuery { state: "attention".to_owned(), ..first_hosts(SMALL_FLEET) }),
         changes_by_people(&visitor),
         past
     )?;
@@ -55,11 +59,11 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
     };
     let main = html! {
         (head(&html! { "Overview" }, &controls))
-        (attention::verdict(&status, &in_force, &alerts.alerts, &agents, now))
+        (attention::verdict(&status, &in_force, &alerts.alerts, &agents, &hosts, now))
         @match &past {
             Ok((report, (latest, _))) => {
                 @let shown = Shown { report, range: &range, only: &[], now };
-                (numbers::numbers(shown, &status, &in_force, &agents))
+                (numbers::numbers(shown, &status, &in_force, &hosts))
                 (happened(shown, latest))
             }
             Err(problem) => { p.problem role="alert" { "The past cannot be shown. " (problem.explanation()) } }

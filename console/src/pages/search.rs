@@ -2,10 +2,11 @@
 
 use crate::{
     parts::{
-        DECISIONS, Moment, Place, Tone, View, agent_address, badge, count, explain_link, head, host_link,
-        latest_attacks, link, listings_card, page,
+        DECISIONS, Moment, Place, Tone, View, badge, count, explain_link, head, host_link, latest_attacks,
+        link, listings_card, page,
     },
     problem::Problem,
+    queries::first_hosts,
     session::Visitor,
     untrusted::text,
 };
@@ -13,15 +14,15 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use maud::{Markup, html};
 use netguard_core::{
     decision::DecisionId,
+    escape::beginning,
     kind::{Category, Kind, kind_title},
     net::{Protocol, is_service_name, service_name},
     subject::Subject,
 };
 use netguard_proto::{
     json::{Alert, Alerts, Blocklist},
-    v1::{Agent, ListAlertsRequest, ListDecisionsRequest, ListIndicatorsRequest, Period},
+    v1::{HostQuery, ListAlertsRequest, ListDecisionsRequest, ListIndicatorsRequest, Period},
 };
-use std::collections::BTreeSet;
 
 /// Rows of each list of results.
 const MAX_FOUND: u16 = 10;
@@ -45,11 +46,13 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Response, Probl
     if is_explained(what) {
         return Ok(Redirect::to(&explain_link(what)).into_response());
     }
-    let (agents, word) = (visitor.agents().await?, what.to_lowercase());
-    let host = agents.iter().find(|agent| agent.id.eq_ignore_ascii_case(what));
+    let word = what.to_lowercase();
+    let query = HostQuery { search: beginning(what, 200).to_owned(), with_names: true, ..first_hosts(0) };
+    let names = visitor.hosts(query).await?.1.names;
+    let host = names.iter().find(|name| name.eq_ignore_ascii_case(what));
     let filtered =
         || filter_of(&word).map(|(name, value)| link(DECISIONS, &[("range", RANGE), (name, &value)]));
-    if let Some(address) = host.map(|agent| host_link(&agent.id)).or_else(filtered) {
+    if let Some(address) = host.map(|name| host_link(name)).or_else(filtered) {
         return Ok(Redirect::to(&address).into_response());
     }
     let in_force = ListDecisionsRequest {
@@ -76,7 +79,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Response, Probl
     let main = html! {
         (head(&html! { "Results for “" (text(what)) "”" }, &elsewhere))
         (listings_card(&listed.indicators, now))
-        div.columns { (hosts(&agents, &word)) (alerts(&all_alerts, &word, now)) }
+        div.columns { (hosts(&names, &word)) (alerts(&all_alerts, &word, now)) }
         (decisions("Decisions in force", &in_force, &link(DECISIONS, &query), now))
         (decisions("Decisions of the last 7 days", &past, &link(DECISIONS, &[("range", RANGE), ("q", what)]), now))
         (examples())
@@ -118,13 +121,7 @@ fn unreadable(title: &str, problem: &Problem) -> Markup {
     html! { section { h2 { (title) } p.problem { "They cannot be searched. " (problem.explanation()) } } }
 }
 
-fn hosts(agents: &[Agent], word: &str) -> Markup {
-    let matches = |agent: &&Agent| {
-        agent.id.to_lowercase().contains(word)
-            || agent_address(agent).is_some_and(|address| address.to_string().contains(word))
-    };
-    let found = agents.iter().filter(|agent| !agent.revoked).filter(matches);
-    let names: BTreeSet<&str> = found.map(|agent| agent.id.as_str()).collect();
+fn hosts(names: &[String], word: &str) -> Markup {
     let rows = html! {
         ul.lines { @for name in names.iter().take(MAX_FOUND.into()) { li { a href=(host_link(name)) { (text(name)) } } } }
     };
@@ -195,7 +192,7 @@ mod tests {
         let fake = FakeCoordinator::start().await;
         fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
             let agents = ["web-2", "db-1"].map(|id| v1::Agent { id: id.into(), ..v1::Agent::default() });
-            Ok(v1::ListAgentsResponse { agents: agents.into(), revision: 1 })
+            Ok(v1::ListAgentsResponse { agents: agents.into(), revision: 1, page: None })
         });
         fake
     }

@@ -52,9 +52,8 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     }
     let controls = html! { (range_links(view, Some(range), None)) (export_link(view)) };
     let top = html! { (head(&html! { "Traffic" }, &controls)) (filters(view, &FILTERS)) };
-    // Without the agents, addresses only lack their names.
-    let (flows, agents) = tokio::join!(query::read(visitor, view, range), visitor.agents());
-    let agents = agents.unwrap_or_default();
+    let flows = query::read(visitor, view, range).await;
+    let agents = visitor.agents_at(None, flows.as_ref().ok()).await;
     let list = flows.map(|flows| list(visitor, view, range, &flows, &host_names(&agents)));
     list_page(visitor, (Place::Traffic, "Traffic"), "", &top, list)
 }

@@ -3,31 +3,16 @@
 use super::{Moment, attack, link, state_badge};
 use crate::untrusted::text;
 use maud::{Markup, html};
-use netguard_proto::{json::Decision, v1::Agent};
+use netguard_proto::{json::Decision, v1::HostPage};
 
 /// On how many hosts decisions are in force, by the revision up to which each host enforces all of them.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Enforcement {
-    /// In ascending order, for the connected hosts.
-    revisions: Vec<u64>,
-    hosts: usize,
-}
+pub(crate) struct Enforcement(pub(crate) HostPage);
 
 impl Enforcement {
-    /// Reads what the responders report. Revoked ones and those that are gone do not count.
-    pub(crate) fn of(agents: &[Agent]) -> Self {
-        let responders =
-            agents.iter().filter(|agent| agent.role == "responder" && !agent.revoked && !agent.gone);
-        let connected = responders.clone().filter(|agent| agent.connected);
-        let mut revisions: Vec<u64> = connected.map(|agent| agent.effective_revision).collect();
-        revisions.sort_unstable();
-        Self { revisions, hosts: responders.count() }
-    }
-
     /// Returns the number of hosts that enforce everything up to `revision`, and that of all hosts.
     pub(crate) fn at(&self, revision: u64) -> (usize, usize) {
-        let behind = self.revisions.partition_point(|effective| *effective < revision);
-        (self.revisions.len() - behind, self.hosts)
+        (self.0.enforcing(revision), self.0.responders as usize)
     }
 }
 
@@ -110,6 +95,7 @@ pub(crate) fn counted(number: impl TryInto<u64>, noun: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use netguard_proto::v1::{Agent, HostQuery, ListAgentsResponse};
 
     #[test]
     fn numbers_have_separators() {
@@ -139,7 +125,8 @@ mod tests {
             agent("sensor", 0, true),
             revoked,
         ];
-        let enforcement = Enforcement::of(&agents);
+        let all = ListAgentsResponse { agents: agents.into(), ..Default::default() };
+        let enforcement = Enforcement(all.paged(&HostQuery::default()).unwrap().page.unwrap());
         assert_eq!([4, 6, 8].map(|revision| enforcement.at(revision)), [(2, 3), (1, 3), (0, 3)]);
     }
 }

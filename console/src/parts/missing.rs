@@ -3,41 +3,12 @@
 use super::{Moment, counted, link};
 use crate::untrusted::text;
 use maud::{Markup, html};
-use netguard_proto::v1::Agent;
-
-/// Why an agent's host is not seen, or not protected. The order is that of lists.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Gap {
-    /// The agent is not connected.
-    Silent,
-    /// What the sensor reports is ignored.
-    Quarantined,
-    /// The sensor loses packets, or reports another condition.
-    Impaired,
-    /// The responder does not enforce all decisions.
-    NotEffective,
-    /// The last certificate has expired: the host is off, or does not exist any more.
-    Gone,
-}
+pub(crate) use netguard_proto::hosts::Gap;
+use netguard_proto::{hosts::Row, v1::Agent};
 
 /// Returns what is wrong with an agent, or `None`.
 pub(crate) fn gap(agent: &Agent) -> Option<Gap> {
-    let probe_failed = agent.probe.as_ref().is_some_and(|probe| probe.probed_at > 0 && !probe.met);
-    if agent.revoked {
-        None
-    } else if agent.gone {
-        Some(Gap::Gone)
-    } else if !agent.connected {
-        Some(Gap::Silent)
-    } else if !agent.quarantined_for.is_empty() {
-        Some(Gap::Quarantined)
-    } else if !agent.not_effective.is_empty() || probe_failed {
-        Some(Gap::NotEffective)
-    } else if !agent.conditions.is_empty() {
-        Some(Gap::Impaired)
-    } else {
-        None
-    }
+    Row::of(&agent.clone().into(), 0).gap()
 }
 
 /// Says in a sentence what is wrong with an agent.

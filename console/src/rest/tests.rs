@@ -178,7 +178,7 @@ async fn lists_continue_at_next_until_it_is_null() {
             role: "sensor".into(),
             ..v1::Agent::default()
         };
-        Ok(v1::ListAgentsResponse { agents: (1..=5).map(agent).collect(), revision: 7 })
+        Ok(v1::ListAgentsResponse { agents: (1..=5).map(agent).collect(), revision: 7, page: None })
     });
     let (mut names, mut path) = (Vec::new(), "/api/v1/hosts?limit=2".to_owned());
     loop {

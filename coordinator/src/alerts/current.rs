@@ -1,15 +1,18 @@
 //! The current state of agents and coordinators: whether they are connected, and which problems they report.
 
-use super::standing;
+use super::{standing, widespread};
 use crate::{
     conditions::UNCONFIRMED_NETWORKS,
     content::{ContentHub, incomplete_packs},
-    enforcement::agents::{Agents, ClusterAgents},
+    enforcement::agents::{Agents, Fleet},
     events::EventHub,
 };
 use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::{
-    alert::{AgentState, AlertChange, Concern, StandingCondition, StandingConditions, compare, expiring},
+    alert::{
+        AgentState, AlertChange, Concern, NOT_EFFECTIVE, StandingCondition, StandingConditions, compare,
+        expiring,
+    },
     identity::Role,
     shard::NodeId,
     time::Timestamp,
@@ -44,7 +47,7 @@ impl CurrentState {
     /// Returns changes for agents and coordinators that were away for too long, for conditions without an event, and for
     /// problems that ended.
     pub(super) async fn changes(&mut self) -> Vec<AlertChange> {
-        let live = self.agents.query_agents(&self.consensus).await;
+        let live = self.agents.fleet(&self.consensus).await;
         let (ledger, now) = (self.consensus.ledger(), wall_clock::now());
         let coordinators = self.coordinator_states(now);
         if !live.silent.is_empty() {
@@ -54,12 +57,20 @@ impl CurrentState {
         let rows = ledger.agents().filter(|row| row.role.is_on_host() && row.revoked.is_none());
         let mut states: Vec<AgentState> = rows
             .map(|row| {
-                let status = live.agents.get(&(row.role.name().to_owned(), row.id.clone()));
-                agent_state(row, status, now)
+                let status = live.get(row.role, &row.id);
+                let mut state = agent_state(row, status, now);
+                let is_connected = |role| live.get(role, &row.id).is_some_and(|agent| agent.connected);
+                // An ephemeral host may disappear as a whole.
+                if row.ephemeral
+                    && ![Role::Sensor, Role::Responder, Role::Decoy].into_iter().any(is_connected)
+                {
+                    state.last_seen = Some(now);
+                }
+                state
             })
             .collect();
         states.extend(coordinators);
-        let found = self.standing_conditions(&live, now);
+        let mut found = self.standing_conditions(&live, now);
         let mut kinds: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for condition in &found {
             if let Concern::Host(host) = &condition.concern {
@@ -69,18 +80,22 @@ impl CurrentState {
         for state in &mut states {
             state.conditions.extend(kinds.remove(state.host.as_str()).unwrap_or_default());
         }
+        if widespread::is_large(&ledger) {
+            found.extend(widespread::conditions(&states, ledger.alerts(), self.since, now));
+        }
         let mut changes = compare(ledger.alerts(), &states, self.since, now);
+        changes.extend(widespread::ended(&found, ledger.alerts(), now));
         changes.extend(self.standing.changes(ledger.alerts(), &found, now));
         changes.extend(self.expiring_events(now).await);
         changes
     }
 
     /// Returns the conditions that no event reports.
-    fn standing_conditions(&self, live: &ClusterAgents, now: Timestamp) -> Vec<StandingCondition> {
+    fn standing_conditions(&self, live: &Fleet, now: Timestamp) -> Vec<StandingCondition> {
         let ledger = self.consensus.ledger();
         let voters = self.consensus.cluster().borrow().voters.len();
         let mut found = standing::of_cluster(&ledger, live, self.agents.components().may_have_relay(), now);
-        found.extend(live.agents.values().filter(|agent| agent.connected).flat_map(standing::of_host));
+        found.extend(live.connected().flat_map(standing::of_host));
         found.extend(incomplete_packs(&ledger, &self.content).iter().map(standing::of_pack));
         found.extend(standing::of_clocks(&self.consensus.clock_differences(), voters));
         found
@@ -135,6 +150,9 @@ fn agent_state(row: &Agent, status: Option<&AgentStatus>, now: Timestamp) -> Age
     let mut conditions = status.map(|status| status.conditions.clone()).unwrap_or_default();
     if row.place.as_ref().is_some_and(|place| !place.unconfirmed.is_empty()) {
         conditions.push(UNCONFIRMED_NETWORKS.to_owned());
+    }
+    if status.is_some_and(|status| !status.not_effective.is_empty()) {
+        conditions.push(NOT_EFFECTIVE.to_owned());
     }
     let is_effective = |status: &AgentStatus| {
         status.not_effective.is_empty() && (status.digest_equal || row.role != Role::Responder)

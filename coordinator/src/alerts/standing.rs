@@ -5,7 +5,7 @@ use crate::{
         DECISIONS_FULL, EVIDENCE_IGNORED, HostCondition, describe, of_components, of_decoy, of_ledger,
     },
     content::IncompletePack,
-    enforcement::agents::ClusterAgents,
+    enforcement::agents::Fleet,
 };
 use netguard_cluster::raft::ClockDifferences;
 use netguard_core::{
@@ -21,7 +21,7 @@ use std::time::Duration;
 /// Time for which a relay may be away, a channel may fail, or a clock may be wrong: a restart or a correction takes less.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-fn warning(kind: &str, concern: Concern, component: &str, summary: String) -> StandingCondition {
+pub(super) fn warning(kind: &str, concern: Concern, component: &str, summary: String) -> StandingCondition {
     StandingCondition {
         kind: kind.to_owned(),
         concern,
@@ -35,7 +35,7 @@ fn warning(kind: &str, concern: Concern, component: &str, summary: String) -> St
 /// Returns the conditions of relays, of their outputs and channels, and of the list of decisions.
 pub(super) fn of_cluster(
     ledger: &Ledger,
-    fleet: &ClusterAgents,
+    fleet: &Fleet,
     may_have_relay: bool,
     now: Timestamp,
 ) -> Vec<StandingCondition> {

@@ -127,7 +127,7 @@ impl admin_service_server::AdminService for Admin {
     async fn explain(&self, request: Request<ExplainRequest>) -> RpcResult<Explanation> {
         let target = ExplainTarget::parse(&self.service.complete_id(&request.get_ref().what).await?)?;
         let freshness = self.freshness(&request).await;
-        let explanation = self.service.explain(target).await;
+        let explanation = self.service.explain(target, request.get_ref().brief).await;
         read(freshness, self.service.locate_explanation(explanation.into()))
     }
 
@@ -214,8 +214,11 @@ impl admin_service_server::AdminService for Admin {
 
     async fn list_agents(&self, request: Request<ListAgentsRequest>) -> RpcResult<ListAgentsResponse> {
         let freshness = self.freshness(&request).await;
-        let roles = requests::agent_roles(&request.get_ref().role)?;
-        read(freshness, self.service.agents(roles).await)
+        let ListAgentsRequest { role, hosts } = request.get_ref();
+        let mut roles = requests::agent_roles(role)?.to_vec();
+        let Some(query) = hosts else { return read(freshness, self.service.agents(&roles).await) };
+        roles.extend((query.with_decoys && role.is_empty()).then_some(netguard_core::identity::Role::Decoy));
+        read(freshness, self.service.hosts(&roles, query).await?)
     }
 
     async fn revoke_agent(&self, request: Request<RevokeAgentRequest>) -> RpcResult<WriteResponse> {
@@ -225,9 +228,13 @@ impl admin_service_server::AdminService for Admin {
     }
 
     async fn create_token(&self, request: Request<CreateTokenRequest>) -> RpcResult<CreateTokenResponse> {
-        let (by, CreateTokenRequest { role, name, ttl_seconds, uses }) = split(request)?;
+        let (by, CreateTokenRequest { role, name, ttl_seconds, uses, ephemeral }) = split(request)?;
         let name = Some(name).filter(|name| !name.is_empty());
-        written(self.service.create_token(by, requests::joining_role(&role)?, name, ttl_seconds, uses).await)
+        written(
+            self.service
+                .create_token(by, requests::joining_role(&role)?, name, ttl_seconds, uses, ephemeral)
+                .await,
+        )
     }
 
     async fn list_tokens(&self, request: Request<ListTokensRequest>) -> RpcResult<ListTokensResponse> {
@@ -455,7 +462,7 @@ impl admin_service_server::AdminService for Admin {
     async fn list_contents(&self, request: Request<ListContentsRequest>) -> RpcResult<ListContentsResponse> {
         let freshness = self.freshness(&request).await;
         let name = Some(request.get_ref().name.as_str()).filter(|name| !name.is_empty());
-        read(freshness, self.service.contents(name).await?)
+        read(freshness, self.service.contents(name, request.get_ref().limit as usize).await?)
     }
 
     async fn promote_content(&self, request: Request<ChangeContentRequest>) -> RpcResult<WriteResponse> {

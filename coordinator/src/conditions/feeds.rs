@@ -1,7 +1,7 @@
 //! The conditions of feeds.
 
 use super::{HostCondition, relay::condition};
-use crate::{enforcement::agents::ClusterAgents, feeds::FAILING};
+use crate::{enforcement::agents::Fleet, feeds::FAILING};
 use netguard_core::{
     feed::{CONTENT_PREFIX, Feed, FeedState},
     time::Timestamp,
@@ -30,9 +30,9 @@ pub(crate) fn of_feed(feed: &Feed, now: Timestamp) -> Option<HostCondition> {
 }
 
 /// Returns a condition for each feed whose set some sensor cannot use.
-pub(crate) fn of_unused_sets(fleet: &ClusterAgents) -> impl Iterator<Item = HostCondition> {
+pub(crate) fn of_unused_sets(fleet: &Fleet) -> impl Iterator<Item = HostCondition> {
     let mut found = BTreeMap::new();
-    for agent in fleet.agents.values().filter(|agent| agent.connected) {
+    for agent in fleet.connected() {
         for used in agent.contents.iter().filter(|used| !used.problem.is_empty()) {
             if let Some(feed) = used.name.strip_prefix(CONTENT_PREFIX) {
                 found.entry(feed).or_insert((&agent.id, &used.problem, 0_u32)).2 += 1;

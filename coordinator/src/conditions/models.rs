@@ -1,7 +1,7 @@
 //! The conditions of models.
 
 use super::{HostCondition, relay::condition};
-use crate::enforcement::agents::ClusterAgents;
+use crate::enforcement::agents::Fleet;
 use netguard_core::content::{MODEL, SHADOW_MODEL};
 use netguard_ledger::Ledger;
 
@@ -20,8 +20,8 @@ pub(super) fn of_training(ledger: &Ledger) -> Option<HostCondition> {
 }
 
 /// Returns a condition if some sensor cannot use a model.
-pub(super) fn of_sensors(fleet: &ClusterAgents) -> Option<HostCondition> {
-    let mut failing = fleet.agents.values().filter(|agent| agent.connected).filter_map(|agent| {
+pub(super) fn of_sensors(fleet: &Fleet) -> Option<HostCondition> {
+    let mut failing = fleet.connected().filter_map(|agent| {
         let mut models =
             agent.contents.iter().filter(|used| [MODEL, SHADOW_MODEL].contains(&used.name.as_str()));
         Some((&agent.id, &models.find(|used| !used.problem.is_empty())?.problem))

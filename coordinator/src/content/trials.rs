@@ -34,9 +34,11 @@ pub(super) async fn drive_trials(consensus: Consensus, agents: Agents) {
             view.leader == Some(view.node_id)
         };
         if is_leader && consensus.ledger().contents().any(|item| item.canary().is_some()) {
-            let known = agents.query_agents(&consensus).await.agents.into_values();
             let ledger = consensus.ledger();
-            let sensors = Sensors::of(known, &ledger);
+            let tried = ledger.contents().filter(|item| item.canary().is_some());
+            let canaries = tried.map(|item| item.canaries.clone()).collect();
+            let known = agents.query_canaries(&consensus, Role::Sensor, canaries).await;
+            let sensors = Sensors::of(known.into_iter(), &ledger);
             for command in ledger.contents().filter_map(|item| next_command(item, &sensors, &ledger)) {
                 propose(&consensus, Command::Content(command)).await;
             }

@@ -4,26 +4,36 @@
 //! Invariants: an agent has at most one stream of a kind here, and a newer one replaces the older; the table is
 //! bounded; it is not replicated, so that a question about the whole cluster is sent to every live coordinator.
 
+mod brief_effects;
+mod changes;
 mod components;
 mod connection;
+mod evidence_sums;
 mod fan_out;
+mod fleet;
 mod history;
 mod report;
 mod reputation;
 mod state;
 mod stopped;
 
+pub(crate) use brief_effects::sum_up;
 pub(crate) use components::COMPONENT_ROLE;
 pub use components::{ComponentCondition, Components};
 pub use connection::{ConnectingAgent, Connection};
 pub use fan_out::{ClusterAgents, DecisionEffect};
 pub(crate) use fan_out::{query_peers, query_peers_within};
+pub(crate) use fleet::Fleet;
 pub(crate) use report::MAX_NOT_EFFECTIVE;
 pub use report::{Report, ReportChanges};
 pub use reputation::QuarantineChange;
 pub use stopped::Increase;
 
-use crate::{enforcement::last_requests::LastRequests, history::History, pipeline_metrics::PipelineMetrics};
+use crate::{
+    enforcement::last_requests::{self, LastRequests},
+    history::History,
+    pipeline_metrics::PipelineMetrics,
+};
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
     decision::{DecisionId, Target, Verb},
@@ -36,13 +46,15 @@ use netguard_proto::{
 };
 use state::AgentState;
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeMap, HashMap, HashSet},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 /// The most agents remembered here, connected or not: four times the 10,000 that one coordinator is designed for.
 const MAX_AGENTS: usize = 40_000;
+/// The most agents that are described while the table is locked: less than a millisecond.
+const DESCRIBED_AT_ONCE: usize = 256;
 /// How long a disconnected agent is remembered.
 const FORGET_DISCONNECTED_AFTER: Duration = Duration::from_secs(24 * 3600);
 
@@ -50,6 +62,8 @@ const FORGET_DISCONNECTED_AFTER: Duration = Duration::from_secs(24 * 3600);
 #[derive(Debug, Clone)]
 pub struct Agents {
     table: Arc<Mutex<AgentTable>>,
+    copies: Arc<Mutex<BTreeMap<NodeId, fleet::TableCopy>>>,
+    stopped: stopped::Sums,
     node: NodeId,
     metrics: PipelineMetrics,
     bouncers: LastRequests,
@@ -61,13 +75,15 @@ pub struct Agents {
 struct AgentTable {
     agents: HashMap<(Role, String), AgentState>,
     connections: u64,
+    scans: changes::Scans,
 }
 
 impl Agents {
     #[must_use]
     pub fn new(node: NodeId, metrics: PipelineMetrics) -> Self {
         let (table, bouncers, history) = (Arc::default(), LastRequests::default(), History::in_memory());
-        Self { table, node, metrics, bouncers, components: Components::default(), history }
+        let (copies, stopped) = Default::default();
+        Self { table, copies, stopped, node, metrics, bouncers, components: Components::default(), history }
     }
 
     /// Reports the history of this coordinator's events with its agents, while it needs attention.
@@ -79,7 +95,7 @@ impl Agents {
     /// Returns the number of agents of a role that are connected here.
     #[must_use]
     pub fn connected_count(&self, role: Role) -> usize {
-        self.table().agents.iter().filter(|((r, _), agent)| *r == role && agent.connection.is_some()).count()
+        self.connected_metric(role).map_or(0, |gauge| usize::try_from(gauge.get()).unwrap_or_default())
     }
 
     /// Returns the number of responders connected here that report everything up to `revision` as enforced.
@@ -102,10 +118,28 @@ impl Agents {
         &self.components
     }
 
-    /// Describes the agents and bouncers that were in contact with this coordinator.
-    fn describe_all(&self) -> Vec<AgentStatus> {
-        let mut agents = self.bouncers.describe_all(self.node);
-        agents.extend(self.table().agents.iter().map(|(key, agent)| agent.describe(key, self.node)));
+    /// Describes the requested ones of the agents and bouncers that were in contact with this coordinator.
+    fn describe(&self, request: &peer::GetLocalStateRequest) -> Vec<AgentStatus> {
+        let has_role = |role: &str| request.roles.is_empty() || request.roles.iter().any(|it| it == role);
+        let roles =
+            [Role::Sensor, Role::Responder, Role::Decoy].into_iter().filter(|role| has_role(role.name()));
+        let keys: Vec<_> = if request.names.is_empty() {
+            self.table().agents.keys().filter(|(role, _)| has_role(role.name())).cloned().collect()
+        } else {
+            roles.flat_map(|role| request.names.iter().map(move |name| (role, name.clone()))).collect()
+        };
+        let mut agents = self.describe_others(if has_role(last_requests::ROLE) { usize::MAX } else { 0 });
+        for some in keys.chunks(DESCRIBED_AT_ONCE) {
+            let table = self.table();
+            agents
+                .extend(some.iter().filter_map(|key| Some(table.agents.get(key)?.describe(key, self.node))));
+        }
+        agents
+    }
+
+    /// Describes what has no stream: up to a number of bouncers, components, and this coordinator.
+    fn describe_others(&self, bouncers: usize) -> Vec<AgentStatus> {
+        let mut agents = self.bouncers.describe(self.node, bouncers);
         agents.extend(self.components.describe_all());
         let own: Vec<_> = self.history.condition().into_iter().chain(self.history.short_disk()).collect();
         if !own.is_empty() {
@@ -128,13 +162,26 @@ impl Agents {
         }
     }
 
-    /// Returns what this coordinator reports to the others. The caller fills in the revision and its own address.
+    /// Returns the numbers of connected agents, or also all agents.
     #[must_use]
     pub fn local_state(&self, counts_only: bool) -> peer::LocalState {
+        self.answer(&peer::GetLocalStateRequest { counts_only, ..Default::default() })
+    }
+
+    /// Returns what this coordinator reports to the others. The caller fills in the revision and its own address.
+    #[must_use]
+    pub fn answer(&self, request: &peer::GetLocalStateRequest) -> peer::LocalState {
         let connected = |role| u32::try_from(self.connected_count(role)).unwrap_or(u32::MAX);
-        let agents = if counts_only { Vec::new() } else { self.describe_all() };
+        let agents = match (request.counts_only, request.changes_only) {
+            (true, _) => Vec::new(),
+            // One bouncer shows that there are some.
+            (false, true) => self.describe_others(1),
+            (false, false) => self.describe(request),
+        };
         peer::LocalState {
             node: self.node,
+            evidence: request.with_evidence.then(|| self.evidence(&request.moved)),
+            changes: request.changes_only.then(|| self.changes(&request.known)),
             agents: agents.into_iter().map(Into::into).collect(),
             sensors_connected: connected(Role::Sensor),
             responders_connected: connected(Role::Responder),
@@ -159,19 +206,13 @@ impl Agents {
     /// Returns the packets and bytes that the decisions stopped, summed over the responders connected here.
     #[must_use]
     pub fn stopped(&self, decisions: &HashSet<DecisionId>) -> Vec<netguard_proto::convert::Stopped> {
-        let table = self.table();
-        let connected = table.agents.values().filter(|agent| agent.connection.is_some());
-        stopped::sum_by_decision(connected.flat_map(|agent| agent.stopped.of_decisions(decisions)))
+        self.stopped.of_decisions(decisions)
     }
 
     /// Returns the same for the decisions that stopped the most packets.
     #[must_use]
     pub fn most_stopped(&self) -> Vec<netguard_proto::convert::Stopped> {
-        let table = self.table();
-        let connected = table.agents.values().filter(|agent| agent.connection.is_some());
-        let all: Vec<_> = connected.flat_map(|agent| agent.stopped.all()).collect();
-        drop(table);
-        stopped::most(all)
+        stopped::most(self.stopped.all())
     }
 
     fn table(&self) -> MutexGuard<'_, AgentTable> {
@@ -180,20 +221,18 @@ impl Agents {
 }
 
 impl AgentTable {
-    /// Removes agents that disconnected long ago. If the table is still full, removes those that disconnected first.
+    /// Makes room in a full table: removes agents that disconnected long ago, and at least the first tenth of those that are away.
     fn evict_disconnected(&mut self) {
         if self.agents.len() < MAX_AGENTS {
             return;
         }
-        let long_ago = now().saturating_sub(FORGET_DISCONNECTED_AFTER);
+        let away = self.agents.values().filter(|agent| agent.connection.is_none());
+        let mut left_at: Vec<_> = away.map(|agent| agent.last_seen).collect();
+        left_at.sort_unstable();
+        let Some(tenth) = left_at.get(left_at.len() / 10) else { return };
+        let long_ago = now().saturating_sub(FORGET_DISCONNECTED_AFTER).max(*tenth);
         self.agents.retain(|_, agent| agent.connection.is_some() || agent.last_seen > long_ago);
-        while self.agents.len() >= MAX_AGENTS {
-            let away = self.agents.iter().filter(|(_, agent)| agent.connection.is_none());
-            let Some(key) = away.min_by_key(|(_, agent)| agent.last_seen).map(|(key, _)| key.clone()) else {
-                return;
-            };
-            self.agents.remove(&key);
-        }
+        self.scans.table = None;
     }
 }
 

@@ -39,8 +39,8 @@ impl LastRequests {
         table.insert(name.to_owned(), LastRequest { at: now(), address, version });
     }
 
-    /// Returns the bouncers as agents of role [`ROLE`], for the other coordinators.
-    pub(crate) fn describe_all(&self, coordinator: NodeId) -> Vec<AgentStatus> {
+    /// Returns up to `limit` bouncers as agents of role [`ROLE`], for the other coordinators.
+    pub(crate) fn describe(&self, coordinator: NodeId, limit: usize) -> Vec<AgentStatus> {
         let agent = |(name, seen): (&String, &LastRequest)| AgentStatus {
             id: name.clone(),
             role: ROLE.to_owned(),
@@ -50,7 +50,7 @@ impl LastRequests {
             address: seen.address.to_string(),
             ..AgentStatus::default()
         };
-        self.table().iter().map(agent).collect()
+        self.table().iter().take(limit).map(agent).collect()
     }
 
     fn table(&self) -> MutexGuard<'_, HashMap<String, LastRequest>> {

@@ -54,9 +54,10 @@ pub(crate) async fn drive_rollouts(consensus: Consensus, agents: Agents) {
 }
 
 async fn check_rollouts(consensus: &Consensus, agents: &Agents) {
-    let fleet =
-        Responders::of(agents.query_agents(consensus).await.agents.into_values(), &consensus.ledger());
     let ledger = consensus.ledger();
+    let canaries = ledger.pending_rollouts().map(|rollout| rollout.canaries.clone()).collect();
+    let known = agents.query_canaries(consensus, Role::Responder, canaries).await;
+    let fleet = Responders::of(known.into_iter(), &ledger);
     for rollout in ledger.pending_rollouts() {
         if let Some(command) = next_command(rollout, &fleet, &ledger) {
             propose(consensus, command).await;
@@ -138,6 +139,7 @@ pub(crate) fn act_on_report(consensus: &Consensus, responder: &str, changes: &Re
     for report in &changes.failing_canaries {
         let pending = ledger.rollout(report.rollout).filter(|rollout| {
             rollout.state == netguard_core::rollout::RolloutState::Canary
+                && !rollout.is_confinement()
                 && rollout.canaries.iter().any(|canary| canary == responder)
         });
         if pending.is_some() {
@@ -148,7 +150,7 @@ pub(crate) fn act_on_report(consensus: &Consensus, responder: &str, changes: &Re
     }
     if let Some(peers) = &changes.tripped
         && peers.resets == ledger.breaker().resets
-        && !ledger.breaker().trips.contains_key(responder)
+        && ledger.accepts_trip(responder)
     {
         let (responder, resets, why) =
             (responder.to_owned(), peers.resets, truncate_reason(peers.tripped.clone()));

@@ -65,7 +65,9 @@ impl DecoyHub {
 
     pub(crate) fn own_networks(&self) -> Arc<OwnNetworks> {
         let mut known = self.own_networks.lock().unwrap_or_else(PoisonError::into_inner);
-        known.take_if(|(at, _)| at.elapsed() >= REFRESH_INTERVAL);
+        // They are read from every sensor's row, so each sensor adds a millisecond.
+        let max_age = REFRESH_INTERVAL + Duration::from_millis(self.consensus.ledger().sensor_count() as u64);
+        known.take_if(|(at, _)| at.elapsed() >= max_age);
         let read = || (Instant::now(), Arc::new(OwnNetworks::of(&self.consensus.ledger())));
         known.get_or_insert_with(read).1.clone()
     }
@@ -79,7 +81,7 @@ impl DecoyHub {
             return survey.clone();
         }
         let (fleet, attacked) =
-            tokio::join!(self.agents.query_agents(&self.consensus), self.attacked_ports());
+            tokio::join!(self.agents.query_role(&self.consensus, "decoy"), self.attacked_ports());
         let ssh_decoys =
             fleet.agents.values().filter_map(|it| Some((it.id.clone(), ssh_address(it)?))).collect();
         known.insert((Instant::now(), Arc::new(Survey { attacked, ssh_decoys }))).1.clone()

@@ -5,29 +5,84 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use crate::{enforcement::agents::ClusterAgents, single_host};
+use crate::{enforcement::agents::Fleet, single_host};
 use netguard_cluster::wall_clock;
 use netguard_core::{identity::Role, net::Prefix, time::Timestamp};
-use netguard_ledger::{self as ledger, Command, Ledger, Outcome, ReportedNetworks};
-use netguard_proto::convert::{self, AgentStatus};
-use std::net::IpAddr;
+use netguard_ledger::{self as ledger, Command, Outcome, ReportedNetworks};
+use netguard_proto::{
+    convert::{self, AgentStatus},
+    hosts::{self, Row},
+    v1::{HostPage, HostQuery},
+};
+use std::{collections::HashSet, net::IpAddr, time::Duration};
 
 /// The condition of a sensor that reports networks which no admin has accepted yet.
 const UNCONFIRMED_NETWORKS: &str = "networks.unconfirmed";
+/// Time after which a responder that lacks a revision is behind. Pushes and reports of a large fleet take up to 2 s.
+const BEHIND_AFTER: Duration = Duration::from_secs(5);
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct AgentList {
     pub(crate) agents: Vec<AgentStatus>,
     pub(crate) revision: u64,
+    pub(crate) page: Option<HostPage>,
 }
 
 impl Service {
-    /// Lists the agents with these roles.
+    pub(super) async fn fleet(&self) -> Fleet {
+        self.shared.pipeline.agents().fleet(&self.shared.consensus).await
+    }
+
+    /// Lists all agents with these roles.
     pub(crate) async fn agents(&self, roles: &[Role]) -> AgentList {
-        let live = self.shared.pipeline.agents().query_agents(&self.shared.consensus).await;
         let ledger = self.ledger();
+        self.with_details(ledger.agents().filter(|row| is_listed(row, roles)).collect(), roles).await
+    }
+
+    /// Lists the agents of a page of hosts. The other coordinators send details only about these.
+    pub(crate) async fn hosts(&self, roles: &[Role], query: &HostQuery) -> Result<AgentList, ServiceError> {
+        let fleet = self.fleet().await;
+        let (ledger, now, unknown) = (self.ledger(), wall_clock::now(), AgentStatus::default());
+        let mut unrenewed = HashSet::new();
+        if query.state == "unrenewed" && ledger.authorities().rotation().is_some() {
+            unrenewed.extend(ledger.unrenewed(now).map(|row| (row.role, &row.id)));
+        }
+        let is_due = |revision: &u64| {
+            self.shared.consensus.committed_at(*revision).is_none_or(|at| now.since(at) >= BEHIND_AFTER)
+        };
+        let due = (0..=ledger.revision()).rev().find(is_due).unwrap_or_default();
+        let rows = ledger.agents().filter(|row| is_listed(row, roles)).map(|row| {
+            let (live, revision) =
+                fleet.member(row.role, &row.id).map_or((&unknown, 0), |it| (&*it.agent, it.revision));
+            Row {
+                id: &row.id,
+                role: row.role.name(),
+                is_revoked: row.revoked.is_some(),
+                is_gone: row.has_expired(now) && !live.connected,
+                is_unrenewed: unrenewed.contains(&(row.role, &row.id)),
+                has_unconfirmed_networks: row.place.as_ref().is_some_and(|it| !it.unconfirmed.is_empty()),
+                revision,
+                is_behind: live.connected && row.role == Role::Responder && revision < due,
+                live,
+            }
+        });
+        let (rows, page) =
+            hosts::select(rows.collect(), query).map_err(|error| ServiceError::invalid(error.to_string()))?;
+        let registered =
+            |row: &Row<'_>| ledger.agent(*roles.iter().find(|it| it.name() == row.role)?, row.id);
+        let rows = rows.iter().filter_map(registered).collect();
+        Ok(AgentList { page: Some(page), ..self.with_details(rows, roles).await })
+    }
+
+    async fn with_details(&self, rows: Vec<&ledger::Agent>, roles: &[Role]) -> AgentList {
+        let names = rows.iter().map(|row| row.id.clone()).collect();
+        let mut live = self.shared.pipeline.agents().query_named(&self.shared.consensus, roles, names).await;
         let now = wall_clock::now();
-        AgentList { agents: with_live_state(&ledger, live, roles, now), revision: ledger.revision() }
+        let agents = rows.into_iter().map(|row| {
+            let known = live.agents.remove(&(row.role.name().to_owned(), row.id.clone()));
+            with_live_state(row, known.unwrap_or_default(), now)
+        });
+        AgentList { agents: agents.collect(), revision: self.ledger().revision(), page: None }
     }
 
     /// Revokes the certificate of an agent, an admin or a former coordinator.
@@ -74,39 +129,33 @@ impl Service {
     }
 }
 
-/// Returns the agents in the registry, with the state of the connected ones. A connected agent that is not in the
-/// registry is left out: it was revoked and enrolled again under another name, or it enrolled before the ledger was
-/// restored.
-fn with_live_state(
-    ledger: &Ledger,
-    mut live: ClusterAgents,
-    roles: &[Role],
-    now: Timestamp,
-) -> Vec<AgentStatus> {
-    let rows = ledger.agents().filter(|row| roles.contains(&row.role) && !single_host::has_former_name(row));
-    rows.map(|row| {
-        let known = live.agents.remove(&(row.role.name().to_owned(), row.id.clone())).unwrap_or_default();
-        let row = from_registry(row, now);
-        let mut conditions = known.conditions;
-        if !row.unconfirmed_networks.is_empty() {
-            conditions.push(UNCONFIRMED_NETWORKS.to_owned());
-        }
-        AgentStatus {
-            id: row.id,
-            role: row.role,
-            enrolled_at: row.enrolled_at,
-            revoked: row.revoked,
-            certificate_expires_at: row.certificate_expires_at,
-            gone: row.gone && !known.connected,
-            // A quiet agent sends nothing, but its connection ends within 15 s if it answers no ping.
-            last_seen: if known.connected { now } else { known.last_seen },
-            networks: row.networks,
-            unconfirmed_networks: row.unconfirmed_networks,
-            conditions,
-            ..known
-        }
-    })
-    .collect()
+/// Lists have the agents in the registry. A connected agent that is not in it is left out: it was revoked and enrolled
+/// again under another name, or it enrolled before the ledger was restored.
+fn is_listed(row: &ledger::Agent, roles: &[Role]) -> bool {
+    roles.contains(&row.role) && !single_host::has_former_name(row)
+}
+
+/// Combines what the registry stores about an agent with what the agent has reported.
+fn with_live_state(row: &ledger::Agent, known: AgentStatus, now: Timestamp) -> AgentStatus {
+    let row = from_registry(row, now);
+    let mut conditions = known.conditions;
+    if !row.unconfirmed_networks.is_empty() {
+        conditions.push(UNCONFIRMED_NETWORKS.to_owned());
+    }
+    AgentStatus {
+        id: row.id,
+        role: row.role,
+        enrolled_at: row.enrolled_at,
+        revoked: row.revoked,
+        certificate_expires_at: row.certificate_expires_at,
+        gone: row.gone && !known.connected,
+        // A quiet agent sends nothing, but its connection ends within 15 s if it answers no ping.
+        last_seen: if known.connected { now } else { known.last_seen },
+        networks: row.networks,
+        unconfirmed_networks: row.unconfirmed_networks,
+        conditions,
+        ..known
+    }
 }
 
 /// Returns what the registry stores about an agent.

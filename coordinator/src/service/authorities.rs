@@ -37,12 +37,17 @@ impl Service {
     pub(crate) fn authorities(&self) -> AuthorityStatus {
         let (ledger, ca_pem) = (self.ledger(), self.shared.ring.set().agents_ca());
         let rotation = ledger.authorities().rotation().map(|rotation| {
-            let unrenewed = || ledger.unrenewed(wall_clock::now());
+            let mut unrenewed: Vec<_> = ledger.unrenewed(wall_clock::now()).collect();
+            if unrenewed.len() > MAX_NAMED {
+                // Hosts have a list of their own, and an admin's program renews when it finds its name here.
+                unrenewed.sort_by_key(|agent| agent.role.is_on_host());
+            }
             RotationStatus {
                 rotation: rotation.clone(),
                 coordinators: rotation::waiting_members(&self.shared.consensus, rotation),
-                unrenewed: unrenewed().count(),
-                named: unrenewed()
+                unrenewed: unrenewed.len(),
+                named: unrenewed
+                    .iter()
                     .take(MAX_NAMED)
                     .map(|agent| format!("{}/{}", agent.role, agent.id))
                     .collect(),

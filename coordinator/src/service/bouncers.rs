@@ -41,7 +41,12 @@ impl Service {
 
     /// Lists all registered bouncers by name.
     pub(crate) async fn bouncers(&self) -> Vec<ListedBouncer> {
-        let live = self.shared.pipeline.agents().query_agents(&self.shared.consensus).await;
+        let live = self
+            .shared
+            .pipeline
+            .agents()
+            .query_role(&self.shared.consensus, crate::enforcement::last_requests::ROLE)
+            .await;
         let ledger = self.ledger();
         let listed = ledger.bouncers().map(|bouncer| ListedBouncer {
             bouncer: bouncer.clone(),

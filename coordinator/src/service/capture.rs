@@ -99,8 +99,8 @@ impl Service {
             )));
         }
         let absent = format!("{sensor} is not connected: see `netguard-admin sensors`");
-        let sensors = self.agents(&[Role::Sensor]).await.agents;
-        let connected = sensors.into_iter().find(|agent| agent.id == sensor && agent.connected);
+        let connected =
+            self.fleet().await.get(Role::Sensor, &sensor).filter(|agent| agent.connected).cloned();
         let agent = connected.ok_or_else(|| Status::failed_precondition(&absent))?;
         if !agent.reads_models {
             return Err(too_old(&sensor).into());
@@ -129,8 +129,8 @@ impl Service {
     }
 
     async fn sensors_without_pauses(&self) -> BTreeSet<String> {
-        let sensors = self.agents(&[Role::Sensor]).await.agents.into_iter();
-        sensors.filter(|agent| agent.connected && !agent.reads_models).map(|agent| agent.id).collect()
+        let fleet = self.fleet().await;
+        fleet.connected_as(Role::Sensor).filter(|it| !it.reads_models).map(|it| it.id.clone()).collect()
     }
 }
 

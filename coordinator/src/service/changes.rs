@@ -208,6 +208,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         | Command::MembershipChanged { .. }
         | Command::Capture(_)
         | Command::HostDeleted { .. }
+        | Command::AgentLeft { .. }
         | Command::Identity(_)
         | Command::Authority(_)
         | Command::RaiseVersion { .. }
@@ -238,6 +239,7 @@ fn topics_of_event(event: &Event) -> &'static [Topic] {
         Event::Agent(_)
         | Event::Condition(_)
         | Event::LogSource(_)
+        | Event::HostSummary(_)
         | Event::Loss(_)
         | Event::Drift(_)
         | Event::Probe(_)

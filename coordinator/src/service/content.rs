@@ -39,6 +39,8 @@ pub(crate) struct ListedContent {
     pub(crate) failing: u32,
     /// What each sensor uses, if only this item was requested.
     pub(crate) sensors: Vec<SensorContent>,
+    /// The number of sensors that are left out.
+    pub(crate) more_sensors: usize,
     /// The disabled parsers and rules of the newest version in use, if only this item was requested.
     pub(crate) problems: Vec<String>,
 }
@@ -132,24 +134,47 @@ impl Service {
         }
     }
 
-    /// Lists all content, or only that with a name and the sensors that use it.
-    pub(crate) async fn contents(&self, name: Option<&str>) -> Result<ContentList, ServiceError> {
-        let known = self.shared.pipeline.agents().query_agents(&self.shared.consensus).await;
+    /// Lists all content, or only that with a name and up to `limit` sensors that use it. 0: all.
+    pub(crate) async fn contents(
+        &self,
+        name: Option<&str>,
+        limit: usize,
+    ) -> Result<ContentList, ServiceError> {
+        let known = self.fleet().await;
         let ledger = self.ledger();
         let items: Vec<&ContentItem> = match name {
             None => ledger.contents().collect(),
             Some(name) => vec![ledger.content(name).ok_or_else(|| no_content(name))?],
         };
-        let is_sensor = |agent: &&AgentStatus| agent.role == Role::Sensor.name() && agent.connected;
-        let sensors: Vec<&AgentStatus> = known.agents.values().filter(is_sensor).collect();
+        let sensors: Vec<&AgentStatus> = known.connected_as(Role::Sensor).collect();
         let contents = items.into_iter().map(|item| with_sensors(item, &sensors, name.is_some()));
         let mut contents: Vec<ListedContent> = contents.collect();
         if let ([listed], Some(_)) = (contents.as_mut_slice(), name) {
             listed.problems =
                 describe_problems(&problems_of(&ledger, self.shared.pipeline.content(), &listed.item));
             listed.problems.extend(describe_missing_logs(&listed.item.name, &sensors));
+            self.choose_sensors(listed, limit).await;
         }
         Ok(ContentList { contents, bytes: ledger.content_digests().values().sum() })
+    }
+
+    /// Keeps up to `limit` sensors, exceptions first, and requests for how long these have used their versions.
+    async fn choose_sensors(&self, listed: &mut ListedContent, limit: usize) {
+        if limit > 0 && listed.sensors.len() > limit {
+            listed.sensors.sort_by_key(|it| {
+                it.used.as_ref().map_or((true, 0), |used| (used.problem.is_empty(), used.version))
+            });
+            listed.more_sensors = listed.sensors.drain(limit..).count();
+        }
+        let names = listed.sensors.iter().map(|it| it.sensor.clone()).collect();
+        let mut found =
+            self.shared.pipeline.agents().query_named(&self.shared.consensus, &[Role::Sensor], names).await;
+        for sensor in &mut listed.sensors {
+            if let Some(agent) = found.agents.remove(&(Role::Sensor.name().to_owned(), sensor.sensor.clone()))
+            {
+                sensor.used = agent.contents.into_iter().find(|used| used.name == listed.item.name);
+            }
+        }
     }
 
     /// Lets all sensors use the version that canaries try.
@@ -296,6 +321,7 @@ fn with_sensors(item: &ContentItem, sensors: &[&AgentStatus], is_single: bool) -
         item: item.clone(),
         users: BTreeMap::new(),
         failing: 0,
+        more_sensors: 0,
         sensors: Vec::new(),
         problems: Vec::new(),
     };

@@ -4,9 +4,10 @@
 mod reason;
 
 use super::{Service, decisions::ListedDecision, error::ServiceError, rollouts, text};
-use crate::enforcement::agents::DecisionEffect;
+use crate::enforcement::agents::{DecisionEffect, sum_up};
 use netguard_core::{
     decision::{Decision, DecisionId, Target, Verb},
+    identity::Role,
     kind::Kind,
     location::Location,
     net::Prefix,
@@ -17,8 +18,12 @@ use netguard_core::{
 };
 use netguard_intel::Indicator;
 use netguard_ledger::{Detection, EndReason, EndedDecision, Ledger};
-use netguard_proto::{json::Technique, v1::Listing};
-use std::collections::BTreeMap;
+use netguard_proto::{
+    hosts::SMALL_FLEET,
+    json::Technique,
+    v1::{Listing, OtherHosts},
+};
+use std::{collections::BTreeMap, sync::Arc};
 use tokio::task::JoinSet;
 
 /// The most active decisions shown with their effect on every host, and the most ended ones.
@@ -59,6 +64,7 @@ pub(crate) struct ExplainedDecision {
     pub(crate) active: bool,
     /// The effect on each host; empty if it is only shown.
     pub(crate) hosts: Vec<DecisionEffect>,
+    pub(crate) other_hosts: Vec<OtherHosts>,
     /// The MITRE ATT&CK techniques of its kinds.
     pub(crate) techniques: Vec<String>,
     /// Why it is enforced or only shown, and which policy would change that. Empty after it ended.
@@ -152,7 +158,7 @@ fn techniques(decision: &Decision, rules: &RuleSet) -> Vec<String> {
 }
 
 impl Service {
-    pub(crate) async fn explain(&self, target: ExplainTarget) -> Explanation {
+    pub(crate) async fn explain(&self, target: ExplainTarget, is_brief: bool) -> Explanation {
         let (ledger, rules) = (self.ledger(), self.shared.pipeline.rules());
         let mut live: Vec<Decision> = ledger
             .decisions()
@@ -181,13 +187,15 @@ impl Service {
             ));
         }
         let shown = live.get(..MAX_LIVE).unwrap_or(&live);
-        let mut effects = self.effects_of(&ledger, shown).await;
+        let mut effects = self.effects_of(&ledger, shown, is_brief).await;
         let mut decisions = Vec::with_capacity(shown.len() + ended.len());
         for decision in shown {
+            let (hosts, other_hosts) = effects.remove(&decision.id).unwrap_or_default();
             decisions.push(ExplainedDecision {
                 decision: ListedDecision::new(&ledger, decision),
                 active: true,
-                hosts: effects.remove(&decision.id).unwrap_or_default(),
+                hosts,
+                other_hosts,
                 techniques: techniques(decision, &rules),
                 because: reason::enforcement_reason(&ledger, decision),
                 changed_at: self.shared.consensus.committed_at(decision.revision),
@@ -199,6 +207,7 @@ impl Service {
                 decision: ListedDecision::ended(&ended.decision),
                 active: false,
                 hosts: Vec::new(),
+                other_hosts: Vec::new(),
                 techniques: techniques(&ended.decision, &rules),
                 because: String::new(),
                 changed_at: None,
@@ -235,25 +244,35 @@ impl Service {
         &self,
         ledger: &Ledger,
         decisions: &[Decision],
-    ) -> BTreeMap<DecisionId, Vec<DecisionEffect>> {
+        is_brief: bool,
+    ) -> BTreeMap<DecisionId, (Vec<DecisionEffect>, Vec<OtherHosts>)> {
+        let responders = ledger.agents_of(Role::Responder).filter(|row| row.revoked.is_none());
+        let is_brief = is_brief && !decisions.is_empty() && responders.count() > SMALL_FLEET as usize;
+        let fleet = if is_brief { Some(Arc::new(self.fleet().await)) } else { None };
         let mut queries = JoinSet::new();
         for decision in decisions.iter().filter(|decision| !decision.is_simulated()) {
             let (id, target) = (decision.id, (decision.verb, decision.target));
             let since = ledger.rollout_of(id).map_or(0, |rollout| rollout.revision).max(decision.revision);
             let (agents, consensus) = (self.shared.pipeline.agents().clone(), self.shared.consensus.clone());
-            queries.spawn(async move { (id, agents.query_effects(&consensus, id, target, since).await) });
+            let pending = ledger.rollout_of(id).filter(|rollout| rollout.ended_at.is_none());
+            let pending =
+                pending.map(|rollout| (rollout.canaries.clone(), rollouts::pending_reason(rollout)));
+            let fleet = fleet.clone();
+            queries.spawn(async move {
+                let (mut hosts, stopped) = match fleet {
+                    Some(fleet) => agents.query_brief_effects(&consensus, &fleet, id, target, since).await,
+                    None => (agents.query_effects(&consensus, id, target, since).await, (0, 0)),
+                };
+                if let Some((canaries, reason)) = pending {
+                    for host in hosts.iter_mut().filter(|host| !canaries.contains(&host.responder)) {
+                        (host.effective, host.effective_at, host.why_not) = (false, None, reason.clone());
+                    }
+                }
+                let others = if is_brief { sum_up(&mut hosts, stopped) } else { Vec::new() };
+                (id, (hosts, others))
+            });
         }
-        let mut effects: BTreeMap<_, _> = queries.join_all().await.into_iter().collect();
-        for (id, hosts) in &mut effects {
-            let pending = ledger.rollout_of(*id).filter(|rollout| rollout.ended_at.is_none());
-            let Some(rollout) = pending else { continue };
-            for host in hosts.iter_mut().filter(|host| !rollout.canaries.contains(&host.responder)) {
-                host.effective = false;
-                host.effective_at = None;
-                host.why_not = rollouts::pending_reason(rollout);
-            }
-        }
-        effects
+        queries.join_all().await.into_iter().collect()
     }
 }
 

@@ -5,7 +5,7 @@ use netguard_proto::{convert::AgentStatus, v1::HostService};
 use std::collections::BTreeMap;
 
 /// The most groups in one response. Fleets have the same few logs on all hosts.
-const MAX_GROUPS: usize = 64;
+pub(super) const MAX_GROUPS: usize = 64;
 /// The most hosts named for a log; the others are only counted.
 const MAX_NAMED_HOSTS: usize = 3;
 
@@ -28,8 +28,10 @@ pub(super) fn host_logs<'a>(sensors: impl Iterator<Item = &'a AgentStatus>) -> V
             named.push(sensor.id.clone());
         }
     }
-    let groups = groups.into_iter().take(MAX_GROUPS);
-    groups.map(|(status, (hosts, named))| HostLog { status: status.clone(), hosts, named }).collect()
+    groups
+        .into_iter()
+        .map(|(status, (hosts, named))| HostLog { status: status.clone(), hosts, named })
+        .collect()
 }
 
 /// Groups the services of these sensors by name and protection. Those without any come first.
@@ -45,7 +47,7 @@ pub(super) fn host_services<'a>(sensors: impl Iterator<Item = &'a AgentStatus>) 
             }
         }
     }
-    groups.into_values().take(MAX_GROUPS).collect()
+    groups.into_values().collect()
 }
 
 #[cfg(test)]

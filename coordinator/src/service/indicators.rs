@@ -24,9 +24,8 @@ const MAX_LIMIT: u32 = 1_000;
 impl Service {
     /// Lists the feed with this name, or all if it is empty.
     pub(crate) async fn feeds(&self, name: &str) -> Result<v1::ListFeedsResponse, ServiceError> {
-        let fleet = self.shared.pipeline.agents().query_agents(&self.shared.consensus).await;
-        let is_sensor = |agent: &&AgentStatus| agent.role == Role::Sensor.name() && agent.connected;
-        let sensors: Vec<&AgentStatus> = fleet.agents.values().filter(is_sensor).collect();
+        let fleet = self.fleet().await;
+        let sensors: Vec<&AgentStatus> = fleet.connected_as(Role::Sensor).collect();
         let notes = of_unused_sets(&fleet).map(|it| format!("{}: {}", it.named.concat(), it.condition.what));
         // People may have lifted blocks since the leader made them.
         let has_blocks = self.ledger().feeds().any(Feed::is_blocking);

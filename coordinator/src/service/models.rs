@@ -23,10 +23,8 @@ impl Service {
 
     pub(crate) async fn models(&self) -> Result<v1::ListModelsResponse, ServiceError> {
         let pipeline = &self.shared.pipeline;
-        let (counts, fleet) =
-            tokio::join!(pipeline.samples.counts(), pipeline.agents.query_agents(&pipeline.consensus));
-        let sensors = fleet.agents.into_values().filter(|it| it.connected && it.role == Role::Sensor.name());
-        let without = sensors.filter(|sensor| !sensor.reads_models).map(|sensor| sensor.id);
+        let (counts, fleet) = tokio::join!(pipeline.samples.counts(), self.fleet());
+        let without = fleet.connected_as(Role::Sensor).filter(|it| !it.reads_models).map(|it| it.id.clone());
         Ok(message::overview(&self.ledger(), &counts, without.take(MAX_NAMED_SENSORS).collect(), now()))
     }
 

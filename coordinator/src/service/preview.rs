@@ -71,15 +71,14 @@ impl Service {
         let listed = compared.ended.first.iter().chain(&compared.staying.first);
         let listed: HashSet<DecisionId> = listed.map(|listed| listed.decision.id).collect();
         let (fleet, stopped, affected) = tokio::join!(
-            agents.query_agents(&shared.consensus),
+            agents.fleet(&shared.consensus),
             agents.query_stopped(&shared.consensus, &listed),
             affected
         );
-        let hosts = fleet.connected_count(Role::Responder);
-        let canaries = compared
-            .rollout
-            .as_ref()
-            .map(|rollout| first_canaries(rollout, fleet.agents.into_values(), &cluster.ledger()));
+        let hosts = fleet.connected_as(Role::Responder).count();
+        let canaries = compared.rollout.as_ref().map(|rollout| {
+            first_canaries(rollout, fleet.connected_as(Role::Responder).cloned(), &cluster.ledger())
+        });
         let canaries = canaries.unwrap_or_default();
         let fingerprint =
             Sha256::new().chain_update(&compared.outcome).chain_update(canaries.join(" ")).finalize();

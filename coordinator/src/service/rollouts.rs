@@ -26,8 +26,11 @@ pub(crate) struct RolloutList {
 
 impl Service {
     pub(crate) async fn rollouts(&self) -> RolloutList {
-        let fleet = self.shared.pipeline.agents().query_agents(&self.shared.consensus).await;
-        let ledger = self.ledger();
+        let (ledger, agents) = (self.ledger(), self.shared.pipeline.agents());
+        let canaries = ledger.rollouts().flat_map(|rollout| rollout.canaries.clone()).collect();
+        let fleet = agents
+            .query_named(&self.shared.consensus, &[netguard_core::identity::Role::Responder], canaries)
+            .await;
         let rollouts = ledger.rollouts().map(|rollout| {
             let canaries = fleet.agents.values().filter(|agent| rollout.canaries.contains(&agent.id));
             let reports = canaries.filter_map(|agent| {

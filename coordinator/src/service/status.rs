@@ -2,13 +2,13 @@
 
 use super::{
     Service,
-    host_logs::{HostLog, host_logs, host_services},
+    host_logs::{HostLog, MAX_GROUPS, host_logs, host_services},
     rollouts,
 };
 use crate::{
     conditions::{HostCondition, explain, has_channels, of_components, of_ledger},
     content::{IncompletePack, incomplete_packs},
-    enforcement::agents::{COMPONENT_ROLE, ClusterAgents},
+    enforcement::agents::{COMPONENT_ROLE, Fleet},
 };
 use netguard_cluster::{
     raft::{ClockDifferences, ClusterView},
@@ -18,7 +18,7 @@ use netguard_core::{identity::Role, shard::NodeId, time::Timestamp};
 use netguard_ledger::Ledger;
 use netguard_proto::{
     convert::{AgentStatus, Condition},
-    v1::HostService,
+    v1::{EvidenceTotals, HostService, SafetyLimits},
 };
 use std::collections::{BTreeMap, HashSet};
 
@@ -31,7 +31,7 @@ const MAX_TEXTS: usize = 3;
 const DETAILS_DIFFER: &str = "; the details differ: see `netguard-admin -o json responders`";
 
 /// The state of the cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct ClusterStatus {
     pub(crate) cluster: String,
     pub(crate) revision: u64,
@@ -67,6 +67,9 @@ pub(crate) struct ClusterStatus {
     /// The logs that connected sensors read, or cannot read.
     pub(crate) logs: Vec<HostLog>,
     pub(crate) services: Vec<HostService>,
+    pub(crate) more_logs_and_services: usize,
+    pub(crate) evidence: EvidenceTotals,
+    pub(crate) limits: SafetyLimits,
     /// The version that the coordinators use among each other.
     pub(crate) cluster_version: u16,
 }
@@ -97,25 +100,29 @@ pub(crate) struct CoordinatorStatus {
     pub(crate) clock_off: bool,
     /// The newest version that its program can use, if it has answered.
     pub(crate) newest_version: Option<u16>,
+    /// The agents that are connected to it, if it has answered.
+    pub(crate) agents: Option<usize>,
 }
 
 impl Service {
     pub(crate) async fn status(&self) -> ClusterStatus {
         let shared = &self.shared;
-        let mut fleet = shared.pipeline.agents().query_agents(&shared.consensus).await;
+        let fleet = self.fleet().await;
         let ledger = shared.consensus.ledger();
-        fleet.agents.values_mut().for_each(|agent| explain(agent, &ledger));
+        let evidence = shared.pipeline.agents().query_evidence(&shared.consensus, &fleet).await;
         let may_have_relay = shared.pipeline.agents().components().may_have_relay();
         let reported = of_components(&fleet);
         let derived = of_ledger(&ledger, &reported, may_have_relay, wall_clock::now());
-        let hosts = fleet.agents.values().filter(|agent| agent.connected && agent.role != COMPONENT_ROLE);
+        let (mut logs, mut services) = (host_logs(fleet.connected()), host_services(fleet.connected()));
+        let more_logs_and_services =
+            logs.len().saturating_sub(MAX_GROUPS) + services.len().saturating_sub(MAX_GROUPS);
+        logs.truncate(MAX_GROUPS);
+        services.truncate(MAX_GROUPS);
         let view = shared.consensus.cluster().borrow().clone();
         let clocks = shared.consensus.clock_differences();
         let simulated = ledger.simulated_count();
-        let responders = fleet.agents.values().filter(|agent| agent.role == Role::Responder.name());
-        let connected = responders.filter(|agent| agent.connected);
-        let [sensors, responders, decoys] = [Role::Sensor, Role::Responder, Role::Decoy]
-            .map(|role| agent_counts(&ledger, role, &fleet, wall_clock::now()));
+        let counts = Counts::of(&ledger, &fleet, wall_clock::now());
+        let [sensors, responders, decoys] = counts.by_role;
         ClusterStatus {
             cluster: shared.node.cluster.clone(),
             revision: ledger.revision(),
@@ -126,31 +133,34 @@ impl Service {
             sensors,
             responders,
             decoys,
-            responders_effective: connected
-                .filter(|agent| enforces_everything(agent, ledger.revision()))
-                .count(),
+            responders_effective: counts.effective,
             leader: view.leader,
             term: view.term,
-            coordinators: coordinators(&view, &clocks),
+            coordinators: coordinators(&view, &clocks, &counts, &fleet.silent),
             clocks_differ: !clocks.has_majority && clocks.ahead.len() * 2 > view.voters.len(),
             answered_by: view.node_id,
             rollouts: ledger.pending_rollouts().count(),
             breaker_trips: rollouts::circuit_breaker_trips(&ledger),
             breaker_open: ledger.breaker().open_since.is_some(),
-            conditions: conditions(hosts).into_iter().chain(reported).chain(derived).collect(),
+            conditions: conditions(counts.exceptions.iter())
+                .into_iter()
+                .chain(reported)
+                .chain(derived)
+                .collect(),
             no_alert_channel: !(may_have_relay && has_channels(&ledger, wall_clock::now())),
             settings_file: shared.pipeline.agents().components().settings_file().unwrap_or_default(),
             incomplete_packs: incomplete_packs(&ledger, shared.pipeline.content()),
-            services: host_services(fleet.agents.values().filter(|agent| agent.connected)),
-            logs: host_logs(fleet.agents.values().filter(|agent| agent.connected)),
+            services,
+            logs,
+            more_logs_and_services,
+            evidence,
+            limits: SafetyLimits {
+                decisions_per_minute: ledger.decision_limit(),
+                breaker_responders: u32::try_from(ledger.breaker_threshold()).unwrap_or(u32::MAX),
+            },
             cluster_version: ledger.version(),
         }
     }
-}
-
-/// Whether a responder's kernel enforces every decision, as far as it has reported.
-fn enforces_everything(agent: &AgentStatus, revision: u64) -> bool {
-    agent.effective_revision >= revision && agent.not_effective.is_empty()
 }
 
 /// Groups the conditions of connected agents, by name and text. A condition that both agents of a host report is
@@ -188,22 +198,71 @@ fn add_condition(texts: &mut Vec<HostCondition>, host: &str, condition: &Conditi
     }
 }
 
-/// Counts the agents of a role. One whose last certificate has ended is gone, unless it is still connected and
-/// renews it.
-fn agent_counts(ledger: &Ledger, role: Role, fleet: &ClusterAgents, now: Timestamp) -> AgentCounts {
-    let is_connected = |id: &str| {
-        fleet.agents.get(&(role.name().to_owned(), id.to_owned())).is_some_and(|agent| agent.connected)
-    };
-    let enrolled = || ledger.agents().filter(|agent| agent.role == role && agent.revoked.is_none());
-    let gone = enrolled().filter(|agent| agent.has_expired(now) && !is_connected(&agent.id)).count();
-    AgentCounts { enrolled: enrolled().count() - gone, connected: fleet.connected_count(role), gone }
+/// What one pass over the registry and one over the fleet find.
+#[derive(Default)]
+struct Counts {
+    /// In the order of [`ROLES`].
+    by_role: [AgentCounts; 3],
+    by_coordinator: BTreeMap<NodeId, usize>,
+    effective: usize,
+    /// The connected agents that may have conditions, with these explained.
+    exceptions: Vec<AgentStatus>,
 }
 
-fn coordinators(view: &ClusterView, clocks: &ClockDifferences) -> Vec<CoordinatorStatus> {
+const ROLES: [Role; 3] = [Role::Sensor, Role::Responder, Role::Decoy];
+
+impl Counts {
+    fn of(ledger: &Ledger, fleet: &Fleet, now: Timestamp) -> Self {
+        let (mut counts, mut unconfirmed) = (Self::default(), HashSet::new());
+        for row in ledger.agents().filter(|row| row.revoked.is_none()) {
+            let Some(role) = counts.of_role(row.role.name()) else { continue };
+            // An agent whose last certificate has ended is gone, unless it is still connected and renews it.
+            if row.has_expired(now) && !fleet.get(row.role, &row.id).is_some_and(|agent| agent.connected) {
+                role.gone += 1;
+            } else {
+                role.enrolled += 1;
+            }
+            if row.place.as_ref().is_some_and(|place| !place.unconfirmed.is_empty()) {
+                unconfirmed.insert(&row.id);
+            }
+        }
+        for member in fleet.members.iter().filter(|it| it.agent.connected && it.agent.role != COMPONENT_ROLE)
+        {
+            let agent = &*member.agent;
+            if let Some(role) = counts.of_role(&agent.role) {
+                role.connected += 1;
+                *counts.by_coordinator.entry(agent.coordinator).or_default() += 1;
+            }
+            let enforces_all = member.revision >= ledger.revision() && agent.not_effective.is_empty();
+            counts.effective += usize::from(enforces_all && agent.role == Role::Responder.name());
+            let is_plain =
+                agent.conditions.is_empty() && agent.quarantined_for.is_empty() && agent.decoy.is_none();
+            if !is_plain || unconfirmed.contains(&agent.id) {
+                let mut agent = agent.clone();
+                explain(&mut agent, ledger);
+                counts.exceptions.push(agent);
+            }
+        }
+        counts
+    }
+
+    fn of_role(&mut self, name: &str) -> Option<&mut AgentCounts> {
+        self.by_role.get_mut(ROLES.iter().position(|role| role.name() == name)?)
+    }
+}
+
+fn coordinators(
+    view: &ClusterView,
+    clocks: &ClockDifferences,
+    counts: &Counts,
+    silent: &[NodeId],
+) -> Vec<CoordinatorStatus> {
     let member = |id: &NodeId, membership: &'static str| {
         let (peer_address, agent_address) = view.addresses.get(id).cloned().unwrap_or_default();
         CoordinatorStatus {
             id: *id,
+            agents: (view.live.contains(id) && !silent.contains(id))
+                .then(|| counts.by_coordinator.get(id).copied().unwrap_or_default()),
             peer_address,
             agent_address,
             membership,

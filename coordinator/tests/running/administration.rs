@@ -29,7 +29,11 @@ async fn a_block_is_listed_explained_audited_and_lifted() {
     assert_eq!((seen.len(), seen[0].verb, seen[0].simulated), (1, i32::from(Verb::Block), false));
     assert_eq!(seen[0].expires_at - seen[0].created_at, 4 * 3600 * 1_000_000);
 
-    let why = owner.explain(ExplainRequest { what: "203.0.113.7".into() }).await.unwrap().into_inner();
+    let why = owner
+        .explain(ExplainRequest { what: "203.0.113.7".into(), brief: false })
+        .await
+        .unwrap()
+        .into_inner();
     assert_eq!(why.decisions.len(), 1);
     assert!(why.decisions[0].active);
 
@@ -44,7 +48,11 @@ async fn a_block_is_listed_explained_audited_and_lifted() {
     let nothing = owner.unblock(UnblockRequest { what: "203.0.113.7".into(), ..Default::default() }).await;
     assert_eq!(nothing.unwrap_err().code(), Code::NotFound);
 
-    let why = owner.explain(ExplainRequest { what: "203.0.113.7".into() }).await.unwrap().into_inner();
+    let why = owner
+        .explain(ExplainRequest { what: "203.0.113.7".into(), brief: false })
+        .await
+        .unwrap()
+        .into_inner();
     assert!(!why.decisions[0].active);
     assert!(why.notes.iter().any(|note| note.contains("admin:owner/owner lifted it")), "{:?}", why.notes);
 
@@ -86,7 +94,7 @@ async fn a_repeated_import_says_when_it_extended_the_decision() {
         let list =
             ImportRequest { entries: vec![entry], reason: "a list".into(), ..ImportRequest::default() };
         owner.import(list).await.unwrap();
-        let request = ExplainRequest { what: "203.0.113.7".into() };
+        let request = ExplainRequest { what: "203.0.113.7".into(), brief: false };
         let explained = owner.explain(request).await.unwrap().into_inner().decisions.remove(0);
         times.push((explained.decision.unwrap().created_at, explained.changed_at.unwrap()));
     }
@@ -342,5 +350,7 @@ async fn a_short_id_names_one_decision_of_an_import_and_a_refusal_names_the_allo
     let what = netguard_proto::json::Decision::from(imported[0].clone()).id[20..].to_owned();
     owner.unblock(UnblockRequest { what: what.clone(), ..Default::default() }).await.unwrap();
     assert_eq!(decisions(&cluster).await, imported[1..]);
-    assert!(!owner.explain(ExplainRequest { what }).await.unwrap().into_inner().decisions[0].active);
+    assert!(
+        !owner.explain(ExplainRequest { what, brief: false }).await.unwrap().into_inner().decisions[0].active
+    );
 }

@@ -132,8 +132,12 @@ async fn a_flood_of_contacts_takes_a_tenth_of_the_cap_and_keeps_no_attacker_free
         cluster.running.consensus.ledger().decisions().filter(|it| it.rests_on_contacts()).count(),
         60
     );
-    let explained =
-        cluster.owner().await.explain(v1::ExplainRequest { what: STRANGER.into() }).await.unwrap();
+    let explained = cluster
+        .owner()
+        .await
+        .explain(v1::ExplainRequest { what: STRANGER.into(), brief: false })
+        .await
+        .unwrap();
     assert!(format!("{explained:?}").contains("was at the ssh decoy (decoy: 1 attempt)"), "{explained:?}");
 }
 

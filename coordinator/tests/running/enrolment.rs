@@ -29,8 +29,12 @@ async fn an_agent_enrols_renews_and_is_in_the_registry() {
     assert_ne!(again.serial, sensor.serial);
     assert_eq!(renewed.coordinators, [cluster.running.node.advertise_agents.to_string()]);
 
-    let listed =
-        cluster.owner().await.list_agents(ListAgentsRequest { role: "sensor".into() }).await.unwrap();
+    let listed = cluster
+        .owner()
+        .await
+        .list_agents(ListAgentsRequest { role: "sensor".into(), hosts: None })
+        .await
+        .unwrap();
     let agents = listed.into_inner().agents;
     assert_eq!((agents.len(), agents[0].id.as_str(), agents[0].revoked), (1, "web-1", false));
     assert_eq!(agents[0].certificate_expires_at, renewed.not_after);

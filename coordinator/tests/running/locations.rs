@@ -40,7 +40,7 @@ async fn a_damaged_database_is_a_condition_and_once_repaired_it_locates_sources(
     eventually("the condition ends", || async { !is_reported().await }).await;
 
     let expected = Some(v1::Location { country: "NL".into(), asn: 64_500, as_name: "Example".into() });
-    let request = ExplainRequest { what: "203.0.113.7".into() };
+    let request = ExplainRequest { what: "203.0.113.7".into(), brief: false };
     let unknown = admin.explain(request.clone()).await.unwrap().into_inner();
     assert_eq!((unknown.decisions.len(), &unknown.location), (0, &expected));
     let source = unknown.locations.unwrap();

@@ -206,7 +206,7 @@ mod long {
         assert_eq!(alert(&cluster, "model").await, format!("198.18.0.10 is unusual for {WHY}"));
         let explained = scene
             .owner
-            .explain(v1::ExplainRequest { what: "198.18.0.10".into() })
+            .explain(v1::ExplainRequest { what: "198.18.0.10".into(), brief: false })
             .await
             .unwrap()
             .into_inner();

@@ -65,7 +65,7 @@ async fn hello(
 }
 
 async fn web_1(cluster: &Cluster) -> Agent {
-    let request = ListAgentsRequest { role: "sensor".into() };
+    let request = ListAgentsRequest { role: "sensor".into(), hosts: None };
     let mut agents = cluster.owner().await.list_agents(request).await.unwrap().into_inner().agents;
     agents.remove(0)
 }

@@ -186,7 +186,7 @@ async fn a_written_history_has_its_ended_decisions_and_its_gap() {
     let all = admin.list_decisions(list).await.unwrap().into_inner().decisions;
     assert_eq!((all.len(), all[0].created_at, all[601].simulated), (602, ago(3).as_micros(), true));
 
-    let explain = ExplainRequest { what: DecisionId(5).to_string() };
+    let explain = ExplainRequest { what: DecisionId(5).to_string(), brief: false };
     let explained = admin.explain(explain).await.unwrap().into_inner();
     assert_eq!(Vec::from_iter(explained.decisions.iter().map(|it| it.active)), [false]);
     assert!(explained.notes[0].ends_with("it expired"), "{:?}", explained.notes);

@@ -16,7 +16,7 @@ use crate::{
 };
 use anyhow::Context as _;
 use netguard_proto::{
-    COORDINATOR_SERVER_NAME, LOCAL_READ_METADATA, MAX_MESSAGE_BYTES, STALE_METADATA,
+    COORDINATOR_SERVER_NAME, LOCAL_READ_METADATA, MAX_LIST_BYTES, STALE_METADATA,
     v1::{self, GetStatusRequest, admin_service_client::AdminServiceClient},
 };
 use std::{
@@ -426,7 +426,7 @@ impl Cluster {
         }
         let server = self.servers.front().cloned().unwrap_or_default();
         let client = AdminServiceClient::with_interceptor(self.connect(&server).await?, self.reads)
-            .max_decoding_message_size(MAX_MESSAGE_BYTES);
+            .max_decoding_message_size(MAX_LIST_BYTES);
         self.client = Some(client.clone());
         Ok(client)
     }

@@ -107,8 +107,12 @@ impl AdminClient {
 
     /// Creates a join token for one agent with this role and name.
     pub async fn token(&self, role: &str, name: &str) -> anyhow::Result<String> {
-        let request =
-            v1::CreateTokenRequest { role: role.into(), name: name.into(), ttl_seconds: 600, uses: 0 };
+        let request = v1::CreateTokenRequest {
+            role: role.into(),
+            name: name.into(),
+            ttl_seconds: 600,
+            ..Default::default()
+        };
         let created = self
             .call("token", |mut client| {
                 let request = request.clone();
@@ -131,7 +135,7 @@ impl AdminClient {
 
     /// Returns what the cluster knows about an address, a service or a decision.
     pub async fn explain(&self, subject: &str) -> anyhow::Result<v1::Explanation> {
-        let request = v1::ExplainRequest { what: subject.into() };
+        let request = v1::ExplainRequest { what: subject.into(), brief: false };
         self.call("explain", |mut client| {
             let request = request.clone();
             async move { client.explain(request).await }

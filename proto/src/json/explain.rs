@@ -28,6 +28,9 @@ pub struct ExplainedDecision {
     pub decision: Decision,
     pub active: bool,
     pub hosts: Vec<HostEffect>,
+    /// The hosts that a brief explanation leaves out of `hosts`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_hosts: Vec<v1::OtherHosts>,
     /// Ids of MITRE ATT&CK techniques.
     pub techniques: Vec<String>,
     /// The same with their names and tactics.
@@ -54,6 +57,15 @@ pub struct HostEffect {
 }
 
 impl ExplainedDecision {
+    /// Returns the number of hosts on which it is effective, and that of all hosts.
+    #[must_use]
+    pub fn host_counts(&self) -> (u64, u64) {
+        let others = self.other_hosts.iter().map(|group| (group.effective, u64::from(group.count)));
+        let all = self.hosts.iter().map(|host| (host.effective, 1)).chain(others);
+        let effective = all.clone().filter(|(is_effective, _)| *is_effective);
+        (effective.map(|(_, count)| count).sum(), all.map(|(_, count)| count).sum())
+    }
+
     /// Returns how long the decision took to become effective on a host since it was made, or last extended by new
     /// evidence or a repeated import. `None` if it is not effective there, or if one of the times is not known.
     #[must_use]
@@ -89,8 +101,13 @@ impl From<v1::ExplainedDecision> for ExplainedDecision {
         let mut decision = Decision::from(explained.decision.unwrap_or_default());
         decision.packets = hosts.iter().fold(0, |sum, host| sum.saturating_add(host.packets));
         decision.bytes = hosts.iter().fold(0, |sum, host| sum.saturating_add(host.bytes));
+        for others in &explained.other_hosts {
+            decision.packets = decision.packets.saturating_add(others.packets);
+            decision.bytes = decision.bytes.saturating_add(others.bytes);
+        }
         Self {
             decision,
+            other_hosts: explained.other_hosts,
             active: explained.active,
             hosts,
             named_techniques: explained.techniques.iter().map(|id| Technique::of(id)).collect(),

@@ -4,7 +4,6 @@ use super::{Responder, Sensor};
 use crate::v1;
 use schemars::JsonSchema;
 use serde::Serialize;
-use std::collections::BTreeMap;
 
 /// A host with its agents.
 #[derive(Debug, Default, Serialize, JsonSchema)]
@@ -14,7 +13,7 @@ pub struct Host {
     pub responder: Option<Responder>,
 }
 
-/// Hosts by name.
+/// A page of hosts.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct Hosts {
     pub hosts: Vec<Host>,
@@ -25,17 +24,23 @@ pub struct Hosts {
 }
 
 impl From<v1::ListAgentsResponse> for Hosts {
+    /// Converts a page, in which the agents of a host follow each other.
     fn from(found: v1::ListAgentsResponse) -> Self {
-        let mut hosts: BTreeMap<String, Host> = BTreeMap::new();
+        let mut hosts: Vec<Host> = Vec::new();
         for agent in found.agents {
-            let host = hosts.entry(agent.id.clone()).or_default();
+            let mut host = hosts.pop_if(|host| host.name == agent.id).unwrap_or_default();
             host.name.clone_from(&agent.id);
             if agent.role == "sensor" {
                 host.sensor = Some(agent.into());
             } else {
                 host.responder = Some(agent.into());
             }
+            hosts.push(host);
         }
-        Self { count: hosts.len(), hosts: hosts.into_values().collect(), revision: found.revision }
+        Self {
+            count: found.page.map_or(hosts.len(), |page| page.total as usize),
+            hosts,
+            revision: found.revision,
+        }
     }
 }

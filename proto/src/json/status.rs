@@ -1,7 +1,7 @@
 //! The state of the cluster, and the problems that need attention.
 
-use super::{HostService, LocationSource};
-use crate::v1;
+use super::{EvidenceSums, HostService, LocationSource};
+use crate::{hosts::SMALL_FLEET, v1};
 use netguard_core::logs::{LogState, LogStatus};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -29,6 +29,11 @@ pub struct Status {
     pub responders_gone: u32,
     pub decoys: u32,
     pub decoys_connected: u32,
+    /// What became of the evidence. Missing from older coordinators, like `limits`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub evidence: Option<EvidenceSums>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limits: Option<v1::SafetyLimits>,
     pub rollouts: u32,
     pub breaker_open: bool,
     pub breaker: Vec<String>,
@@ -82,6 +87,9 @@ pub struct Coordinator {
     pub clock_ahead_ms: i64,
     /// The newest protocol version that its program supports; `None` if unknown.
     pub newest_version: Option<u32>,
+    /// The agents that are connected to it, if it answered.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub agents: Option<u32>,
 }
 
 /// The coordinators, with the protocol versions that they support.
@@ -92,6 +100,24 @@ pub struct Coordinators {
     pub version: u32,
     /// The newest version that all of them support; `None` if that is unknown of one.
     pub common_version: Option<u32>,
+}
+
+impl Status {
+    /// Whether the fleet has more hosts than people are shown one by one.
+    #[must_use]
+    pub fn is_large(&self) -> bool {
+        self.sensors.max(self.responders) > SMALL_FLEET
+    }
+
+    /// Describes the safety limits of a large fleet, which can exceed those of its policy.
+    #[must_use]
+    pub fn describe_limits(&self) -> Option<String> {
+        let v1::SafetyLimits { decisions_per_minute, breaker_responders } =
+            self.limits.filter(|_| self.is_large())?;
+        Some(format!(
+            "{decisions_per_minute} automatic decisions a minute; {breaker_responders} responders open the circuit breaker"
+        ))
+    }
 }
 
 impl From<v1::Status> for Status {
@@ -126,6 +152,8 @@ impl From<v1::Status> for Status {
             responders_gone: status.responders_gone,
             decoys: status.decoys,
             decoys_connected: status.decoys_connected,
+            evidence: status.evidence.map(Into::into),
+            limits: status.limits,
             rollouts: status.rollouts,
             breaker_open: status.breaker_open,
             breaker: status.breaker,
@@ -147,7 +175,13 @@ fn find_notices(status: &v1::Status) -> Vec<String> {
         file => &format!("add one to `alerts` in {file}, and restart netguard"),
     };
     let notice = || format!("No alert channel is set up, so nobody is notified: {remedy}");
-    status.no_alert_channel.then(notice).into_iter().collect()
+    let more = status.more_logs_and_services;
+    let cut = || {
+        format!(
+            "{more} more logs and services are not listed: `netguard-admin hosts` finds them with --log and --service"
+        )
+    };
+    status.no_alert_channel.then(notice).into_iter().chain((more > 0).then(cut)).collect()
 }
 
 /// Returns the kinds of the alerts that are about the problems of [`find_other_problems`].
@@ -306,6 +340,7 @@ impl From<v1::Coordinator> for Coordinator {
     fn from(coordinator: v1::Coordinator) -> Self {
         Self {
             id: coordinator.id,
+            agents: coordinator.agents,
             membership: coordinator.membership,
             leader: coordinator.leader,
             live: coordinator.live,

@@ -182,7 +182,12 @@ fn framed(title: String, focused: bool) -> Block<'static> {
 
 fn draw_table(screen: &Screen, pane: Pane, frame: &mut Frame<'_>, area: Rect, now: u64) {
     let rows = screen.rows(pane, now);
+    let hosts = &screen.shown().hosts;
     let title = match (pane, rows.len()) {
+        (Pane::Hosts, _) if !hosts.next_page.is_empty() => {
+            let exceptions = crate::commands::agents::describe_exceptions(hosts);
+            format!("Hosts {}: {exceptions} (all: netguard-admin hosts)", hosts.total)
+        }
         (_, 0) => pane.title().to_owned(),
         (Pane::Decisions, _) => pane.title().to_owned(),
         (_, count) => format!("{} {count}", pane.title()),

@@ -9,14 +9,15 @@ use super::{
 use crate::{
     Failure,
     cluster::{Cluster, Retry},
-    commands::explain,
+    commands::{agents, explain},
     moment,
     output::View as _,
 };
 use netguard_core::event::EventRecord;
 use netguard_proto::{
+    hosts::SMALL_FLEET,
     json::Decision,
-    v1::{GetStatusRequest, ListAgentsRequest, ListDecisionsRequest, WatchRequest},
+    v1::{GetStatusRequest, HostQuery, ListDecisionsRequest, WatchRequest},
 };
 use std::time::Duration;
 use tokio::{
@@ -77,8 +78,8 @@ pub(super) async fn query_all(cluster: &mut Cluster) -> Result<Answers, Failure>
         ListDecisionsRequest { limit: MAX_DECISIONS, newest: true, ..ListDecisionsRequest::default() };
     let decisions =
         cluster.call(Retry::Safe, async |mut client| client.list_decisions(newest.clone()).await).await?;
-    let both = ListAgentsRequest::default();
-    let agents = cluster.call(Retry::Safe, async |mut client| client.list_agents(both.clone()).await).await?;
+    let first = HostQuery { limit: Some(SMALL_FLEET), without_revoked: true, ..HostQuery::default() };
+    let agents = agents::fetch(None, first, cluster).await?;
     Ok(Answers { status, decisions, agents })
 }
 
@@ -93,7 +94,7 @@ pub(super) async fn recent_latencies(
     let mut timings = Vec::new();
     for decision in enforced.filter(|decision| recent(decision.created_at)).take(TIMED_DECISIONS) {
         let id = Decision::from(decision.clone()).id;
-        for explained in explain::fetch(id, None, cluster).await?.decisions {
+        for explained in explain::fetch(id, None, true, cluster).await?.decisions {
             timings.extend(explained.hosts.iter().filter_map(|host| {
                 Some(Update::Enforced { at: host.effective_at_us, delay: explained.effective_after(host)? })
             }));
@@ -119,10 +120,12 @@ async fn poll(
             Ok(answers) => Update::Answers(Box::new(answers)),
             Err(failure) => Update::Unreachable(failure.to_string()),
         };
+        // Something changes all the time in a large fleet.
+        let is_large = matches!(&update, Update::Answers(it) if it.status.responders > SMALL_FLEET);
         if updates.send(update).await.is_err() {
             return;
         }
-        let earliest = Instant::now() + MIN_POLL_PAUSE;
+        let earliest = Instant::now() + if is_large { POLL_INTERVAL } else { MIN_POLL_PAUSE };
         let change = async {
             sleep_until(earliest).await;
             changes.recv().await
@@ -135,7 +138,7 @@ async fn poll(
             () = sleep(POLL_INTERVAL) => None,
         };
         if let Some(query) = request {
-            let explained = explain::fetch(query.clone(), None, &mut cluster).await;
+            let explained = explain::fetch(query.clone(), None, true, &mut cluster).await;
             let text = match explained {
                 Ok(explanation) => explanation.text(moment::by(&cluster.clock())),
                 Err(failure) => failure.to_string(),

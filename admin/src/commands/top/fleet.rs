@@ -93,8 +93,9 @@ pub(super) struct Fleet {
     pub(super) status: Option<Status>,
     /// The latest decisions, newest first.
     pub(super) decisions: Vec<Decision>,
-    /// All agents that are not revoked.
+    /// The agents of the first hosts, without revoked ones, and the sums of all.
     pub(super) agents: Vec<v1::Agent>,
+    pub(super) hosts: v1::HostPage,
     pub(super) suspects: Vec<Suspect>,
     pub(super) latency: Latency,
     /// Time of the last answer, in microseconds since the Unix epoch.
@@ -109,6 +110,8 @@ impl Fleet {
         self.decisions = Blocklist::from(decisions).decisions;
         // Older coordinators return them in another order.
         self.decisions.sort_by_key(|decision| std::cmp::Reverse(decision.created_at_us));
+        let agents = agents.paged(&v1::HostQuery::default()).unwrap_or_default();
+        self.hosts = agents.page.unwrap_or_default();
         self.agents = agents.agents.into_iter().filter(|agent| !agent.revoked).collect();
         self.status = Some(status.into());
         self.suspects.retain(|suspect| {
@@ -141,9 +144,6 @@ impl Fleet {
 
     /// Returns how many connected responders enforce a revision, and how many are connected.
     pub(super) fn enforced_on(&self, revision: u64) -> (usize, usize) {
-        let responders = self.agents.iter().filter(|agent| agent.role == "responder" && agent.connected);
-        responders.fold((0, 0), |(holds, all), agent| {
-            (holds + usize::from(agent.effective_revision >= revision), all + 1)
-        })
+        (self.hosts.enforcing(revision), self.hosts.enforcing(0))
     }
 }

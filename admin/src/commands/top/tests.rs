@@ -86,7 +86,7 @@ fn answers() -> Answers {
     let lossy = Agent { losses: [("capture.ring".to_owned(), 7)].into(), ..agent("web-1", "sensor") };
     let revoked = Agent { revoked: true, ..agent("old", "sensor") };
     let agents = vec![lossy, agent("web-1", "responder"), behind, agent("web-2", "sensor"), revoked];
-    Answers { status, decisions, agents: v1::ListAgentsResponse { agents, revision: 19 } }
+    Answers { status, decisions, agents: v1::ListAgentsResponse { agents, revision: 19, page: None } }
 }
 
 fn event(event_type: &str, netguard: &Value) -> Update {

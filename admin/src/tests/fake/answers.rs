@@ -102,6 +102,7 @@ pub(super) fn explanation() -> Explanation {
         techniques: vec!["T1499.002".into(), HOSTILE.into()],
         because: HOSTILE.into(),
         changed_at: None,
+        other_hosts: Vec::new(),
     };
     Explanation {
         decisions: vec![explained],

@@ -57,7 +57,7 @@ fn answer_reads(fake: &FakeCoordinator) {
         Ok(answers::policy(if request.version == 0 { 3 } else { request.version }))
     });
     fake.answer("ListAgents", |request: ListAgentsRequest| {
-        Ok(ListAgentsResponse { agents: vec![answers::agent(request.role)], revision: 5 })
+        Ok(ListAgentsResponse { agents: vec![answers::agent(request.role)], revision: 5, page: None })
     });
     fake.answer("GetAuditChain", |request: GetAuditChainRequest| Ok(answers::audit_chain(request.after)));
     fake.answer("ListDecisions", list_decisions);

@@ -182,8 +182,9 @@ pub(super) fn enforcement(shown: Option<&ExplainedDecision>) -> Markup {
     };
     let mut hosts: Vec<_> = explained.hosts.iter().collect();
     hosts.sort_by_key(|host| (host.effective, std::cmp::Reverse(host.packets)));
-    let effective = hosts.iter().filter(|host| host.effective).count();
-    let caption = html! { @if hosts.len() > MAX_HOSTS { "The first " (MAX_HOSTS) " of " } (counted(hosts.len(), "host")) };
+    let (effective, all) = explained.host_counts();
+    let caption =
+        html! { @if hosts.len() > MAX_HOSTS { "The first " (MAX_HOSTS) " of " } (counted(all, "host")) };
     let rows = html! {
         @for host in hosts.iter().take(MAX_HOSTS) {
             tr {
@@ -197,12 +198,19 @@ pub(super) fn enforcement(shown: Option<&ExplainedDecision>) -> Markup {
                 td.number { (count(host.packets)) }
             }
         }
+        @for others in &explained.other_hosts {
+            tr {
+                th scope="row" { a href="/ui/hosts" { (count(others.count.into())) " more" } }
+                td { @if others.effective { (badge(Tone::Good, "yes")) } @else { (badge(Tone::Bad, "no")) " " (prose(&others.why_not)) } }
+                td.number { (count(others.packets)) }
+            }
+        }
     };
     html! {
         section #holds data-part {
             h2 { "Where it holds" }
-            details open[effective < hosts.len()] {
-                summary { "In force on " (effective) " of " (counted(hosts.len(), "host")) }
+            details open[effective < all] {
+                summary { "In force on " (count(effective)) " of " (counted(all, "host")) }
                 (table(&caption, &COLUMNS, None, &rows))
             }
         }

@@ -146,7 +146,7 @@ async fn an_address_of_ours_names_its_host_and_has_traffic_in_both_directions() 
     fake.answer("Explain", |_: v1::ExplainRequest| Ok(v1::Explanation::default()));
     fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
         let agent = v1::Agent { id: "web-2".into(), address: "10.0.0.2:4711".into(), ..Default::default() };
-        Ok(v1::ListAgentsResponse { agents: vec![agent], revision: 1 })
+        Ok(v1::ListAgentsResponse { agents: vec![agent], revision: 1, page: None })
     });
     fake.answer("ListFlows", |request: v1::ListFlowsRequest| {
         assert_eq!(request.either.unwrap().address, [10, 0, 0, 2]);

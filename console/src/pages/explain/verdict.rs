@@ -4,6 +4,7 @@ use crate::{
     parts::{
         DECISIONS, Moment, Tone, agent_address, badge, counted, country, host_link, link, prose, state_badge,
     },
+    queries::MAX_NAMED_HOSTS,
     session::Visitor,
     untrusted::text,
 };
@@ -94,7 +95,7 @@ pub(super) fn card(
                     span {
                         @if hosts.len() == 1 { "This is your host" } @else { "These are your hosts" }
                         @for host in hosts.iter().take(MAX_HOSTS) { " " a href=(host_link(host)) { (text(host)) } }
-                        @if hosts.len() > MAX_HOSTS { " and " (hosts.len() - MAX_HOSTS) " more" }
+                        @if hosts.len() > MAX_HOSTS { " and " @if hosts.len() >= MAX_NAMED_HOSTS as usize { "at least " } (hosts.len() - MAX_HOSTS) " more" }
                     }
                 }
                 @if let Ok(source) = target.parse::<Prefix>() { (whereabouts(source, explanation)) }
@@ -131,7 +132,7 @@ fn whereabouts(source: Prefix, explanation: &Explanation) -> Markup {
 
 fn describe(explained: &ExplainedDecision, now: Moment) -> Markup {
     let decision = &explained.decision;
-    let effective = explained.hosts.iter().filter(|host| host.effective).count();
+    let (effective, all) = explained.host_counts();
     let done = match decision.verb {
         "block" => "Blocked",
         "throttle" => "Throttled",
@@ -144,7 +145,7 @@ fn describe(explained: &ExplainedDecision, now: Moment) -> Markup {
         } @else {
             (done)
             @if explained.hosts.is_empty() { ", although no host enforces decisions yet," }
-            @else { " on " (effective) " of " (counted(explained.hosts.len(), "host")) }
+            @else { " on " (crate::parts::count(effective)) " of " (counted(all, "host")) }
             @if decision.held_by_rollout > 0 { ", its canaries," }
         }
         @if decision.expires_at_us > 0 { " until " (now.minute(decision.expires_at_us)) }

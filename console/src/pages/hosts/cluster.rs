@@ -1,17 +1,18 @@
 //! The coordinators.
 
 use crate::{
-    parts::{Column, Tone, badge, counted, table},
+    parts::{Column, Tone, badge, count, counted, link, table},
     untrusted::text,
 };
 use maud::{Markup, html};
 use netguard_proto::json::Status;
 
 pub(super) fn coordinators(status: &Status) -> Markup {
-    const COLUMNS: [Column; 4] = [
+    const COLUMNS: [Column; 5] = [
         Column::new("Number", "", ""),
         Column::new("State", "", ""),
         Column::new("Address", "", ""),
+        Column::new("Agents", "", "number"),
         Column::new("Membership", "", "wide"),
     ];
     let rows = html! {
@@ -24,11 +25,25 @@ pub(super) fn coordinators(status: &Status) -> Markup {
                     @else { (badge(Tone::Good, "running")) }
                 }
                 td { (text(&coordinator.agent_address)) }
+                td.number {
+                    @if let Some(agents) = coordinator.agents {
+                        a href=(link("/ui/hosts", &[("coordinator", &coordinator.id.to_string())])) { (count(agents.into())) }
+                    }
+                }
                 td.wide { (text(&coordinator.membership)) }
             }
         }
     };
     let live = status.coordinators.iter().filter(|coordinator| coordinator.live).count();
     let caption = html! { "Running: " (live) " of " (counted(status.coordinators.len(), "coordinator")) "." };
-    html! { section #coordinators data-part { h2 { "Coordinators" } (table(&caption, &COLUMNS, None, &rows)) } }
+    html! {
+        section #coordinators data-part {
+            h2 { "Coordinators" }
+            (table(&caption, &COLUMNS, None, &rows))
+            @if let Some(sums) = status.evidence.as_ref().filter(|sums| status.is_large() || !sums.shed.is_empty()) {
+                p.hint { "Evidence: " (text(&sums.to_string())) "." }
+            }
+            @if let Some(limits) = status.describe_limits() { p.hint { "Limits: " (limits) "." } }
+        }
+    }
 }

@@ -16,8 +16,8 @@ use netguard_core::{logs::LogState, net::Prefix};
 use netguard_proto::{
     json::{Blocklist, ListeningService},
     v1::{
-        Agent, GetReportRequest, ListDecisionsRequest, ListFlowsRequest, ListPausesRequest, LogStatus,
-        Selection, ServiceStatus,
+        Agent, GetReportRequest, HostQuery, ListDecisionsRequest, ListFlowsRequest, ListPausesRequest,
+        LogStatus, Selection, ServiceStatus,
     },
 };
 use std::collections::BTreeMap;
@@ -28,8 +28,9 @@ const MAX_ATTACKS: u16 = 8;
 
 pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Result<Markup, Problem> {
     let (name, now) = (view.get("name"), visitor.now);
-    let (agents, status) = visitor.fleet().await?;
-    let host = Host::new(name, agents.iter().filter(|agent| agent.id == name).collect());
+    let query = HostQuery { names: vec![name.to_owned()], with_decoys: true, ..HostQuery::default() };
+    let ((agents, _), status) = tokio::try_join!(visitor.hosts(query), visitor.status())?;
+    let host = Host::new(name, agents.iter().collect());
     if host.agents.is_empty() {
         return Err(Problem::NotFound);
     }
@@ -61,7 +62,8 @@ pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Resul
     own.extend(central.filter(|address| own.iter().any(|it| it.contains(*address))).map(Prefix::host));
     let only = [("host", name)];
     let all = link("/ui/traffic", &[("host", name), ("range", "24h")]);
-    let talks = Talks { name, flows: &flows, own: &own, agents: &agents, all, now };
+    let peers = visitor.agents_at(None, flows.as_ref().ok()).await;
+    let talks = Talks { name, flows: &flows, own: &own, agents: &peers, all, now };
     let title = html! { (text(name)) " " span #state data-part { (host.badge()) } };
     let main = html! {
         (head(&title, &range_links(view, Some(range), None)))

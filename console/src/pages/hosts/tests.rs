@@ -39,7 +39,7 @@ async fn cluster() -> FakeCoordinator {
                 agent.networks = vec!["10.0.0.0/24".into()];
             }),
         ];
-        Ok(v1::ListAgentsResponse { agents, revision: 7 })
+        Ok(v1::ListAgentsResponse { agents, revision: 7, page: None })
     });
     fake.answer("GetStatus", |_: v1::GetStatusRequest| {
         Ok(v1::Status { revision: 7, ..v1::Status::default() })

@@ -2,14 +2,16 @@
 
 use super::situation::judge;
 use crate::{
-    parts::{Gap, Moment, Tone, alert_title, badge, describe_gap, find_gaps, host_link, link, prose},
+    parts::{
+        Gap, Moment, Tone, alert_title, badge, counted, describe_gap, find_gaps, host_link, link, prose,
+    },
     untrusted::text,
 };
 use maud::{Markup, html};
 use netguard_core::kind::Kind;
 use netguard_proto::{
     json::{Alert, Blocklist, Status},
-    v1::Agent,
+    v1::{Agent, HostPage},
 };
 
 /// Lines of each list. The page says how many more there are.
@@ -20,9 +22,12 @@ pub(super) fn verdict(
     newest: &Blocklist,
     alerts: &[Alert],
     agents: &[Agent],
+    hosts: &HostPage,
     now: Moment,
 ) -> Markup {
-    let (needs, gaps) = (needs_you(status, alerts, now), not_seen(status, agents, now));
+    let is_many = status.is_large() && hosts.attention as usize > MAX_LINES;
+    let gaps = if is_many { sum_up(hosts) } else { not_seen(status, agents, now) };
+    let needs = needs_you(status, alerts, now);
     let (tone, sentence) = judge(status, newest, now);
     let tone = if tone == "good" && !(needs.is_empty() && gaps.is_empty()) { "warning" } else { tone };
     html! {
@@ -72,6 +77,14 @@ fn needs_you(status: &Status, alerts: &[Alert], now: Moment) -> Vec<Markup> {
         }
     });
     status.attention_besides_agents.iter().map(|problem| prose(problem)).chain(waiting).collect()
+}
+
+/// Returns one line for all hosts in the same state. `needs_you` lists the problems of impaired ones.
+fn sum_up(hosts: &HostPage) -> Vec<Markup> {
+    let line = |(state, number): (&str, u32)| {
+        html! { a href=(link("/ui/hosts", &[("state", state)])) { (counted(number, "host")) } ": " (state.replace('_', " ")) }
+    };
+    hosts.exceptions().filter(|(state, _)| *state != Gap::Impaired.name()).map(line).collect()
 }
 
 /// Lists the hosts that are not seen or not protected, so that their silence does not look like peace.

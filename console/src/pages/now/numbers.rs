@@ -1,16 +1,15 @@
 //! The tiles of the first page.
 
-use crate::parts::{DECISIONS, Gap, Shown, Tile, count, counted, find_gaps, short_count, tiles};
+use crate::parts::{DECISIONS, Shown, Tile, count, counted, short_count, tiles};
 use maud::{Markup, html};
 use netguard_proto::{
     json::{Blocklist, Status},
-    v1::Agent,
+    v1::HostPage,
 };
-use std::collections::BTreeSet;
 
-pub(super) fn numbers(shown: Shown<'_>, status: &Status, in_force: &Blocklist, agents: &[Agent]) -> Markup {
+pub(super) fn numbers(shown: Shown<'_>, status: &Status, in_force: &Blocklist, fleet: &HostPage) -> Markup {
     let [attackers, decisions, packets] = shown.tiles();
-    let all = [attackers, decisions, packets, stopped_now(status, in_force), hosts(agents)];
+    let all = [attackers, decisions, packets, stopped_now(status, in_force), hosts(fleet)];
     html! { div #numbers data-part { (tiles(&all)) } }
 }
 
@@ -29,16 +28,13 @@ fn stopped_now(status: &Status, in_force: &Blocklist) -> Tile<'static> {
     }
 }
 
-fn hosts(agents: &[Agent]) -> Tile<'static> {
-    let all: BTreeSet<_> = agents.iter().filter(|agent| !agent.revoked).map(|agent| &agent.id).collect();
-    let gaps = find_gaps(agents).into_iter().filter(|(_, gap)| *gap != Gap::Impaired);
-    let missing: BTreeSet<_> = gaps.map(|(agent, _)| &agent.id).collect();
+fn hosts(&HostPage { hosts: all, missing, .. }: &HostPage) -> Tile<'static> {
     Tile {
         label: "Hosts reporting",
-        value: format!("{} of {}", count((all.len() - missing.len()) as u64), count(all.len() as u64)),
+        value: format!("{} of {}", count(all.saturating_sub(missing).into()), count(all.into())),
         note: html! {
-            @if all.is_empty() { "none has joined" } @else if missing.is_empty() { "none is missing" }
-            @else { (counted(missing.len(), "host")) " to check" }
+            @if all == 0 { "none has joined" } @else if missing == 0 { "none is missing" }
+            @else { (counted(missing, "host")) " to check" }
         },
         href: "/ui/hosts".to_owned(),
         trend: Vec::new(),

@@ -109,7 +109,7 @@ fn cluster(fake: &FakeCoordinator) {
             agent("db-2", "sensor", false),
             agent("web-1", "responder", true),
         ];
-        Ok(v1::ListAgentsResponse { agents, revision: 5 })
+        Ok(v1::ListAgentsResponse { agents, revision: 5, page: None })
     });
 }
 
@@ -164,7 +164,7 @@ async fn a_condition_is_shown_once_and_a_missing_channel_is_a_notice() {
             explained: vec![condition()],
             ..v1::Agent::default()
         };
-        Ok(v1::ListAgentsResponse { agents: vec![agent], revision: 5 })
+        Ok(v1::ListAgentsResponse { agents: vec![agent], revision: 5, page: None })
     });
     let page = Browser::open(&fake).await.get("/ui/").await;
     let text = page.text();

@@ -4,6 +4,7 @@ use crate::{
     change::{Act, Change, Trial, Words},
     parts::{Enforcement, Moment, affected_peers, counted, decisions_table, prose},
     problem::Problem,
+    queries::first_hosts,
     session::Visitor,
 };
 use maud::{Markup, html};
@@ -41,12 +42,12 @@ impl Outcome {
             return Ok(Self { preview, ..Self::default() });
         }
         let words = (change.act.action().preview)(Trial { visitor, change, preview: &preview });
-        let (words, agents) = match tokio::try_join!(words, visitor.agents()) {
+        let (words, (_, hosts)) = match tokio::try_join!(words, visitor.hosts(first_hosts(0))) {
             // Its subject has disappeared meanwhile.
             Err(Problem::Refused(why)) => return Ok(Self::refused(why)),
             found => found?,
         };
-        Ok(Self { words, enforcement: Enforcement::of(&agents), undo, preview })
+        Ok(Self { words, enforcement: Enforcement(hosts), undo, preview })
     }
 
     fn refused(why: String) -> Self {

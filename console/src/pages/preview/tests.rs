@@ -33,7 +33,7 @@ async fn cluster(existing: Arc<AtomicU32>) -> FakeCoordinator {
     let is_blocked = Arc::new(AtomicBool::new(false));
     fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
         let responder = v1::Agent { role: "responder".into(), connected: true, ..v1::Agent::default() };
-        Ok(v1::ListAgentsResponse { agents: vec![responder], revision: 1 })
+        Ok(v1::ListAgentsResponse { agents: vec![responder], revision: 1, page: None })
     });
     let repeats = is_blocked.clone();
     fake.answer("Preview", move |request: v1::PreviewRequest| {

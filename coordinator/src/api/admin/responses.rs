@@ -52,6 +52,7 @@ impl From<ListedDecision> for v1::Decision {
     fn from(listed: ListedDecision) -> Self {
         Self {
             held_by_rollout: listed.held_by.map_or(0, |rollout| rollout.0),
+            witness: listed.witness.unwrap_or_default(),
             claims: listed.claims.into_iter().map(Into::into).collect(),
             ..listed.decision.into()
         }
@@ -93,6 +94,7 @@ impl From<ExplainedDecision> for v1::ExplainedDecision {
         Self {
             decision: Some(explained.decision.into()),
             active: explained.active,
+            other_hosts: explained.other_hosts,
             hosts: explained.hosts.into_iter().map(Into::into).collect(),
             techniques: explained.techniques,
             because: explained.because,
@@ -193,7 +195,11 @@ impl From<PolicyDocument> for v1::PolicyDocument {
 
 impl From<AgentList> for v1::ListAgentsResponse {
     fn from(list: AgentList) -> Self {
-        Self { agents: list.agents.into_iter().map(Into::into).collect(), revision: list.revision }
+        Self {
+            agents: list.agents.into_iter().map(Into::into).collect(),
+            revision: list.revision,
+            page: list.page,
+        }
     }
 }
 
@@ -280,7 +286,13 @@ impl From<ListedContent> for v1::Content {
             version.sensors = listed.users.get(&version.version).copied().unwrap_or_default();
         }
         let sensors = listed.sensors.into_iter().map(Into::into).collect();
-        Self { sensors, failing: listed.failing, problems: listed.problems, ..content }
+        Self {
+            sensors,
+            more_sensors: to_u32(listed.more_sensors),
+            failing: listed.failing,
+            problems: listed.problems,
+            ..content
+        }
     }
 }
 
@@ -378,6 +390,7 @@ impl From<CoordinatorStatus> for v1::Coordinator {
     fn from(coordinator: CoordinatorStatus) -> Self {
         Self {
             id: coordinator.id,
+            agents: coordinator.agents.map(to_u32),
             peer_address: coordinator.peer_address,
             membership: coordinator.membership.to_owned(),
             leader: coordinator.leader,
@@ -442,6 +455,9 @@ impl From<ClusterStatus> for v1::Status {
             settings_file: status.settings_file,
             incomplete_packs: status.incomplete_packs.into_iter().map(Into::into).collect(),
             services: status.services,
+            evidence: Some(status.evidence),
+            limits: Some(status.limits),
+            more_logs_and_services: to_u32(status.more_logs_and_services),
             logs: status.logs.into_iter().map(Into::into).collect(),
             cluster_version: status.cluster_version.into(),
             locations: None,
@@ -484,7 +500,7 @@ mod tests {
             service: None,
             behaviour: None,
         };
-        let listed = ListedDecision { decision, held_by: None, claims: Vec::new() };
+        let listed = ListedDecision { decision, held_by: None, witness: None, claims: Vec::new() };
         let estimated = listed.message_bytes();
         let page = DecisionPage { decisions: vec![listed], ..DecisionPage::default() };
         let response = v1::ListDecisionsResponse::from(page);

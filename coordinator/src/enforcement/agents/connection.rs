@@ -5,8 +5,9 @@ use netguard_cluster::wall_clock::now;
 use netguard_core::{content::UsedContent, identity::Role, logs::LogStatus};
 use netguard_proto::{
     convert::{Condition, LogReport},
-    v1::DecoyReport,
+    v1::{DecoyReport, EvidenceTotals},
 };
+use prometheus_client::metrics::gauge::Gauge;
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -60,6 +61,9 @@ impl Agents {
             agent.explained.clear();
         }
         agent.stopped.reconnect(agent.last_seen);
+        if role == Role::Responder {
+            agent.stopped.add_to(&self.stopped);
+        }
         agent.version = arriving.version;
         agent.address = arriving.address;
         agent.backend = arriving.backend;
@@ -74,12 +78,18 @@ impl Agents {
     }
 
     fn adjust_connected_metric(&self, role: Role, by: i64) {
+        if let Some(gauge) = self.connected_metric(role) {
+            gauge.inc_by(by);
+        }
+    }
+
+    pub(super) fn connected_metric(&self, role: Role) -> Option<&Gauge> {
         match role {
-            Role::Sensor => self.metrics.sensors_connected.inc_by(by),
-            Role::Responder => self.metrics.responders_connected.inc_by(by),
-            Role::Decoy => self.metrics.decoys_connected.inc_by(by),
-            _ => 0,
-        };
+            Role::Sensor => Some(&self.metrics.sensors_connected),
+            Role::Responder => Some(&self.metrics.responders_connected),
+            Role::Decoy => Some(&self.metrics.decoys_connected),
+            _ => None,
+        }
     }
 }
 
@@ -133,13 +143,24 @@ impl Connection {
         (quarantined, change)
     }
 
+    /// Records what became of all records of a sensor or decoy since its start.
+    pub fn record_totals(&self, totals: EvidenceTotals) {
+        self.update(|agent| agent.totals = Some(Box::new(totals)));
+    }
+
     pub fn record_decoy(&self, report: DecoyReport) {
-        self.update(|agent| (agent.decoy, agent.last_seen) = (Some(Box::new(report)), now()));
+        self.update(|agent| {
+            (agent.decoy, agent.last_seen) = (Some(Box::new(report)), now());
+            agent.long_reports += 1;
+        });
     }
 
     /// Records what content a sensor uses.
     pub fn record_content(&self, contents: Vec<UsedContent>) {
-        self.update(|agent| agent.contents = Some((Instant::now(), contents)));
+        self.update(|agent| {
+            agent.contents = Some((Instant::now(), contents));
+            agent.long_reports += 1;
+        });
     }
 
     /// Replaces the states of the logs and services on a sensor's host. Returns the previous ones of its logs.
@@ -148,6 +169,7 @@ impl Connection {
         let mut before = None;
         self.update(|agent| {
             before = agent.logs.replace(report.logs);
+            agent.long_reports += u64::from(before != agent.logs || agent.services != report.services);
             agent.services = report.services;
         });
         before
@@ -173,7 +195,8 @@ impl Drop for Connection {
         let mut left = false;
         self.update(|agent| {
             agent.connection = None;
-            agent.decoy = None;
+            (agent.decoy, agent.totals) = (None, None);
+            agent.stopped.leave_sums();
             agent.last_seen = now();
             left = true;
         });

@@ -23,10 +23,13 @@ use std::{
 use tokio::task::JoinSet;
 
 /// How long a coordinator may take to respond. It responds from memory.
-const PEER_TIMEOUT: Duration = Duration::from_secs(1);
+pub(super) const PEER_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The most names in a request. For more, all agents are requested.
+const MAX_NAMES: usize = 10_000;
 
 /// The state of a decision on one responder.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DecisionEffect {
     pub responder: String,
     pub effective: bool,
@@ -40,7 +43,7 @@ pub struct DecisionEffect {
 
 impl DecisionEffect {
     /// Returns the effect for a responder that has not connected since the coordinators started.
-    fn never_connected(responder: String) -> Self {
+    pub(super) fn never_connected(responder: String) -> Self {
         Self {
             responder,
             effective: false,
@@ -54,7 +57,7 @@ impl DecisionEffect {
 
     /// Notes that the responder is disconnected, if the decision is not effective there. If it is, the kernel enforces
     /// it until its own timeout.
-    fn with_absence(mut self) -> Self {
+    pub(super) fn with_absence(mut self) -> Self {
         if !self.connected && !self.effective {
             self.why_not = format!("not connected; its last report: {}", self.why_not);
         }
@@ -121,11 +124,6 @@ impl ClusterAgents {
         self.agents.get(&(last_requests::ROLE.to_owned(), name.to_owned()))
     }
 
-    /// Whether a reverse proxy can get decisions: from a responder, or as a bouncer.
-    pub(crate) fn serves_proxies(&self) -> bool {
-        self.agents.values().any(|agent| agent.serves_proxies || agent.role == last_requests::ROLE)
-    }
-
     /// Returns the number of agents of a role that are connected to any coordinator.
     #[must_use]
     pub fn connected_count(&self, role: Role) -> usize {
@@ -134,12 +132,67 @@ impl ClusterAgents {
 }
 
 impl Agents {
-    /// Requests the agents of every live coordinator.
-    pub async fn query_agents(&self, consensus: &Consensus) -> ClusterAgents {
+    /// Requests all agents of every live coordinator, with all details.
+    #[cfg(test)]
+    pub(crate) async fn query_agents(&self, consensus: &Consensus) -> ClusterAgents {
+        self.query(consensus, peer::GetLocalStateRequest::default()).await
+    }
+
+    /// Requests the agents of one role. The result can contain others.
+    pub(crate) async fn query_role(&self, consensus: &Consensus, role: &str) -> ClusterAgents {
+        self.query(
+            consensus,
+            peer::GetLocalStateRequest { roles: vec![role.to_owned()], ..Default::default() },
+        )
+        .await
+    }
+
+    /// Requests the agents with these roles and names. The result can contain others.
+    pub(crate) async fn query_named(
+        &self,
+        consensus: &Consensus,
+        roles: &[Role],
+        mut names: Vec<String>,
+    ) -> ClusterAgents {
+        if names.is_empty() {
+            return ClusterAgents::default();
+        }
+        names.sort_unstable();
+        names.dedup();
+        if names.len() > MAX_NAMES {
+            names.clear();
+        }
+        let roles = roles.iter().map(|role| role.name().to_owned()).collect();
+        self.query(consensus, peer::GetLocalStateRequest { roles, names, ..Default::default() }).await
+    }
+
+    /// Requests the canaries of some rollouts. If one needs new canaries, the outlines of all other connected agents are added.
+    pub(crate) async fn query_canaries(
+        &self,
+        consensus: &Consensus,
+        role: Role,
+        canaries: Vec<Vec<String>>,
+    ) -> Vec<AgentStatus> {
+        let mut found = self.query_named(consensus, &[role], canaries.concat()).await.agents;
+        let (ledger, key) = (consensus.ledger(), |id: &str| (role.name().to_owned(), id.to_owned()));
+        let stays = |id: &String| {
+            found.get(&key(id)).is_some_and(|it| it.connected && (it.reads_content || role != Role::Sensor))
+                && ledger.agent(role, id).is_some_and(|row| row.revoked.is_none())
+        };
+        if canaries.iter().any(|names| names.is_empty() || !names.iter().all(stays)) {
+            for agent in self.fleet(consensus).await.connected_as(role) {
+                found.entry(key(&agent.id)).or_insert_with(|| agent.clone());
+            }
+        }
+        found.into_values().collect()
+    }
+
+    async fn query(&self, consensus: &Consensus, request: peer::GetLocalStateRequest) -> ClusterAgents {
         let mut cluster = ClusterAgents::default();
-        cluster.add(self.describe_all());
-        let responses = query_peers(consensus, |mut client| async move {
-            client.get_local_state(peer::GetLocalStateRequest { counts_only: false }).await
+        cluster.add(self.describe(&request));
+        let responses = query_peers(consensus, |mut client| {
+            let request = request.clone();
+            async move { client.get_local_state(request).await }
         });
         for (node, state) in responses.await {
             match state {
@@ -167,7 +220,11 @@ impl Agents {
             }
         };
         self.effects(decision, Some(target), revision).into_iter().for_each(&mut add);
-        let request = peer::GetEffectsRequest { decision_id: decision.0.to_be_bytes().to_vec(), revision };
+        let request = peer::GetEffectsRequest {
+            decision_id: decision.0.to_be_bytes().to_vec(),
+            revision,
+            brief: false,
+        };
         let responses = query_peers(consensus, move |mut client| {
             let request = request.clone();
             async move { client.get_effects(request).await }
@@ -209,13 +266,26 @@ impl Agents {
 
     /// Requests the number of connected sensors from every live coordinator. Those that do not respond count as 0.
     pub(crate) async fn query_sensor_count(&self, consensus: &Consensus) -> usize {
-        let responses = query_peers(consensus, |mut client| async move {
-            client.get_local_state(peer::GetLocalStateRequest { counts_only: true }).await
-        });
-        let remote = responses.await.into_iter().filter_map(|(_, state)| state);
-        remote.fold(self.connected_count(Role::Sensor), |sum, state| {
-            sum.saturating_add(usize::try_from(state.sensors_connected).unwrap_or(usize::MAX))
+        let states = self.query_counts_by_role(consensus).await;
+        states.iter().filter_map(|(_, state)| state.as_ref()).map(|it| it.sensors_connected as usize).sum()
+    }
+
+    /// Requests the number of sensors and responders of every live coordinator. `None`: it did not respond.
+    pub async fn query_counts(&self, consensus: &Consensus) -> Vec<(NodeId, Option<usize>)> {
+        let sum =
+            |it: peer::LocalState| it.sensors_connected.saturating_add(it.responders_connected) as usize;
+        self.query_counts_by_role(consensus).await.into_iter().map(|(node, it)| (node, it.map(sum))).collect()
+    }
+
+    async fn query_counts_by_role(&self, consensus: &Consensus) -> Vec<(NodeId, Option<peer::LocalState>)> {
+        let mut states = query_peers(consensus, |mut client| async move {
+            client
+                .get_local_state(peer::GetLocalStateRequest { counts_only: true, ..Default::default() })
+                .await
         })
+        .await;
+        states.push((self.node, Some(self.local_state(true))));
+        states
     }
 }
 
@@ -231,7 +301,7 @@ async fn stopped_at_peers(consensus: &Consensus, request: peer::GetStoppedReques
         .collect()
 }
 
-fn effect_from_wire(wire: peer::ResponderEffect) -> Option<DecisionEffect> {
+pub(super) fn effect_from_wire(wire: peer::ResponderEffect) -> Option<DecisionEffect> {
     let effect = wire.effect?;
     Some(DecisionEffect {
         responder: convert::name("effect.responder", effect.responder).ok()?,

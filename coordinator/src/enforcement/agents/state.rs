@@ -1,6 +1,9 @@
 //! The last known state of an agent.
 
-use super::{DecisionEffect, history::EffectiveHistory, reputation::Reputation, stopped::StoppedTotals};
+use super::{
+    DecisionEffect, changes::Scanned, history::EffectiveHistory, reputation::Reputation,
+    stopped::StoppedTotals,
+};
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
     alert::FIREWALL_BYPASSED,
@@ -14,7 +17,7 @@ use netguard_core::{
 };
 use netguard_proto::{
     convert::{AgentStatus, Condition, KnownPeersReport, NotEffective, Probe},
-    v1::{DecoyReport, ServiceStatus},
+    v1::{DecoyReport, EvidenceTotals, ServiceStatus},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -61,6 +64,11 @@ pub(super) struct AgentState {
     pub(super) logs: Option<Vec<LogStatus>>,
     pub(super) services: Vec<ServiceStatus>,
     pub(super) decoy: Option<Box<DecoyReport>>,
+    /// Counts the changes of contents, logs, services and the decoy's report, which are too long to compare in each scan.
+    pub(super) long_reports: u64,
+    /// What became of the records of a sensor or decoy, while it is connected.
+    pub(super) totals: Option<Box<EvidenceTotals>>,
+    pub(super) scanned: Scanned,
 }
 
 impl AgentState {

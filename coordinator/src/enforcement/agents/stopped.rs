@@ -6,12 +6,16 @@ use netguard_core::{decision::DecisionId, time::Timestamp};
 use netguard_proto::convert::Stopped;
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 /// The most decisions stored for a responder, which reports at most a thousand. Beyond that, those that stopped the
 /// fewest packets are removed.
 const MAX_DECISIONS: usize = 2_048;
+/// The most totals of all responders of a coordinator together, at 80 bytes each, and the least that each may have.
+const MAX_TOTALS: usize = 350_000;
+const MIN_DECISIONS: usize = 110;
 /// The most decisions that a coordinator names as those that stopped the most: a page of the longest list.
 const MAX_RANKED: usize = 10_000;
 /// The time in which a responder that has connected repeats its totals: it reads its counters every 10 seconds. With very many
@@ -21,8 +25,51 @@ const ENTRIES_PER_PAUSE: u64 = 20_000;
 /// The most totals in a report of a responder. It sends the others with the next ones.
 const FULL_REPORT: usize = 256;
 
-/// The totals that one responder reported.
+/// The packets and bytes of each decision, summed over the connected responders. Each of these has a clone.
 #[derive(Debug, Clone, Default)]
+pub(super) struct Sums(Arc<Mutex<SumTable>>);
+
+#[derive(Debug, Default)]
+struct SumTable {
+    by_decision: HashMap<DecisionId, (i128, i128)>,
+    responders: usize,
+}
+
+impl SumTable {
+    /// Adds a total with the sign 1, and takes it back with -1.
+    fn add(&mut self, sign: i128, stopped: Stopped) {
+        let sum = self.by_decision.entry(stopped.decision).or_default();
+        *sum = (sum.0 + sign * i128::from(stopped.packets), sum.1 + sign * i128::from(stopped.bytes));
+        if *sum == (0, 0) {
+            self.by_decision.remove(&stopped.decision);
+        }
+    }
+
+    fn get(&self, decision: DecisionId) -> Option<Stopped> {
+        let (packets, bytes) = *self.by_decision.get(&decision)?;
+        let [packets, bytes] = [packets, bytes].map(|sum| u64::try_from(sum).unwrap_or(u64::MAX));
+        Some(Stopped { decision, packets, bytes })
+    }
+}
+
+impl Sums {
+    pub(super) fn of_decisions(&self, decisions: &HashSet<DecisionId>) -> Vec<Stopped> {
+        let table = self.table();
+        decisions.iter().filter_map(|decision| table.get(*decision)).collect()
+    }
+
+    pub(super) fn all(&self) -> Vec<Stopped> {
+        let table = self.table();
+        table.by_decision.keys().filter_map(|decision| table.get(*decision)).collect()
+    }
+
+    fn table(&self) -> MutexGuard<'_, SumTable> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The totals that one responder reported.
+#[derive(Debug, Default)]
 pub(super) struct StoppedTotals {
     totals: HashMap<DecisionId, Total>,
     /// Decisions that were made from this time on cannot have been counted before their first report.
@@ -30,6 +77,8 @@ pub(super) struct StoppedTotals {
     /// When the responder began, or last continued, to repeat totals that another coordinator may have counted.
     repeats_since: Timestamp,
     has_forgotten: bool,
+    /// The sums that contain these totals.
+    sums: Option<Sums>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -63,6 +112,9 @@ impl StoppedTotals {
         }
         let unless_older = (is_repeating || self.has_forgotten).then_some(self.complete_since);
         let mut increases = Vec::new();
+        let mut sums = self.sums.as_ref().map(Sums::table);
+        let share = MAX_TOTALS / sums.as_ref().map_or(1, |sums| sums.responders.max(1));
+        let mut add = |sign, stopped| sums.as_mut().map(|sums| sums.add(sign, stopped));
         for &newest in reported {
             let (before, only_if_made_since) = match self.totals.get(&newest.decision).map(|it| it.counted) {
                 None => ((0, 0), unless_older),
@@ -71,17 +123,25 @@ impl StoppedTotals {
                 Some(None) => ((newest.packets, newest.bytes), None),
             };
             let counted = (newest.packets.max(before.0), newest.bytes.max(before.1));
-            self.totals.insert(newest.decision, Total { newest, counted: Some(counted) });
+            add(1, newest);
+            if let Some(replaced) =
+                self.totals.insert(newest.decision, Total { newest, counted: Some(counted) })
+            {
+                add(-1, replaced.newest);
+            }
             let stopped = Stopped { packets: counted.0 - before.0, bytes: counted.1 - before.1, ..newest };
             if stopped.packets > 0 {
                 increases.push(Increase { stopped, only_if_made_since });
             }
         }
-        if self.totals.len() > MAX_DECISIONS {
+        let limit = share.clamp(MIN_DECISIONS, MAX_DECISIONS);
+        if self.totals.len() > limit {
             let mut most: Vec<Total> = self.totals.values().copied().collect();
             most.sort_unstable_by_key(|total| std::cmp::Reverse(total.newest.packets));
             // Remove half of them, so that this is not necessary with every report.
-            most.truncate(MAX_DECISIONS / 2);
+            for removed in most.drain(limit / 2..) {
+                add(-1, removed.newest);
+            }
             self.totals = most.into_iter().map(|total| (total.newest.decision, total)).collect();
             (self.complete_since, self.has_forgotten) = (at, true);
         }
@@ -93,21 +153,25 @@ impl StoppedTotals {
         self.totals.get(&decision).map_or((0, 0), |total| (total.newest.packets, total.newest.bytes))
     }
 
-    pub(super) fn all(&self) -> impl Iterator<Item = Stopped> {
-        self.totals.values().map(|total| total.newest)
+    /// Counts the totals in `sums` from now on.
+    pub(super) fn add_to(&mut self, sums: &Sums) {
+        self.leave_sums();
+        let mut table = self.sums.insert(sums.clone()).table();
+        table.responders += 1;
+        self.totals.values().for_each(|total| table.add(1, total.newest));
     }
 
-    /// Returns the totals of `decisions`. Iterates over the smaller of the two collections.
-    pub(super) fn of_decisions<'a>(
-        &'a self,
-        decisions: &'a HashSet<DecisionId>,
-    ) -> Box<dyn Iterator<Item = Stopped> + 'a> {
-        if decisions.len() < self.totals.len() {
-            Box::new(decisions.iter().filter_map(|id| self.totals.get(id).map(|total| total.newest)))
-        } else {
-            let all = self.totals.values().map(|total| total.newest);
-            Box::new(all.filter(|stopped| decisions.contains(&stopped.decision)))
-        }
+    pub(super) fn leave_sums(&mut self) {
+        let Some(sums) = self.sums.take() else { return };
+        let mut table = sums.table();
+        table.responders -= 1;
+        self.totals.values().for_each(|total| table.add(-1, total.newest));
+    }
+}
+
+impl Drop for StoppedTotals {
+    fn drop(&mut self) {
+        self.leave_sums();
     }
 }
 
@@ -143,13 +207,13 @@ mod tests {
     fn the_newest_report_counts_and_hosts_are_summed() {
         let (mut one, mut other) = (StoppedTotals::default(), StoppedTotals::default());
         one.update(&[stopped(1, 5), stopped(2, 7)], Timestamp::default(), 0);
+        let sums = Sums::default();
+        one.add_to(&sums);
+        other.add_to(&sums);
         one.update(&[stopped(1, 9)], Timestamp::default(), 0);
         other.update(&[stopped(1, 100), stopped(3, 1)], Timestamp::default(), 0);
         let requested = [1, 2].map(DecisionId).into();
-        assert_eq!(
-            sum_by_decision(one.of_decisions(&requested).chain(other.of_decisions(&requested))),
-            [stopped(1, 109), stopped(2, 7)]
-        );
+        assert_eq!(sum_by_decision(sums.of_decisions(&requested)), [stopped(1, 109), stopped(2, 7)]);
         assert_eq!((one.of_decision(DecisionId(2)), one.of_decision(DecisionId(3))), ((7, 700), (0, 0)));
     }
 
@@ -177,10 +241,15 @@ mod tests {
     #[test]
     fn the_number_of_decisions_is_bounded() {
         let mut here = StoppedTotals::default();
+        let sums = Sums::default();
+        here.add_to(&sums);
         for id in 0..10_000_u64 {
             here.update(&[stopped(id.into(), id)], Timestamp::default(), 0);
             assert!(here.totals.len() <= MAX_DECISIONS);
         }
         assert_eq!(here.of_decision(DecisionId(9_999)).0, 9_999);
+        assert_eq!(sums.all().len(), here.totals.len());
+        drop(here);
+        assert_eq!(sums.all(), []);
     }
 }

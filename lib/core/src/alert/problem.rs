@@ -2,16 +2,16 @@
 
 use crate::kind::Kind;
 
-pub(super) const AGENT_GONE: &str = "agent_gone";
+pub const AGENT_GONE: &str = "agent_gone";
 pub(super) const BREAKER: &str = "breaker";
 pub(super) const CONTENT_WITHDRAWN: &str = "content_withdrawn";
 pub(super) const ENROLMENT_REFUSED: &str = "enrolment_refused";
 pub(super) const EVENTS_EXPIRING: &str = "events_expiring";
 /// The condition of a responder on whose host packets may be delivered or forwarded without the firewall.
 pub const FIREWALL_BYPASSED: &str = "firewall.bypassed";
-pub(super) const FIREWALL_CHANGED: &str = "firewall_changed";
+pub const FIREWALL_CHANGED: &str = "firewall_changed";
 pub(super) const MODEL_WITHDRAWN: &str = "model_withdrawn";
-pub(super) const NOT_EFFECTIVE: &str = "not_effective";
+pub const NOT_EFFECTIVE: &str = "not_effective";
 pub(super) const ROLLOUT_REVERTED: &str = "rollout_reverted";
 
 /// A kind of fault in the protection itself.
@@ -60,6 +60,11 @@ impl Problem {
             kind: "clock.off",
             meaning: "the clock of the host is wrong",
             remedy: "check its time synchronisation: `timedatectl set-ntp true`",
+        },
+        Self {
+            kind: "connections.full",
+            meaning: "a coordinator refuses agents, since it has as many connections as it may have",
+            remedy: "raise the limit that `netguard-admin status` names, or add two coordinators",
         },
         Self {
             kind: "console.failing",
@@ -212,6 +217,11 @@ impl Problem {
             remedy: "check `netguard-admin detections` for an attack; `netguard-admin models` says what happens next",
         },
         Self {
+            kind: "memory.nearly-full",
+            meaning: "a coordinator uses more than 90 % of its memory",
+            remedy: "raise its memory limit, or add two coordinators",
+        },
+        Self {
             kind: "models.failing",
             meaning: "samples cannot be stored, a training failed, or a sensor cannot use a model",
             remedy: "`netguard-admin status` gives the reason; detection rules are not affected",
@@ -267,6 +277,11 @@ impl Problem {
             remedy: "`netguard-admin status` names the file and what to change",
         },
         Self {
+            kind: "sensor.quota",
+            meaning: "a sensor has reached its quota of decisions, so further ones do not hold on other hosts",
+            remedy: "if it is stolen, revoke it and run `netguard-admin unblock --sensor HOST --yes`; otherwise raise `max_decisions_per_sensor` in the policy",
+        },
+        Self {
             kind: "ssh.sessions_unseen",
             meaning: "SSH sessions are not recognised, so the address of a logged-in user can be blocked",
             remedy: "`netguard-admin status` gives the reason; or exempt such addresses with `netguard-admin allowlist add`",
@@ -275,6 +290,16 @@ impl Problem {
             kind: "store_failed",
             meaning: "a single host has stopped, since it cannot write to its disk; nothing is detected, and blocks stay until they end",
             remedy: "make space on the disk, or replace it; then start `netguard` again",
+        },
+        Self {
+            kind: "uplink.shedding",
+            meaning: "the sensor drops evidence, proof last, since the coordinators accept less than it has or were away for long",
+            remedy: "give the coordinators more processors, or add some; after an outage, raise `spool_size` in `sensor.yaml`",
+        },
+        Self {
+            kind: "uplink.spool_failed",
+            meaning: "the sensor cannot keep evidence on disk, so only its memory bridges an outage of the coordinators",
+            remedy: "make space in its `data_dir`, and let it write to `spool` there; its log has the error",
         },
         Self {
             kind: "version.old",

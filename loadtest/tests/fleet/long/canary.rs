@@ -170,7 +170,7 @@ fn exchange_repeatedly(mut stream: TcpStream, stop: &AtomicBool, count: &AtomicU
 async fn responders(admin: &AdminClient) -> anyhow::Result<Vec<v1::Agent>> {
     let response = admin
         .call("responders", |mut client| async move {
-            client.list_agents(v1::ListAgentsRequest { role: "responder".into() }).await
+            client.list_agents(v1::ListAgentsRequest { role: "responder".into(), hosts: None }).await
         })
         .await?;
     Ok(response.agents)

@@ -1,0 +1,114 @@
+//! Selects pages of hosts. Coordinators do so; clients do the same with the whole list of a coordinator of NetGuard 0.2.0.
+
+mod filter;
+mod row;
+
+pub use filter::{InvalidQuery, STATES};
+pub use row::{Gap, Row};
+
+use crate::{
+    convert::AgentStatus,
+    v1::{Agent, HostPage, HostQuery, ListAgentsResponse},
+};
+use filter::Filter;
+use std::collections::{BTreeSet, HashMap};
+
+/// The most hosts that people are shown one by one. Larger fleets get pages and sums.
+pub const SMALL_FLEET: u32 = 100;
+/// Separates the sort key from the name in `next_page`. No name contains it.
+const SEPARATOR: char = '~';
+
+/// Returns the agents of the hosts on a page, in its order.
+pub fn select<'a>(
+    mut rows: Vec<Row<'a>>,
+    query: &HostQuery,
+) -> Result<(Vec<Row<'a>>, HostPage), InvalidQuery> {
+    let filter = Filter::new(query)?;
+    rows.retain(|row| !(query.without_revoked && row.is_revoked));
+    rows.sort_by_key(|row| row.id);
+    let (mut page, mut found) = (HostPage::default(), Vec::new());
+    for host in rows.chunk_by(|a, b| a.id == b.id) {
+        page.count(host);
+        if let Some(first) = host.first().filter(|_| filter.matches(host)) {
+            page.total += 1;
+            page.names.extend(query.with_names.then(|| first.id.to_owned()));
+            found.push((String::new(), first.id, host));
+        }
+    }
+    let limit = query.limit.map_or(usize::MAX, |limit| limit as usize);
+    if limit == 0 {
+        return Ok((Vec::new(), page));
+    }
+    let is_whole = found.len() <= limit && query.page.is_empty();
+    let ranks: HashMap<&str, usize> = query.ranking.iter().map(String::as_str).zip(0..).collect();
+    for (key, name, host) in &mut found {
+        *key = match query.order.as_str() {
+            "" if is_whole => String::new(),
+            "name" => (*name).to_owned(),
+            "version" => {
+                Vec::from_iter(BTreeSet::from_iter(host.iter().map(|row| row.live.version.as_str()))).concat()
+            }
+            "ranking" => format!("{:05}", ranks.get(name).unwrap_or(&query.ranking.len())),
+            _ => host.iter().map(Row::rank).min().unwrap_or_default().to_string(),
+        };
+    }
+    // Hosts with equal keys stay in the order of their names.
+    let compare = |a: &str, b: &str| if query.descending { b.cmp(a) } else { a.cmp(b) };
+    found.sort_by(|a, b| compare(&a.0, &b.0));
+    if !query.page.is_empty() {
+        let (last_key, last_name) = query.page.rsplit_once(SEPARATOR).ok_or(InvalidQuery::Page)?;
+        found.retain(|(key, name, _)| compare(key, last_key).then(name.cmp(&last_name)).is_gt());
+    }
+    let following = found.get(query.skip as usize..).unwrap_or_default();
+    if let Some([(key, name, _), _, ..]) = following.get(limit - 1..) {
+        page.next_page = format!("{key}{SEPARATOR}{name}");
+    }
+    Ok((following.iter().take(limit).flat_map(|(.., host)| *host).copied().collect(), page))
+}
+
+impl ListAgentsResponse {
+    /// Selects the page, unless the coordinator has done so.
+    pub fn paged(self, query: &HostQuery) -> Result<Self, InvalidQuery> {
+        if self.page.is_some() {
+            return Ok(self);
+        }
+        if query.state == "unrenewed" {
+            return Err(InvalidQuery::TooOld);
+        }
+        let all: Vec<AgentStatus> = self.agents.into_iter().map(Into::into).collect();
+        let (rows, page) = select(all.iter().map(|agent| Row::of(agent, self.revision)).collect(), query)?;
+        let agents = rows.iter().map(|row| Agent::from(row.live.clone())).collect();
+        Ok(Self { agents, revision: self.revision, page: Some(page) })
+    }
+}
+
+impl HostPage {
+    fn count(&mut self, host: &[Row<'_>]) {
+        let gaps = || host.iter().filter_map(Row::gap);
+        let worst = gaps().min();
+        self.hosts += 1;
+        self.attention += u32::from(worst.is_some());
+        self.missing += u32::from(gaps().any(|gap| gap != Gap::Impaired));
+        let behind = host.iter().any(|row| row.is_behind).then_some("behind");
+        if let Some(state) = worst.map(Gap::name).or(behind) {
+            *self.states.entry(state.to_owned()).or_default() += 1;
+        }
+        for row in host.iter().filter(|row| row.role == "responder" && !row.is_revoked && !row.is_gone) {
+            self.responders += 1;
+            if row.live.connected {
+                *self.revisions.entry(row.revision).or_default() += 1;
+            }
+        }
+    }
+
+    /// Returns the number of connected responders that enforce everything up to `revision`.
+    #[must_use]
+    pub fn enforcing(&self, revision: u64) -> usize {
+        self.revisions.iter().filter(|(own, _)| **own >= revision).map(|(_, count)| *count as usize).sum()
+    }
+
+    /// Returns the states that are exceptions, each with its number of hosts, the worst first.
+    pub fn exceptions(&self) -> impl Iterator<Item = (&'static str, u32)> {
+        STATES.into_iter().filter_map(|state| Some((state, *self.states.get(state)?)))
+    }
+}
