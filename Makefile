@@ -9,6 +9,8 @@ SHOP_ARGS ?=
 SCREENSHOTS_ARGS ?=
 # Simulated clusters of `make simulate-test`.
 SEEDS ?= 2000
+# Simulated hosts of `make fleet-test`.
+HOSTS ?= 10000
 # How long each fuzz target runs.
 FUZZ_SECONDS ?= 60
 # Samples of logs, rules and captures.
@@ -23,7 +25,7 @@ KAFKA = $(shell printf '1.95\n%s\n' "$$(rustc -V | cut -d' ' -f2)" | sort -CV &&
 LINTED = --locked --workspace --features "netguard-fuzz/targets $(KAFKA)"
 TIMED := scripts/timed.sh
 
-.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test decoys-test learn-test simulate-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test go-tools
+.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test go-tools
 
 help:
 	@echo "make run     watches this host without enforcing, and prints the link to its web console (root or sudo)"
@@ -41,6 +43,7 @@ help:
 	@echo "make learn-test  learned models beside those of scikit-learn and PyOD, and what they add to rules"
 	@echo "make screenshots   takes pictures of all pages of the web console with a made-up week, and renews the one in README.md (root or sudo)"
 	@echo "make simulate-test  SEEDS clusters (2,000) on a simulated network, disk and clock, and faults that have to be found"
+	@echo "make fleet-test  HOSTS simulated hosts (10,000) on three coordinators: load, overload, attacks and failures (root or sudo)"
 	@echo "make upgrade-test  upgrades a fleet of the last release, built from the history, while it is attacked (root or sudo)"
 	@echo "make package       a Debian package and a tarball in target/package"
 	@echo "make package-test  installs it in a Debian of its own, and tries it there (root or sudo)"
@@ -78,6 +81,7 @@ test-long: setup-test go-tools
 		scripts/peers/intel.sh'
 	$(TIMED) chart scripts/chart.sh
 	scripts/test.sh long::
+	scripts/test.sh --ignored a_thousand_hosts
 	@# Debian has no Traefik, but micromamba can install it.
 	@if command -v traefik micromamba >/dev/null; then $(MAKE) --no-print-directory peers-test; \
 		else echo "NOT RUN: the tests with Traefik need it, or micromamba"; fi
@@ -147,6 +151,11 @@ screenshots:
 simulate-test:
 	$(CARGO) build --locked --release --bin netguard-lab
 	target/release/netguard-lab simulate --seeds $(SEEDS) --json
+
+fleet-test:
+	$(CARGO) build --locked --release --bins -p netguard-lab -p netguard-sensor -p netguard-coordinator -p netguard-responder -p netguard-admin
+	scripts/install-tools.sh
+	scripts/as-root.sh scripts/fleet-test.sh target/release/netguard-lab $(HOSTS)
 
 upgrade-test: FROM ?= 0.2.0
 upgrade-test:

@@ -23,6 +23,10 @@ use crate::{
         self, RespondersArgs,
         measurement_process::{self, MeasurementArgs},
     },
+    scale::{
+        self, FleetArgs,
+        simulator::{self, SimulatorArgs},
+    },
     schedules::{self, SchedulesArgs},
     shop::{self, ShopArgs},
     simulate::{self, SimulateArgs},
@@ -60,6 +64,8 @@ pub enum Command {
     Console(ConsoleArgs),
     /// Judge capture files and compare the decisions with what the captures are known to contain.
     Evaluate(EvaluateArgs),
+    /// Load three coordinators with thousands of simulated hosts, and check that no decision, event or record is lost.
+    Fleet(FleetArgs),
     /// Measure how fast decisions are enforced on every host, and how fast a killed leader is replaced.
     Latency(LatencyArgs),
     /// Attack hosts in ways that only their logs show, and compare the result with CrowdSec's.
@@ -93,6 +99,9 @@ pub enum Command {
     /// Run a coordinator that emits many events.
     #[command(hide = true)]
     EmitEvents(EmitterArgs),
+    /// Run the agents of simulated hosts.
+    #[command(hide = true)]
+    SimulateHosts(SimulatorArgs),
     /// Serve a web page on a host.
     #[command(hide = true)]
     ServeHttp(ServeArgs),
@@ -132,6 +141,11 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             runtime()?.block_on(console::run(&args))
         }
         Command::Evaluate(args) => evaluate::run(&args),
+        Command::Fleet(args) => {
+            become_root()?;
+            runtime()?.block_on(scale::run(&args))
+        }
+        Command::SimulateHosts(args) => exit_code(runtime()?.block_on(simulator::run(args))),
         Command::Latency(args) => {
             become_root()?;
             runtime()?.block_on(latency::run(&args))

@@ -98,6 +98,16 @@ impl Fleet {
         let count = world.coordinators.len();
         let coordinators =
             Coordinators::start_with_settings(world, binaries, telemetry, count, settings).await?;
+        Self::start_hosts(world, binaries, telemetry, coordinators).await
+    }
+
+    /// Starts the hosts of a cluster that is running.
+    pub(crate) async fn start_hosts(
+        world: &World,
+        binaries: &Binaries,
+        telemetry: &Telemetry,
+        coordinators: Coordinators,
+    ) -> anyhow::Result<Self> {
         let admin = coordinators.admin.clone();
         let mut hosts = Vec::new();
         for (number, namespace) in (1..).zip(&world.hosts) {
@@ -160,6 +170,7 @@ impl Drop for Fleet {
 #[derive(Debug, Clone)]
 pub struct Binaries {
     directory: PathBuf,
+    coordinator_environment: Vec<(&'static str, String)>,
 }
 
 impl Binaries {
@@ -170,7 +181,7 @@ impl Binaries {
             Some(directory) => std::path::absolute(directory)?,
             None => std::env::current_exe()?.parent().context("this program is in no directory")?.to_owned(),
         };
-        let binaries = Self { directory };
+        let binaries = Self { directory, coordinator_environment: Vec::new() };
         for name in ["netguard-coordinator", "netguard-sensor", "netguard-responder", "netguard-admin"] {
             if !binaries.directory.join(name).is_file() {
                 bail!(
@@ -181,6 +192,13 @@ impl Binaries {
             }
         }
         Ok(binaries)
+    }
+
+    /// Adds a variable to the environment of the coordinators.
+    #[must_use]
+    pub fn with_coordinator_variable(mut self, name: &'static str, value: String) -> Self {
+        self.coordinator_environment.push((name, value));
+        self
     }
 
     /// Returns the path of a binary, as text for a command line.

@@ -36,6 +36,7 @@ pub mod outputs;
 pub mod receivers;
 pub mod report;
 pub mod responders;
+pub mod scale;
 pub mod schedules;
 pub mod shop;
 #[cfg(feature = "simulate")]

@@ -43,6 +43,7 @@ struct Node {
     directory: PathBuf,
     program: String,
     arguments: Vec<String>,
+    environment: Vec<(&'static str, String)>,
     /// `None` while the coordinator is not running.
     process: Option<Process>,
 }
@@ -115,13 +116,16 @@ impl Coordinators {
         let owner = world.scratch().join("owner");
         let addresses: Vec<_> = world.coordinators.iter().map(agents_address).collect();
         let mut nodes: Vec<Node> = Vec::new();
-        let mut admin = None;
+        // A cluster whose files were copied from an earlier run only has to start.
+        let is_set_up = owner.exists() && world.scratch().join("coordinator-1").exists();
+        let mut admin = is_set_up.then(|| AdminClient::new(&owner, &addresses)).transpose()?;
         for (number, namespace) in (1_u64..).zip(&world.coordinators).take(count) {
             let directory = world.scratch().join(format!("coordinator-{number}"));
             let data = path_to_string(&directory)?;
             let (agents, peers) = (agents_address(namespace), peers_address(namespace));
             let advertise = ["--data-dir", &data, "--advertise-agents", &agents, "--advertise-peers", &peers];
             let id = match &admin {
+                _ if is_set_up => number,
                 None => {
                     let init = ["init", "--cluster", "lab", "--admin-dir", &path_to_string(&owner)?];
                     namespace.run(&program, &[&init[..], &advertise[..]].concat())?;
@@ -148,11 +152,13 @@ impl Coordinators {
                 directory: world.scratch().to_owned(),
                 program: program.clone(),
                 arguments: vec!["run".into(), "--config".into(), file],
+                environment: binaries.coordinator_environment.clone(),
                 process: None,
             };
             node.start()?;
             nodes.push(node);
             match &admin {
+                _ if is_set_up => {}
                 None => admin = Some(wait_for_first_leader(&owner, &addresses, &mut nodes).await?),
                 Some(admin) => {
                     let request = v1::AddCoordinatorRequest {
@@ -293,9 +299,9 @@ impl Coordinators {
 impl Node {
     fn start(&mut self) -> anyhow::Result<()> {
         let name = format!("coordinator-{}", self.id);
-        let process =
-            Process::start(&self.namespace, &self.directory, &name, &self.program, &self.arguments)?;
-        self.process = Some(process);
+        let mut command = self.namespace.command(&self.program);
+        command.args(&self.arguments).envs(self.environment.clone());
+        self.process = Some(Process::spawn(command, &self.directory, &name)?);
         Ok(())
     }
 }

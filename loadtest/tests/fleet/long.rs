@@ -7,6 +7,7 @@ mod intel_lab;
 mod learn_lab;
 mod relay_lab;
 mod responders;
+mod scale;
 mod schedules;
 mod shop;
 mod simulate;

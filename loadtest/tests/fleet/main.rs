@@ -22,5 +22,6 @@ mod privileges;
 mod real_tools;
 mod recovery;
 mod root_admin;
+mod scale;
 mod sensors;
 mod world;
