@@ -16,7 +16,10 @@ use crate::{
     subscription::{FromCluster, PUSH_QUEUE, ResumePoint, Subscription},
 };
 use anyhow::Context as _;
-use netguard_client::{endpoints::Endpoints, enrolment::keep_renewed, known_coordinators::KnownCoordinators};
+use netguard_client::{
+    endpoints::Endpoints, enrolment::keep_renewed, known_coordinators::KnownCoordinators,
+    leaving::leave_on_stop,
+};
 use netguard_core::known_peers::KnownPeers;
 use netguard_daemon::{
     BoxFuture,
@@ -124,6 +127,7 @@ pub async fn run_with<B: Backend + 'static>(
     repair_firewall(&mut enforcer).await?;
 
     let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
+    drain.spawn(leave_on_stop(&endpoints, drain.token()));
     shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
     shown.registry.register_collector(DataDirectory::at(&config.data_dir));
 
@@ -144,6 +148,7 @@ pub async fn run_with<B: Backend + 'static>(
     let service = Service::new(enforcer, inputs, resume_sender, responder_metrics, dropped, blocker)
         .with_commit_confirm(settings)
         .with_cluster_time(!config.beside_coordinator)
+        .with_stored_decisions(&config.data_dir)
         .with_known_peers_file(known_peers_file);
     let status = service.status.subscribe();
     drain.spawn_until_drain(subscription.run());

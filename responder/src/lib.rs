@@ -34,6 +34,6 @@ mod report;
 pub mod self_test;
 mod service;
 mod stopped_totals;
-mod subscription;
+pub mod subscription;
 
 pub use service::Status;

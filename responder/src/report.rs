@@ -48,6 +48,7 @@ pub(crate) fn build_report<B: Backend>(
             .ignored_decisions(now())
             .map(|decision| decision.0.to_be_bytes().to_vec())
             .collect(),
+        ..v1::EnforcementReport::default()
     }
 }
 

@@ -7,6 +7,7 @@ mod large_changes;
 mod periodic;
 mod probe_schedule;
 mod spans;
+mod stored_decisions;
 mod verify_schedule;
 
 pub(crate) use commit_confirm::CommitConfirm;
@@ -35,6 +36,7 @@ use netguard_proto::{
 use periodic::{COUNT_EVERY, SAVE_PEERS_EVERY};
 use probe_schedule::ProbeSchedule;
 use std::{collections::BTreeSet, time::Duration};
+use stored_decisions::StoredDecisions;
 use tokio::{
     sync::{mpsc, watch},
     time::{Instant, MissedTickBehavior, interval, sleep_until},
@@ -74,7 +76,7 @@ pub(crate) struct Service<B> {
     pub(crate) dropped: DropCounters,
     /// Blocks readiness until the first snapshot is in force.
     pub(crate) starting: Option<Blocker>,
-    reports: Option<mpsc::Sender<v1::EnforcementReport>>,
+    reports: Option<mpsc::Sender<Box<v1::EnforcementReport>>>,
     /// The number of the current subscription. Messages of previous ones are ignored.
     subscription: u64,
     verify_schedule: VerifySchedule,
@@ -101,6 +103,7 @@ pub(crate) struct Service<B> {
     probe_schedule: ProbeSchedule,
     known_peers_file: Option<KnownPeersFile>,
     save_peers_at: Instant,
+    stored: StoredDecisions,
     saved_rules: SavedRules,
     /// The coverage from which the conditions were derived.
     coverage: Coverage,
@@ -162,6 +165,7 @@ impl<B: Backend> Service<B> {
             probe_schedule: ProbeSchedule::new(Instant::now()),
             known_peers_file: None,
             save_peers_at: Instant::now() + SAVE_PEERS_EVERY,
+            stored: StoredDecisions::default(),
             saved_rules: SavedRules::default(),
             coverage: Coverage::default(),
             conditions: Vec::new(),
@@ -186,7 +190,7 @@ impl<B: Backend> Service<B> {
     /// Runs until the process drains. The rules stay in force until their own timeouts.
     pub(crate) async fn run(mut self, drain: Drain) {
         self.run_loop(drain).await;
-        if let Some(written) = self.save_known_peers() {
+        for written in [self.save_known_peers(), self.save_decisions()].into_iter().flatten() {
             let _ = written.await;
         }
     }
@@ -222,7 +226,7 @@ impl<B: Backend> Service<B> {
                 () = self.enforcer.backend_mut().wait_for_change(), if !self.verify_schedule.is_change_waiting() => self.change_noticed(),
                 () = sleep_until(self.verify_schedule.due()) => self.verify().await,
                 () = sleep_until(self.probe_schedule.due()), if self.enforcer.effective().is_some() => self.probe().await,
-                () = sleep_until(self.save_peers_at) => drop(self.save_known_peers()),
+                () = sleep_until(self.save_peers_at) => drop((self.save_known_peers(), self.save_decisions())),
                 () = sleep_until(self.count_at) => self.read_counters().await,
                 _ = change_checks.tick() => {
                     let began = Instant::now();
@@ -255,7 +259,11 @@ impl<B: Backend> Service<B> {
                     self.report_due = true;
                     self.disconnected = None;
                     self.stopped_totals.reset_reported();
-                    self.enforcer.mirror.start_subscription();
+                    self.stored
+                        .unconfirmed
+                        .as_mut()
+                        .unwrap_or(&mut self.enforcer.mirror)
+                        .start_subscription();
                     self.extend_expiry();
                     self.connected(true);
                 }
@@ -273,7 +281,7 @@ impl<B: Backend> Service<B> {
                 }
                 FromCluster::Push { push, came_at, .. } => {
                     let time = push.time;
-                    if let Err(why) = self.handle_push(push, &mut batch) {
+                    if let Err(why) = self.handle_push(*push, &mut batch) {
                         self.resubscribe(why);
                     } else if let Some(time) = time {
                         self.follow_time(time, came_at).await;
@@ -293,11 +301,19 @@ impl<B: Backend> Service<B> {
             Some(push::Of::Snapshot(part)) => {
                 let part = SnapshotPart::try_from(part).map_err(malformed)?;
                 self.count_left_out(&part.left_out);
+                if self.stored.unconfirmed.take().is_some() {
+                    self.publish_position();
+                }
                 self.enforcer.mirror.add_snapshot_part(part)?
             }
             Some(push::Of::Delta(delta)) => {
                 let delta = Delta::try_from(delta).map_err(malformed)?;
                 self.count_left_out(&delta.left_out);
+                if let Some(stored) = &mut self.stored.unconfirmed {
+                    stored.add_delta(delta)?;
+                    self.publish_position();
+                    return Ok(());
+                }
                 if !delta.more {
                     batch.spans.push(self.apply_span(&delta));
                     batch.committed.extend(delta.committed_at);
@@ -310,9 +326,7 @@ impl<B: Backend> Service<B> {
                     self.dropped.count("subscription", "unknown_digest");
                     return Ok(());
                 };
-                let equal = self.enforcer.mirror.matches_digest(&digest);
-                self.pending_report.digest = Some((digest.revision, equal));
-                return if equal { Ok(()) } else { Err(Resubscribe::Digest) };
+                self.compare(&digest)?
             }
             None => {
                 // A later version may send other kinds of pushes.
@@ -326,10 +340,7 @@ impl<B: Backend> Service<B> {
             MirrorChange::Incomplete => return Ok(()),
         }
         batch.has_changes = true;
-        self.resume.send_modify(|resume| {
-            resume.position = self.enforcer.mirror.position().cloned();
-            resume.needs_snapshot = false;
-        });
+        self.publish_position();
         Ok(())
     }
 
@@ -391,7 +402,9 @@ impl<B: Backend> Service<B> {
         }
         let canary_reports = self.canary_rollouts.reports(&self.enforcer, now(), Instant::now());
         self.report_due = reports
-            .try_send(build_report(&self.enforcer, &self.pending_report, canary_reports, &self.conditions))
+            .try_send(
+                build_report(&self.enforcer, &self.pending_report, canary_reports, &self.conditions).into(),
+            )
             .is_err();
         if self.report_due {
             self.dropped.count("report", "coordinator_slow");

@@ -4,19 +4,24 @@
 //! subscription continues at the responder's position. Reconnections are spread over time, so that ten
 //! thousand responders do not return at the same moment.
 
+mod paced_reports;
+
 use crate::enforcer::Position;
 use netguard_client::endpoints::Endpoints;
-use netguard_daemon::{backoff::Backoff, clock, identity::Identity};
+use netguard_daemon::{BoxFuture, backoff::Backoff, clock, identity::Identity};
 use netguard_proto::{
     MAX_MESSAGE_BYTES, PUSH_FORMAT,
     v1::{self, responder_service_client::ResponderServiceClient},
 };
-use std::{sync::Arc, time::Duration};
+use paced_reports::{Pace, PacedReports};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 use tokio::{
     sync::{mpsc, watch},
     time::Instant,
 };
-use tokio_stream::wrappers::ReceiverStream;
 
 /// Capacity of the queue to the event loop. It collects pushes while a transaction is running.
 pub(crate) const PUSH_QUEUE: usize = 256;
@@ -30,12 +35,12 @@ const STABLE_AFTER: Duration = Duration::from_secs(10);
 
 /// Messages to the event loop.
 #[derive(Debug)]
-pub(crate) enum FromCluster {
+pub enum FromCluster {
     /// A subscription was established. Reports go to `reports`, and all its pushes carry `number`.
-    Connected { number: u64, reports: mpsc::Sender<v1::EnforcementReport> },
+    Connected { number: u64, reports: mpsc::Sender<Box<v1::EnforcementReport>> },
     Push {
         number: u64,
-        push: v1::Push,
+        push: Box<v1::Push>,
         /// When the push arrived, by the steady clock.
         came_at: i64,
     },
@@ -45,33 +50,40 @@ pub(crate) enum FromCluster {
 
 /// Where the next subscription starts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct ResumePoint {
+pub struct ResumePoint {
     /// The position of the current decisions; `None` if there are none from the cluster.
-    pub(crate) position: Option<Position>,
+    pub position: Option<Position>,
     /// Whether the next subscription has to start with a snapshot, which must not be older than `position`.
-    pub(crate) needs_snapshot: bool,
+    pub needs_snapshot: bool,
     /// Incremented to end the current subscription.
-    pub(crate) restart: u64,
+    pub restart: u64,
+    /// Whether `position` is that of stored decisions, which are not enforced yet.
+    pub restarted: bool,
 }
 
 /// Maintains a subscription until it is dropped.
-pub(crate) struct Subscription {
-    pub(crate) endpoints: Endpoints,
-    pub(crate) identity: watch::Receiver<Arc<Identity>>,
-    pub(crate) backend: &'static str,
-    pub(crate) resume: watch::Receiver<ResumePoint>,
-    pub(crate) to_enforcer: mpsc::Sender<FromCluster>,
+#[derive(Debug)]
+pub struct Subscription {
+    pub endpoints: Endpoints,
+    pub identity: watch::Receiver<Arc<Identity>>,
+    pub backend: &'static str,
+    pub resume: watch::Receiver<ResumePoint>,
+    pub to_enforcer: mpsc::Sender<FromCluster>,
 }
 
 impl Subscription {
     /// Runs until the event loop has ended.
-    pub(crate) async fn run(mut self) {
+    pub fn run(self) -> BoxFuture<'static, ()> {
+        Box::pin(self.keep_subscribed())
+    }
+
+    async fn keep_subscribed(mut self) {
         let mut backoff = Backoff::new();
-        let (mut number, mut left) = (0, None);
+        let (mut number, mut left, pace) = (0, None, Arc::default());
         while !self.to_enforcer.is_closed() {
             number += 1;
             let (started, serial) = (Instant::now(), self.identity.borrow().serial.clone());
-            let why = match self.subscribe(number, &mut left).await {
+            let why = match self.subscribe(number, &mut left, &pace).await {
                 Ok(why) => why,
                 Err(error) => format!("{error:#}"),
             };
@@ -88,14 +100,21 @@ impl Subscription {
 
     /// Runs one subscription and returns why it ended. `left` is the coordinator that was lost or that sent
     /// this host away; the next subscription starts at another one.
-    async fn subscribe(&mut self, number: u64, left: &mut Option<String>) -> anyhow::Result<String> {
+    async fn subscribe(
+        &mut self,
+        number: u64,
+        left: &mut Option<String>,
+        pace: &Arc<Pace>,
+    ) -> anyhow::Result<String> {
         let identity = self.identity.borrow_and_update().clone();
-        let (address, channel) = self.endpoints.connect_avoiding(&identity, left.as_deref()).await?;
+        let (address, channel) =
+            Box::pin(self.endpoints.connect_avoiding(&identity, left.as_deref())).await?;
         *left = Some(address.clone());
         let mut client = ResponderServiceClient::new(channel)
             .max_decoding_message_size(MAX_MESSAGE_BYTES)
             .max_encoding_message_size(MAX_MESSAGE_BYTES);
-        let ResumePoint { position, needs_snapshot, restart } = self.resume.borrow_and_update().clone();
+        let ResumePoint { position, needs_snapshot, restart, restarted } =
+            self.resume.borrow_and_update().clone();
         let position = position.unwrap_or_default();
         let request = v1::SubscribeRequest {
             from_revision: if needs_snapshot { 0 } else { position.revision },
@@ -104,6 +123,7 @@ impl Subscription {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             backend: self.backend.to_owned(),
             reads: PUSH_FORMAT,
+            restarted,
         };
         let mut pushes = client
             .subscribe(request)
@@ -111,16 +131,18 @@ impl Subscription {
             .map_err(|status| anyhow::anyhow!("{address} refused the subscription: {}", status.message()))?
             .into_inner();
         let (reports, outgoing) = mpsc::channel(REPORT_QUEUE);
-        let mut reporting = std::pin::pin!(client.report(ReceiverStream::new(outgoing)));
+        let mut reporting = std::pin::pin!(client.report(PacedReports::new(outgoing, pace.clone())));
         tracing::info!(coordinator = %address, "subscribed");
         self.to_enforcer.send(FromCluster::Connected { number, reports }).await?;
         loop {
             tokio::select! {
                 message = tokio::time::timeout(SILENCE_TIMEOUT, pushes.message()) => match message {
+                    Ok(Ok(Some(push))) if push.waiting => {}
                     Ok(Ok(Some(push))) => {
+                        pace.report_after_ms.store(push.report_after_ms, Ordering::Relaxed);
                         self.endpoints.known().remember(&push.coordinators);
                         let came_at = clock::steady();
-                        self.to_enforcer.send(FromCluster::Push { number, push, came_at }).await?;
+                        self.to_enforcer.send(FromCluster::Push { number, push: push.into(), came_at }).await?;
                     }
                     Ok(Ok(None)) => return Ok(format!("{address} ended the subscription")),
                     Ok(Err(status)) => return Ok(format!("{address}: {}", status.message())),

@@ -2,7 +2,7 @@
 
 use super::{
     ConvertError, at_most, decision::verb_fits, decision_id, hash16, known_time, newer, newer::LeftOut,
-    optional_time, required, text, verb, wire_time,
+    optional_time, packed::unpack, required, text, verb, wire_time,
 };
 use crate::v1;
 use netguard_core::{
@@ -13,6 +13,7 @@ use netguard_core::{
     time::Timestamp,
     trace::TraceParent,
 };
+use prost::bytes::Bytes;
 
 /// Most changes in one delta: as many of the smallest changes as fit into the largest message, 4 MiB.
 pub const MAX_CHANGES: usize = 131_072;
@@ -213,10 +214,12 @@ impl TryFrom<v1::Delta> for Delta {
             return Err(ConvertError::Order { field: "delta.revision", other: "delta.previous" });
         }
         let mut left_out = Vec::new();
+        let mut changes = newer::changes(wire.changes, &mut left_out);
+        unpack(&wire.packed, &mut changes, &mut left_out)?;
         Ok(Self {
             previous: wire.previous,
             revision: wire.revision,
-            changes: newer::changes(wire.changes, &mut left_out),
+            changes,
             trace: TraceParent::parse(&wire.traceparent),
             committed_at: optional_time("delta.committed_at", wire.committed_at)?,
             more: wire.more,
@@ -234,6 +237,7 @@ impl From<Delta> for v1::Delta {
             traceparent: delta.trace.as_str().to_owned(),
             committed_at: wire_time(delta.committed_at),
             more: delta.more,
+            packed: Bytes::new(),
         }
     }
 }
@@ -272,8 +276,9 @@ impl TryFrom<v1::SnapshotPart> for SnapshotPart {
     fn try_from(wire: v1::SnapshotPart) -> Result<Self, ConvertError> {
         at_most("snapshot.entries", wire.entries.len(), MAX_CHANGES)?;
         at_most("never_block", wire.never_block.len(), MAX_NEVER_BLOCK)?;
-        let mut left_out = Vec::new();
-        Ok(Self {
+        let (mut packed, mut left_out) = (Vec::new(), Vec::new());
+        unpack(&wire.packed, &mut packed, &mut left_out)?;
+        let mut part = Self {
             ledger_id: text("snapshot.ledger_id", wire.ledger_id)?,
             revision: wire.revision,
             entries: newer::entries(wire.entries, &mut left_out),
@@ -285,7 +290,17 @@ impl TryFrom<v1::SnapshotPart> for SnapshotPart {
             holds: newer::holds(wire.holds, &mut left_out),
             breaker_resets: wire.breaker_resets,
             left_out,
-        })
+        };
+        for change in packed {
+            match change {
+                Change::Put(entry) => part.entries.push(entry),
+                Change::NeverBlockPut(entry) => part.never_block.push(entry),
+                Change::Hold(hold) => part.holds.push(hold),
+                // An entry that was left out reads as a removal, and a snapshot has nothing to remove.
+                _ => {}
+            }
+        }
+        Ok(part)
     }
 }
 
@@ -302,6 +317,7 @@ impl From<SnapshotPart> for v1::SnapshotPart {
                 .map(|throttle_per_minute| v1::EnforcementSettings { throttle_per_minute }),
             holds: part.holds.into_iter().map(Into::into).collect(),
             breaker_resets: part.breaker_resets,
+            packed: Bytes::new(),
         }
     }
 }

@@ -98,7 +98,7 @@ pub(super) fn changes(wire: Vec<v1::Change>, left_out: &mut Vec<LeftOut>) -> Vec
     wire.into_iter().filter_map(|one| change(one, left_out)).collect()
 }
 
-fn change(wire: v1::Change, left_out: &mut Vec<LeftOut>) -> Option<Change> {
+pub(super) fn change(wire: v1::Change, left_out: &mut Vec<LeftOut>) -> Option<Change> {
     match wire.of {
         Some(v1::change::Of::Put(put)) => match entry(put) {
             Ok(entry) => Some(Change::Put(entry)),

@@ -120,6 +120,14 @@ impl Mirror {
         *self = Self { desired, own_name: std::mem::take(&mut self.own_name), ..Self::default() };
     }
 
+    /// Takes the cluster's decisions from another copy, and keeps what belongs to this host.
+    pub(crate) fn adopt(&mut self, mut other: Self) {
+        other.desired.copy_host_never_block(&self.desired);
+        other.desired.set_horizon(self.desired.horizon());
+        other.set_own_name(&self.own_name);
+        *self = other;
+    }
+
     /// Starts a new subscription, and discards incomplete snapshots and revisions of the previous one.
     pub fn start_subscription(&mut self) {
         self.partial_snapshot = None;

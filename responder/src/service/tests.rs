@@ -108,7 +108,7 @@ impl Backend for TestFirewall {
 struct TestService {
     firewall: TestFirewall,
     to_service: mpsc::Sender<FromCluster>,
-    reports: mpsc::Receiver<v1::EnforcementReport>,
+    reports: mpsc::Receiver<Box<v1::EnforcementReport>>,
     resume: watch::Receiver<ResumePoint>,
     host: watch::Sender<HostView>,
     ready: Readiness,
@@ -175,7 +175,7 @@ impl TestService {
         self.to_service
             .send(FromCluster::Push {
                 number,
-                push: v1::Push { of: Some(of), ..v1::Push::default() },
+                push: Box::new(v1::Push { of: Some(of), ..v1::Push::default() }),
                 came_at: 0,
             })
             .await
@@ -208,7 +208,7 @@ impl TestService {
     }
 
     async fn report(&mut self) -> v1::EnforcementReport {
-        tokio::time::timeout(Duration::from_secs(120), self.reports.recv()).await.unwrap().unwrap()
+        *tokio::time::timeout(Duration::from_secs(120), self.reports.recv()).await.unwrap().unwrap()
     }
 
     /// Waits until the firewall holds exactly these elements.

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
 
-use crate::cluster::{Ca, Coordinator, block, delta, digest, enrol, part, send};
+use crate::cluster::{Ca, Coordinator, PATIENCE, block, delta, digest, enrol, part, send};
 use netguard_core::change::Entry;
 use netguard_daemon::{crypto, drain::Drain};
 use netguard_proto::v1::{self, push};
@@ -243,4 +243,45 @@ async fn without_an_identity_the_error_explains_how_to_enrol() {
     };
     let error = app::run(config, Drain::new()).await.unwrap_err();
     assert!(format!("{error:#}").contains("netguard-responder enroll"), "{error:#}");
+}
+
+#[tokio::test]
+async fn a_restart_needs_no_snapshot_unless_the_stored_decisions_differ_or_are_damaged() {
+    let (ca, data_dir) = (Ca::new(), tempfile::tempdir().unwrap());
+    let start = async || {
+        let (mut coordinator, drain) = (Coordinator::start(&ca).await, Drain::new());
+        responder(&ca, data_dir.path(), &[coordinator.address], &drain).await;
+        let (request, pushes) = coordinator.subscription().await;
+        (coordinator, drain, (request.from_revision, request.restarted), pushes)
+    };
+    let held = [block("198.51.100.1"), block("2001:db8::/48"), block("198.51.100.3")];
+    let (mut coordinator, drain, _, pushes) = start().await;
+    send(&pushes, part(7, &held[..2], true)).await;
+    coordinator.report(|report| report.effective_revision == 7).await;
+    drain.start();
+    drain.finish(PATIENCE).await.unwrap();
+
+    let (mut coordinator, drain, from, pushes) = start().await;
+    assert_eq!(from, (7, true));
+    send(&pushes, delta(7, &held[2])).await;
+    send(&pushes, digest(8, &held)).await;
+    let first = coordinator.report(|_| true).await;
+    assert_eq!((first.entries, first.digest_equal), (3, true), "nothing is enforced before the digest");
+    drain.start();
+    drain.finish(PATIENCE).await.unwrap();
+
+    let (mut coordinator, drain, from, pushes) = start().await;
+    assert_eq!(from, (8, true));
+    send(&pushes, digest(8, &held[..1])).await;
+    assert_eq!(coordinator.subscription().await.0.from_revision, 0);
+    drain.start();
+    drain.finish(PATIENCE).await.unwrap();
+
+    let file = data_dir.path().join("decisions");
+    let mut bytes = std::fs::read(&file).unwrap();
+    bytes[4] ^= 1;
+    std::fs::write(&file, bytes).unwrap();
+    let (_coordinator, drain, from, _pushes) = start().await;
+    assert_eq!(from, (0, false));
+    drain.start();
 }

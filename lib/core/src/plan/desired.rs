@@ -269,6 +269,12 @@ impl Desired {
         self.host_never_block.find_overlap(source).or_else(|| self.cluster_never_block.find_overlap(source))
     }
 
+    /// Returns the changes that add the cluster's holds, entries and never-block entries to an empty state.
+    pub fn to_changes(&self) -> impl Iterator<Item = Change> {
+        let never_block = self.cluster_never_block.entries().cloned().map(Change::NeverBlockPut);
+        self.holds.all().map(Change::Hold).chain(self.entries().map(Change::Put)).chain(never_block)
+    }
+
     /// Returns the digest of the cluster's never-block list.
     #[must_use]
     pub fn never_block_digest(&self) -> SetDigest {

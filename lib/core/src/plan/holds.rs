@@ -67,6 +67,10 @@ impl CanaryHolds {
         self.rollouts.get(&rollout).map(|held| Hold { rollout, canaries: held.canaries.clone() })
     }
 
+    pub(super) fn all(&self) -> impl Iterator<Item = Hold> {
+        self.rollouts.keys().filter_map(|rollout| self.get(*rollout))
+    }
+
     /// Returns whether an entry is limited to canaries of which this host is none.
     #[must_use]
     pub fn is_held_back(&self, entry: &Entry) -> bool {
