@@ -6,6 +6,7 @@
 //! * `stopped_events` emits what decisions have stopped
 
 pub mod agents;
+mod enforced_events;
 pub mod last_requests;
 pub mod push;
 pub(crate) mod rollouts;

@@ -6,6 +6,7 @@
 //! console read it.
 //!
 //! * `hub` emits local events; `local_events` makes them of what this coordinator observes
+//! * `host_summaries` counts those that many hosts of a large fleet cause at once
 //! * `replicated` records the events of the log, which `ledger_events` makes of the ledger's commands
 //! * `located` adds countries and networks to both
 //! * `peer_events` copies the local events of the other coordinators, and `copy` what this one missed
@@ -15,6 +16,7 @@
 
 mod backlog;
 mod copy;
+mod host_summaries;
 mod hub;
 mod ledger_events;
 mod local_events;
@@ -29,9 +31,10 @@ mod tests;
 mod unread;
 
 pub(crate) use backlog::Backlog;
+pub(crate) use host_summaries::is_large_fleet;
 pub use hub::EventHub;
 pub use ledger_events::events_of;
-pub use local_events::EnforcedRevisions;
+pub use local_events::{EnforcedOn, EnforcedRevisions};
 pub(crate) use past::{EventFilter, FoundEvents};
 pub(crate) use stream::StreamStart;
 pub use stream::{EventStream, WatchedEvent};
@@ -57,6 +60,7 @@ pub(crate) fn start(
     tokio::spawn(stop.clone().run_until_cancelled_owned(local_events::emit_membership_changes(hub.clone())));
     tokio::spawn(stop.clone().run_until_cancelled_owned(replicated::record_log(hub.clone())));
     tokio::spawn(stop.clone().run_until_cancelled_owned(replicated::release_snapshots(hub.clone())));
+    tokio::spawn(stop.clone().run_until_cancelled_owned(hub.clone().emit_summaries_regularly()));
     tokio::spawn(stop.run_until_cancelled_owned(peer_events::receive_from_peers(hub.clone())));
     hub
 }

@@ -271,6 +271,17 @@ impl History {
         run_blocking(move || segments.places_before(next)).await.unwrap_or_default()
     }
 
+    /// Waits while the disk is far behind, for callers whose events are safe elsewhere meanwhile. A disk that has
+    /// failed or hangs delays them by a second at most.
+    pub(crate) async fn wait_for_room(&self) {
+        let Some(disk) = &self.disk else { return };
+        let (newest, most) = (*self.newest().borrow(), MAX_UNWRITTEN as u64);
+        let is_behind = |durable: &u64| (most / 8..most).contains(&newest.saturating_sub(*durable));
+        let mut durable = disk.durable.clone();
+        let room = durable.wait_for(|durable| !is_behind(durable) || self.is_failing.load(Ordering::Relaxed));
+        let _ = tokio::time::timeout(Duration::from_secs(1), room).await;
+    }
+
     /// Waits until everything that was added is durable, or until the disk has failed.
     pub(crate) async fn flush(&self) {
         let Some(disk) = &self.disk else { return };

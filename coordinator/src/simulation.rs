@@ -238,7 +238,7 @@ impl Machine {
     pub fn subscribe(
         &self,
         request: v1::SubscribeRequest,
-    ) -> Option<mpsc::Receiver<Result<v1::Push, Status>>> {
+    ) -> Option<mpsc::Receiver<Result<Box<v1::Push>, Status>>> {
         let (runtime, node) = (self.runtime.as_ref()?, self.running()?);
         let (outbound, pushes) = mpsc::channel(MAX_PUSHES);
         runtime.spawn(push_to_simulated_responder(node.consensus.clone(), request, outbound));

@@ -16,6 +16,7 @@ pub(crate) fn line(record: &EventRecord) -> Option<String> {
         | Event::Probe(_)
         | Event::Drift(_)
         | Event::Loss(_) => true,
+        Event::HostSummary(event) => event.alarm,
         Event::Enforced(event) => event.decision.is_some(),
         _ => false,
     };

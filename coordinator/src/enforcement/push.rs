@@ -8,15 +8,20 @@ mod deltas;
 mod feed;
 mod snapshot_messages;
 mod subscriber;
+#[cfg(test)]
+mod tests;
+mod ticks;
+mod turns;
 
 use crate::{
     caller::Caller,
     enforcement::{
-        agents::{Agents, ConnectingAgent, MAX_NOT_EFFECTIVE, Report},
+        agents::{Agents, ConnectingAgent, MAX_NOT_EFFECTIVE, Report, ReportChanges},
+        enforced_events::EnforcedEvents,
         rollouts,
         stopped_events::StoppedEvents,
     },
-    events::{EnforcedRevisions, EventHub},
+    events::{EnforcedOn, EnforcedRevisions, EventHub, is_large_fleet},
     pipeline_metrics::PipelineMetrics,
 };
 use feed::Feed;
@@ -27,21 +32,25 @@ use netguard_core::{
     rollout::CanaryReport,
 };
 use netguard_proto::{
+    MAX_EARLIER_STEPS,
     convert::{
         self, Condition, ConvertError, Drift, KnownPeersReport, MAX_CANARY_REPORTS, NotEffective, Probe,
         Stopped,
     },
     v1::{self, responder_service_server::ResponderService},
 };
+use std::{pin::pin, sync::Arc};
 use subscriber::Subscriber;
-use tokio::sync::mpsc;
-use tokio_stream::wrappers::ReceiverStream;
+use ticks::Tick;
+use tokio::sync::{mpsc, watch};
+use tokio_stream::{StreamExt as _, wrappers::ReceiverStream};
 use tokio_util::sync::CancellationToken;
-use tonic::{Request, Response, Status, Streaming};
+use tonic::{Request, Response, Status, Streaming, codegen::BoxStream};
+use turns::Turns;
 
 /// The most messages between a subscription and the transport. For a slow subscriber, further revisions are read from
 /// the ring later.
-const MAX_QUEUED_MESSAGES: usize = 16;
+const MAX_QUEUED_MESSAGES: usize = 8;
 /// The most changes by other programs accepted in one report. Each is emitted as an event.
 const MAX_DRIFT: usize = 32;
 /// The most counters of stopped packets accepted in one report.
@@ -56,6 +65,9 @@ pub struct PushService {
     agents: Agents,
     events: EventHub,
     stopped: StoppedEvents,
+    enforced: EnforcedEvents,
+    ticks: watch::Receiver<Arc<Tick>>,
+    turns: Arc<Turns>,
     metrics: PipelineMetrics,
     stop: CancellationToken,
 }
@@ -69,7 +81,10 @@ impl PushService {
         stop: CancellationToken,
     ) -> Self {
         let stopped = StoppedEvents::start(events.clone(), stop.clone());
-        Self { consensus, agents, events, stopped, metrics, stop }
+        let enforced =
+            EnforcedEvents::start(consensus.clone(), events.clone(), metrics.clone(), stop.clone());
+        let ticks = Tick::start(consensus.clone(), metrics.clone(), stop.clone());
+        Self { consensus, agents, events, stopped, enforced, ticks, turns: Arc::default(), metrics, stop }
     }
 
     /// Returns a responder's connection, for its events.
@@ -83,7 +98,9 @@ impl PushService {
     }
 
     fn process_report(&self, id: &str, wire: v1::EnforcementReport) {
-        let report = match convert_report(wire, self.consensus.ledger().revision()) {
+        let (ledger, reported) = (&self.consensus.ledger(), wire.reported_revision);
+        let is_large = is_large_fleet(&self.consensus, &self.metrics);
+        let report = match convert_report(wire, ledger.revision(), is_large) {
             Ok(report) => report,
             Err(error) => {
                 self.metrics.count_dropped("push", "report_malformed", 1);
@@ -91,23 +108,35 @@ impl PushService {
                 return;
             }
         };
+        let is_canary = !report.canary_reports.is_empty();
+        let mut failed = report.unsupported_decisions.clone();
+        failed.extend(report.not_effective.iter().filter_map(|not| not.decision));
         let changes = self.agents.report(id, report);
         rollouts::act_on_report(&self.consensus, id, &changes);
-        self.stopped.add(id, &changes.stopped, &self.consensus.ledger());
-        if let Some((after, revision, at)) = changes.effective {
-            // A responder that has just connected has a snapshot. Its decisions had their events when they were made.
-            let revisions =
-                if after == 0 { None } else { self.consensus.changes_after(after) }.unwrap_or_default();
-            let ledger = self.consensus.ledger();
-            self.events.emit_enforced(&EnforcedRevisions {
-                responder: id,
-                after,
-                revision,
-                at,
-                changes: &revisions,
-                ledger: &ledger,
-            });
+        // An event has no room for the pairs of thousands of hosts and their decisions.
+        self.stopped.add(if is_large { "" } else { id }, &changes.stopped, ledger);
+        for &(after, revision, at) in changes.earlier.iter().chain(&changes.effective) {
+            // Each revision counts at one coordinator, also if the responder has come from another.
+            let after = if is_large { after.max(reported) } else { after };
+            let on = if is_large { EnforcedOn::Canary } else { EnforcedOn::One };
+            let enforced = EnforcedRevisions { responder: id, on, after, revision, at, changes: &[], ledger };
+            if after == 0 {
+                // A responder that has just connected has a snapshot. Its decisions had their events when they were made.
+                self.events.emit_enforced(&enforced);
+            } else if after < revision {
+                if is_large {
+                    self.enforced.add(&enforced, &failed);
+                }
+                if !is_large || is_canary {
+                    let changes = &self.consensus.changes_after(after).unwrap_or_default();
+                    self.events.emit_enforced(&EnforcedRevisions { changes, ..enforced });
+                }
+            }
         }
+        self.emit_problems(id, &changes);
+    }
+
+    fn emit_problems(&self, id: &str, changes: &ReportChanges) {
         for not in &changes.not_effective {
             self.events.emit_not_effective(id, not);
         }
@@ -136,9 +165,22 @@ impl PushService {
 }
 
 /// Converts a report. A responder cannot have enforced future revisions, so a higher number counts as the current one.
-fn convert_report(wire: v1::EnforcementReport, current: u64) -> Result<Report, ConvertError> {
+fn convert_report(
+    wire: v1::EnforcementReport,
+    current: u64,
+    is_of_large_fleet: bool,
+) -> Result<Report, ConvertError> {
     let ineffective = wire.not_effective.into_iter().take(MAX_NOT_EFFECTIVE);
+    let step =
+        |step: &v1::EffectiveStep| Ok((step.revision, convert::known_time("report.earlier", step.at)?));
     Ok(Report {
+        earlier: wire
+            .earlier
+            .iter()
+            .take(MAX_EARLIER_STEPS)
+            .map(step)
+            .collect::<Result<_, ConvertError>>()?,
+        is_of_large_fleet,
         effective_revision: wire.effective_revision.min(current),
         effective_at: convert::optional_time("report.effective_at", wire.effective_at)?,
         not_effective: ineffective.map(NotEffective::try_from).collect::<Result<_, _>>()?,
@@ -181,17 +223,26 @@ fn convert_report(wire: v1::EnforcementReport, current: u64) -> Result<Report, C
 pub(crate) async fn push_to_simulated_responder(
     consensus: Consensus,
     request: v1::SubscribeRequest,
-    outbound: subscriber::Outbound,
+    outbound: turns::Outbound,
 ) {
     let metrics = PipelineMetrics::default();
     let agents = Agents::new(consensus.node_id(), metrics.clone());
     let agent = ConnectingAgent { id: "simulated".to_owned(), ..ConnectingAgent::default() };
+    if request.from_revision % 2 == 1 {
+        // Half of the subscriptions get the ticks and merged revisions of a large fleet.
+        metrics.responders_connected.set(1_000);
+    }
+    let stop = CancellationToken::new();
+    let _ends_ticks = stop.clone().drop_guard();
     let subscriber = Subscriber {
+        ticks: Tick::start(consensus.clone(), metrics.clone(), stop.clone()),
+        turns: Arc::default(),
+        restarted: false,
         connection: agents.connect(Role::Responder, agent),
         consensus,
         metrics,
         outbound,
-        stop: CancellationToken::new(),
+        stop,
         push_format: netguard_proto::PUSH_FORMAT,
     };
     subscriber.run(Feed::new(request.from_revision, request.ledger_id).not_before(request.at_least)).await;
@@ -199,15 +250,22 @@ pub(crate) async fn push_to_simulated_responder(
 
 #[tonic::async_trait]
 impl ResponderService for PushService {
-    type SubscribeStream = ReceiverStream<Result<v1::Push, Status>>;
+    type SubscribeStream = BoxStream<v1::Push>;
 
     async fn subscribe(
         &self,
         request: Request<v1::SubscribeRequest>,
     ) -> Result<Response<Self::SubscribeStream>, Status> {
         let caller = Caller::of(&request)?;
-        let v1::SubscribeRequest { from_revision, ledger_id, version, backend, reads: push_format, at_least } =
-            request.into_inner();
+        let v1::SubscribeRequest {
+            from_revision,
+            ledger_id,
+            version,
+            backend,
+            reads: push_format,
+            at_least,
+            restarted,
+        } = request.into_inner();
         let agent = ConnectingAgent {
             id: caller.spiffe.id.clone(),
             version: convert::text("subscribe.version", version)?,
@@ -217,7 +275,7 @@ impl ResponderService for PushService {
             reads_models: false,
         };
         let ledger_id = convert::text("subscribe.ledger_id", ledger_id)?;
-        if from_revision == 0 || ledger_id != self.consensus.ledger().id() {
+        if from_revision == 0 || restarted || ledger_id != self.consensus.ledger().id() {
             self.agents.forget_reports(&agent.id);
         }
         let connection = self.agents.connect(Role::Responder, agent);
@@ -234,14 +292,17 @@ impl ResponderService for PushService {
             outbound,
             stop: self.stop.clone(),
             push_format,
+            restarted,
+            ticks: self.ticks.clone(),
+            turns: self.turns.clone(),
         };
-        let service = self.clone();
+        let (events, connection) = (self.events.clone(), Self::connection(&caller, String::new()));
         tokio::spawn(async move {
             subscriber.run(Feed::new(from_revision, ledger_id).not_before(at_least)).await;
-            let connection = Self::connection(&caller, String::new());
-            service.events.emit_agent(AgentEvent::Disconnected(connection));
+            drop(subscriber);
+            events.emit_agent(AgentEvent::Disconnected(connection));
         });
-        Ok(Response::new(ReceiverStream::new(pushes)))
+        Ok(Response::new(Box::pin(ReceiverStream::new(pushes).map(|push| push.map(|boxed| *boxed)))))
     }
 
     async fn report(
@@ -250,14 +311,15 @@ impl ResponderService for PushService {
     ) -> Result<Response<v1::ReportSummary>, Status> {
         let caller = Caller::of(&request)?;
         let mut reports = request.into_inner();
+        let (mut ended, mut stopping) = (pin!(caller.ended()), pin!(self.stop.cancelled()));
         loop {
             tokio::select! {
                 report = reports.message() => match report? {
                     Some(report) => self.process_report(&caller.spiffe.id, report),
                     None => return Ok(Response::new(v1::ReportSummary {})),
                 },
-                () = caller.ended() => return Err(Status::unauthenticated("the certificate is no longer valid")),
-                () = self.stop.cancelled() => {
+                () = &mut ended => return Err(Status::unauthenticated("the certificate is no longer valid")),
+                () = &mut stopping => {
                     return Err(Status::unavailable("this coordinator is stopping: report to another one"));
                 }
             }

@@ -1,6 +1,9 @@
 //! Emits events and gives them to readers.
 
-use super::located::located;
+use super::{
+    host_summaries::{HostSummaries, SUMMARY_INTERVAL, is_large_fleet},
+    located::located,
+};
 use crate::{
     history::{Cursor, EmittedEvent, History, Record},
     pipeline_metrics::PipelineMetrics,
@@ -11,7 +14,7 @@ use netguard_core::{
     shard::NodeId,
 };
 use netguard_intel::Locations;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{RwLock, watch};
 
 /// Emits events and serves them to readers. Clones share the same stream.
@@ -31,6 +34,7 @@ pub(super) struct HubState {
     /// The log entry up to which the events are in the history.
     pub(super) recorded: watch::Sender<u64>,
     pub(super) copying: Copying,
+    summaries: Mutex<HostSummaries>,
     pub(super) metrics: PipelineMetrics,
 }
 
@@ -64,6 +68,7 @@ impl EventHub {
             locations,
             recorded,
             copying: Copying::default(),
+            summaries: Mutex::default(),
             metrics,
         };
         Self { shared: Arc::new(shared) }
@@ -84,12 +89,31 @@ impl EventHub {
         let HubState { node, epoch, .. } = *self.shared;
         let (at, context) = (now(), EventContext { coordinator: Some(node), ..context });
         let record = located(EventRecord::new(at, context, event), self.locations());
+        if is_large_fleet(&self.shared.consensus, &self.shared.metrics) && !self.summaries().admit(&record) {
+            return;
+        }
         self.shared.history.add(|end| {
             let last = end.local.get(&node).filter(|last| last.epoch == epoch);
             let sequence = last.map_or(0, |last| last.sequence) + 1;
             let id = EventId::Local { node, epoch, sequence };
             Some(Record::new(EmittedEvent::new(Some(id), record), at))
         });
+    }
+
+    pub(super) async fn emit_summaries_regularly(self) {
+        loop {
+            tokio::time::sleep(SUMMARY_INTERVAL).await;
+            self.emit_summaries();
+        }
+    }
+
+    fn emit_summaries(&self) {
+        let summaries = std::mem::take(&mut *self.summaries());
+        summaries.into_events().for_each(|event| self.emit(event));
+    }
+
+    fn summaries(&self) -> MutexGuard<'_, HostSummaries> {
+        self.shared.summaries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Records an event of another coordinator, unless it is in the history. One without an id is always recorded.
@@ -118,6 +142,7 @@ impl EventHub {
 
     /// Waits until all events are on the disk, or until there is no disk for them.
     pub async fn flush(&self) {
+        self.emit_summaries();
         self.shared.history.flush().await;
     }
 }

@@ -4,7 +4,7 @@ use super::hub::EventHub;
 use netguard_cluster::raft::{ClusterView, RevisionChanges};
 use netguard_core::{
     attack::technique_ids,
-    decision::{Decision, Verb},
+    decision::{Decision, DecisionId, Origin, Verb},
     event::{
         AgentEvent, ConditionAction, ConditionEvent, DriftEvent, EnforcedEvent, Event, EventContext,
         EventDecision, HeldBackEvent, IneffectiveDecision, LogSourceEvent, LossEvent, MembershipEvent,
@@ -30,6 +30,7 @@ const MAX_LISTED_DECISIONS: usize = 64;
 #[derive(Debug)]
 pub struct EnforcedRevisions<'a> {
     pub responder: &'a str,
+    pub on: EnforcedOn<'a>,
     pub after: u64,
     pub revision: u64,
     pub at: Timestamp,
@@ -37,6 +38,17 @@ pub struct EnforcedRevisions<'a> {
     pub changes: &'a [Arc<RevisionChanges>],
     /// Knows which decisions a rollout does not enforce on this responder yet.
     pub ledger: &'a Ledger,
+}
+
+/// The responders and decisions for which [`EnforcedRevisions`] stands.
+#[derive(Debug, Clone, Copy)]
+pub enum EnforcedOn<'a> {
+    /// One responder, with all its decisions.
+    One,
+    /// A canary in a large fleet, with the decisions of rollouts.
+    Canary,
+    /// Responders of a large fleet, with the other decisions. The one that is named is the slowest.
+    Many { responders: u64, failed: &'a BTreeMap<DecisionId, u64> },
 }
 
 impl EventHub {
@@ -81,7 +93,9 @@ impl EventHub {
                 let took = enforced.at.since(crossed_at);
                 self.shared.metrics.threshold_to_effective.0.observe(took.as_secs_f64());
             }
-            if number >= MAX_LISTED_DECISIONS {
+            let responders = enforced.responders(Some(entry.decision));
+            let is_imported = decision.is_none_or(|it| matches!(it.origin, Origin::Import | Origin::Feed));
+            if number >= MAX_LISTED_DECISIONS && (responders.is_none() || is_imported) {
                 unlisted += 1;
                 continue;
             }
@@ -89,6 +103,7 @@ impl EventHub {
             let decision =
                 EventDecision { id: Some(entry.decision), ..EventDecision::new(entry.verb, &entry.target) };
             let event = EnforcedEvent {
+                responders,
                 decision: Some(decision),
                 after_commit_us: Some(micros(enforced.at.since(committed_at))),
                 ..enforced.event()
@@ -195,18 +210,34 @@ impl EnforcedRevisions<'_> {
         let revisions = self.changes.iter().filter(move |changes| changes.revision <= self.revision);
         revisions.flat_map(move |revision| {
             revision.changes.iter().filter_map(move |change| match change {
-                Change::Put(entry) if !self.ledger.is_held_back_from(entry.rollout, self.responder) => {
-                    Some((entry, revision.committed_at))
-                }
+                Change::Put(entry) if self.covers(entry) => Some((entry, revision.committed_at)),
                 _ => None,
             })
         })
+    }
+
+    fn covers(&self, entry: &Entry) -> bool {
+        let is_meant = match self.on {
+            EnforcedOn::One => true,
+            EnforcedOn::Canary => entry.rollout.is_some(),
+            EnforcedOn::Many { .. } => {
+                entry.rollout.is_none() && self.responders(Some(entry.decision)) > Some(0)
+            }
+        };
+        is_meant && !self.ledger.is_held_back_from(entry.rollout, self.responder)
+    }
+
+    /// Returns the number of responders in a sum, without those on which the decision has no effect.
+    fn responders(&self, decision: Option<DecisionId>) -> Option<u64> {
+        let EnforcedOn::Many { responders, failed } = self.on else { return None };
+        Some(responders.saturating_sub(decision.and_then(|id| failed.get(&id).copied()).unwrap_or(0)))
     }
 
     /// Returns an event with the fields that all events of the report have.
     fn event(&self) -> EnforcedEvent {
         EnforcedEvent {
             responder: self.responder.to_owned(),
+            responders: self.responders(None),
             decision: None,
             effective_at: self.at,
             after_commit_us: None,

@@ -60,6 +60,7 @@ async fn follow(hub: &EventHub, node: NodeId, mut client: PeerClient) -> Result<
     let after = hub.position_of(node).to_string();
     let mut parts = client.read_history(peer::ReadHistoryRequest { after, follow: true }).await?.into_inner();
     while let Ok(Some(part)) = parts.message().await {
+        hub.shared.history.wait_for_room().await;
         for record in hub.accept(node, part) {
             match record.event.as_ref().and_then(|event| event.id()) {
                 // A position in the log, or an event of a third coordinator, would hide those that are still to come.

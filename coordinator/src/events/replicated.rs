@@ -8,6 +8,9 @@ use crate::history::{EmittedEvent, LogPosition, Record};
 use netguard_cluster::{raft::AppliedEvent, wall_clock::now};
 use netguard_core::event::EventId;
 
+/// The number of events after which other tasks run. With thousands of them, one entry a turn would not keep up.
+const EVENTS_IN_A_ROW: usize = 256;
+
 /// Records the events of each log entry that this coordinator applies.
 pub(super) async fn record_log(hub: EventHub) {
     let mut applied = hub.shared.consensus.applied();
@@ -15,10 +18,14 @@ pub(super) async fn record_log(hub: EventHub) {
         let log_index = applied.borrow_and_update().log_index;
         let recorded = *hub.shared.recorded.borrow();
         if let Some(entries) = hub.shared.consensus.log_events_after(recorded) {
+            let mut events = 0;
             for entry in entries {
-                hub.record_entry(&entry);
+                events += hub.record_entry(&entry);
                 // An import has a thousand events, each with a location to look up. Raft must not wait for many of them.
-                tokio::task::yield_now().await;
+                if events >= EVENTS_IN_A_ROW {
+                    events = 0;
+                    tokio::task::yield_now().await;
+                }
             }
             hub.shared.recorded.send_replace(log_index.max(recorded));
         } else {
@@ -56,11 +63,15 @@ pub(super) async fn release_snapshots(hub: EventHub) {
 }
 
 impl EventHub {
-    fn record_entry(&self, entry: &AppliedEvent) {
-        for (number, record) in (1..).zip(events_of(entry)) {
+    /// Records the events of a log entry, and returns their number.
+    fn record_entry(&self, entry: &AppliedEvent) -> usize {
+        let events = events_of(entry);
+        let count = events.len();
+        for (number, record) in (1..).zip(events) {
             let id = EventId::Replicated { log_index: entry.log_index, number };
             self.record_copy(EmittedEvent::new(Some(id), located(record, self.locations())));
         }
+        count
     }
 
     /// Records that the history has the events up to a log entry, although the last entries may have had none.

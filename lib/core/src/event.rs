@@ -37,8 +37,8 @@ pub use decisions::{
 pub use decoys::{DecoyLogin, DecoyPortEvent, DecoySessionEvent, DroppedFile, Engagement, HoneytokenEvent};
 pub use hosts::{
     AgentConnection, AgentEvent, ConditionAction, ConditionEvent, DriftEvent, EnforcedEvent,
-    IneffectiveDecision, LogSourceEvent, LossEvent, NotEffectiveEvent, ProbeEvent, StoppedEntry,
-    StoppedEvent,
+    HostSummaryEvent, IneffectiveDecision, LogSourceEvent, LossEvent, NotEffectiveEvent, ProbeEvent,
+    StoppedEntry, StoppedEvent,
 };
 pub use id::{EventId, InvalidEventId};
 pub use json::InvalidEvent;
@@ -117,7 +117,8 @@ events! {
     Import(ImportEvent) = "import"
         "A list was imported, or a feed blocks its entries; a `decision` follows for each new entry.",
     Enforced(EnforcedEvent) = "enforced"
-        "A responder has read a decision back from its kernel, so it is effective on that host.",
+        "A responder has read a decision back from its kernel, so it is effective on that host. In a large fleet one event \
+         stands for several `responders`, and names the slowest.",
     NotEffective(NotEffectiveEvent) = "not_effective"
         "A decision is not effective on a host; `why` gives the reason.",
     Stopped(StoppedEvent) = "stopped"
@@ -167,6 +168,9 @@ events! {
         "A log of a host can now be read (`read`), cannot be read (`unreadable`), is in another format than the expected one \
          (`not_understood`), names a proxy instead of its clients (`hides_clients`), is needed by a service or pack \
          but not read (`not_read`), or does not exist any more (`gone`). `remedy` says what to do.",
+    HostSummary(HostSummaryEvent) = "host_summary"
+        "Many hosts of a large fleet caused similar events within ten seconds. The first were emitted, and this one has the `count` \
+         of the others.",
     Lost(LostEvent) = "lost"
         "Some events are missing in this stream, because the reader was too slow or disconnected for too long.",
 }

@@ -25,7 +25,7 @@ use netguard_evidence::{
 };
 use netguard_learn::Batch;
 use netguard_proto::{
-    COORDINATOR_SERVER_NAME, PUSH_FORMAT,
+    COORDINATOR_SERVER_NAME,
     v1::{self, responder_service_client::ResponderServiceClient},
 };
 use std::{
@@ -263,7 +263,8 @@ async fn respond(channel: Channel, host: usize) -> anyhow::Result<()> {
     let request = v1::SubscribeRequest {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         backend: "nftables".to_owned(),
-        reads: PUSH_FORMAT,
+        // In this format no entries are packed.
+        reads: 1,
         ..v1::SubscribeRequest::default()
     };
     let mut pushes = client.subscribe(request).await?.into_inner();

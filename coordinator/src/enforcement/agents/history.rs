@@ -6,6 +6,8 @@ use std::collections::VecDeque;
 /// The most entries for a responder, of 16 bytes each. They cover a few minutes at the cap of 600 automatic decisions a
 /// minute, and days at a usual rate.
 const MAX_STEPS: usize = 4_096;
+/// The same in a large fleet, where the events have the times of older decisions.
+const MAX_STEPS_IN_LARGE_FLEET: usize = 16;
 
 /// A bounded, ascending list of revisions with the time at which each became effective.
 #[derive(Debug, Clone, Default)]
@@ -22,12 +24,22 @@ impl EffectiveHistory {
             return false;
         }
         self.steps.push_back((revision, at));
-        while self.steps.len() > MAX_STEPS {
+        self.keep_newest(MAX_STEPS);
+        true
+    }
+
+    /// Frees all but the few steps that a responder of a large fleet has.
+    pub(super) fn shorten(&mut self) {
+        self.keep_newest(MAX_STEPS_IN_LARGE_FLEET);
+        self.steps.shrink_to(2 * MAX_STEPS_IN_LARGE_FLEET);
+    }
+
+    fn keep_newest(&mut self, most: usize) {
+        while self.steps.len() > most {
             if let Some((revision, _)) = self.steps.pop_front() {
                 self.forgotten = revision;
             }
         }
-        true
     }
 
     /// Returns the highest effective revision; 0 before the first report.
@@ -74,5 +86,7 @@ mod tests {
         assert_eq!(history.steps.len(), MAX_STEPS);
         assert_eq!(history.effective_since(3), Some(None));
         assert_eq!(history.effective_since(4), Some(Some(Timestamp::from_secs(4))));
+        history.shorten();
+        assert_eq!((history.steps.len(), history.effective_since(4)), (16, Some(None)));
     }
 }

@@ -20,6 +20,9 @@ pub(crate) const MAX_NOT_EFFECTIVE: usize = 1_024;
 pub struct Report {
     pub effective_revision: u64,
     pub effective_at: Option<Timestamp>,
+    /// The revisions of delayed reports that this one replaces, with their times.
+    pub earlier: Vec<(u64, Timestamp)>,
+    pub is_of_large_fleet: bool,
     pub not_effective: Vec<NotEffective>,
     pub digest: Option<(u64, bool)>,
     pub backend: String,
@@ -42,6 +45,8 @@ pub struct Report {
 pub struct ReportChanges {
     /// The revisions that became effective: those after the first number, up to the second, with the time.
     pub effective: Option<(u64, u64, Timestamp)>,
+    /// The same for the delayed reports before it.
+    pub earlier: Vec<(u64, u64, Timestamp)>,
     pub not_effective: Vec<NotEffective>,
     pub digest_differs: Option<u64>,
     pub drift: Vec<Drift>,
@@ -58,6 +63,10 @@ pub struct ReportChanges {
     pub conditions: Vec<(String, ConditionAction)>,
 }
 
+fn failure_key(not: &NotEffective) -> impl Ord {
+    (not.decision, not.verb, not.target, &not.why)
+}
+
 impl Agents {
     /// Stores a responder's report and returns what has changed.
     #[must_use]
@@ -70,14 +79,24 @@ impl Agents {
         agent.last_seen = at;
         // The time comes from the responder's clock. If that is wrong, it must not lie in the future.
         let effective_at = report.effective_at.unwrap_or(at).min(at);
-        let before = agent.effective.latest();
+        let mut before = agent.effective.latest();
         let begins = if before == 0 { ConditionAction::Holds } else { ConditionAction::Begins };
+        for (revision, since) in report.earlier {
+            if revision < report.effective_revision && agent.effective.record(revision, since.min(at)) {
+                changes.earlier.push((std::mem::replace(&mut before, revision), revision, since.min(at)));
+            }
+        }
         if agent.effective.record(report.effective_revision, effective_at) {
             agent.effective_at = effective_at;
             changes.effective = Some((before, report.effective_revision, effective_at));
         }
+        if report.is_of_large_fleet {
+            agent.effective.shorten();
+        }
+        let known: BTreeSet<_> = agent.not_effective.iter().map(failure_key).collect();
         changes.not_effective =
-            report.not_effective.iter().filter(|not| !agent.not_effective.contains(not)).cloned().collect();
+            report.not_effective.iter().filter(|not| !known.contains(&failure_key(not))).cloned().collect();
+        drop(known);
         agent.not_effective = report.not_effective;
         agent.not_effective.truncate(MAX_NOT_EFFECTIVE);
         if let Some((revision, equal)) = report.digest {

@@ -3,8 +3,9 @@
 use netguard_cluster::raft::RevisionChanges;
 use netguard_core::trace::TraceParent;
 use netguard_ledger::{Change, Ledger};
-use netguard_proto::{MAX_MESSAGE_BYTES, v1};
+use netguard_proto::{MAX_MESSAGE_BYTES, convert::packed_delta, v1};
 use prost::Message;
+use std::sync::Arc;
 
 /// A message is complete once its changes take this many bytes. A single change has a few KiB at most.
 const FULL_MESSAGE_BYTES: usize = 1 << 20;
@@ -64,6 +65,17 @@ impl DeltaWriter {
     }
 }
 
+/// Returns the messages of one packed delta for consecutive revisions. `trace` is that of the first.
+pub(super) fn merge_revisions(
+    revisions: &[Arc<RevisionChanges>],
+    trace: &TraceParent,
+) -> Arc<[v1::push::Of]> {
+    let (Some(first), Some(last)) = (revisions.first(), revisions.last()) else { return Arc::default() };
+    let head = v1::Delta { revision: last.revision, ..delta(first, trace, Vec::new(), false) };
+    let changes = revisions.iter().flat_map(|revision| revision.changes.iter().cloned());
+    packed_delta(head, changes).map(v1::push::Of::Delta).collect()
+}
+
 fn delta(revision: &RevisionChanges, trace: &TraceParent, changes: Vec<v1::Change>, more: bool) -> v1::Delta {
     v1::Delta {
         previous: revision.previous,
@@ -72,6 +84,7 @@ fn delta(revision: &RevisionChanges, trace: &TraceParent, changes: Vec<v1::Chang
         traceparent: trace.as_str().to_owned(),
         committed_at: revision.committed_at.as_micros(),
         more,
+        ..v1::Delta::default()
     }
 }
 

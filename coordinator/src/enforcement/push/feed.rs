@@ -47,7 +47,7 @@ pub(super) enum NextPush {
 }
 
 /// The position of one subscriber.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Feed {
     ledger_id: String,
     /// The subscriber's revision after everything that was sent; `None`: it needs a snapshot.
@@ -74,6 +74,11 @@ impl Feed {
     /// Requests a digest.
     pub(super) fn request_digest(&mut self) {
         self.digest_due = true;
+    }
+
+    /// Lets the deltas so far cause no digest, because they were sent as one.
+    pub(super) fn postpone_digest(&mut self) {
+        self.deltas_since_digest = 0;
     }
 
     /// Returns the subscriber's revision, or 0 if it has none.

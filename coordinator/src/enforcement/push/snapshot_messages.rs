@@ -1,11 +1,29 @@
 //! Splits a snapshot into messages of limited size.
 
 use netguard_core::{net::NeverBlockEntry, rollout::Hold};
-use netguard_ledger::{Entry, Ledger};
-use netguard_proto::convert::SnapshotPart;
+use netguard_ledger::{Change, Entry, Ledger};
+use netguard_proto::{
+    convert::{SnapshotPart, packed_snapshot},
+    v1::{self, push},
+};
 
 /// The most entries in one message. With about 150 bytes each they stay well below the limit of 4 MiB.
 pub(super) const ENTRIES_PER_MESSAGE: usize = 5_000;
+
+/// Returns the messages of a snapshot for responders that read packed entries.
+pub(super) fn packed_snapshot_messages(ledger: &Ledger) -> impl Iterator<Item = push::Of> + '_ {
+    let head = v1::SnapshotPart {
+        ledger_id: ledger.id().to_owned(),
+        revision: ledger.revision(),
+        settings: Some(v1::EnforcementSettings { throttle_per_minute: ledger.policy().throttle_per_minute }),
+        breaker_resets: ledger.breaker().resets,
+        ..v1::SnapshotPart::default()
+    };
+    let never_block = ledger.never_block().entries().cloned().map(Change::NeverBlockPut);
+    let changes =
+        ledger.holds().map(Change::Hold).chain(ledger.entries().map(Change::Put)).chain(never_block);
+    packed_snapshot(head, changes).map(push::Of::Snapshot)
+}
 
 /// Returns the messages of a snapshot. Each is made when it is needed, so that the ledger's decisions are never all
 /// copied at once.

@@ -1,24 +1,27 @@
 //! The subscription of one responder.
 
 use super::{
-    deltas::DeltaWriter,
+    deltas::{DeltaWriter, merge_revisions},
     feed::{Feed, NextPush},
-    snapshot_messages::snapshot_messages,
+    snapshot_messages::{packed_snapshot_messages, snapshot_messages},
+    ticks::Tick,
+    turns::{Outbound, Turns, in_turn, wait_for_turn},
 };
 use crate::{enforcement::agents::Connection, pipeline_metrics::PipelineMetrics};
 use netguard_cluster::raft::{Consensus, RevisionChanges};
 use netguard_core::trace::TraceParent;
 use netguard_daemon::telemetry::LateSpan;
 use netguard_ledger::Ledger;
-use netguard_proto::{
-    convert::Digest,
-    v1::{self, push},
-};
+use netguard_proto::v1::{self, push};
 use std::{
+    pin::pin,
     sync::Arc,
     time::{Duration, SystemTime},
 };
-use tokio::{sync::mpsc, time::Instant};
+use tokio::{
+    sync::{mpsc, watch},
+    time::{Instant, sleep, timeout, timeout_at},
+};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
@@ -28,8 +31,10 @@ const DIGEST_INTERVAL: Duration = Duration::from_secs(10);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a subscriber may take for one message before its stream is closed. It can then reconnect and continue.
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);
-
-pub(super) type Outbound = mpsc::Sender<Result<v1::Push, Status>>;
+/// A slower reader of a snapshot encodes the rest itself, so that it keeps no old encoding in memory.
+const SHARED_FOR: Duration = Duration::from_secs(3);
+/// The first push format with packed changes.
+const PACKED_FORMAT: u32 = 2;
 
 /// Pushes changes to one responder, as fast as it reads them.
 #[derive(Debug)]
@@ -41,15 +46,24 @@ pub(super) struct Subscriber {
     pub(super) stop: CancellationToken,
     /// The push format that the responder supports, see [`netguard_proto::PUSH_FORMAT`].
     pub(super) push_format: u32,
+    /// Whether the responder's revision is a stored one, which may be older than its firewall's.
+    pub(super) restarted: bool,
+    pub(super) ticks: watch::Receiver<Arc<Tick>>,
+    pub(super) turns: Arc<Turns>,
 }
 
 impl Subscriber {
     /// Pushes until the responder disconnects, or until this coordinator ends the stream with a reason.
-    pub(super) async fn run(self, feed: Feed) {
+    pub(super) async fn run(&self, feed: Feed) {
         let outcome = if feed.can_resume(&self.consensus) { "resumed" } else { "from_snapshot" };
         self.metrics.count_subscription(outcome);
         self.metrics.subscribers.inc();
-        if let Err(Some(status)) = self.push(feed).await {
+        let ended = tokio::select! {
+            biased;
+            end = self.wait_for_end() => Err(end),
+            ended = self.push(feed) => ended,
+        };
+        if let Err(Some(status)) = ended {
             // The responder may have gone already.
             let _ = self.outbound.try_send(Err(status));
         }
@@ -58,61 +72,84 @@ impl Subscriber {
 
     /// Pushes until the stream ends. Errors: the reason for the responder, or `None` if it has gone.
     async fn push(&self, mut feed: Feed) -> Result<(), Option<Status>> {
-        let mut applied = self.consensus.applied();
-        let mut digest_at = Instant::now() + DIGEST_INTERVAL;
-        let mut behind_until = None;
+        let mut ticks = self.ticks.clone();
+        let mut digest_due = pin!(sleep(DIGEST_INTERVAL));
+        let (mut behind_until, mut next_turn) = (None, None);
         let mut writer = DeltaWriter::new(self.push_format, feed.revision());
-        if !feed.can_resume(&self.consensus) {
-            // A coordinator that has just started may lack the latest decisions. Without a majority, its state is the
-            // best one available.
-            self.consensus.wait_until_caught_up(CATCH_UP_TIMEOUT).await;
+        // Most steps are boxed, so that they take no memory while the subscriber is idle.
+        if self.restarted || !feed.can_resume(&self.consensus) {
+            Box::pin(self.wait_until_current()).await;
         }
         loop {
-            // Must come before the feed is read, so that no change in between is missed.
-            applied.mark_unchanged();
-            match feed.next(&self.consensus) {
+            let (tick, turn, unsent) = (ticks.borrow_and_update().clone(), next_turn.take(), feed.clone());
+            let next = feed.next(&*tick);
+            if let Some(turns) = self.turns.needed_for(&next).filter(|_| turn.is_none()) {
+                // The responder gets the state of the time at which its turn comes.
+                drop((tick, next));
+                feed = unsent;
+                next_turn = Some(Box::pin(wait_for_turn(turns, &self.outbound)).await.ok_or_else(stopping)?);
+                continue;
+            }
+            let is_packed = self.push_format >= PACKED_FORMAT;
+            match next {
                 NextPush::Snapshot(ledger) => {
                     writer.record_snapshot(ledger.revision());
-                    self.send_snapshot(ledger).await?;
+                    Box::pin(in_turn(turn, self.send_snapshot(tick))).await?;
+                }
+                NextPush::Deltas(changes) if is_packed && (turn.is_some() || !tick.pause.is_zero()) => {
+                    feed.postpone_digest();
+                    Box::pin(in_turn(turn, self.send_merged(changes, tick))).await?;
                 }
                 NextPush::Deltas(changes) => {
-                    if !self.send_deltas(changes, &mut writer).await? {
+                    drop(tick);
+                    if !Box::pin(in_turn(turn, self.send_deltas(changes, &mut writer))).await? {
                         feed.request_snapshot();
                     }
                 }
                 NextPush::Digest(digest) => {
-                    self.send_digest(digest).await?;
-                    digest_at = Instant::now() + DIGEST_INTERVAL;
+                    self.metrics.digests.inc();
+                    let time = self.cluster_time(&tick.ledger);
+                    drop(tick);
+                    Box::pin(self.send(push::Of::Digest(digest.into()), time)).await?;
+                    digest_due.as_mut().reset(Instant::now() + DIGEST_INTERVAL);
                 }
                 NextPush::Nothing => {
                     behind_until = None;
                     tokio::select! {
-                        change = applied.changed() => change.map_err(|_| stopping())?,
-                        () = tokio::time::sleep_until(digest_at) => feed.request_digest(),
-                        end = self.wait_for_end() => return Err(end),
+                        change = ticks.changed() => change.map_err(|_| stopping())?,
+                        () = &mut digest_due => feed.request_digest(),
                     }
                 }
                 NextPush::Behind { at, here } => {
                     let deadline = *behind_until.get_or_insert_with(|| Instant::now() + CATCH_UP_TIMEOUT);
-                    tokio::select! {
-                        change = applied.changed() => change.map_err(|_| stopping())?,
-                        () = tokio::time::sleep_until(deadline) => {
-                            if self.is_lost(at).await {
-                                tracing::warn!(responder = self.connection.id(), at, here, "a responder has a revision that the cluster has lost; sending a snapshot");
-                                feed.request_any_snapshot();
-                                continue;
-                            }
-                            self.metrics.count_subscription("refused_behind");
-                            let why = format!(
-                                "this coordinator is at revision {here}, behind the responder's {at}: subscribe to another one"
-                            );
-                            return Err(Some(Status::unavailable(why)));
-                        }
-                        end = self.wait_for_end() => return Err(end),
+                    if let Ok(change) = timeout_at(deadline, ticks.changed()).await {
+                        change.map_err(|_| stopping())?;
+                    } else if Box::pin(self.is_lost(at)).await {
+                        tracing::warn!(
+                            responder = self.connection.id(),
+                            at,
+                            here,
+                            "a responder has a revision that the cluster has lost; sending a snapshot"
+                        );
+                        feed.request_any_snapshot();
+                    } else {
+                        self.metrics.count_subscription("refused_behind");
+                        let why = format!(
+                            "this coordinator is at revision {here}, behind the responder's {at}: subscribe to another one"
+                        );
+                        return Err(Some(Status::unavailable(why)));
                     }
                 }
             }
         }
+    }
+
+    /// Waits for a tick with the latest decisions, which a coordinator that has just started may lack. Without a
+    /// majority, its state is the best one available.
+    async fn wait_until_current(&self) {
+        self.consensus.wait_until_caught_up(CATCH_UP_TIMEOUT).await;
+        let (revision, mut ticks) = (self.consensus.ledger().revision(), self.ticks.clone());
+        let _ = timeout(CATCH_UP_TIMEOUT, ticks.wait_for(|tick| tick.ledger.revision() >= revision)).await;
     }
 
     /// Whether no coordinator has revision `at`. This happens when the only coordinator was restored from an older copy
@@ -131,13 +168,59 @@ impl Subscriber {
         }
     }
 
-    async fn send_snapshot(&self, ledger: Arc<Ledger>) -> Result<(), Option<Status>> {
+    async fn send_snapshot(&self, tick: Arc<Tick>) -> Result<(), Option<Status>> {
         self.metrics.snapshots.inc();
-        for part in snapshot_messages(&ledger) {
-            let time = if part.last { self.cluster_time(&ledger) } else { None };
-            self.send(push::Of::Snapshot(part.into()), time).await?;
+        let ledger = tick.ledger.clone();
+        let shared = (self.push_format >= PACKED_FORMAT).then(|| tick.snapshot());
+        drop(tick);
+        let Some(shared) = shared else {
+            for part in snapshot_messages(&ledger) {
+                self.send_part(push::Of::Snapshot(part.into()), &ledger).await?;
+            }
+            return Ok(());
+        };
+        let (mut sent, deadline) = (0, Instant::now() + SHARED_FOR);
+        while let Some(part) = shared.get(sent) {
+            let Ok(outcome) = timeout_at(deadline, self.send_part(part.clone(), &ledger)).await else {
+                break;
+            };
+            outcome?;
+            sent += 1;
+        }
+        if sent < shared.len() {
+            drop(shared);
+            for part in packed_snapshot_messages(&ledger).skip(sent) {
+                self.send_part(part, &ledger).await?;
+            }
         }
         Ok(())
+    }
+
+    /// Sends the revisions up to a tick as one delta.
+    async fn send_merged(
+        &self,
+        changes: Vec<Arc<RevisionChanges>>,
+        tick: Arc<Tick>,
+    ) -> Result<(), Option<Status>> {
+        let Some(first) = changes.first() else { return Ok(()) };
+        let shared = tick.delta(first.previous, || merge_revisions(&changes, &self.push_trace(first).0));
+        self.metrics.deltas.inc();
+        let ledger = tick.ledger.clone();
+        drop((tick, changes));
+        for part in shared.iter() {
+            self.send_part(part.clone(), &ledger).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends one of the messages that lead to `ledger`. The last one has the time.
+    async fn send_part(&self, part: push::Of, ledger: &Ledger) -> Result<(), Option<Status>> {
+        let is_last = matches!(
+            part,
+            push::Of::Snapshot(v1::SnapshotPart { last: true, .. })
+                | push::Of::Delta(v1::Delta { more: false, .. })
+        );
+        self.send(part, if is_last { self.cluster_time(ledger) } else { None }).await
     }
 
     /// Sends revisions. Returns false if the responder cannot parse one of them, and needs a snapshot.
@@ -181,13 +264,6 @@ impl Subscriber {
         (trace.clone(), first)
     }
 
-    async fn send_digest(&self, digest: Digest) -> Result<(), Option<Status>> {
-        self.metrics.digests.inc();
-        let ledger = self.consensus.ledger();
-        let time = if ledger.revision() == digest.revision { self.cluster_time(&ledger) } else { None };
-        self.send(push::Of::Digest(digest.into()), time).await
-    }
-
     fn cluster_time(&self, ledger: &Ledger) -> Option<v1::ClusterTime> {
         let at = self.consensus.time_for_ledger(ledger)?.as_micros();
         Some(v1::ClusterTime { at, set_at: ledger.clock_set_at() })
@@ -199,19 +275,20 @@ impl Subscriber {
             push::Of::Digest(_) => self.consensus.cluster().borrow().agent_addresses(),
             push::Of::Snapshot(_) | push::Of::Delta(_) => Vec::new(),
         };
-        let message = Ok(v1::Push { of: Some(of), time, coordinators });
-        tokio::select! {
-            biased;
-            sent = self.outbound.send_timeout(message, SEND_TIMEOUT) => match sent {
-                Ok(()) => Ok(()),
-                Err(mpsc::error::SendTimeoutError::Closed(_)) => Err(None),
-                Err(mpsc::error::SendTimeoutError::Timeout(_)) => {
-                    self.metrics.count_dropped("push", "subscriber_stalled", 1);
-                    tracing::warn!(responder = self.connection.id(), "a responder does not read its stream; closing it");
-                    Err(Some(Status::resource_exhausted("the responder did not read its stream in time")))
-                }
-            },
-            end = self.wait_for_end() => Err(end),
+        // Reports arrive after a tick has reached everybody, and before the next one.
+        let report_after_ms = self.ticks.borrow().pause.subsec_millis() * 2 / 3;
+        let message = v1::Push { of: Some(of), time, coordinators, report_after_ms, ..v1::Push::default() };
+        match self.outbound.send_timeout(Ok(message.into()), SEND_TIMEOUT).await {
+            Ok(()) => Ok(()),
+            Err(mpsc::error::SendTimeoutError::Closed(_)) => Err(None),
+            Err(mpsc::error::SendTimeoutError::Timeout(_)) => {
+                self.metrics.count_dropped("push", "subscriber_stalled", 1);
+                tracing::warn!(
+                    responder = self.connection.id(),
+                    "a responder does not read its stream; closing it"
+                );
+                Err(Some(Status::resource_exhausted("the responder did not read its stream in time")))
+            }
         }
     }
 }

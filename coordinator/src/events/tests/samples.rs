@@ -2,7 +2,7 @@
 
 use crate::{
     events::{
-        self, EnforcedRevisions, EventHub, ledger_events::events_of, local_events::membership,
+        self, EnforcedOn, EnforcedRevisions, EventHub, ledger_events::events_of, local_events::membership,
         located::located,
     },
     history::{EmittedEvent, History},
@@ -20,7 +20,9 @@ use netguard_cluster::{
 use netguard_core::{
     content::{ContentDigest, WEB_PATTERNS},
     decision::{Behaviour, Decision, DecisionId, Origin, Proof, Score, ScorePart, Target, Trait, Verb},
-    event::{AgentConnection, AgentEvent, ConditionAction, Event, StoppedEntry, StoppedEvent},
+    event::{
+        AgentConnection, AgentEvent, ConditionAction, Event, HostSummaryEvent, StoppedEntry, StoppedEvent,
+    },
     feed::{FeedAction, FeedSettings, Provider},
     identity::Role,
     kind::Kind,
@@ -443,6 +445,13 @@ fn emit_local_events(hub: &EventHub) {
     let (packets, bytes) = (180, 10_800);
     let entries = vec![StoppedEntry { id: made.id, host: "web-1".into(), packets, bytes }];
     hub.emit_stopped(StoppedEvent { packets, bytes, entries, imported_not_listed: 0 });
+    hub.emit(Event::HostSummary(HostSummaryEvent {
+        summary_of: "condition".into(),
+        condition: Some("clock.off".into()),
+        count: 3_268,
+        example: "web-33: clock.off begins".into(),
+        alarm: true,
+    }));
     hub.emit(membership(&ClusterView {
         leader: Some(2),
         term: 3,
@@ -452,7 +461,7 @@ fn emit_local_events(hub: &EventHub) {
     }));
 }
 
-/// Emits that two hosts enforce more than before: one event names a decision, the other has only numbers.
+/// Emits that hosts enforce more than before: an event with a decision, one with only numbers, and a sum.
 fn emit_enforced_revisions(hub: &EventHub) {
     let at = after_half_a_minute;
     let mut ledger = Ledger::new();
@@ -476,19 +485,30 @@ fn emit_enforced_revisions(hub: &EventHub) {
     };
     hub.emit_enforced(&EnforcedRevisions {
         responder: "web-1",
+        on: EnforcedOn::One,
         after: 0,
         revision: applied.revision,
         at: at(4),
-        changes: &[Arc::new(changes)],
+        changes: &[Arc::new(changes.clone())],
         ledger: &ledger,
     });
     // The changes since revision 0 are not available, so the event has only numbers.
     hub.emit_enforced(&EnforcedRevisions {
         responder: "web-2",
+        on: EnforcedOn::One,
         after: 0,
         revision: applied.revision,
         at: at(5),
         changes: &[],
+        ledger: &ledger,
+    });
+    hub.emit_enforced(&EnforcedRevisions {
+        responder: "web-2",
+        on: EnforcedOn::Many { responders: 3_300, failed: &BTreeMap::new() },
+        after: 0,
+        revision: applied.revision,
+        at: at(180),
+        changes: &[Arc::new(changes)],
         ledger: &ledger,
     });
 }

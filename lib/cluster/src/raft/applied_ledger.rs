@@ -14,8 +14,8 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// Number of revisions kept for responders that reconnect: those of one minute at 60 decisions a second.
-const MAX_REVISIONS: usize = 4_096;
+/// Number of revisions kept for responders that reconnect: those of more than two minutes at 100 decisions a second.
+const MAX_REVISIONS: usize = 16_384;
 /// Number of applied commands kept for readers of events.
 const MAX_EVENTS: usize = 4_096;
 /// Memory limit of each of the two histories, since one command can import a thousand entries and one revision can end
@@ -258,8 +258,11 @@ mod tests {
         assert_eq!(published.changes_after(10).map(|all| all.len()), Some(MAX_REVISIONS));
         assert_eq!(published.committed_at(last), Some(Timestamp::from_secs(last)));
         assert_eq!((published.committed_at(9), published.committed_at(last + 1)), (None, None));
-        assert_eq!(published.log_events_after(9), None);
-        assert_eq!(published.log_events_after(10).map(|all| all.len()), Some(MAX_EVENTS));
+        assert_eq!(published.log_events_after(last - MAX_EVENTS as u64 - 1), None);
+        assert_eq!(
+            published.log_events_after(last - MAX_EVENTS as u64).map(|all| all.len()),
+            Some(MAX_EVENTS)
+        );
 
         published.reset(&ledger, last);
         assert_eq!(published.changes_after(last - 1), None, "the changes before a snapshot are unknown");

@@ -231,6 +231,14 @@ fn observe(record: &EventRecord) -> Option<Observation> {
             let seen = Seen::occurrence(later(DAY));
             Some(Observation::seen(FIREWALL_CHANGED, host(&event.responder), seen))
         }
+        Event::HostSummary(event) if event.alarm => {
+            let (kind, seen) = match event.summary_of.as_str() {
+                "not_effective" => (NOT_EFFECTIVE, Seen::condition()),
+                "drift" => (FIREWALL_CHANGED, Seen::occurrence(later(DAY))),
+                _ => (event.condition.as_deref()?, Seen::condition()),
+            };
+            Some(Observation::seen(kind, Concern::Cluster, seen))
+        }
         Event::Rollout(event) if event.alarm => {
             Some(Observation::seen(ROLLOUT_REVERTED, Concern::Cluster, Seen::occurrence(later(DAY))))
         }

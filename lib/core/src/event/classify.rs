@@ -109,6 +109,7 @@ impl Event {
             Self::LogSource(event) => {
                 (if event.state.is_problem() { Warning } else { Informational }, host(&event.sensor))
             }
+            Self::HostSummary(event) => (if event.alarm { Warning } else { Informational }, Cluster),
             Self::Lost(_) => (Warning, Cluster),
             Self::Other(event) => (event.severity(), event.subject()),
         }

@@ -14,6 +14,9 @@ use std::{collections::BTreeMap, net::IpAddr};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnforcedEvent {
     pub responder: String,
+    /// In a large fleet: the number of responders for which the event stands. It names the slowest, with its times.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub responders: Option<u64>,
     #[serde(flatten)]
     pub decision: Option<EventDecision>,
     #[serde(with = "as_text")]
@@ -27,6 +30,20 @@ pub struct EnforcedEvent {
     /// Number of further decisions that are now effective.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decisions_not_listed: Option<u64>,
+}
+
+/// Similar events about hosts of a large fleet, which were counted instead of emitted.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HostSummaryEvent {
+    /// Their type.
+    pub summary_of: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub condition: Option<String>,
+    pub count: u64,
+    /// The first of them, in words.
+    pub example: String,
+    /// Whether they report a problem.
+    pub alarm: bool,
 }
 
 /// The packets that decisions have stopped since the coordinator's last such event.
@@ -48,6 +65,7 @@ pub struct StoppedEvent {
 pub struct StoppedEntry {
     #[serde(with = "as_text")]
     pub id: DecisionId,
+    /// Empty in a large fleet, where the entry is the sum of all hosts of the coordinator.
     pub host: String,
     pub packets: u64,
     #[serde(default)]

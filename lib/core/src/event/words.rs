@@ -90,6 +90,9 @@ impl Event {
                 }
                 None => format!("{}: {}", event.responder, event.why),
             },
+            Self::HostSummary(event) => {
+                format!("{} more {} events, such as: {}", event.count, event.summary_of, event.example)
+            }
             Self::Stopped(event) => describe_stopped(event),
             Self::Probe(event) => describe_probe(event),
             Self::Drift(event) => describe_drift(event),
@@ -184,7 +187,10 @@ fn describe_refused(event: &RefusedEvent) -> String {
 }
 
 fn describe_enforced(event: &EnforcedEvent, revision: u64) -> String {
-    let responder = &event.responder;
+    let responder = match event.responders {
+        Some(count @ 2..) => format!("{count} hosts, last {}", event.responder),
+        _ => event.responder.clone(),
+    };
     if let Some(decision) = &event.decision {
         let took = event.after_commit_us.map(|micros| format!(" {}", elapsed(micros))).unwrap_or_default();
         return format!("{decision} in the kernel of {responder}{took}");
@@ -196,8 +202,10 @@ fn describe_enforced(event: &EnforcedEvent, revision: u64) -> String {
 
 fn describe_stopped(event: &StoppedEvent) -> String {
     let most = event.entries.iter().max_by_key(|entry| entry.packets);
-    let most =
-        most.map(|most| format!(", {} of them on {} by decision {}", most.packets, most.host, most.id));
+    let most = most.map(|most| {
+        let on = if most.host.is_empty() { "" } else { " on " };
+        format!(", {} of them{on}{} by decision {}", most.packets, most.host, most.id)
+    });
     let noun = if event.packets == 1 { "packet" } else { "packets" };
     format!("{} {noun} with {} bytes{}", event.packets, event.bytes, most.unwrap_or_default())
 }

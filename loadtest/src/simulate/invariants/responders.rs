@@ -21,7 +21,7 @@ const MAX_STAY: Duration = Duration::from_secs(3);
 /// A responder's state, built from the pushes only.
 #[derive(Debug, Default)]
 pub(in crate::simulate) struct Responder {
-    pushes: Option<mpsc::Receiver<Result<v1::Push, Status>>>,
+    pushes: Option<mpsc::Receiver<Result<Box<v1::Push>, Status>>>,
     leaves_at: Duration,
     ledger_id: String,
     revision: u64,
@@ -41,7 +41,7 @@ impl Responder {
         }
         while let Some(pushes) = &mut self.pushes {
             match pushes.try_recv() {
-                Ok(Ok(push)) => self.receive(push)?,
+                Ok(Ok(push)) => self.receive(*push)?,
                 Err(TryRecvError::Empty) => return Ok(()),
                 // The coordinator has lost its power, or redirects its responders to another one.
                 Ok(Err(_)) | Err(TryRecvError::Disconnected) => self.disconnect(),

@@ -37,7 +37,7 @@ pub(super) async fn next_of(stream: &mut EventStream, event_type: &str) -> (Watc
     }
 }
 
-async fn block(cluster: &Cluster, node: u64, n: u8) -> DecisionId {
+pub(super) async fn block(cluster: &Cluster, node: u64, n: u8) -> DecisionId {
     let id = DecisionId(rand::random());
     let command = Command::AdminBlock {
         id,
