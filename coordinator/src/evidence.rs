@@ -4,6 +4,7 @@
 //! * [`ingest`] receives evidence from sensors
 //! * [`routing`] forwards it to the coordinator that owns the subject
 //! * [`judge_worker`] runs the judge and proposes its decisions
+//! * `second_owner` copies what the judge knows to the coordinator that takes over after a failure
 //! * [`archive`] keeps evidence on disk, to test policies on it
 
 pub mod archive;
@@ -16,5 +17,6 @@ pub mod judge_worker;
 pub(crate) mod policy_preview;
 pub mod routing;
 mod rule_packs;
+pub(crate) mod second_owner;
 
 pub use decision_lookup::DecisionLookup;

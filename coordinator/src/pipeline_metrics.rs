@@ -43,6 +43,8 @@ pub struct PipelineMetrics {
     pub(crate) warnings: Counter,
     pub(crate) sub_batches_forwarded: Counter,
     pub(crate) sub_batches_rerouted: Counter,
+    pub(crate) bundles_forwarded: Counter,
+    pub(crate) copy_rounds: Counter,
     pub(crate) resend_requests: Counter,
     pub(crate) quarantines: Counter,
     pub(crate) flow_windows: Counter,
@@ -124,6 +126,16 @@ impl PipelineMetrics {
                 "coordinator_parts_rerouted",
                 "Sub-batches sent again to another owner",
                 &metrics.sub_batches_rerouted,
+            ),
+            (
+                "coordinator_bundles_forwarded",
+                "Messages to other coordinators in which sub-batches share one acknowledgement",
+                &metrics.bundles_forwarded,
+            ),
+            (
+                "coordinator_copy_rounds",
+                "Times that this coordinator read from all others the suspicious subjects that it would take over",
+                &metrics.copy_rounds,
             ),
             (
                 "coordinator_resends_asked",

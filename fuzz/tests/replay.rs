@@ -92,6 +92,8 @@ mod iptables;
 mod join_token;
 #[path = "../fuzz_targets/journal_export.rs"]
 mod journal_export;
+#[path = "../fuzz_targets/judge_copies.rs"]
+mod judge_copies;
 #[path = "../fuzz_targets/known_coordinators.rs"]
 mod known_coordinators;
 #[path = "../fuzz_targets/known_lines.rs"]
@@ -221,6 +223,7 @@ const TARGETS: &[Target] = &[
     ("iptables", iptables::run),
     ("join_token", join_token::run),
     ("journal_export", journal_export::run),
+    ("judge_copies", judge_copies::run),
     ("known_coordinators", known_coordinators::run),
     ("known_lines", known_lines::run),
     ("learned_files", learned_files::run),

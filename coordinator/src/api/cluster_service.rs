@@ -16,6 +16,7 @@ use crate::{
         judge_worker::JudgeHandle,
         policy_preview::{self, PreviewRequest},
         routing::{SensorCount, SubBatch},
+        second_owner::SecondOwner,
     },
     history::Cursor,
     pipeline_metrics::PipelineMetrics,
@@ -39,7 +40,7 @@ use tokio_stream::{Stream, StreamExt as _, wrappers::ReceiverStream};
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
-/// The most sub-batches of one peer that wait for the judge.
+/// The most sub-batches or bundles of one peer that wait for the judge.
 const MAX_PENDING_SUB_BATCHES: usize = 1_024;
 /// How often a peer that waits for acknowledgements receives a message. It gives up after 3 s of silence.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
@@ -51,6 +52,7 @@ const JUDGE_RETRY_INTERVAL: Duration = Duration::from_millis(10);
 pub struct ClusterServer {
     consensus: Consensus,
     judge: JudgeHandle,
+    second_owner: SecondOwner,
     sensor_count: SensorCount,
     agents: Agents,
     events: EventHub,
@@ -70,6 +72,7 @@ impl EvidencePipeline {
         let server = ClusterServer {
             consensus: self.consensus.clone(),
             judge: self.judge.clone(),
+            second_owner: self.second_owner.clone(),
             sensor_count: self.sensor_count.clone(),
             agents: self.agents.clone(),
             events: self.events.clone(),
@@ -115,40 +118,42 @@ impl ClusterServer {
         }
     }
 
-    /// Passes one peer's sub-batches to the judge and acknowledges each one when it was judged. One that takes long
+    /// Passes one peer's sub-batches to the judge and acknowledges each message when it was judged. One that takes long
     /// does not delay the acknowledgements of the others.
     async fn receive_forwarded(
         &self,
         mut forwarded_batches: Streaming<peer::ForwardedEvidence>,
         acks: mpsc::Sender<Result<peer::ForwardAck, Status>>,
     ) {
-        while let Ok(Some(forwarded)) = forwarded_batches.message().await {
+        while let Ok(Some(message)) = forwarded_batches.message().await {
             let Ok(ack) = acks.clone().reserve_owned().await else { return };
-            let ack_of = |sequence| peer::ForwardAck {
-                sensor_id: forwarded.sensor_id.clone(),
-                epoch: forwarded.epoch,
-                sequence,
-                decided: None,
-            };
-            match self.parse_sub_batch(&forwarded) {
-                Ok(sub_batch) => {
-                    let response = ack_of(sub_batch.sequence);
-                    let accepted = self.pass_to_judge(sub_batch).await;
-                    tokio::spawn(async move {
-                        if accepted.await.is_ok() {
-                            ack.send(Ok(response));
-                        }
-                    });
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "cannot parse the evidence that another coordinator forwarded");
-                    self.metrics.count_dropped("routing", "forwarded_malformed", 1);
+            let is_bundle = message.bundle_number > 0;
+            let (mut sequence, mut pending) = (is_bundle.then_some(message.bundle_number), Vec::new());
+            for forwarded in if is_bundle { &message.bundle } else { std::slice::from_ref(&message) } {
+                match self.parse_sub_batch(forwarded) {
+                    Ok(sub_batch) => {
+                        sequence.get_or_insert(sub_batch.sequence);
+                        pending.push(self.pass_to_judge(sub_batch).await);
+                    }
                     // A retry would fail in the same way and hold up everything behind it, so this is acknowledged
                     // as done.
-                    let Some(sequence) = Batch::sequence_of(&forwarded.batch) else { return };
-                    ack.send(Ok(ack_of(sequence)));
+                    Err(error) => {
+                        tracing::warn!(%error, "cannot parse the evidence that another coordinator forwarded");
+                        self.metrics.count_dropped("routing", "forwarded_malformed", 1);
+                    }
                 }
             }
+            let Some(sequence) = sequence.or_else(|| Batch::sequence_of(&message.batch)) else { return };
+            let peer::ForwardedEvidence { sensor_id, epoch, .. } = message;
+            tokio::spawn(async move {
+                // The last one is usually judged last, so that the task is woken once.
+                for accepted in pending.into_iter().rev() {
+                    if accepted.await.is_err() {
+                        return;
+                    }
+                }
+                ack.send(Ok(peer::ForwardAck { sensor_id, epoch, sequence, ..Default::default() }));
+            });
         }
     }
 }
@@ -209,6 +214,8 @@ impl ClusterService for ClusterServer {
     ) -> Result<Response<Self::ForwardEvidenceStream>, Status> {
         self.consensus.check_peer(request.extensions())?;
         let (acks, responses) = mpsc::channel(MAX_PENDING_SUB_BATCHES);
+        // The channel is empty. NetGuard 0.2.0 takes this for a keepalive.
+        let _ = acks.try_send(Ok(peer::ForwardAck { takes_bundles: true, ..Default::default() }));
         let (server, stop) = (self.clone(), self.stop.clone());
         self.judge.trace_feedback().add_peer(&acks);
         tokio::spawn(async move {
@@ -227,7 +234,7 @@ impl ClusterService for ClusterServer {
         request: Request<peer::GetLocalStateRequest>,
     ) -> Result<Response<peer::LocalState>, Status> {
         self.consensus.check_peer(request.extensions())?;
-        let state = self.agents.local_state(request.into_inner().counts_only);
+        let state = self.agents.answer(request.get_ref());
         let agent_address = {
             let cluster = self.consensus.cluster();
             let view = cluster.borrow();
@@ -235,6 +242,14 @@ impl ClusterService for ClusterServer {
         };
         let revision = self.consensus.ledger().revision();
         Ok(Response::new(peer::LocalState { revision, agent_address, ..state }))
+    }
+
+    async fn read_copies(
+        &self,
+        request: Request<peer::ReadCopiesRequest>,
+    ) -> Result<Response<peer::Copies>, Status> {
+        let caller = self.consensus.check_peer(request.extensions())?;
+        self.second_owner.answer(caller, request.into_inner()).await.map(Response::new)
     }
 
     async fn explain_subject(
@@ -264,12 +279,10 @@ impl ClusterService for ClusterServer {
         request: Request<peer::GetEffectsRequest>,
     ) -> Result<Response<peer::GetEffectsResponse>, Status> {
         self.consensus.check_peer(request.extensions())?;
-        let peer::GetEffectsRequest { decision_id, revision } = request.into_inner();
-        let decision = convert::decision_id("decision_id", &decision_id)?;
+        let decision = convert::decision_id("decision_id", &request.get_ref().decision_id)?;
         let ledger = self.consensus.ledger();
         let target = ledger.decision(decision).map(|decision| (decision.verb, decision.target));
-        let effects = self.agents.effects(decision, target, revision);
-        Ok(Response::new(peer::GetEffectsResponse { effects: effects.into_iter().map(Into::into).collect() }))
+        Ok(Response::new(self.agents.answer_effects(decision, target, request.get_ref())))
     }
 
     async fn get_stopped(

@@ -21,9 +21,11 @@ use crate::{
         policy_preview::{self, PolicyPreview, PreviewError, PreviewRequest, Recording},
         routing::{Ownership, PeerLinks, Router, SensorCount},
         rule_packs::follow_packs,
+        second_owner::SecondOwner,
     },
     feeds::FeedSets,
     history::History,
+    memory::MemoryLimit,
     pipeline_metrics::PipelineMetrics,
     samples::Samples,
 };
@@ -62,6 +64,7 @@ pub struct EvidencePipeline {
     pub(crate) judge: JudgeHandle,
     ownership: Ownership,
     router: Router,
+    pub(crate) second_owner: SecondOwner,
     pub(crate) sensor_count: SensorCount,
     pub(crate) summaries: FlowSummaries,
     pub(crate) content: ContentHub,
@@ -71,6 +74,7 @@ pub struct EvidencePipeline {
     pub(crate) capture: Arc<CaptureHub>,
     pub(crate) samples: Samples,
     pub(crate) metrics: PipelineMetrics,
+    memory: MemoryLimit,
     pub(crate) stop: CancellationToken,
 }
 
@@ -83,6 +87,7 @@ impl EvidencePipeline {
         (archive, data_dir): (ArchiveConfig, &Path),
         history: History,
         locations: Locations,
+        memory: MemoryLimit,
         metrics: &mut Metrics,
         stop: CancellationToken,
     ) -> anyhow::Result<Self> {
@@ -96,7 +101,7 @@ impl EvidencePipeline {
         let feed_sets = FeedSets::start(consensus.clone(), content.clone(), &stop);
         let judge = JudgeHandle::start(
             consensus.clone(),
-            node,
+            memory.judge_bytes(),
             (sensor_count.clone(), feed_sets.clone()),
             archive,
             events.clone(),
@@ -104,6 +109,9 @@ impl EvidencePipeline {
             stop.clone(),
         )?;
         let ownership = Ownership::observe(&consensus, stop.clone());
+        let second_owner =
+            SecondOwner::new(consensus.clone(), ownership.clone(), judge.clone(), metrics.clone());
+        tokio::spawn(stop.clone().run_until_cancelled_owned(second_owner.clone().run()));
         let trace_feedback = judge.trace_feedback().clone();
         let links = PeerLinks::new(
             consensus.clone(),
@@ -113,7 +121,7 @@ impl EvidencePipeline {
             stop.clone(),
         );
         let router = Router::new(node, ownership.clone(), judge.clone(), links, metrics.clone());
-        let summaries = FlowSummaries::new(metrics.clone());
+        let summaries = FlowSummaries::new(metrics.clone()).with_max_bytes(memory.flow_bytes());
         let packs = follow_packs(consensus.clone(), content.clone(), judge.clone());
         tokio::spawn(stop.clone().run_until_cancelled_owned(packs));
         let decoys = DecoyHub::new(consensus.clone(), agents.clone(), summaries.clone(), feed_sets.clone());
@@ -134,10 +142,12 @@ impl EvidencePipeline {
             judge,
             ownership,
             router,
+            second_owner,
             sensor_count,
             summaries,
             content,
             feed_sets,
+            memory,
             metrics,
             stop,
         };
@@ -165,6 +175,7 @@ impl EvidencePipeline {
             self.honeytokens.clone(),
             self.capture.clone(),
             self.samples.clone(),
+            self.memory.waiting_evidence_bytes(),
             self.metrics.clone(),
             self.stop.clone(),
         );

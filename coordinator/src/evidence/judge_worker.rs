@@ -5,6 +5,7 @@
 //! has passed, also when the leader changes; nothing here enforces a decision.
 
 mod contact_limit;
+mod copies;
 mod evidence_task;
 mod fair_queue;
 mod lifted;
@@ -29,21 +30,22 @@ use netguard_core::{
     decision::{Target, Verb},
     policy::Policy,
     rules::RuleSet,
-    shard::NodeId,
+    shard,
     subject::Subject,
     time::Timestamp,
 };
 use netguard_judge::{
-    self as judge, DecisionChange, Excerpt, Explanation, Judge, PolicyPreview, PreviewedDecision,
+    self as judge, CopyPage, CopyRequest, DecisionChange, Excerpt, Explanation, Judge, PolicyPreview,
+    PreviewedDecision,
 };
 use proposals::ProposalQueue;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-/// The most sub-batches that wait for the judge. Each has a few dozen records, and a record takes a few microseconds,
-/// so this is a second or two of work.
-const MAX_WAITING_SUB_BATCHES: usize = 4_096;
+/// The most sub-batches that wait for the judge. These are three of each of 10,000 sensors, and a second or two of
+/// work. The ingest of the coordinator that received them limits their memory.
+const MAX_WAITING_SUB_BATCHES: usize = 32_768;
 /// The length of the judge's queue: all sub-batches that may wait, and some queries.
 const MAX_QUEUED: usize = MAX_WAITING_SUB_BATCHES + 256;
 /// How often the judge removes expired state.
@@ -55,6 +57,8 @@ enum JudgeCommand {
     Evidence(EvidenceTask),
     Query(JudgeQuery),
     Tick,
+    /// Whether evidence has to wait for the copies of other coordinators.
+    Hold(bool),
     /// A proposal was not committed, so the judge may make it again.
     AllowAgain {
         verb: Verb,
@@ -62,7 +66,7 @@ enum JudgeCommand {
     },
 }
 
-/// A query from an admin. It shares the judge's time with the sensors' evidence.
+/// A query from an admin or a peer. It shares the judge's time with the sensors' evidence.
 #[derive(Debug)]
 enum JudgeQuery {
     Explain {
@@ -79,6 +83,14 @@ enum JudgeQuery {
         place: usize,
         since: Timestamp,
         excerpt: oneshot::Sender<Excerpt>,
+    },
+    Copy {
+        request: CopyRequest,
+        page: oneshot::Sender<CopyPage>,
+    },
+    Adopt {
+        adoption: copies::Adoption,
+        done: oneshot::Sender<bool>,
     },
 }
 
@@ -105,7 +117,7 @@ impl JudgeHandle {
     /// Errors: no thread can be started.
     pub(crate) fn start(
         consensus: Consensus,
-        node: NodeId,
+        max_bytes: usize,
         (sensor_count, feeds): (SensorCount, FeedSets),
         archive: Archive,
         events: EventHub,
@@ -129,7 +141,7 @@ impl JudgeHandle {
         };
         let proposals = ProposalQueue::start(
             consensus.clone(),
-            node,
+            consensus.node_id(),
             events.clone(),
             metrics.clone(),
             handle.commands.downgrade(),
@@ -139,6 +151,7 @@ impl JudgeHandle {
         let worker = worker::JudgeThread::new(
             (consensus, sensor_count, rules),
             handle.feeds.watch(),
+            max_bytes,
             proposals,
             events,
             trace_feedback,
@@ -183,13 +196,8 @@ impl JudgeHandle {
 
     /// Describes what this coordinator's judge knows about a subject, and why there is no decision.
     pub async fn explain(&self, subject: Subject) -> Vec<String> {
-        let (explanations, response) = oneshot::channel();
-        let query = JudgeQuery::Explain { subject, explanations };
-        let explained = match self.commands.send(JudgeCommand::Query(query)).await {
-            Ok(()) => response.await.unwrap_or_default(),
-            Err(_) => Vec::new(),
-        };
-        explained.iter().map(ToString::to_string).collect()
+        let explained = self.request(|explanations| JudgeQuery::Explain { subject, explanations }).await;
+        explained.iter().flatten().map(ToString::to_string).collect()
     }
 
     /// Replaces the rules of all packs, by which the judge works from now on.
@@ -240,7 +248,18 @@ impl JudgeHandle {
             before.extend(in_force);
             after.extend(previewed);
         }
-        Some(judge::compare(before, after))
+        // Copies are left to their owners. Each judge has its own evidence about whole hosts.
+        let (live, own) = (self.consensus.cluster().borrow().live.clone(), self.consensus.node_id());
+        let is_own = |target: &Target| shard::owner(&target.into(), &live).is_none_or(|owner| owner == own);
+        let mut changes = judge::compare(before, after);
+        changes.retain(|(_, decision)| decision.target.is_whole_host() || is_own(&decision.target));
+        Some(changes)
+    }
+
+    async fn request<T>(&self, query: impl FnOnce(oneshot::Sender<T>) -> JudgeQuery) -> Option<T> {
+        let (sender, response) = oneshot::channel();
+        self.commands.send(JudgeCommand::Query(query(sender))).await.ok()?;
+        response.await.ok()
     }
 
     fn query<T>(&self, query: impl FnOnce(oneshot::Sender<T>) -> JudgeQuery) -> Option<T> {

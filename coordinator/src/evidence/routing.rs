@@ -77,6 +77,7 @@ impl SubBatch {
             epoch: self.epoch,
             batch: write_batch(self.sequence, at, &self.trace, records).into(),
             fleet: u32::try_from(sensors).unwrap_or(u32::MAX),
+            ..Default::default()
         }
     }
 }
@@ -98,12 +99,6 @@ pub struct Router {
     judge: JudgeHandle,
     links: PeerLinks,
     metrics: PipelineMetrics,
-}
-
-/// Whether every sub-batch was accepted by its owner already, so that waiting for the acknowledgements returns
-/// immediately.
-pub(crate) fn all_accepted(pending_acks: &[PendingAck]) -> bool {
-    pending_acks.iter().all(|pending| pending.accepted.as_ref().is_some_and(|accepted| !accepted.is_empty()))
 }
 
 impl Router {
@@ -221,29 +216,5 @@ mod tests {
         let read = messages.iter().flat_map(|message| Batch::read(&message.batch).unwrap().records);
         let fits = sub_batch.records.iter().filter(|record| record.peer.is_empty()).cloned();
         assert_eq!((read.collect::<Vec<_>>(), too_large), (fits.collect(), 1));
-    }
-
-    #[test]
-    fn a_batch_is_accepted_once_all_its_owners_have_accepted_it() {
-        let sub_batch = SubBatch {
-            sensor: "s".into(),
-            epoch: 1,
-            sequence: 2,
-            trace: TraceParent::default(),
-            records: Vec::new(),
-        };
-        let pending_ack = || {
-            let (accept, receiver) = oneshot::channel();
-            (accept, PendingAck { sub_batch: Arc::new(sub_batch.clone()), accepted: Some(receiver) })
-        };
-        let ((one, first), (other, second), (gone, third)) = (pending_ack(), pending_ack(), pending_ack());
-        let mut pending_acks = vec![first, second];
-        one.send(()).unwrap();
-        assert!(!all_accepted(&pending_acks));
-        other.send(()).unwrap();
-        assert!(all_accepted(&pending_acks));
-        pending_acks.push(third);
-        drop(gone);
-        assert!(!all_accepted(&pending_acks), "it has to be sent again");
     }
 }

@@ -19,6 +19,15 @@ pub fn owner(subject: &Subject, live: &[NodeId]) -> Option<NodeId> {
     live.iter().copied().max_by_key(|node| (weight(&key, *node), *node))
 }
 
+/// Returns the owner of `subject` and the second owner, which takes over if the first one fails.
+#[must_use]
+pub fn two_owners(subject: &Subject, live: &[NodeId]) -> Option<[NodeId; 2]> {
+    let key = placement_key(subject);
+    let mut ranked: Vec<_> = live.iter().map(|node| (weight(&key, *node), *node)).collect();
+    ranked.sort_unstable();
+    Some([ranked.pop()?.1, ranked.pop()?.1])
+}
+
 fn weight(key: &[u8], node: NodeId) -> u64 {
     let digest = Sha256::new().chain_update(node.to_be_bytes()).chain_update(key).finalize();
     digest.iter().take(8).fold(0, |weight, byte| (weight << 8) | u64::from(*byte))
@@ -49,6 +58,8 @@ mod tests {
             let before = owner(subject, &[1, 2, 3]).unwrap();
             assert_eq!(owner(subject, &[3, 1, 2]), Some(before));
             counts[usize::try_from(before).unwrap()] += 1;
+            let others: Vec<_> = (1..=3).filter(|node| *node != before).collect();
+            assert_eq!(two_owners(subject, &[1, 2, 3]), Some([before, owner(subject, &others).unwrap()]));
             if before != 2 {
                 assert_eq!(owner(subject, &[1, 3]), Some(before));
             }

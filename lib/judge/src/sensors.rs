@@ -6,22 +6,22 @@ use foldhash::quality::FixedState;
 use hashbrown::HashMap;
 use netguard_core::time::Timestamp;
 use serde::{Deserialize, Serialize};
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// Number of epochs that are distinguished for each sensor. A sensor that restarts more often than this while
 /// subjects remember it loses evidence.
 const MAX_EPOCHS: usize = 1 << EPOCH_BITS;
 const EPOCH_BITS: u32 = 8;
 /// Extra time for which a silent sensor is remembered beyond the longest window: the time that it takes to age all
-/// subjects.
-const EXTRA_RETENTION: Duration = Duration::from_secs(600);
+/// subjects, and the sub-window in which that window begins.
+const EXTRA_RETENTION: Duration = Duration::from_secs(960);
 
 /// One sensor in one epoch. Ordered by the sensors' numbers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct SensorEpoch(u32);
 
 impl SensorEpoch {
-    fn new(number: usize, epoch: usize) -> Self {
+    pub(super) fn new(number: usize, epoch: usize) -> Self {
         let value = |value: usize| u32::try_from(value).unwrap_or(u32::MAX);
         Self(value(number) << EPOCH_BITS | value(epoch))
     }
@@ -31,7 +31,7 @@ impl SensorEpoch {
         usize::try_from(self.0 >> EPOCH_BITS).unwrap_or(usize::MAX)
     }
 
-    fn epoch(self) -> usize {
+    pub(super) fn epoch(self) -> usize {
         usize::try_from(self.0).unwrap_or(usize::MAX) % MAX_EPOCHS
     }
 }
@@ -50,11 +50,16 @@ pub(super) struct SensorRegistry {
     numbers: HashMap<Arc<str>, usize, FixedState>,
     /// The sensors by number. The number of a removed sensor is given to the next new one.
     known: Vec<Option<Sensor>>,
+    free: BTreeSet<usize>,
 }
 
 impl SensorRegistry {
     pub(super) fn new(seed: u64) -> Self {
-        Self { numbers: HashMap::with_hasher(FixedState::with_seed(seed)), known: Vec::new() }
+        Self {
+            numbers: HashMap::with_hasher(FixedState::with_seed(seed)),
+            known: Vec::new(),
+            free: BTreeSet::new(),
+        }
     }
 
     pub(super) fn register(&mut self, name: &str, epoch: u64, now: Timestamp) -> SensorEpoch {
@@ -74,7 +79,7 @@ impl SensorRegistry {
     }
 
     fn add(&mut self, name: &str, now: Timestamp) -> usize {
-        let number = self.known.iter().position(Option::is_none).unwrap_or_else(|| {
+        let number = self.free.pop_first().unwrap_or_else(|| {
             self.known.push(None);
             self.known.len() - 1
         });
@@ -88,6 +93,10 @@ impl SensorRegistry {
         self.known.get(number)?.as_ref().map(|sensor| &*sensor.name)
     }
 
+    pub(super) fn name_and_epochs(&self, number: usize) -> Option<(&str, &[u64])> {
+        self.known.get(number)?.as_ref().map(|sensor| (&*sensor.name, sensor.epochs.as_slice()))
+    }
+
     pub(super) fn batch(&self, reporter: SensorEpoch, sequence: u64) -> Option<BatchId> {
         let sensor = self.known.get(reporter.sensor())?.as_ref()?;
         let epoch = *sensor.epochs.get(reporter.epoch())?;
@@ -99,7 +108,7 @@ impl SensorRegistry {
         let since = now.saturating_sub(longest).saturating_sub(EXTRA_RETENTION);
         for place in &mut self.known {
             if let Some(sensor) = place.take_if(|sensor| sensor.last_report < since) {
-                self.numbers.remove(&sensor.name);
+                self.free.extend(self.numbers.remove(&sensor.name));
             }
         }
     }
@@ -126,9 +135,9 @@ mod tests {
         assert_eq!(sensors.batch(restarted, 3), Some(BatchId { sensor: "a".into(), epoch: 8, sequence: 3 }));
         sensors.forget_silent(at(4_100), hour);
         assert_eq!(sensors.len(), 2);
-        sensors.forget_silent(at(4_300), hour);
+        sensors.forget_silent(at(4_600), hour);
         assert_eq!((sensors.len(), sensors.name(0), sensors.name(1)), (1, None, Some("b")));
-        assert_eq!(sensors.register("c", 1, at(4_300)).sensor(), 0);
+        assert_eq!(sensors.register("c", 1, at(4_600)).sensor(), 0);
     }
 
     #[test]

@@ -11,6 +11,7 @@ use super::{
     rings::{Retention, Rings},
     sample_flows::SampleFlows,
     subject_entry::{SubjectEntry, SubjectSummary},
+    suspects::Suspect,
     timed_matches::TimedMatches,
     touches::Touches,
 };
@@ -27,19 +28,22 @@ use netguard_core::{
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use std::{net::IpAddr, time::Duration};
+use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 /// Number of addresses of a neighbourhood that are stored. The judge only needs to know whether there are several.
 const MAX_MEMBERS: usize = 8;
+/// Number of familiar hosts from which a source would be a sweep if they were forgotten.
+const MONITORED_HOSTS: u64 = 25;
 /// Length of an IPv6 neighbourhood: the smallest prefix that subscribers get (RFC 6177), within which they can change
 /// their address.
 const NEIGHBOURHOOD_LEN: u8 = 64;
 
 /// The key under which evidence is summed: a subject, the IPv6 neighbourhood of a source, or a monitored host, for
 /// which the failures of all sources are summed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) enum SubjectKey {
     Source(IpAddr),
+    /// An IPv6 /64, or an IPv4 /24, which has only [`RareState::suspects`].
     Neighbourhood(Prefix),
     Service(Service),
     Host(IpAddr),
@@ -238,6 +242,8 @@ pub(super) struct SubjectState {
     flows: SampleFlows,
     rare: Option<Box<RareState>>,
     pub(super) last: CompactTime,
+    /// The number of records that were added.
+    pub(super) records: u32,
     /// The weight in bytes that was added to the judge's total.
     #[serde(skip)]
     weight: u32,
@@ -268,6 +274,12 @@ pub(super) struct RareState {
     /// The SSH banner or JA4 fingerprint of a source. Of several, the highest.
     pub(super) client: Option<Box<str>>,
     pub(super) touches: Option<Box<Touches>>,
+    /// An account or a named host, whose owner does not follow from its key.
+    pub(super) name: Option<Box<Subject>>,
+    /// For the copy of a neighbourhood, which recognises no repeated batches: the time of its latest evidence.
+    pub(super) counted_until: CompactTime,
+    /// For an IPv4 /24: its addresses that count for or against it.
+    pub(super) suspects: BTreeMap<IpAddr, Suspect>,
 }
 
 static EMPTY_RARE_STATE: RareState = RareState {
@@ -282,6 +294,9 @@ static EMPTY_RARE_STATE: RareState = RareState {
     attacked: None,
     client: None,
     touches: None,
+    name: None,
+    counted_until: CompactTime::NEVER,
+    suspects: BTreeMap::new(),
 };
 
 impl SubjectState {
@@ -294,6 +309,10 @@ impl SubjectState {
         reach: Retention,
     ) {
         self.rings.add(record, counts, at, now, reach);
+        self.records = self.records.saturating_add(1);
+        if matches!(record.subject, Subject::Account(_) | Subject::Host(_)) {
+            self.rare_mut().name.get_or_insert_with(|| Box::new(record.subject.clone()));
+        }
         self.last = self.last.max(CompactTime::of(at));
         if let Some(shape) = record.shapes.iter().max_by_key(|shape| shape.short_sessions)
             && shape.short_sessions > 0
@@ -416,6 +435,7 @@ impl SubjectState {
         SubjectSummary {
             decided_until: self.rare().proposed.iter().map(PastProposal::ends).max().unwrap_or_default(),
             sole_sensor: first.filter(|_| sensors.next().is_none()),
+            is_monitoring: self.reporters.familiar() >= MONITORED_HOSTS,
             points_log2: u32::BITS - points.leading_zeros(),
             last: self.last,
         }
@@ -449,6 +469,8 @@ impl SubjectState {
         self.rings.shrink();
         let kept_since = now.saturating_sub(reach.everything);
         if let Some(rare) = &mut self.rare {
+            let settled = rare.proposed.iter().map(PastProposal::ends).find(|end| *end <= now);
+            rare.suspects.retain(|_, suspect| suspect.age(now, settled));
             rare.proposed.retain(|p| p.may_be_in_force(now));
             if let Some(members) = &mut rare.members {
                 members.retain(|(_, at)| *at >= kept_since);
@@ -461,12 +483,13 @@ impl SubjectState {
         if self.last < CompactTime::of(now.saturating_sub(RETRANSMISSION_TIME)) {
             self.flows.keep_one();
         }
-        let RareState { proposed, matches, logs, touches, .. } = self.rare();
+        let RareState { proposed, matches, logs, touches, suspects, .. } = self.rare();
         self.rings.is_empty()
             && proposed.is_empty()
             && matches.is_empty()
             && logs.is_empty()
             && touches.is_none()
+            && suspects.is_empty()
     }
 
     /// Computes the approximate memory of the subject, and adds the difference to the previous value to `bytes`.
@@ -481,8 +504,15 @@ impl SubjectState {
                 + rare.last_peers.weight()
                 + rare.client.as_deref().map_or(0, str::len)
                 + rare.logs.weight()
+                + match rare.name.as_deref() {
+                    Some(Subject::Account(name) | Subject::Host(name)) => {
+                        size_of::<Subject>() + name.as_str().len()
+                    }
+                    _ => 0,
+                }
                 + rare.touches.as_deref().map_or(0, Touches::weight)
                 + rare.matches.weight()
+                + rare.suspects.len() * Suspect::BYTES
         });
         let weight = SubjectEntry::BYTES
             + size_of::<Self>()

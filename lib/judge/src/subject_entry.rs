@@ -27,6 +27,8 @@ pub(super) struct SubjectEntry {
     compressed: Box<[u8]>,
     /// When a compressed state must be aged again.
     next_check: CompactTime,
+    /// The stamp that the table had when the state was last changed.
+    pub(super) stamp: u32,
 }
 
 /// The values on which eviction depends. They can be read without decompressing the state.
@@ -36,6 +38,8 @@ pub(super) struct SubjectSummary {
     pub(super) decided_until: Timestamp,
     /// The sensor that reported the subject, if there is only one.
     pub(super) sole_sensor: Option<usize>,
+    /// Whether the source fails at many hosts that are familiar with it.
+    pub(super) is_monitoring: bool,
     /// Points as a power of two.
     pub(super) points_log2: u32,
     pub(super) last: CompactTime,
@@ -51,6 +55,7 @@ impl SubjectEntry {
             state: Some(Box::default()),
             compressed: Box::default(),
             next_check: CompactTime::NEVER,
+            stamp: 0,
         }
     }
 
@@ -126,7 +131,10 @@ fn decompress_state(packed: &[u8]) -> SubjectState {
 #[cfg(test)]
 mod tests {
     use super::{
-        super::{counts::Counts, rulebook::PolicyScope, sensors::SensorRegistry},
+        super::{
+            Arrival, Fleet, NO_KINDS, RecordContext, counts::Counts, rulebook::PolicyScope,
+            sensors::SensorRegistry,
+        },
         *,
     };
     use netguard_core::{
@@ -161,7 +169,17 @@ mod tests {
             state.add_record(&record, &counts, at, at, REACH);
             state.add_member(source, at);
             let reporter = known.register(&sensor.to_string(), 7, at);
-            assert!(state.reporters.accept(reporter, 1, &record, &counts, at));
+            let case = RecordContext {
+                arrival: &Arrival { sensor: "", epoch: 7, sequence: 1, trace: &Default::default(), now: at },
+                record: &record,
+                counts: &counts,
+                at,
+                policy: &Default::default(),
+                fleet: Fleet::with_one_judge(1),
+                scope: PolicyScope::default(),
+                ignored_kinds: &NO_KINDS,
+            };
+            assert!(state.reporters.accept(reporter, &case));
         }
         entry
     }
@@ -169,7 +187,7 @@ mod tests {
     #[test]
     fn a_decompressed_state_equals_the_original() {
         let at = Timestamp::from_secs(1_800_000_000);
-        for (sensors, failed) in [(0, 0), (1, 1), (3, 20), (40, 300)] {
+        for (sensors, failed) in [(0, 0), (1, 1), (3, 20), (40, 300), (200, 1)] {
             let mut entry = busy(sensors, failed, at);
             let state = |entry: &SubjectEntry| format!("{:?}", entry.state().into_owned().with_weight(0));
             let (before, summary) = (state(&entry), entry.summary());

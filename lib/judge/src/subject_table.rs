@@ -25,6 +25,8 @@ pub(super) struct SubjectTable {
     /// The next shard for ageing and for eviction.
     aging: usize,
     evicting: usize,
+    /// Marks the entries that are changed now.
+    stamp: u32,
 }
 
 impl SubjectTable {
@@ -36,6 +38,7 @@ impl SubjectTable {
             len: 0,
             aging: 0,
             evicting: 0,
+            stamp: 1,
         }
     }
 
@@ -57,7 +60,9 @@ impl SubjectTable {
 
     pub(super) fn get_mut(&mut self, name: &ScopedKey) -> Option<&mut SubjectState> {
         let (hash, shard) = self.shard_of(name);
-        self.shards.get_mut(shard)?.find_mut(hash, |entry| entry.key == *name).map(SubjectEntry::decompress)
+        let entry = self.shards.get_mut(shard)?.find_mut(hash, |entry| entry.key == *name)?;
+        entry.stamp = self.stamp;
+        Some(entry.decompress())
     }
 
     /// Returns the state of a subject, which is created if needed.
@@ -73,7 +78,14 @@ impl SubjectTable {
                 place.insert(SubjectEntry::new(name)).into_mut()
             }
         };
+        entry.stamp = self.stamp;
         entry.decompress()
+    }
+
+    /// Returns the stamp of the latest changes. Those from now on get a higher one.
+    pub(super) fn next_stamp(&mut self) -> u32 {
+        self.stamp = self.stamp.saturating_add(1);
+        self.stamp - 1
     }
 
     /// Copies the subject's state from another scope, unless it has one in this scope.

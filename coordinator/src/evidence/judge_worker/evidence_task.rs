@@ -4,7 +4,7 @@ use super::worker::{JUDGE_SPAN, JudgeContext, JudgeThread};
 use crate::evidence::routing::SubBatch;
 use netguard_core::evidence::EvidenceRecord;
 use netguard_daemon::telemetry::{self, LateSpan};
-use netguard_judge::{Arrival, BatchId, Judge, Proposal};
+use netguard_judge::{Arrival, BatchId, Proposal};
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
     sync::Arc,
@@ -97,10 +97,7 @@ impl JudgeThread {
             catch_unwind(AssertUnwindSafe(|| judge.observe(&arrival, record, ledger.policy(), *fleet)));
         result.unwrap_or_else(|_| {
             tracing::error!(subject = %record.subject, sensor = %sub_batch.sensor, "judging a record failed; the judge starts again without its state");
-            self.metrics.count_dropped("judging", "panic", 1);
-            self.judge = Judge::new(rand::random());
-            self.followed = None;
-            self.rules.mark_changed();
+            self.start_again();
             Vec::new()
         })
     }

@@ -31,6 +31,8 @@ const ACKNOWLEDGE_AT: usize = 16;
 /// How long the thread waits for more evidence before it continues. The limit from a packet to its firewall rule is
 /// 150 ms.
 const COALESCE_FOR: Duration = Duration::from_millis(2);
+/// The longest time for which evidence waits for the copies of other coordinators.
+const MAX_HOLD: Duration = Duration::from_secs(5);
 /// The name under which admins' queries take turns with the sensors, whose names are never empty.
 const QUERIES: &str = "";
 /// The name of the span for judging a sub-batch.
@@ -39,11 +41,15 @@ pub(super) const JUDGE_SPAN: &str = "coordinator.judge";
 pub(super) struct JudgeThread {
     pub(super) judge: Judge,
     /// The state of the ledger whose lifts the judge knows.
-    pub(super) followed: Option<Arc<Ledger>>,
-    consensus: Consensus,
+    followed: Option<Arc<Ledger>>,
+    max_bytes: usize,
+    /// The evidence that waits for copies, and until when.
+    held: Vec<EvidenceTask>,
+    held_until: Instant,
+    pub(super) consensus: Consensus,
     sensor_count: SensorCount,
     /// The rules of all packs in force.
-    pub(super) rules: watch::Receiver<RuleSet>,
+    rules: watch::Receiver<RuleSet>,
     feeds: watch::Receiver<Arc<Sets>>,
     proposals: ProposalQueue,
     single_sensor_limit: SingleSensorLimit,
@@ -74,6 +80,7 @@ impl JudgeThread {
     pub(super) fn new(
         (consensus, sensor_count, rules): (Consensus, SensorCount, watch::Receiver<RuleSet>),
         mut feeds: watch::Receiver<Arc<Sets>>,
+        max_bytes: usize,
         proposals: ProposalQueue,
         events: EventHub,
         trace_feedback: TraceFeedback,
@@ -81,7 +88,10 @@ impl JudgeThread {
     ) -> Self {
         feeds.mark_changed();
         Self {
-            judge: Judge::new(rand::random()),
+            judge: Judge::new(rand::random()).with_max_bytes(max_bytes),
+            max_bytes,
+            held: Vec::new(),
+            held_until: Instant::now() + MAX_HOLD,
             followed: None,
             consensus,
             sensor_count,
@@ -115,10 +125,9 @@ impl JudgeThread {
             }
             while let Some(work) = received {
                 match work {
-                    JudgeCommand::Evidence(task) => {
-                        let sensor = task.sensor().clone();
-                        turns.add(&sensor, JudgeTask::Evidence(task), self.began.elapsed());
-                    }
+                    JudgeCommand::Evidence(task) => self.held.push(task),
+                    JudgeCommand::Hold(true) => self.held_until = refreshed + MAX_HOLD,
+                    JudgeCommand::Hold(false) => self.held_until = refreshed,
                     JudgeCommand::Query(query) => {
                         turns.add(&admins, JudgeTask::Query(query), self.began.elapsed());
                     }
@@ -131,6 +140,12 @@ impl JudgeThread {
                     }
                 }
                 received = queue.try_recv().ok();
+            }
+            if self.held_until <= refreshed {
+                let now = self.began.elapsed();
+                for task in self.held.drain(..) {
+                    turns.add(&task.sensor().clone(), JudgeTask::Evidence(task), now);
+                }
             }
             while let Some((sender, turn)) = turns.take(self.began.elapsed()) {
                 let began = self.began.elapsed();
@@ -157,11 +172,20 @@ impl JudgeThread {
             self.emit_warnings(&context);
             self.metrics.judge_subjects.set(i64::try_from(self.judge.len()).unwrap_or(i64::MAX));
             let waiting = queue.len() + turns.len();
-            self.metrics.judge_queue.set(i64::try_from(waiting).unwrap_or(i64::MAX));
+            self.metrics.judge_queue.set(i64::try_from(waiting + self.held.len()).unwrap_or(i64::MAX));
             if waiting == 0 {
-                wait_for_more(COALESCE_FOR);
+                wait_for_more(COALESCE_FOR.max(self.sensor_count.gather_for() / 2));
             }
         }
+    }
+
+    /// Replaces the judge by an empty one.
+    pub(super) fn start_again(&mut self) {
+        self.metrics.count_dropped("judging", "panic", 1);
+        self.judge = Judge::new(rand::random()).with_max_bytes(self.max_bytes);
+        self.followed = None;
+        self.rules.mark_changed();
+        self.feeds.mark_changed();
     }
 
     fn current_context(&self) -> JudgeContext {
@@ -197,7 +221,7 @@ impl JudgeThread {
     }
 
     /// Answers a query. Errors are ignored, because the caller may have gone.
-    fn answer(&self, query: JudgeQuery, context: &JudgeContext) {
+    fn answer(&mut self, query: JudgeQuery, context: &JudgeContext) {
         let JudgeContext { ledger, now, fleet } = context;
         match query {
             JudgeQuery::Explain { subject, explanations } => {
@@ -206,6 +230,12 @@ impl JudgeThread {
             JudgeQuery::PreparePreview { policy, preview } => {
                 let _ =
                     preview.send(self.judge.preview_policy(ledger.policy().clone(), *policy, *now, *fleet));
+            }
+            JudgeQuery::Copy { request, page } => {
+                let _ = page.send(self.judge.copy(&request, *now));
+            }
+            JudgeQuery::Adopt { adoption, done } => {
+                let _ = done.send(self.adopt(&adoption, context));
             }
             JudgeQuery::Excerpt { place, since, excerpt } => {
                 let _ = excerpt.send(self.judge.excerpt(place, since));
@@ -220,7 +250,7 @@ impl JudgeThread {
         }
         let (ledger, judges) = (self.consensus.ledger(), self.consensus.cluster().borrow().live.len());
         if proposal.kinds == [Kind::DecoyContact]
-            && !self.contact_limit.admits(ledger.policy(), judges, now())
+            && !self.contact_limit.admits(ledger.decision_limit(), judges, now())
         {
             self.metrics.count_dropped("judging", "contact_limit", 1);
             return self.judge.allow_repeated_proposal(&proposal.target, proposal.verb);

@@ -6,7 +6,7 @@
 
 use super::{SensorCount, SubBatch, TraceFeedback};
 use crate::pipeline_metrics::PipelineMetrics;
-use netguard_cluster::{peer_client::peer_client, raft::Consensus, wall_clock::now};
+use netguard_cluster::{peer_client::evidence_client, raft::Consensus, wall_clock::now};
 use netguard_core::shard::NodeId;
 use netguard_daemon::backoff::Backoff;
 use netguard_proto::{MAX_MESSAGE_BYTES, peer};
@@ -23,10 +23,14 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::Streaming;
 
-/// The most sub-batches that wait for one peer: a second of 1,000 sensors that each send ten batches per second to
-/// three owners.
-const LINK_QUEUE: usize = 4_096;
-/// The most sub-batches sent without an acknowledgement. More would only wait in the peer's own queue.
+/// The most sub-batches that wait for one peer: three of each of 10,000 sensors. The ingest limits their memory.
+const LINK_QUEUE: usize = 32_768;
+/// A bundle takes no further sub-batch once it has this number of them, or of bytes.
+const BUNDLE_LENGTH: usize = 256;
+const BUNDLE_BYTES: usize = 64 << 10;
+/// A sub-batch with more records is sent alone, so that the acknowledgement of others does not wait for it.
+const MAX_BUNDLED_RECORDS: usize = 64;
+/// The most sub-batches or bundles sent without an acknowledgement. More would only wait in the peer's own queue.
 const MAX_IN_FLIGHT: usize = 1_024;
 /// The most messages between the link and the transport.
 const TRANSPORT_QUEUE: usize = 32;
@@ -75,7 +79,14 @@ impl PeerLinks {
         let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
         let queue = queues.entry(node).or_insert_with(|| {
             let (sender, queue) = mpsc::channel(LINK_QUEUE);
-            let link = Link { node, links: self.clone(), queue, in_flight: VecDeque::new() };
+            let link = Link {
+                node,
+                links: self.clone(),
+                queue,
+                in_flight: VecDeque::new(),
+                takes_bundles: false,
+                bundles: 0,
+            };
             tokio::spawn(self.stop.clone().run_until_cancelled_owned(link.run()));
             sender
         });
@@ -96,15 +107,20 @@ struct Link {
     links: PeerLinks,
     queue: mpsc::Receiver<QueuedSubBatch>,
     in_flight: VecDeque<InFlight>,
+    /// Whether the peer has announced on this stream that it takes bundles.
+    takes_bundles: bool,
+    /// The number of the last bundle.
+    bundles: u64,
 }
 
 #[derive(Debug)]
 struct InFlight {
+    /// Sensor, epoch and sequence number. A bundle has only its own number.
     key: (Arc<str>, u64, u64),
     sent_at: Instant,
     /// The number of its messages that are not acknowledged yet.
     messages: usize,
-    accept: oneshot::Sender<()>,
+    accepts: Vec<oneshot::Sender<()>>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -151,7 +167,7 @@ impl Link {
     async fn open(
         &self,
     ) -> Result<(mpsc::Sender<peer::ForwardedEvidence>, Streaming<peer::ForwardAck>), LinkError> {
-        let mut client = peer_client(&self.links.consensus, self.node).ok_or(LinkError::Unknown)?;
+        let mut client = evidence_client(&self.links.consensus, self.node).ok_or(LinkError::Unknown)?;
         let (sender, receiver) = mpsc::channel(TRANSPORT_QUEUE);
         let acks = tokio::time::timeout(PEER_TIMEOUT, client.forward_evidence(ReceiverStream::new(receiver)))
             .await
@@ -167,6 +183,7 @@ impl Link {
         sender: &mpsc::Sender<peer::ForwardedEvidence>,
         mut acks: Streaming<peer::ForwardAck>,
     ) -> Result<(), LinkError> {
+        self.takes_bundles = false;
         let (mut last_ack, mut unsent) = (Instant::now(), self.send(first));
         loop {
             let waiting_since =
@@ -182,6 +199,10 @@ impl Link {
                     if let Some(message) = unsent.pop_front() {
                         permit.send(message);
                     }
+                    let pause = self.links.sensor_count.gather_for();
+                    if self.takes_bundles && !pause.is_zero() && unsent.is_empty() && self.queue.is_empty() {
+                        tokio::time::sleep(pause).await;
+                    }
                 }
                 queued = self.queue.recv(), if unsent.is_empty() && self.in_flight.len() < MAX_IN_FLIGHT => {
                     match queued {
@@ -196,34 +217,62 @@ impl Link {
         }
     }
 
-    /// Encodes a sub-batch and records it as sent. Returns its messages.
-    fn send(
-        &mut self,
-        QueuedSubBatch { sub_batch, accept }: QueuedSubBatch,
-    ) -> VecDeque<peer::ForwardedEvidence> {
-        let (messages, too_large) =
-            sub_batch.peer_messages(now(), self.links.sensor_count.last_count(), MAX_MESSAGE_EVIDENCE);
-        if too_large > 0 {
-            self.links.metrics.count_dropped("routing", "record_too_large", too_large);
+    /// Encodes a sub-batch, in a bundle with those that wait behind it, and records them as sent. Returns the messages.
+    fn send(&mut self, first: QueuedSubBatch) -> VecDeque<peer::ForwardedEvidence> {
+        let (mut bundle, mut accepts, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let (mut next, mut unsent, sent_at) = (Some(first), VecDeque::new(), Instant::now());
+        while let Some(QueuedSubBatch { sub_batch, accept }) = next.take() {
+            let (messages, too_large) =
+                sub_batch.peer_messages(now(), self.links.sensor_count.last_count(), MAX_MESSAGE_EVIDENCE);
+            if too_large > 0 {
+                self.links.metrics.count_dropped("routing", "record_too_large", too_large);
+            }
+            if messages.is_empty() {
+                // No record is left to send. The receiver may have gone together with its sensor.
+                let _ = accept.send(());
+            } else if self.takes_bundles
+                && messages.len() == 1
+                && sub_batch.records.len() <= MAX_BUNDLED_RECORDS
+            {
+                bytes += messages.iter().map(|message| message.batch.len()).sum::<usize>();
+                bundle.extend(messages);
+                accepts.push(accept);
+                if bundle.len() < BUNDLE_LENGTH && bytes < BUNDLE_BYTES {
+                    next = self.queue.try_recv().ok();
+                }
+            } else {
+                let key = (sub_batch.sensor.clone(), sub_batch.epoch, sub_batch.sequence);
+                self.in_flight.push_back(InFlight {
+                    key,
+                    sent_at,
+                    messages: messages.len(),
+                    accepts: vec![accept],
+                });
+                unsent.extend(messages);
+            }
         }
-        if messages.is_empty() {
-            // No record is left to send. The receiver may have gone together with its sensor.
-            let _ = accept.send(());
-        } else {
-            let key = (sub_batch.sensor.clone(), sub_batch.epoch, sub_batch.sequence);
+        if !bundle.is_empty() {
+            self.bundles += 1;
+            self.links.metrics.bundles_forwarded.inc();
             self.in_flight.push_back(InFlight {
-                key,
-                sent_at: Instant::now(),
-                messages: messages.len(),
-                accept,
+                key: (Arc::default(), 0, self.bundles),
+                sent_at,
+                messages: 1,
+                accepts,
+            });
+            unsent.push_front(peer::ForwardedEvidence {
+                bundle,
+                bundle_number: self.bundles,
+                ..Default::default()
             });
         }
-        messages.into()
+        unsent
     }
 
     /// Processes an acknowledgement. The peer sends one for each message once its judge has accepted it, in any order.
-    /// One without a name only shows that the peer is alive.
+    /// An empty one only shows that the peer is alive.
     fn acknowledge(&mut self, ack: &peer::ForwardAck) {
+        self.takes_bundles |= ack.takes_bundles;
         if let Some(batch) = &ack.decided {
             self.links.trace_feedback.report_to_sensor(&batch.sensor_id, batch.epoch, batch.sequence);
             return;
@@ -236,8 +285,10 @@ impl Link {
         {
             entry.messages -= 1;
         } else if let Some(entry) = self.in_flight.remove(at) {
-            // The receiver may have gone together with its sensor.
-            let _ = entry.accept.send(());
+            for accept in entry.accepts {
+                // The receiver may have gone together with its sensor.
+                let _ = accept.send(());
+            }
         }
     }
 }

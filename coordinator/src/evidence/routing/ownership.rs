@@ -3,7 +3,11 @@
 
 use netguard_cluster::raft::Consensus;
 use netguard_core::shard::NodeId;
-use std::{sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
 use tokio::{sync::watch, time::Instant};
 use tokio_util::sync::CancellationToken;
 
@@ -16,29 +20,63 @@ const MAX_SETTLE: Duration = Duration::from_secs(2);
 /// The live coordinators, as seen by this one. Clones share the same state.
 #[derive(Debug, Clone)]
 pub struct Ownership {
-    live: watch::Receiver<Arc<[NodeId]>>,
+    live: watch::Sender<Arc<[NodeId]>>,
     handovers: watch::Receiver<u64>,
+    owners: watch::Sender<Arc<[(NodeId, u64)]>>,
+    incarnations: Arc<Mutex<BTreeMap<NodeId, u64>>>,
 }
 
 impl Ownership {
     /// Observes the cluster's live set until `stop`.
     pub(crate) fn observe(consensus: &Consensus, stop: CancellationToken) -> Self {
         let mut cluster = consensus.cluster();
-        let first: Arc<[NodeId]> = cluster.borrow_and_update().live.clone().into();
-        let (live_sender, live) = watch::channel(first);
-        let sender = live_sender.clone();
-        tokio::spawn(stop.clone().run_until_cancelled_owned(async move {
+        let ownership = Self::new(&cluster.borrow_and_update().live, stop.clone());
+        let observed = ownership.clone();
+        tokio::spawn(stop.run_until_cancelled_owned(async move {
             while cluster.changed().await.is_ok() {
-                let now: Arc<[NodeId]> = cluster.borrow_and_update().live.clone().into();
-                sender.send_if_modified(|before| {
-                    let changed = *before != now;
-                    *before = now;
-                    changed
-                });
+                observed.set_live(&cluster.borrow_and_update().live);
             }
         }));
-        let handed_over = count_handovers(live_sender.subscribe(), stop);
-        Self { live, handovers: handed_over }
+        ownership
+    }
+
+    fn new(live: &[NodeId], stop: CancellationToken) -> Self {
+        let owners = watch::Sender::new(live.iter().map(|node| (*node, 0)).collect());
+        let (live, changes) = watch::channel(live.into());
+        Self { live, handovers: count_handovers(changes, stop), owners, incarnations: Arc::default() }
+    }
+
+    fn set_live(&self, now: &[NodeId]) {
+        if *self.live() != *now {
+            self.live.send_replace(now.into());
+            self.update_owners(None);
+        }
+    }
+
+    /// Records the random number that a coordinator chose when it started.
+    pub(crate) fn record_incarnation(&self, node: NodeId, incarnation: u64) {
+        self.update_owners(Some((node, incarnation)));
+    }
+
+    fn update_owners(&self, learned: Option<(NodeId, u64)>) {
+        let mut known = self.incarnations.lock().unwrap_or_else(PoisonError::into_inner);
+        known.extend(learned);
+        let now: Arc<[_]> =
+            self.live().iter().map(|node| (*node, known.get(node).copied().unwrap_or(0))).collect();
+        if *self.owners.borrow() != now {
+            self.owners.send_replace(now);
+        }
+    }
+
+    /// Counts a handover for a restart that was too quick to change the live set.
+    pub(crate) fn record_restart(&self) {
+        self.live.send_modify(|_| {});
+    }
+
+    /// Returns the live coordinators with their incarnations, which are 0 until they are known.
+    #[must_use]
+    pub fn owners(&self) -> watch::Receiver<Arc<[(NodeId, u64)]>> {
+        self.owners.subscribe()
     }
 
     /// Returns the live coordinators.
@@ -49,8 +87,7 @@ impl Ownership {
 
     /// Waits until the live set changes, for at most `limit`.
     pub(crate) async fn changed_within(&self, limit: Duration) {
-        let mut live = self.live.clone();
-        live.mark_unchanged();
+        let mut live = self.live.subscribe();
         // The caller continues in both cases.
         drop(tokio::time::timeout(limit, live.changed()).await);
     }
@@ -84,6 +121,18 @@ fn count_handovers(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_owners_change_only_with_the_live_set_or_an_incarnation() {
+        let ownership = Ownership::new(&[1, 2, 3], CancellationToken::new());
+        let mut owners = ownership.owners();
+        ownership.record_incarnation(2, 7);
+        ownership.set_live(&[1, 2]);
+        assert_eq!(**owners.borrow_and_update(), [(1, 0), (2, 7)]);
+        ownership.record_incarnation(2, 7);
+        ownership.set_live(&[1, 2]);
+        assert!(!owners.has_changed().unwrap());
+    }
 
     #[tokio::test(start_paused = true)]
     async fn changes_in_quick_succession_count_as_one_handover() {

@@ -13,6 +13,11 @@ use tokio::time::Instant;
 /// How long the largest number counts. When sensors reconnect after a coordinator has failed, their number seems to
 /// drop; a threshold that follows immediately would cause false alarms.
 const REMEMBER_FOR: Duration = Duration::from_secs(60);
+/// Up to this number of sensors, no evidence waits for that of others.
+const SMALL_FLEET: usize = 100;
+/// The wait for each further sensor, and the longest one. In it, 10,000 idle hosts send 25 records over each link.
+const GATHER_PER_SENSOR: Duration = Duration::from_micros(10);
+const MAX_GATHER: Duration = Duration::from_millis(20);
 
 /// The number of sensors. Clones share the same values.
 #[derive(Debug, Clone, Default)]
@@ -49,6 +54,12 @@ impl SensorCount {
         self.counted.load(Ordering::Relaxed)
     }
 
+    /// Returns how long to gather evidence after some was passed on, so that one wake-up serves many sensors.
+    pub(crate) fn gather_for(&self) -> Duration {
+        let further = u32::try_from(self.last_count().saturating_sub(SMALL_FLEET)).unwrap_or(u32::MAX);
+        GATHER_PER_SENSOR.saturating_mul(further).min(MAX_GATHER)
+    }
+
     /// Returns the number of sensors to use for thresholds: the largest of the last minute.
     #[must_use]
     pub fn recent_maximum(&self) -> usize {
@@ -60,6 +71,15 @@ impl SensorCount {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_large_fleets_gather_evidence() {
+        let count = SensorCount::default();
+        for (sensors, millis) in [(100, 0), (1_000, 9), (10_000, 20)] {
+            count.record_own(sensors);
+            assert_eq!(count.gather_for(), Duration::from_millis(millis));
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn the_number_of_sensors_decreases_only_after_a_minute() {

@@ -71,6 +71,13 @@ impl service::ClusterService for ForwardingService {
         Err(Status::unimplemented("not here"))
     }
 
+    async fn read_copies(
+        &self,
+        _: Request<peer::ReadCopiesRequest>,
+    ) -> Result<Response<peer::Copies>, Status> {
+        Err(Status::unimplemented("not here"))
+    }
+
     async fn explain_subject(
         &self,
         _: Request<peer::ExplainSubjectRequest>,

@@ -30,7 +30,14 @@ use tempfile::TempDir;
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_stream::wrappers::TcpListenerStream;
 use tokio_util::sync::CancellationToken;
-use tonic::{Request, Status, service::interceptor::InterceptedService, transport::Channel};
+use tonic::{
+    Request, Status,
+    body::Body,
+    codegen::{Context, Poll, Service, http},
+    server::NamedService,
+    service::{Routes, interceptor::InterceptedService},
+    transport::Channel,
+};
 
 pub(super) const CLUSTER: &str = "test";
 /// The longest wait for any condition.
@@ -42,8 +49,31 @@ pub(super) struct Node {
     pub(super) consensus: Consensus,
     pub(super) pipeline: EvidencePipeline,
     pub(super) agents: SocketAddr,
+    peer_service: PeerService,
     stop: CancellationToken,
     serving: Vec<JoinHandle<()>>,
+}
+
+/// The `ClusterService` of a node's current pipeline.
+#[derive(Clone, Default)]
+struct PeerService(Arc<ArcSwap<Routes>>);
+
+impl NamedService for PeerService {
+    const NAME: &'static str = netguard_proto::peer::cluster_service_server::SERVICE_NAME;
+}
+
+impl Service<http::Request<Body>> for PeerService {
+    type Response = http::Response<Body>;
+    type Error = std::convert::Infallible;
+    type Future = <Routes as Service<http::Request<Body>>>::Future;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        Routes::clone(&self.0.load()).call(request)
+    }
 }
 
 pub(super) struct Cluster {
@@ -144,6 +174,22 @@ impl Cluster {
         };
         std::fs::create_dir_all(&settings.data_dir).unwrap();
         let consensus = Consensus::start(settings).await.unwrap();
+        let mut node = Self::start_pipeline(consensus.clone(), data_dir, PeerService::default()).await;
+        let peers = server::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
+        let socket = peers.local_addr().unwrap();
+        self.peers.insert(id, socket);
+        self.links.register(&socket.to_string(), id, socket);
+        let tls = server::server_config(&identity, self.authorities.peers.certificate_pem(), true).unwrap();
+        let incoming = server::incoming(peers, Arc::new(ArcSwap::from_pointee(tls)));
+        let router =
+            server::grpc().add_service(consensus.raft_service()).add_service(node.peer_service.clone());
+        let serving = tokio::spawn(async move { router.serve_with_incoming(incoming).await.unwrap() });
+        node.serving.push(serving);
+        self.nodes.insert(id, node);
+    }
+
+    async fn start_pipeline(consensus: Consensus, data_dir: PathBuf, peer_service: PeerService) -> Node {
+        let id = consensus.node_id();
         let stop = CancellationToken::new();
         let (archive, mut metrics) = (ArchiveConfig::default(), Metrics::new("coordinator", "test"));
         let history = History::open(HistoryConfig::default(), &data_dir, id, &mut metrics).await;
@@ -153,20 +199,13 @@ impl Cluster {
             archive,
             history,
             netguard_intel::Locations::default(),
+            crate::memory::MemoryLimit::default(),
             &mut metrics,
             stop.clone(),
         )
         .unwrap();
 
-        let peers = server::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
-        let socket = peers.local_addr().unwrap();
-        self.peers.insert(id, socket);
-        self.links.register(&socket.to_string(), id, socket);
-        let tls = server::server_config(&identity, self.authorities.peers.certificate_pem(), true).unwrap();
-        let incoming = server::incoming(peers, Arc::new(ArcSwap::from_pointee(tls)));
-        let router = server::grpc().add_service(consensus.raft_service()).add_service(flow.cluster_service());
-        let serving = tokio::spawn(async move { router.serve_with_incoming(incoming).await.unwrap() });
-
+        peer_service.0.store(Arc::new(Routes::new(flow.cluster_service())));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let agents = listener.local_addr().unwrap();
         let agents_router = tonic::transport::Server::builder()
@@ -176,8 +215,17 @@ impl Cluster {
         let serving_agents = tokio::spawn(async move {
             agents_router.serve_with_incoming(TcpListenerStream::new(listener)).await.unwrap();
         });
-        let serving = vec![serving, serving_agents];
-        self.nodes.insert(id, Node { consensus, pipeline: flow, agents, stop, serving });
+        Node { consensus, pipeline: flow, agents, peer_service, stop, serving: vec![serving_agents] }
+    }
+
+    /// Replaces a node's pipeline by an empty one, as a restart does that is too quick for pings to notice.
+    pub(super) async fn restart_pipeline(&mut self, id: u64) {
+        let (old, data_dir) = (self.nodes.remove(&id).unwrap(), self.data_dir(id).join("restarted"));
+        std::fs::create_dir(&data_dir).unwrap();
+        old.stop.cancel();
+        let mut node = Self::start_pipeline(old.consensus, data_dir, old.peer_service).await;
+        node.serving.extend(old.serving);
+        self.nodes.insert(id, node);
     }
 
     /// Makes a node stop, as a signal does.
