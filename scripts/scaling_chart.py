@@ -10,7 +10,7 @@ from typing import Any, Callable
 Run = dict[str, Any]
 WIDTH, HEIGHT, COLUMNS = 320, 200, 3
 LEFT, RIGHT, TOP, BOTTOM = 30, 285, 55, 160
-PANELS: dict[str, Callable[[Run], float]] = {
+PANELS: dict[str, Callable[[Run], Any]] = {
     "One decision on all responders, ms": lambda run: run["single_decision_ms"]["max"],
     "Processor time for one decision, ms": lambda run: run["cpu_ms_per_decision"],
     "Idle coordinators, % of a core": lambda run: 100 * run["idle_cores"],

@@ -16,10 +16,15 @@ use netguard_core::{
 use std::ops::Range;
 
 const TARGETS: u32 = 200;
-/// A sweep is decided at 25 hosts, so two stages of this size are only found together.
-const STAGE: u32 = 20;
 /// A botnet is decided at 16 addresses.
 const EARLY_GUESSES: u32 = 10;
+
+/// Returns four fifths of the hosts at which a sweep is decided, so that two such stages are only found together.
+fn stage(site: &Site<'_>) -> u32 {
+    // A sweep that several sensors report needs no more hosts than the fleet has.
+    let threshold = if site.args.hosts > 1 { site.hosts().min(25) } else { 25 };
+    threshold * 4 / 5
+}
 
 fn attacker(attack: Attack) -> Prefix {
     if attack == Attack::Spray { Prefix::containing(BOTNET.into(), 24) } else { Prefix::host(SWEEPER) }
@@ -31,8 +36,9 @@ pub(super) fn owner(attack: Attack, live: &[u64]) -> anyhow::Result<u64> {
 }
 
 async fn report(site: &mut Site<'_>, activity: Activity, targets: Range<u32>) -> anyhow::Result<()> {
+    let stage = stage(site);
     let sighting = |target| {
-        let is_early = matches!(activity, Activity::Probe) && target < STAGE;
+        let is_early = matches!(activity, Activity::Probe) && target < stage;
         // Sensors repeat five minutes, and judges ignore what is older than an hour when it arrives.
         Sighting { activity, target, age_seconds: if is_early { 3_000 - 120 * target } else { 0 } }
     };
@@ -42,14 +48,18 @@ async fn report(site: &mut Site<'_>, activity: Activity, targets: Range<u32>) ->
 /// Reports too little of the attack for a decision, and then the monitor on every host.
 pub(super) async fn begin(site: &mut Site<'_>) -> anyhow::Result<()> {
     let early = match site.args.attack {
-        Attack::Sweep => (Activity::Probe, STAGE, "first probes judged"),
+        Attack::Sweep => (Activity::Probe, stage(site), "first probes judged"),
         Attack::Spray => (Activity::Guess, EARLY_GUESSES, "first guesses judged"),
         Attack::None => return Ok(()),
     };
+    site.wait("size of the fleet known to the judges", async |site, _| {
+        let (counts, least) = (site.metrics(&["fleet_sensors"]).await?, site.hosts().min(TARGETS));
+        ensure!(counts.iter().all(|count| *count >= f64::from(least)), "they count {counts:?} sensors");
+        Ok(())
+    })
+    .await?;
     // The monitor's new batch makes each sensor drop the old one.
-    for (activity, count, condition) in
-        [early, (Activity::Monitor, site.args.hosts.max(TARGETS), "monitor judged")]
-    {
+    for (activity, count, condition) in [early, (Activity::Monitor, site.args.hosts, "monitor judged")] {
         report(site, activity, 0..count).await?;
         site.wait(condition, async |_, progress| {
             ensure!(progress.is_settled(), "{} of {}", progress.judged, progress.sent);
@@ -76,8 +86,8 @@ pub(super) async fn begin(site: &mut Site<'_>) -> anyhow::Result<()> {
 pub(super) async fn complete(site: &mut Site<'_>) -> anyhow::Result<f64> {
     let (activity, first, enough) = match (site.args.attack, site.args.kill) {
         (Attack::Spray, _) => (Activity::Guess, EARLY_GUESSES, TARGETS),
-        (_, Kill::Owner) => (Activity::Probe, STAGE, 2 * STAGE),
-        _ => (Activity::Probe, STAGE, TARGETS),
+        (_, Kill::Owner) => (Activity::Probe, stage(site), 2 * stage(site)),
+        _ => (Activity::Probe, stage(site), TARGETS),
     };
     report(site, activity, first..enough).await?;
     let found = site.wait("attack found", async |site, _| {

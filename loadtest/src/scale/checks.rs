@@ -92,10 +92,10 @@ pub(super) async fn sums(site: &mut Site<'_>, outage: &Outage, figures: &mut Fig
 /// Adds a feed, and waits until all sensors use it.
 pub(super) async fn content(site: &mut Site<'_>, kib: u32) -> anyhow::Result<ContentFigures> {
     let (file, mut random) = (site.world.scratch().join("feed.txt"), SeededRandom::new(site.args.seed));
-    // An IPv6 address takes about 32 bytes in a feed.
+    // An IPv6 address takes about 22 bytes in a feed.
     let line =
         |_| format!("{}\n", Ipv6Addr::from_bits((0x2001_0db8 << 96) | (u128::from(random.next()) << 32)));
-    std::fs::write(&file, (0..kib * 32).map(line).collect::<String>())?;
+    std::fs::write(&file, (0..kib * 1_024 / 22).map(line).collect::<String>())?;
     let (began, mut figures) = (Instant::now(), ContentFigures::default());
     site.program.run(&["feeds", "add", "load", &path_to_string(&file)?, "--allow-reserved"])?;
     site.wait("content on every sensor", async |site, progress| {

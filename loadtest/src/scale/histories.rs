@@ -1,8 +1,12 @@
 //! Compares the histories of the coordinators with each other and with the decisions that were made.
 
-use super::{decisions::Block, site::Site};
-use crate::fleet::{admin_client::AdminClient, coordinators::agents_address};
-use anyhow::ensure;
+use super::{decisions::Block, figures::Figures, site::Site};
+use crate::{
+    figures::round,
+    fleet::{admin_client::AdminClient, coordinators::agents_address},
+};
+use anyhow::{Context, ensure};
+use netguard_core::event::EventId;
 use netguard_proto::v1;
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
@@ -70,7 +74,7 @@ pub(super) async fn position(admin: &AdminClient) -> anyhow::Result<String> {
     let newest = admin.call("events", async |mut client| {
         client.list_events(v1::ListEventsRequest { limit: 1, ..Default::default() }).await
     });
-    anyhow::Context::context(newest.await?.events.pop().map(|event| event.cursor), "the history is empty")
+    newest.await?.events.pop().map(|event| event.cursor).context("the history is empty")
 }
 
 /// Waits until each history has all events after `cursor`, and fills in the figures about them.
@@ -78,7 +82,8 @@ pub(super) async fn check(
     site: &mut Site<'_>,
     cursor: String,
     blocks: &[Block],
-    figures: &mut super::figures::Figures,
+    killed: &[u64],
+    figures: &mut Figures,
 ) -> anyhow::Result<f64> {
     let mut histories = Vec::new();
     for namespace in &site.world.coordinators {
@@ -95,6 +100,13 @@ pub(super) async fn check(
         if expected.is_empty() {
             expected.extend(histories.iter().flat_map(|(_, history)| history.ids.iter().cloned()));
         }
+        let is_unstored = |id: &String| {
+            let Ok(EventId::Local { node, .. }) = id.parse() else { return false };
+            let own = site.fleet.coordinators.index_of(node).and_then(|index| histories.get(index));
+            killed.contains(&node) && own.is_some_and(|(_, history)| !history.ids.contains(id))
+        };
+        let (unstored, expected): (HashSet<_>, _) = expected.iter().cloned().partition(is_unstored);
+        figures.events_unstored_at_kill = unstored.len();
         // The report of a responder that changes its coordinator may reach neither.
         let responders = if figures.resubscriptions == 0 { site.args.hosts.into() } else { 0 };
         let lost: Vec<_> =
@@ -103,8 +115,7 @@ pub(super) async fn check(
         if let Some((_, history)) = histories.first() {
             let counts = addresses.iter().filter_map(|address| Some(history.targets.get(*address)?.count));
             figures.events = history.ids.len();
-            figures.events_per_decision =
-                crate::figures::round(f64::from(counts.sum::<u32>()) / addresses.len() as f64);
+            figures.events_per_decision = round(f64::from(counts.sum::<u32>()) / addresses.len() as f64);
         }
         ensure!(figures.events_lost == Some(0), "the histories lack {lost:?}");
         Ok(())

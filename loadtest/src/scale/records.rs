@@ -2,7 +2,7 @@
 
 use netguard_core::{
     decision::Proof,
-    evidence::{EvidenceRecord, Fact},
+    evidence::{EvidenceRecord, Fact, LoginShape},
     subject::Subject,
     time::Timestamp,
 };
@@ -48,6 +48,7 @@ impl Sighting {
             Activity::Probe => refused(SWEEPER, target, 22, at),
             Activity::Guess => {
                 let mut record = session(offset(BOTNET, 1 + self.target), target, at);
+                record.add_shape(LoginShape { port: 22, sessions: 1, short_sessions: 1, long_sessions: 0 });
                 record.counters.add(Fact::Guess, 1);
                 record.objects_mut(Fact::Guess).insert(self.target.into());
                 record

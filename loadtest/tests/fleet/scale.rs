@@ -21,6 +21,6 @@ pub(crate) fn assert_holds(options: &str) {
 }
 
 #[test]
-fn a_small_fleet_finds_a_slow_sweep_whose_owner_is_killed() {
-    assert_holds("--hosts 10 --seconds 2 --preload 50 --content 4 --attack sweep --kill owner");
+fn a_small_fleet_decides_a_botnet_as_one() {
+    assert_holds("--hosts 10 --seconds 2 --preload 50 --content 4 --attack spray");
 }

@@ -1,6 +1,11 @@
-//! `netguard-lab fleet` with a thousand hosts.
+//! `netguard-lab fleet` with a failure, and with a thousand hosts.
 
 use crate::scale::assert_holds;
+
+#[test]
+fn a_slow_sweep_is_found_although_its_owner_is_killed() {
+    assert_holds("--hosts 40 --seconds 2 --attack sweep --kill owner");
+}
 
 #[test]
 #[ignore = "needs all processors: `make test-long` runs it after the others"]
