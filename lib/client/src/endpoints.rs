@@ -9,8 +9,12 @@ use crate::{
 use netguard_proto::COORDINATOR_SERVER_NAME;
 use rand::seq::SliceRandom as _;
 use std::{net::IpAddr, path::Path};
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tonic::transport::Channel;
+
+/// Attempts to connect of one process. An agent makes one or two. A simulator of thousands of agents has one processor for
+/// all of them, and would otherwise finish no handshake in time.
+static ATTEMPTS: Semaphore = Semaphore::const_new(64);
 
 /// The configured coordinators, and those that the cluster has sent since.
 #[derive(Debug, Clone)]
@@ -111,6 +115,7 @@ impl Endpoints {
         identity: &Identity,
         left: Option<&str>,
     ) -> Result<(String, Channel), ClientError> {
+        let _attempt = ATTEMPTS.acquire().await;
         let lane = if self.pacing.fleet_agents() > SMALL_FLEET { Lane::Quiet } else { Lane::of(identity) };
         let connector = Connector::mutual(identity, COORDINATOR_SERVER_NAME, lane)?.with_source(self.source);
         let mut last = ClientError::NoAddress;

@@ -65,7 +65,9 @@ impl Pacing {
     /// Delays the next attempt, after a failure that other agents probably have too.
     pub(crate) fn pause(&self) {
         let mut state = self.state();
-        let longest = (PAUSE_PER_AGENT * state.fleet_agents.saturating_sub(SMALL_FLEET)).min(LONGEST_PAUSE);
+        // If no coordinator could be reached, the whole fleet waits and not only the agents of one.
+        let per_agent = if state.attempted_at.is_some() { PAUSE_PER_AGENT * 2 } else { PAUSE_PER_AGENT };
+        let longest = (per_agent * state.fleet_agents.saturating_sub(SMALL_FLEET)).min(LONGEST_PAUSE);
         state.not_before = Some(Instant::now() + longest.mul_f64(rand::random_range(0.0..=1.0)));
     }
 
@@ -83,7 +85,10 @@ impl Pacing {
 
     /// Returns whether the agent is trying to connect, so that a second connection would be wasted.
     pub(crate) fn is_connecting(&self) -> bool {
-        self.state().attempted_at.is_some_and(|began| began.elapsed() < REPEATED_WITHIN)
+        let state = self.state();
+        // Only agents on hosts learn of a large fleet, and they never stop trying.
+        let keeps_trying = state.fleet_agents > SMALL_FLEET;
+        state.attempted_at.is_some_and(|began| keeps_trying || began.elapsed() < REPEATED_WITHIN)
     }
 }
 
