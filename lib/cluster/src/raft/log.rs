@@ -3,6 +3,7 @@
 use super::{
     applied_ledger::AppliedLedger,
     configuration::{LogId, TypeConfig},
+    shared_sync::SharedSync,
     stored::{self, decode, encode},
 };
 #[cfg(test)]
@@ -13,7 +14,7 @@ use crate::{
 };
 use netguard_ledger::stored::Stored;
 use openraft::{
-    AnyError, Entry, LogState, OptionalSend, RaftLogReader, StorageError, StorageIOError, Vote,
+    AnyError, Entry, EntryPayload, LogState, OptionalSend, RaftLogReader, StorageError, StorageIOError, Vote,
     storage::{LogFlushed, RaftLogStorage},
 };
 use std::{
@@ -35,13 +36,28 @@ pub(super) struct RaftLog {
     snapshot: watch::Receiver<u64>,
     /// Contains the cluster's version, in which entries are written.
     published: Arc<AppliedLedger>,
+    shared_sync: SharedSync,
+    /// The id of this node, if its entries share syncs while it leads.
+    node_id: Option<u64>,
+    /// The vote that was last read or saved.
+    vote: Option<Vote<u64>>,
 }
 
 impl RaftLog {
     /// `snapshot` contains the log index of the newest durable snapshot, as
     /// [`crate::store::Snapshots::newest`] returns it.
     pub(super) fn new(log: Log, snapshot: watch::Receiver<u64>, published: Arc<AppliedLedger>) -> Self {
-        Self { log, snapshot, published }
+        Self { log, snapshot, published, shared_sync: SharedSync::default(), node_id: None, vote: None }
+    }
+
+    /// Lets the entries that this node appends as the leader share syncs.
+    pub(super) fn share_syncs(&mut self, node_id: u64) {
+        self.node_id = Some(node_id);
+    }
+
+    /// Returns whether this node leads. Raft saves the vote of another leader before it appends that one's entries.
+    fn is_leader(&self) -> bool {
+        self.vote.is_some_and(|vote| vote.is_committed() && Some(vote.leader_id().node_id) == self.node_id)
     }
 
     fn value<S: Stored>(&self, name: &str) -> Result<Option<S::Domain>, StorageError<u64>> {
@@ -95,6 +111,7 @@ impl RaftLogReader<TypeConfig> for RaftLog {
             Bound::Excluded(index) => index - 1,
             Bound::Unbounded => u64::MAX,
         };
+        self.shared_sync.sync_to(&self.log, end).await.map_err(write_error)?;
         self.log.read(start..=end).map_err(read_error)?.iter().map(|(_, bytes)| decode_entry(bytes)).collect()
     }
 }
@@ -119,6 +136,8 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
     }
 
     async fn save_vote(&mut self, vote: &Vote<u64>) -> Result<(), StorageError<u64>> {
+        self.shared_sync.sync_to(&self.log, u64::MAX).await.map_err(write_error)?;
+        self.vote = Some(*vote);
         let batch = value_batch::<stored::Vote>(VOTE, vote)?;
         if is_planted(PlantedFault::VoteNotSynced) {
             return self.log.write(batch).map_err(write_error);
@@ -127,12 +146,16 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote<u64>>, StorageError<u64>> {
-        self.value::<stored::Vote>(VOTE)
+        self.vote = self.value::<stored::Vote>(VOTE)?;
+        Ok(self.vote)
     }
 
     /// Saves the value without a sync. It only makes the next start faster, so it may be lost.
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError<u64>> {
-        self.log.write(value_batch::<Option<stored::LogId>>(COMMITTED, &committed)?).map_err(write_error)
+        let index = committed.map_or(0, |log_id| log_id.index);
+        self.shared_sync.sync_to(&self.log, index).await.map_err(write_error)?;
+        let batch = value_batch::<Option<stored::LogId>>(COMMITTED, &committed)?;
+        self.shared_sync.write(&self.log, batch).await.map_err(write_error)
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError<u64>> {
@@ -150,8 +173,16 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
     {
         let version = self.published.version();
         let mut batch = Batch::default();
+        let mut shares_sync = self.is_leader();
         for entry in entries {
+            // A change of the members takes effect when it is appended.
+            shares_sync &= matches!(entry.payload, EntryPayload::Normal(_));
             batch.entries.push((entry.log_id.index, encode(&entry, version).map_err(write_error)?));
+        }
+        if shares_sync {
+            self.shared_sync.write(&self.log, batch).await.map_err(write_error)?;
+            callback.log_io_completed(Ok(()));
+            return Ok(());
         }
         let done =
             move |result: Result<(), StoreError>| callback.log_io_completed(result.map_err(Into::into));

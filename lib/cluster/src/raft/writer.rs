@@ -8,11 +8,13 @@ use openraft::{Raft, error::Fatal, raft::ClientWriteResponse};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{Mutex, Semaphore};
 
-/// Time that the disk may need for the commands in Raft's queue. Raft syncs each one separately, and until its queue is
-/// empty, it commits nothing and sends no heartbeat.
+/// Time that the disk may need for the commands in Raft's queue. A single voter syncs each one separately, and until its
+/// queue is empty, Raft commits nothing and sends no heartbeat.
 const MAX_QUEUE_TIME: Duration = Duration::from_millis(200);
 /// Maximum number of commands in the queue of a fast disk.
 const MAX_QUEUED: u32 = 1_000;
+/// Number of commands that count as one sync if there are followers: a quarter of a message to them.
+const COMMANDS_PER_SYNC: u32 = 16;
 
 /// Writes commands to the log, on the leader. It sets their times in the order in which they are written, so that no
 /// command after a change of the clock has a time from before it.
@@ -59,7 +61,8 @@ impl CommandWriter {
         &self,
         mut request: Request,
     ) -> Result<ClientWriteResponse<TypeConfig>, WriteFailure> {
-        let places = places_in_queue(self.syncs.usual());
+        let has_followers = self.raft.metrics().borrow().membership_config.voter_ids().nth(1).is_some();
+        let places = places_in_queue(self.syncs.usual() / if has_followers { COMMANDS_PER_SYNC } else { 1 });
         let Ok(_places) = self.queue.acquire_many(places).await else { return Err(WriteFailure::Retry) };
         let answer = {
             let _order = self.write_order.lock().await;

@@ -180,8 +180,14 @@ impl Log {
 
     /// Writes a batch and returns when it is durable.
     pub(crate) async fn write_durably(&self, batch: Batch) -> Result<(), StoreError> {
+        self.write(batch)?;
+        self.sync().await
+    }
+
+    /// Returns when all earlier writes are durable.
+    pub(crate) async fn sync(&self) -> Result<(), StoreError> {
         let (sender, receiver) = tokio::sync::oneshot::channel();
-        self.write_then(batch, move |result| drop(sender.send(result))).await?;
+        self.flusher.call_after_sync(Box::new(move |result| drop(sender.send(result)))).await?;
         receiver.await.map_err(|_| StoreError::write("the thread that syncs the log has ended"))?
     }
 }
