@@ -128,8 +128,8 @@ impl Collector for ClusterCollector {
             ),
             (
                 "new_decisions_cap",
-                "Automatic decisions per minute above which further ones are only simulated: max_new_decisions_per_minute of the policy",
-                u64::from(ledger.policy().max_new_decisions_per_minute),
+                "Automatic decisions per minute above which further ones are only simulated: max_new_decisions_per_minute of the policy, as it is in force",
+                u64::from(ledger.decision_limit()),
             ),
             (
                 "coordinator_responders_effective",

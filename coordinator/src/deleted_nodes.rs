@@ -60,15 +60,16 @@ fn joined_as_pod(ledger: &Ledger, agent: &Agent) -> bool {
 
 async fn record(consensus: &Consensus, agents: &Agents, seen: &BTreeSet<String>, nodes: &BTreeSet<String>) {
     let ledger = consensus.ledger();
-    if seen.is_subset(nodes) && ledger.deleted_hosts().next().is_none() {
+    let departed = ledger.departed_agents().filter(|agent| !agent.ephemeral);
+    let recorded: BTreeSet<&String> = departed.map(|agent| &agent.id).collect();
+    if seen.is_subset(nodes) && recorded.is_empty() {
         return;
     }
-    let live = agents.query_agents(consensus).await;
-    let connected: BTreeSet<&String> =
-        live.agents.values().filter(|it| it.connected).map(|it| &it.id).collect();
+    let live = agents.fleet(consensus).await;
+    let connected: BTreeSet<&String> = live.connected().map(|it| &it.id).collect();
     let exists = |host: &String| nodes.contains(host) || connected.contains(host);
     let deleted = seen.iter().filter(|host| !exists(host));
-    let changed: Vec<&String> = deleted.chain(ledger.deleted_hosts().filter(|host| exists(host))).collect();
+    let changed: Vec<&String> = deleted.chain(recorded.into_iter().filter(|host| exists(host))).collect();
     for host in changed {
         let (id, actor) = (RequestId(rand::random()), Actor::Leader(consensus.node_id()));
         let command = Command::HostDeleted { host: host.clone(), deleted: !exists(host) };

@@ -82,6 +82,9 @@ pub enum TokenCommand {
         /// Number of hosts that can join with it [default: 1]
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
         uses: Option<u32>,
+        /// For autoscaled hosts: they leave by themselves when they stop, or an hour after they were last seen
+        #[arg(long)]
+        ephemeral: bool,
         /// Id that the new host gets [default: its host name]
         #[arg(long, default_value = "")]
         name: String,

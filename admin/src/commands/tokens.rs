@@ -27,7 +27,7 @@ impl View for Tokens {
         let rows = self.tokens.iter().map(|token| {
             [
                 token.id.clone(),
-                token.role.clone(),
+                if token.ephemeral { format!("{} (ephemeral)", token.role) } else { token.role.clone() },
                 token.state.clone(),
                 token.name.clone(),
                 token.used_by.clone(),
@@ -47,12 +47,13 @@ pub(super) async fn execute(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     match command {
-        TokenCommand::Create { role, uses, name, ttl } => {
+        TokenCommand::Create { role, uses, ephemeral, name, ttl } => {
             let request = CreateTokenRequest {
                 role: role.clone(),
                 name,
                 ttl_seconds: ttl.unwrap_or(0),
                 uses: uses.unwrap_or(0),
+                ephemeral,
             };
             // A repeated request would leave a second valid token, which nobody has seen.
             let created = cluster
@@ -61,6 +62,9 @@ pub(super) async fn execute(
             let created = NewToken { role, ..created.into() };
             if uses.is_some_and(|uses| uses != created.uses) {
                 return Err(Failure::Refused("--uses needs an upgrade of all coordinators".to_owned()));
+            }
+            if ephemeral && created.command.is_empty() {
+                return Err(Failure::Refused("--ephemeral needs an upgrade of all coordinators".to_owned()));
             }
             if output.format == Format::Table {
                 // Scripts for 0.2.0 capture the token, and may write the remarks to a log.

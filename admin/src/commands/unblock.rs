@@ -26,7 +26,7 @@ fn matches_filter(filter: &DecisionFilter, decision: &Decision, now: u64) -> boo
     });
     let since = filter.since.map_or(0, |seconds| now.saturating_sub(seconds.saturating_mul(1_000_000)));
     is_wanted_alone
-        && is_alone(&filter.sensor, &decision.sensors)
+        && (is_alone(&filter.sensor, &decision.sensors) || decision.witness == filter.sensor)
         && is_alone(&filter.kind, &decision.kinds)
         && decision.created_at_us >= since
 }
@@ -38,7 +38,9 @@ pub(super) async fn lift_selected(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let origin = decisions::origin(filter.origin).into();
-    let request = ListDecisionsRequest { origin, linearizable: true, ..ListDecisionsRequest::default() };
+    let sensor = filter.sensor.clone().unwrap_or_default();
+    let request =
+        ListDecisionsRequest { origin, sensor, linearizable: true, ..ListDecisionsRequest::default() };
     let mut list = decisions::fetch(request, usize::MAX, cluster).await?;
     let now = moment::cluster_now(cluster).await?;
     list.decisions.retain(|decision| matches_filter(&filter, decision, now));

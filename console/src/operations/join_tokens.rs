@@ -38,14 +38,17 @@ pub(super) struct JoinTokenOrder {
     name: String,
     /// For how long it is valid. 0: one hour.
     ttl_seconds: u64,
+    /// Whether its hosts leave by themselves when they stop, or an hour after they were last seen.
+    ephemeral: bool,
 }
 
 pub(super) fn create(
     _: &Context,
-    JoinTokenOrder { role, uses, name, ttl_seconds }: JoinTokenOrder,
+    JoinTokenOrder { role, uses, name, ttl_seconds, ephemeral }: JoinTokenOrder,
 ) -> Change {
     let role = role.unwrap_or_else(|| identity::Token::HOST.to_owned());
-    Change::CreateToken(CreateTokenRequest { role, name, ttl_seconds, uses: uses.map_or(0, NonZeroU32::get) })
+    let uses = uses.map_or(0, NonZeroU32::get);
+    Change::CreateToken(CreateTokenRequest { role, name, ttl_seconds, uses, ephemeral })
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

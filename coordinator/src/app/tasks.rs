@@ -1,7 +1,10 @@
 //! The tasks that a coordinator runs besides its services.
 
 use super::Components;
-use crate::{audit_heads, caller::Sessions, deleted_nodes, feeds, never_block::NeverBlockPublisher};
+use crate::{
+    audit_heads, caller::Sessions, deleted_nodes, departures::Departures, feeds,
+    never_block::NeverBlockPublisher,
+};
 use netguard_client::known_coordinators::KnownCoordinators;
 use netguard_cluster::{
     admission, issued_admins, kubernetes, node::Node, raft::Consensus, rotation::Rotator,
@@ -46,6 +49,11 @@ impl Components<'_> {
             access.sessions.clone(),
         );
         drain.spawn(never_block.run(drain.token()));
+        drain.spawn_until_drain(self.departures().follow());
+    }
+
+    pub(super) fn departures(&self) -> Departures {
+        Departures { consensus: self.consensus.clone(), agents: self.pipeline.agents().clone() }
     }
 
     /// Starts what a coordinator in a pod does instead of an operator, if this is one.

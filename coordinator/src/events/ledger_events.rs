@@ -94,6 +94,7 @@ fn events_of_command(command: &Command, outcome: &Outcome, changes: &[Change]) -
         }
         Command::Renewed { role, agent, .. } => registry::renewed(*role, agent),
         Command::AgentRevoke { role, agent, reason } => registry::revoked(*role, agent, reason),
+        Command::AgentLeft { role, agent, left } => registry::agent_left(*role, agent, *left),
         Command::HostDeleted { host, deleted } => registry::host_deleted(host, *deleted),
         Command::NotEnrolled(refused) => registry::enrolment_refused(refused),
         Command::NetworksAccept { sensor, .. } => registry::networks_accepted(sensor),

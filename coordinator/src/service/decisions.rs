@@ -84,6 +84,8 @@ pub(crate) enum PageEnd {
 /// A decision with what the ledger knows besides.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ListedDecision {
+    /// The sensor to whose quota it is charged.
+    pub(crate) witness: Option<String>,
     pub(crate) decision: Decision,
     /// The rollout that limits it to its canaries for now.
     pub(crate) held_by: Option<RolloutId>,
@@ -154,7 +156,9 @@ impl DecisionQuery {
             && self.origin.is_none_or(|origin| decision.origin == origin)
             && !(self.without_simulated && decision.is_simulated())
             && self.kind.as_ref().is_none_or(|kind| decision.kinds.iter().any(|known| known.name() == kind))
-            && self.sensor.as_ref().is_none_or(|sensor| decision.sensors.contains(sensor))
+            && self.sensor.as_ref().is_none_or(|sensor| {
+                decision.sensors.contains(sensor) || ledger.witness_of(decision.id) == Some(sensor.as_str())
+            })
             && self.overlapping.is_none_or(|prefix| search::overlaps(&decision.target, &prefix))
             && self.only.matches(decision, &self.locations)
             && self.search.matches(ledger, &self.locations, decision, buffer)
@@ -208,6 +212,7 @@ impl ListedDecision {
         let claims = if decision.is_simulated() { Vec::new() } else { ledger.claims_on(decision) };
         Self {
             decision: decision.clone(),
+            witness: ledger.witness_of(decision.id).map(str::to_owned),
             held_by: pending.map(|rollout| rollout.id),
             // A single claim repeats what the decision itself says.
             claims: if claims.len() > 1 { claims } else { Vec::new() },
@@ -216,7 +221,7 @@ impl ListedDecision {
 
     /// Returns a decision that has ended, so that it has no claims any more.
     pub(super) fn ended(decision: &Decision) -> Self {
-        Self { decision: decision.clone(), held_by: None, claims: Vec::new() }
+        Self { decision: decision.clone(), held_by: None, witness: None, claims: Vec::new() }
     }
 
     /// Estimates from above how many bytes the decision takes in a message.

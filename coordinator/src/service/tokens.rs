@@ -47,6 +47,7 @@ impl Service {
         name: Option<String>,
         ttl_seconds: u64,
         uses: u32,
+        ephemeral: bool,
     ) -> Result<NewToken, ServiceError> {
         let token = JoinToken::generate(self.shared.ring.presented().agents.spki_sha256())
             .ok_or_else(|| ServiceError::internal("the operating system returned no random numbers"))?;
@@ -57,9 +58,11 @@ impl Service {
             TokenRole::Only(role) => (role, false),
         };
         // Programs of 0.2.0 read no addresses in a token. Of those, only agents can join a cluster of version 5.
-        let counts_hosts =
-            with_responder || uses > 0 || (role == Role::Coordinator && self.ledger().version() >= 5);
-        let uses = TokenUses { limit: uses.max(1), spent: 0, with_responder };
+        let counts_hosts = with_responder
+            || ephemeral
+            || uses > 0
+            || (role == Role::Coordinator && self.ledger().version() >= 5);
+        let uses = TokenUses { limit: uses.max(1), spent: 0, with_responder, ephemeral };
         let create = if counts_hosts {
             Command::CountedTokenCreate(Box::new(CountedToken {
                 id,

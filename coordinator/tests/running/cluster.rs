@@ -132,7 +132,8 @@ impl Cluster {
     }
 
     pub(crate) async fn token(&self, role: &str, name: &str, ttl_seconds: u64) -> JoinToken {
-        let request = CreateTokenRequest { role: role.into(), name: name.into(), ttl_seconds, uses: 0 };
+        let request =
+            CreateTokenRequest { role: role.into(), name: name.into(), ttl_seconds, ..Default::default() };
         let made = self.owner().await.create_token(request).await.unwrap().into_inner();
         made.token.parse().unwrap()
     }

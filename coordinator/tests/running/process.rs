@@ -60,7 +60,8 @@ impl Process {
 
     /// Enrols an agent with a new token.
     pub(crate) async fn enrol(&self, role: &str, name: &str) -> Identity {
-        let request = CreateTokenRequest { role: role.into(), name: name.into(), ttl_seconds: 0, uses: 0 };
+        let request =
+            CreateTokenRequest { role: role.into(), name: name.into(), ttl_seconds: 0, ..Default::default() };
         let token = self.owner().await.create_token(request).await.unwrap().into_inner().token;
         let pin = self.owner.ca_spki_sha256().unwrap();
         let channel = connect_pinned(&self.address, pin).await;

@@ -87,6 +87,17 @@ pub struct Rollout {
     pub why: String,
 }
 
+impl Rollout {
+    /// The `opened_by` of a confinement. No actor has this name.
+    pub const BY_QUOTA: &str = "the quota of a sensor";
+
+    /// Returns whether it confines the decisions beyond a sensor's quota to that sensor's host. The leader does not end it.
+    #[must_use]
+    pub fn is_confinement(&self) -> bool {
+        self.opened_by == Self::BY_QUOTA
+    }
+}
+
 /// Limits the enforcement of a rollout's decisions to its canaries. Sent to all responders.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hold {

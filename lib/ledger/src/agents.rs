@@ -3,6 +3,7 @@
 use super::{
     Actor, Applicant, Ledger, Outcome, Refusal, SensorLocation, TokenId,
     apply::{Context, check_name},
+    departures::Departed,
     networks::LocationIndex,
     state::Expiry,
 };
@@ -17,8 +18,9 @@ use std::time::Duration;
 /// Maximum number of agents in the registry, including revoked ones: ten times the fleet with which one
 /// coordinator was measured.
 pub const MAX_AGENTS: usize = 100_000;
-/// Maximum number of join tokens that are neither used nor expired.
-pub const MAX_OPEN_TOKENS: usize = 10_000;
+/// Maximum number of join tokens that are neither used nor expired: one for each agent of 10,000 hosts.
+pub const MAX_OPEN_TOKENS: usize = 30_000;
+const MAX_OPEN_TOKENS_BEFORE_VERSION_5: usize = 10_000;
 /// Maximum number of used, expired and revoked tokens that are kept to be shown.
 const MAX_CLOSED_TOKENS: usize = 1_000;
 const MAX_TOKEN_TTL_SECONDS: u64 = 30 * 24 * 3600;
@@ -49,9 +51,17 @@ pub struct Agent {
     pub place: Option<SensorLocation>,
     /// Set if its token counts hosts.
     pub applicant: Option<Applicant>,
+    /// Whether it leaves by itself. Since version 5.
+    pub ephemeral: bool,
+    /// When it left, if it has not come back. Since version 5.
+    pub left_at: Option<Timestamp>,
 }
 
 impl Agent {
+    fn counts_as_sensor(&self) -> bool {
+        self.role == Role::Sensor && self.revoked.is_none()
+    }
+
     /// Returns whether the last certificate of a sensor, responder, relay or console has expired. Its host is off
     /// or no longer exists.
     #[must_use]
@@ -88,6 +98,12 @@ pub(crate) struct Registry {
     pub(crate) by_end: RedBlackTreeSetSync<(Timestamp, Role, String)>,
     #[serde(skip)]
     pub(crate) places: LocationIndex,
+    /// Number of sensors in `agents` that are not revoked.
+    #[serde(skip)]
+    pub(crate) sensors: usize,
+    /// Stored since version 5.
+    #[serde(skip)]
+    pub(crate) departed: Departed,
 }
 
 impl Default for Registry {
@@ -100,12 +116,16 @@ impl Default for Registry {
             next_node_id: 1,
             by_end: RedBlackTreeSetSync::new_sync(),
             places: LocationIndex::default(),
+            sensors: 0,
+            departed: Departed::default(),
         }
     }
 }
 
 impl Registry {
     pub(super) fn index(&mut self) {
+        self.departed.index();
+        self.sensors = self.agents.values().filter(|agent| agent.counts_as_sensor()).count();
         (self.by_end, self.places) = (RedBlackTreeSetSync::new_sync(), LocationIndex::default());
         for agent in self.agents.values() {
             if let Some(end) = agent.last_expiry() {
@@ -118,6 +138,10 @@ impl Registry {
     /// Stores an agent, replacing the one with the same role and id.
     pub(super) fn insert(&mut self, agent: Agent) {
         self.remove(agent.role, &agent.id);
+        if agent.left_at.is_some() {
+            return self.departed.insert(agent);
+        }
+        self.sensors += usize::from(agent.counts_as_sensor());
         self.places.add(&agent);
         if let Some(end) = agent.last_expiry() {
             self.by_end.insert_mut((end, agent.role, agent.id.clone()));
@@ -127,7 +151,9 @@ impl Registry {
 
     fn remove(&mut self, role: Role, id: &str) {
         let key = (role, id.to_owned());
+        self.departed.remove(&key);
         let Some(agent) = self.agents.get(&key) else { return };
+        self.sensors -= usize::from(agent.counts_as_sensor());
         self.places.remove(agent);
         if let Some(end) = agent.last_expiry() {
             self.by_end.remove_mut(&(end, role, key.1.clone()));
@@ -163,6 +189,8 @@ impl Registry {
             node_id: Some(node_id),
             place: None,
             applicant: None,
+            ephemeral: false,
+            left_at: None,
         };
         self.insert(agent);
         self.next_node_id = self.next_node_id.max(node_id.saturating_add(1));
@@ -204,11 +232,9 @@ impl Ledger {
         if self.registry.tokens.contains_key(&id) {
             return bad("a join token's id", "a new one: this id is in use, try again");
         }
-        if self.registry.tokens.size() - self.registry.closed.size() >= MAX_OPEN_TOKENS {
-            return Err(Refusal::Full {
-                what: "the list of open tokens".to_owned(),
-                limit: MAX_OPEN_TOKENS as u64,
-            });
+        let limit = if self.version() >= 5 { MAX_OPEN_TOKENS } else { MAX_OPEN_TOKENS_BEFORE_VERSION_5 };
+        if self.registry.tokens.size() - self.registry.closed.size() >= limit {
+            return Err(Refusal::Full { what: "the list of open tokens".to_owned(), limit: limit as u64 });
         }
         let expires_at = context.now.saturating_add(Duration::from_secs(ttl_seconds));
         let token = Token {
@@ -302,7 +328,8 @@ impl Ledger {
         let node_id = (role == Role::Coordinator).then_some(self.registry.next_node_id);
         let agent = node_id.map_or_else(|| name.to_owned(), |node_id| node_id.to_string());
         check_name("an agent's name", &agent)?;
-        match self.registry.agents.get(&(role, agent.clone())) {
+        let ephemeral = self.token(token_id).and_then(|token| token.uses).is_some_and(|uses| uses.ephemeral);
+        match self.agent(role, &agent).filter(|known| !(ephemeral && known.has_freed_name())) {
             None if self.registry.agents.size() >= MAX_AGENTS => {
                 return Err(Refusal::Full {
                     what: "the registry of agents".to_owned(),
@@ -328,6 +355,8 @@ impl Ledger {
             node_id,
             place: None,
             applicant,
+            ephemeral,
+            left_at: None,
         };
         self.registry.insert(row);
         if let Some(node_id) = node_id {
@@ -353,8 +382,7 @@ impl Ledger {
         agent: &str,
         certificate_expires_at: Timestamp,
     ) -> Result<Outcome, Refusal> {
-        let key = (role, agent.to_owned());
-        if !self.registry.agents.contains_key(&key) {
+        if self.agent(role, agent).is_none() {
             if !role.is_admin() {
                 return Err(Refusal::NoAgent { role, agent: agent.to_owned() });
             }
@@ -362,7 +390,7 @@ impl Ledger {
             // certificate is renewed.
             self.add_admin(context, role, agent)?;
         }
-        let Some(mut row) = self.registry.agents.get(&key).cloned() else { return Ok(Outcome::Unchanged) };
+        let Some(mut row) = self.agent(role, agent).cloned() else { return Ok(Outcome::Unchanged) };
         if row.revoked.is_some() {
             return Err(Refusal::Revoked { role, agent: agent.to_owned() });
         }
@@ -379,19 +407,19 @@ impl Ledger {
         reason: &str,
     ) -> Result<Outcome, Refusal> {
         context.check_text("reason", reason)?;
-        let key = (role, agent.to_owned());
-        if !self.registry.agents.contains_key(&key) {
+        if self.agent(role, agent).is_none() {
             if !role.is_admin() {
                 return Err(Refusal::NoAgent { role, agent: agent.to_owned() });
             }
             self.add_admin(context, role, agent)?;
         }
-        let Some(row) = self.registry.agents.get_mut(&key) else { return Ok(Outcome::Unchanged) };
+        let Some(mut row) = self.agent(role, agent).cloned() else { return Ok(Outcome::Unchanged) };
         if row.revoked.is_some() {
             return Ok(Outcome::Unchanged);
         }
         row.revoked =
             Some(Revocation { by: context.actor.to_string(), at: context.now, reason: reason.to_owned() });
+        self.registry.insert(row);
         Ok(Outcome::Done)
     }
 
@@ -415,6 +443,8 @@ impl Ledger {
             node_id: None,
             place: None,
             applicant: None,
+            ephemeral: false,
+            left_at: None,
         };
         self.registry.insert(row);
         Ok(())
@@ -470,8 +500,8 @@ impl Ledger {
 
     pub(super) fn remove_agent(&mut self, role: Role, id: &str) {
         self.registry.remove(role, id);
-        if !self.has_host(id) {
-            self.deleted_hosts.remove_mut(id);
+        if role == Role::Responder && self.version() >= 5 && self.breaker.open_since.is_none() {
+            self.breaker.trips.remove(id);
         }
         if role == Role::Decoy {
             self.decoys.ports.remove_mut(id);
@@ -488,13 +518,24 @@ impl Ledger {
     pub(super) fn count_agents(&self, role: Role, now: Timestamp, most: usize) -> usize {
         let counts =
             |agent: &&Agent| agent.revoked.is_none() && !(self.version() >= 4 && agent.has_expired(now));
-        let of_role =
-            self.registry.agents.range((role, String::new())..).take_while(|((of, _), _)| *of == role);
-        of_role
-            .map(|(_, agent)| agent)
-            .filter(counts)
-            .filter(|agent| !self.is_of_deleted_host(agent))
-            .take(most)
-            .count()
+        self.agents_of(role).filter(counts).take(most).count()
+    }
+
+    /// Iterates over the agents with this role by id, without those that have left.
+    pub fn agents_of(&self, role: Role) -> impl Iterator<Item = &Agent> {
+        let from_first = self.registry.agents.range((role, String::new())..).map(|(_, agent)| agent);
+        from_first.take_while(move |agent| agent.role == role)
+    }
+
+    /// Returns the number of rows in the registry, in constant time.
+    #[must_use]
+    pub fn agent_count(&self) -> usize {
+        self.registry.agents.size()
+    }
+
+    /// Returns the number of sensors that are not revoked and have not left, in constant time.
+    #[must_use]
+    pub fn sensor_count(&self) -> usize {
+        self.registry.sensors
     }
 }

@@ -151,6 +151,7 @@ impl Ledger {
             Command::Model(command) => self.change_models(context, command),
             Command::Capture(command) => self.change_capture(context, command),
             Command::HostDeleted { host, deleted } => Ok(self.set_host_deleted(context, host, *deleted)),
+            Command::AgentLeft { role, agent, left } => Ok(self.set_left(context, *role, agent, *left)),
             Command::Quality(command) => self.change_quality(context, command),
             Command::BouncerAdd { name, key_sha256 } => self.bouncer_add(context, name, *key_sha256),
             Command::BouncerRemove { name } => self.bouncer_remove(name),

@@ -203,6 +203,8 @@ impl Command {
             Self::Model(command) => command.action(),
             Self::Capture(command) => command.action(),
             Self::Quality(command) => command.action(),
+            Self::AgentLeft { left: true, .. } => "agent.left",
+            Self::AgentLeft { left: false, .. } => "agent.returned",
             Self::HostDeleted { deleted: true, .. } => "host.deleted",
             Self::HostDeleted { deleted: false, .. } => "host.returned",
         }
@@ -290,6 +292,7 @@ impl Command {
             Self::Model(command) => command.subject(),
             Self::Capture(command) => command.subject(),
             Self::Quality(command) => command.subject(),
+            Self::AgentLeft { role, agent, .. } => format!("{role}/{agent}"),
             Self::HostDeleted { host, .. } => host.clone(),
             Self::RaiseVersion { to } => format!("to version {to}"),
             Self::SetClock { to } => format!("to {} s after 1970-01-01", to.as_secs()),

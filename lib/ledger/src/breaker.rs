@@ -1,12 +1,17 @@
 //! Stops automatic decisions if several responders report that they would stop known peers.
 
 use super::{Change, Ledger, Outcome, Refusal, apply::Context};
-use netguard_core::{identity::is_name, time::Timestamp};
+use netguard_core::{
+    identity::{Role, is_name},
+    time::Timestamp,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Maximum number of tripped responders that are stored, far more than it takes to open the breaker.
+/// Maximum number of tripped responders that are stored, unless it takes more to open the breaker.
 const MAX_TRIPS: usize = 64;
+/// Since version 5, at least one in this number of responders has to trip.
+const RESPONDERS_PER_TRIP: usize = 100;
 
 /// A responder that refuses decisions, because they would stop its known peers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +39,22 @@ impl Ledger {
         &self.breaker
     }
 
+    /// Returns the number of responders that have to trip before the breaker opens. It reads every responder.
+    #[must_use]
+    pub fn breaker_threshold(&self) -> usize {
+        let responders = self.count_responders(self.now, usize::MAX);
+        let share = if self.version() >= 5 { responders.div_ceil(RESPONDERS_PER_TRIP) } else { 0 };
+        (self.policy().breaker_responders as usize).min(responders).max(share).max(1)
+    }
+
+    /// Returns whether a trip of this responder would be recorded.
+    #[must_use]
+    pub fn accepts_trip(&self, responder: &str) -> bool {
+        let Breaker { trips, open_since, .. } = &self.breaker;
+        !trips.contains_key(responder)
+            && (trips.len() < MAX_TRIPS || (self.version() >= 5 && open_since.is_none()))
+    }
+
     /// Records that a responder tripped. A trip from before the last reset is ignored.
     pub(super) fn breaker_trip(
         &mut self,
@@ -49,15 +70,15 @@ impl Ledger {
                 takes: "the name of a responder".to_owned(),
             });
         }
-        let known = self.breaker.trips.contains_key(responder);
-        if resets != self.breaker.resets || known || self.breaker.trips.len() >= MAX_TRIPS {
+        if resets != self.breaker.resets || !self.accepts_trip(responder) {
             return Ok(Outcome::Unchanged);
         }
         let trip = Trip { at: context.now, why: why.to_owned() };
         self.breaker.trips.insert(responder.to_owned(), trip);
-        let most = usize::try_from(self.policy().breaker_responders).unwrap_or(usize::MAX);
-        let enough = self.count_responders(context.now, most).max(1);
-        if self.breaker.open_since.is_none() && self.breaker.trips.len() >= enough {
+        let has_left =
+            |name: &str| self.agent(Role::Responder, name).is_some_and(|row| row.left_at.is_some());
+        let tripped = self.breaker.trips.keys().filter(|name| !has_left(name)).count();
+        if self.breaker.open_since.is_none() && tripped >= self.breaker_threshold() {
             self.breaker.open_since = Some(context.now);
         }
         Ok(Outcome::Breaker { open: self.breaker.open_since.is_some() })

@@ -179,7 +179,9 @@ impl Ledger {
         live: &Decision,
         decision: Decision,
     ) -> Decision {
-        if (decision.expires_at, decision.origin) != (live.expires_at, live.origin) {
+        if (decision.expires_at, decision.origin) != (live.expires_at, live.origin)
+            || self.leaves_confinement(&decision)
+        {
             return self.reinsert_decision(context, decision);
         }
         self.decisions.put(decision.clone());
@@ -189,6 +191,11 @@ impl Ledger {
     /// Stores a live decision under a new revision, and keeps it in its pending rollout if it has one.
     pub(super) fn reinsert_decision(&mut self, context: &mut Context<'_>, decision: Decision) -> Decision {
         let rollout = self.rollouts.pending_for(decision.id).map(|rollout| rollout.id);
+        if self.leaves_confinement(&decision) {
+            let decision = self.insert_decision(context, decision);
+            self.end_empty_rollouts(context, rollout.into_iter().collect());
+            return decision;
+        }
         self.insert_with_rollout(context, decision, rollout)
     }
 }

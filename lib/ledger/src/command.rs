@@ -65,7 +65,8 @@ pub enum Command {
         cluster: String,
         never_block: Vec<NeverBlockEntry>,
     },
-    /// Makes an automatic decision. `apply` checks mode, proof, never-block list, limits and TTL again.
+    /// Makes an automatic decision. `apply` checks mode, proof, never-block list, limits and TTL again. The first
+    /// of its sensors is the witness, to whose quota it is charged.
     Propose {
         decision: Box<Decision>,
     },
@@ -260,6 +261,12 @@ pub enum Command {
     CountedTokenCreate(Box<crate::CountedToken>),
     /// Enrols with such a token. Since version 5.
     Join(Box<crate::Join>),
+    /// Records that an ephemeral agent has left, or that it is back. Since version 5.
+    AgentLeft {
+        role: Role,
+        agent: String,
+        left: bool,
+    },
 }
 
 /// The result of a command.

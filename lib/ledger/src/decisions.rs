@@ -266,6 +266,7 @@ impl Ledger {
             self.derived.expiries.remove_mut(&(decision.expires_at, Expiry::Decision(*id)));
             self.rollouts.assign(*id, None);
             self.forget_claims(*id);
+            self.quotas.refund(*id);
             if !decision.is_simulated() {
                 self.decisions.digest.remove(&entry);
                 self.derived.share.remove(&decision);
@@ -386,11 +387,12 @@ impl Ledger {
         context.check_text("reason", reason)?;
         let within =
             |source: &Prefix| source.prefix_len() >= prefix.prefix_len() && prefix.contains(source.address());
-        let ids: Vec<DecisionId> = self
-            .decisions()
+        let mut ids: Vec<DecisionId> = self
+            .decisions_overlapping(*prefix)
             .filter(|decision| matches!(&decision.target, Target::Source(source) if within(source)))
             .map(|decision| decision.id)
             .collect();
+        ids.sort_unstable();
         if ids.is_empty() {
             return Err(Refusal::NoDecision { what: prefix.to_string() });
         }

@@ -26,7 +26,7 @@ impl Ledger {
     pub(super) fn detect(&mut self, context: &Context<'_>, detected: &Detection) -> Outcome {
         if self.version() >= 5
             && detected.kinds.contains(&Kind::Model)
-            && let Some(outcome) = self.withhold_finding(&detected.subject, context.now)
+            && let Some(outcome) = self.withhold_finding(detected, context.now)
         {
             return outcome;
         }

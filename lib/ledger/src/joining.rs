@@ -12,6 +12,8 @@ use serde::{Deserialize, Serialize};
 
 /// Maximum number of uses of a token: as many hosts with two agents as the registry holds.
 const MAX_TOKEN_USES: usize = MAX_AGENTS / 2;
+/// The same for hosts that leave again.
+const MAX_EPHEMERAL_USES: usize = 1_000_000;
 /// The roles whose names stand for hosts in evidence and decisions.
 const HOST_ROLES: [Role; 3] = [Role::Sensor, Role::Responder, Role::Decoy];
 
@@ -52,8 +54,12 @@ impl Ledger {
         new: &CountedToken,
     ) -> Result<Outcome, Refusal> {
         let bad = |what: &str, takes: String| Err(Refusal::BadValue { what: what.to_owned(), takes });
-        if !(1..=MAX_TOKEN_USES).contains(&(new.uses.limit as usize)) {
-            return bad("a join token", format!("1 to {MAX_TOKEN_USES} uses"));
+        if new.uses.ephemeral && !HOST_ROLES.contains(&new.role) {
+            return bad("an ephemeral token", "the role host, sensor, responder or decoy".to_owned());
+        }
+        let most = if new.uses.ephemeral { MAX_EPHEMERAL_USES } else { MAX_TOKEN_USES };
+        if !(1..=most).contains(&(new.uses.limit as usize)) {
+            return bad("a join token", format!("1 to {most} uses"));
         }
         if new.name.is_some() && new.uses.limit > 1 {
             return bad("a join token for several hosts", "no name: each joins under its own".to_owned());
@@ -76,7 +82,9 @@ impl Ledger {
     #[must_use]
     pub fn has_joined(&self, join: &Join) -> bool {
         let has_spent = |agent: &Agent| agent.token == Some(join.token) && join.is_from_machine_of(agent);
-        let is_second = self.agent(join.role, &join.agent).is_none_or(|own| own.token != Some(join.token))
+        let is_second = self
+            .agent(join.role, &join.agent)
+            .is_none_or(|own| own.token != Some(join.token) || own.has_freed_name())
             && self.agents_named(&join.agent).any(has_spent);
         is_second || self.earlier_attempt(join).is_some()
     }
@@ -110,12 +118,15 @@ impl Ledger {
         if join.role != Role::Coordinator {
             return self.agent(join.role, &join.agent).filter(is_same);
         }
-        let from_first = self.registry.agents.range((join.role, String::new())..).map(|(_, agent)| agent);
-        from_first.take_while(|agent| agent.role == join.role).find(is_same)
+        self.agents_of(join.role).find(is_same)
     }
 
-    fn agents_named(&self, name: &str) -> impl Iterator<Item = &Agent> {
-        HOST_ROLES.into_iter().filter_map(move |role| self.agent(role, name))
+    /// Iterates over the sensor, responder and decoy that hold a name.
+    pub fn agents_named(&self, name: &str) -> impl Iterator<Item = &Agent> {
+        HOST_ROLES
+            .into_iter()
+            .filter_map(move |role| self.agent(role, name))
+            .filter(|agent| !agent.has_freed_name())
     }
 
     fn check_name_is_own(&self, join: &Join, now: Timestamp) -> Result<(), Refusal> {

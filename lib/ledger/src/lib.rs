@@ -19,6 +19,7 @@ mod allowlist;
 mod apply;
 mod audit;
 mod authorities;
+mod botnets;
 mod bouncers;
 mod breaker;
 mod capture;
@@ -28,7 +29,7 @@ mod command;
 mod content;
 mod decisions;
 mod decoys;
-mod deleted_hosts;
+mod departures;
 mod detections;
 mod feeds;
 mod import;
@@ -41,6 +42,7 @@ mod people_changes;
 mod policies;
 mod propose;
 mod quality;
+mod quotas;
 mod recover;
 mod refused_enrolments;
 mod relay;
@@ -69,10 +71,12 @@ pub(crate) mod parts {
         content::Contents,
         decisions::Decisions,
         decoys::Decoys,
+        departures::Departed,
         detections::Detections,
         feeds::Feeds,
         offences::{Offence, Offences},
         policies::Policies,
+        quotas::{Charge, Quota, Quotas},
         relay::Relay,
         removals::Removals,
         request_cache::RequestCache,

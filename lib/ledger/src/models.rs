@@ -41,6 +41,8 @@ pub struct Models {
     pub days: RedBlackTreeMapSync<u64, ModelDay>,
     /// The unusual addresses of the last day that had any, with its number.
     pub(crate) found: RedBlackTreeMapSync<IpAddr, u64>,
+    /// The number of these by sensor, in a large fleet.
+    pub(crate) found_by: RedBlackTreeMapSync<String, u32>,
 }
 
 impl Models {

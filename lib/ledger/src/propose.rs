@@ -1,6 +1,6 @@
 //! Decides whether a decision of the judge is made, and whether it is enforced.
 
-use super::{Claim, EndReason, Ledger, Outcome, Refusal, apply::Context, room::Rank};
+use super::{Claim, EndReason, Ledger, Outcome, Refusal, apply::Context, quotas::Reach, room::Rank};
 use netguard_core::{
     decision::{
         Behaviour, Budget, Decision, MAX_KINDS, MAX_SAMPLE_FLOWS, MAX_SENSORS, Origin, Proof,
@@ -10,6 +10,7 @@ use netguard_core::{
     kind::Kind,
     net::Prefix,
     policy::{self, Mode},
+    rollout::RolloutId,
     time::Timestamp,
 };
 use std::time::Duration;
@@ -47,9 +48,13 @@ impl Ledger {
         }
         let mut decision = normalized(proposed, context.now, ttl);
         // A temporary cause applies only to what would be a new decision. That is known below.
-        let (temporary, lasting) = match self.simulation_cause(proposed, live.as_ref(), context.now) {
-            Some(cause) if cause.is_temporary() => (Some(cause), None),
-            cause => (None, cause),
+        let cause = self.simulation_cause(proposed, live.as_ref(), context.now);
+        let enforced = live.as_ref().filter(|live| !live.is_simulated()).map(|live| live.id);
+        let reach = if cause.is_none() { self.reach_of(proposed, enforced) } else { Reach::Unlimited };
+        let (temporary, lasting) = match (cause, &reach) {
+            (_, Reach::Nowhere(cause)) => (None, Some(cause.clone())),
+            (Some(cause), _) if cause.is_temporary() => (Some(cause), None),
+            (cause, _) => (None, cause),
         };
         if let Some(cause @ SimulationCause::ForeignService { .. }) = &lasting {
             context.audit_note = Some(format!("simulated: {cause}"));
@@ -62,7 +67,8 @@ impl Ledger {
             Some(live) if !live.is_simulated() && decision.is_simulated() => Ok(Outcome::Unchanged),
             Some(live) if live.is_simulated() == decision.is_simulated() => {
                 self.record_offence(&decision, before, context.now);
-                Ok(self.merge_into_live(context, live, decision, ttl))
+                let confinement = self.charge(context, live.id, reach);
+                Ok(self.merge_into_live(context, live, decision, ttl, confinement))
             }
             live => {
                 if live.as_ref().is_none_or(|live| live.id != decision.id) {
@@ -79,14 +85,15 @@ impl Ledger {
                     decision.simulated_because = Some(cause);
                     self.truncate_reason(&mut decision);
                     if let Some(live) = live {
-                        return Ok(self.merge_into_live(context, live, decision, ttl));
+                        return Ok(self.merge_into_live(context, live, decision, ttl, None));
                     }
                 }
                 if let Some(simulated) = live {
                     self.end_decisions(context, &[simulated.id], &EndReason::Replaced { by: decision.id });
                 }
                 self.record_offence(&decision, before, context.now);
-                Ok(Outcome::Decisions(vec![self.insert_decision(context, decision)]))
+                let confinement = self.charge(context, decision.id, reach);
+                Ok(Outcome::Decisions(vec![self.insert_with_rollout(context, decision, confinement)]))
             }
         }
     }
@@ -108,7 +115,11 @@ impl Ledger {
         match (verb, &target) {
             (Verb::Shield, Target::Service(_) | Target::Flood(_)) => {}
             (Verb::Block | Verb::Throttle, Target::Source(prefix)) => {
-                check_width(prefix)?;
+                if self.is_botnet(proposed) {
+                    self.check_foreign(*prefix)?;
+                } else {
+                    check_width(prefix)?;
+                }
                 self.check_target(proposed)?;
             }
             _ => return Err(Refusal::VerbTarget { verb, target }),
@@ -147,7 +158,7 @@ impl Ledger {
         }
     }
 
-    /// Returns why a proposal is only simulated, or `None` if it is enforced. Nothing else decides this.
+    /// Returns why a proposal is only simulated, or `None` if it is enforced as far as its quota allows.
     ///
     /// `live` is the decision that is in force for the same verb and target. The circuit breaker and the limit
     /// of new decisions do not apply if it is enforced already.
@@ -164,7 +175,7 @@ impl Ledger {
         if self.breaker().open_since.is_some() {
             return Some(SimulationCause::CircuitBreaker);
         }
-        let per_minute = self.policy().max_new_decisions_per_minute;
+        let per_minute = self.decision_limit();
         (self.count_in_budget(self.budget_of(proposed), now) >= u64::from(per_minute))
             .then_some(SimulationCause::DecisionLimit { per_minute })
     }
@@ -215,6 +226,7 @@ impl Ledger {
         live: Decision,
         newer: Decision,
         ttl: Duration,
+        confinement: Option<RolloutId>,
     ) -> Outcome {
         let is_shared = live.origin != newer.origin || self.claims.by_decision.contains_key(&live.id);
         let has_claims = self.version() >= 4 && !live.is_simulated();
@@ -246,7 +258,8 @@ impl Ledger {
             }
         }
         // A proven source does not wait for the canaries of an imported list.
-        let pending = self.rollouts.pending_for(live.id).map(|rollout| rollout.id);
+        let pending =
+            self.rollouts.pending_for(live.id).map(|rollout| rollout.id).filter(|_| confinement.is_none());
         if merged == live && pending.is_none() {
             return Outcome::Unchanged;
         }
@@ -255,7 +268,7 @@ impl Ledger {
             self.decisions.put(merged.clone());
             return Outcome::Decisions(vec![merged]);
         }
-        let merged = self.insert_decision(context, merged);
+        let merged = self.insert_with_rollout(context, merged, confinement);
         self.end_empty_rollouts(context, pending.into_iter().collect());
         Outcome::Decisions(vec![merged])
     }
@@ -275,6 +288,12 @@ impl Ledger {
     #[must_use]
     pub fn count_new_decisions(&self, now: Timestamp) -> u64 {
         Budget::ALL.into_iter().map(|budget| self.count_in_budget(budget, now)).max().unwrap_or_default()
+    }
+
+    /// Returns the most new automatic decisions a minute that each budget allows now.
+    #[must_use]
+    pub fn decision_limit(&self) -> u32 {
+        self.policy().decision_limit(if self.version() >= 5 { self.sensor_count() } else { 0 })
     }
 
     /// Returns the budget that a proposal counts towards. Before version 5 all share one.

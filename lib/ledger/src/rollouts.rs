@@ -136,8 +136,9 @@ impl Ledger {
         self.rollouts.pending.values().chain(self.rollouts.past.values())
     }
 
+    /// Iterates over the rollouts that wait for the reports of their canaries.
     pub fn pending_rollouts(&self) -> impl Iterator<Item = &Rollout> {
-        self.rollouts.pending.values()
+        self.rollouts.pending.values().filter(|rollout| !rollout.is_confinement())
     }
 
     #[must_use]
@@ -191,28 +192,12 @@ impl Ledger {
                     let what = "the list of rollouts with their canaries".to_owned();
                     return Err(Refusal::Full { what, limit: MAX_PENDING_ROLLOUTS as u64 });
                 }
-                self.rollouts.opened_so_far += 1;
                 let what = if is_burst && !is_requested && !settings.is_wide(prefix) {
                     format!("{verb} {prefix} and more: past {} within a minute", settings.burst)
                 } else {
                     format!("{verb} {prefix}")
                 };
-                let rollout = Rollout {
-                    id: RolloutId(self.rollouts.opened_so_far),
-                    state: RolloutState::Canary,
-                    what,
-                    opened_by: actor,
-                    opened_at: context.now,
-                    canaries: Vec::new(),
-                    staged_at: None,
-                    decisions: 0,
-                    revision: context.revision,
-                    ended_at: None,
-                    why: String::new(),
-                };
-                self.decisions.digest.insert_hold(&hold_of(&rollout));
-                context.changes.push(Change::Hold(hold_of(&rollout)));
-                rollout
+                self.open_rollout(context, what, actor, Vec::new())
             }
         };
         self.rollouts.count_new(context.now);
@@ -220,6 +205,33 @@ impl Ledger {
         context.audit_note = Some(format!("rollout {id}: canaries first"));
         self.rollouts.pending.insert_mut(id, rollout);
         Ok(Some(id))
+    }
+
+    pub(super) fn open_rollout(
+        &mut self,
+        context: &mut Context<'_>,
+        what: String,
+        opened_by: String,
+        canaries: Vec<String>,
+    ) -> Rollout {
+        self.rollouts.opened_so_far += 1;
+        let rollout = Rollout {
+            id: RolloutId(self.rollouts.opened_so_far),
+            state: RolloutState::Canary,
+            what,
+            opened_by,
+            opened_at: context.now,
+            canaries,
+            staged_at: None,
+            decisions: 0,
+            revision: context.revision,
+            ended_at: None,
+            why: String::new(),
+        };
+        self.decisions.digest.insert_hold(&hold_of(&rollout));
+        context.changes.push(Change::Hold(hold_of(&rollout)));
+        self.rollouts.pending.insert_mut(rollout.id, rollout.clone());
+        rollout
     }
 
     fn pending_rollout(&self, id: RolloutId) -> Result<Rollout, Refusal> {

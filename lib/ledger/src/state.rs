@@ -19,6 +19,7 @@ use super::{
     offences::Offences,
     policies::Policies,
     quality::Quality,
+    quotas::Quotas,
     relay::Relay,
     removals::Removals,
     request_cache::RequestCache,
@@ -98,8 +99,7 @@ pub struct Ledger {
     pub(crate) decoys: Decoys,
     pub(crate) models: Models,
     pub(crate) pauses: Pauses,
-    /// With the times of their deletion.
-    pub(crate) deleted_hosts: RedBlackTreeMapSync<String, Timestamp>,
+    pub(crate) quotas: Quotas,
     pub(crate) quality: Quality,
     /// The version with which the installation began, on which defaults depend. `None`: one before 5. Stored since
     /// version 5.
@@ -337,14 +337,16 @@ impl Ledger {
         self.registry.tokens.get(&id)
     }
 
-    /// Iterates over the agents by role and id, without those of deleted hosts.
+    /// Iterates over the agents by role and id, without those that have left.
     pub fn agents(&self) -> impl Iterator<Item = &Agent> {
-        self.registry.agents.values().filter(|agent| !self.is_of_deleted_host(agent))
+        self.registry.agents.values()
     }
 
+    /// Returns an agent, even if it has left.
     #[must_use]
     pub fn agent(&self, role: Role, id: &str) -> Option<&Agent> {
-        self.registry.agents.get(&(role, id.to_owned()))
+        let key = (role, id.to_owned());
+        self.registry.agents.get(&key).or_else(|| self.registry.departed.agents.get(&key))
     }
 
     /// Iterates over at most `limit` audit entries with numbers above `after`, in order.
@@ -437,6 +439,7 @@ impl Ledger {
         let allowed = self.allowlist.values().map(AllowlistEntry::as_never_block);
         self.derived.never_block = self.derived.computed.entries().iter().cloned().chain(allowed).collect();
         self.offences.index();
+        self.quotas.index();
         self.alerts.alerts.index();
         self.derive_expiries();
         Ok(())

@@ -26,6 +26,7 @@ impl From<&Token> for v1::Token {
             created_by: token.created_by.clone(),
             uses: token.uses.map_or(0, |uses| uses.limit),
             spent: token.uses.map_or(0, |uses| uses.spent),
+            ephemeral: token.uses.is_some_and(|uses| uses.ephemeral),
         }
     }
 }

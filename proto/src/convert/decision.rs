@@ -206,6 +206,7 @@ impl From<Decision> for v1::Decision {
             first_packet_at: wire_time(decision.first_packet_at),
             threshold_at: wire_time(decision.threshold_at),
             held_by_rollout: 0,
+            witness: String::new(),
             claims: Vec::new(),
             service,
             location: None,

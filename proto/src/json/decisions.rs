@@ -19,6 +19,9 @@ pub struct Decision {
     pub simulated: bool,
     /// The rollout that restricts it to its canaries for now; 0 if there is none.
     pub held_by_rollout: u64,
+    /// The sensor that gave most of the evidence, and to whose quota it is charged.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub witness: Option<String>,
     pub origin: &'static str,
     pub kinds: Vec<String>,
     pub reason: String,
@@ -127,6 +130,7 @@ impl From<v1::Decision> for Decision {
             target: format_target(decision.target.as_ref()),
             simulated: decision.simulated,
             held_by_rollout: decision.held_by_rollout,
+            witness: (!decision.witness.is_empty()).then(|| decision.witness.clone()),
             origin: origin_name(origin),
             kinds: decision.kinds,
             reason: decision.reason,

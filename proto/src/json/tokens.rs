@@ -35,6 +35,8 @@ pub struct Token {
     pub uses: u32,
     /// The number of hosts that have joined.
     pub spent: u32,
+    /// Whether its hosts leave by themselves.
+    pub ephemeral: bool,
 }
 
 #[derive(Debug, Serialize, JsonSchema)]
@@ -62,6 +64,7 @@ impl From<v1::Token> for Token {
         Self {
             uses: token.uses.max(1),
             spent: token.spent.max(u32::from(token.state == "used")),
+            ephemeral: token.ephemeral,
             id: token.id,
             role: token.role,
             name: token.name,

@@ -32,6 +32,10 @@ pub(super) fn section(visitor: &Visitor, status: &Status) -> Markup {
                 form.filter method="post" action="/ui/hosts/add" {
                     label { "Number of hosts" input type="number" name="uses" value="1" min="1" required; }
                     label { "Valid for" select name="ttl" { @for (value, words) in DURATIONS { option value=(value) { (words) } } } }
+                    label { "A host that is gone" select name="ephemeral" {
+                        option value="false" { "raises an alert" }
+                        option value="true" { "leaves (autoscaling)" }
+                    } }
                     button { "Create the command" }
                 }
             }
@@ -44,6 +48,7 @@ pub(super) fn section(visitor: &Visitor, status: &Status) -> Markup {
 pub(crate) struct AddForm {
     uses: String,
     ttl: String,
+    ephemeral: bool,
 }
 
 /// Answers `POST /ui/hosts/add`.
@@ -52,7 +57,13 @@ pub(crate) async fn create(visitor: Visitor, Form(form): Form<AddForm>) -> Resul
     let uses = form.uses.trim().parse::<u32>().ok().filter(|uses| *uses > 0);
     let uses =
         uses.ok_or_else(|| Problem::Refused("the number of hosts is a whole number from 1 on".to_owned()))?;
-    let request = CreateTokenRequest { role: Token::HOST.to_owned(), name: String::new(), ttl_seconds, uses };
+    let request = CreateTokenRequest {
+        role: Token::HOST.to_owned(),
+        name: String::new(),
+        ttl_seconds,
+        uses,
+        ephemeral: form.ephemeral,
+    };
     let created = visitor.cluster().create_token(request).await?.into_inner();
     let main = html! {
         h1 { "Add a host" }

@@ -143,6 +143,7 @@ impl DecisionStream {
         let mut examined = 0;
         let mut encode = |decision: &netguard_core::decision::Decision| {
             if query.matches(decision)
+                && !ledger.is_confined(decision.id)
                 && let Some(decision) = CrowdsecDecision::from_decision(decision, *now)
             {
                 push_entry(text, first, &decision);
@@ -183,7 +184,11 @@ fn removals_after(ledger: &Ledger, query: &BouncerQuery, revision: u64) -> Vec<R
     let mut listed: HashSet<(Prefix, &'static str)> = HashSet::new();
     let enforced = |removal: &Removal| {
         let live = ledger.decision_on(Target::Source(removal.source), verb);
-        live.is_some_and(|live| !live.is_simulated() && (live.id == removal.decision || query.matches(live)))
+        live.is_some_and(|live| {
+            !live.is_simulated()
+                && !ledger.is_confined(live.id)
+                && (live.id == removal.decision || query.matches(live))
+        })
     };
     ledger
         .removals()

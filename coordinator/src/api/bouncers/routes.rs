@@ -194,7 +194,9 @@ fn matching_decisions(ledger: &Ledger, query: &BouncerQuery, now: Timestamp) -> 
     let Some(verb) = query.verb() else { return Vec::new() };
     let limit = query.limit.map_or(MAX_LISTED_DECISIONS, |limit| limit.min(MAX_LISTED_DECISIONS));
     let encode = |decision: &Decision| {
-        query.matches(decision).then(|| CrowdsecDecision::from_decision(decision, now)).flatten()
+        (query.matches(decision) && !ledger.is_confined(decision.id))
+            .then(|| CrowdsecDecision::from_decision(decision, now))
+            .flatten()
     };
     match query.covered_address() {
         Some(address) => ledger

@@ -42,6 +42,11 @@ pub(super) fn host_deleted(host: &str, deleted: bool) -> Event {
     Event::Membership(MembershipEvent::Changed { what })
 }
 
+pub(super) fn agent_left(role: Role, agent: &str, left: bool) -> Event {
+    let what = format!("the ephemeral {role} {agent} {}", if left { "has left" } else { "is back" });
+    Event::Membership(MembershipEvent::Changed { what })
+}
+
 pub(super) fn renewed(role: Role, agent: &str) -> Event {
     Event::Agent(AgentEvent::Renewed { role: role.name().to_owned(), agent: agent.to_owned() })
 }

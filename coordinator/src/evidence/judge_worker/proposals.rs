@@ -7,7 +7,7 @@ use netguard_cluster::{
     wall_clock::now,
 };
 use netguard_core::{
-    decision::{Budget, Decision, DecisionId, Target, Verb},
+    decision::{Budget, Decision, DecisionId, MAX_SENSORS, Target, Verb},
     shard::NodeId,
     trace::TraceParent,
 };
@@ -137,7 +137,14 @@ impl ProposalQueue {
 impl ProposalSender {
     async fn send(&self, proposal: Proposal) {
         let ledger = self.consensus.ledger();
-        let decision = proposal.into_decision(DecisionId(rand::random()), now());
+        let witness = proposal.witness.clone();
+        let mut decision = proposal.into_decision(DecisionId(rand::random()), now());
+        if let Some(witness) = witness {
+            // The ledger charges the decision to the first sensor.
+            decision.sensors.retain(|sensor| *sensor != witness);
+            decision.sensors.insert(0, witness);
+            decision.sensors.truncate(MAX_SENSORS);
+        }
         let span = tracing::info_span!(
             "coordinator.propose", decision = %decision.id, verb = %decision.verb, target = %decision.target,
             simulated = decision.is_simulated(), outcome = tracing::field::Empty,

@@ -1,4 +1,4 @@
-//! Limits the decisions that are based on a single sensor.
+//! Limits the rate of decisions that are mainly based on a single sensor. The ledger limits their number.
 //!
 //! A compromised sensor could use up the cluster's cap of new decisions, which would leave all others unprotected.
 //! Invariant: decisions based on a single sensor use at most half of the cap, so that the other half remains for all
@@ -33,8 +33,9 @@ impl SingleSensorLimit {
         (sensors, judges): (usize, usize),
         now: Timestamp,
     ) -> Option<SimulationCause> {
-        let ([sensor], Target::Source(_), false) =
-            (proposal.sensors.as_slice(), proposal.target, proposal.is_simulated())
+        let only = proposal.sensors.first().filter(|_| proposal.sensors.len() == 1);
+        let (Some(sensor), Target::Source(_), false) =
+            (proposal.witness.as_ref().or(only), proposal.target, proposal.is_simulated())
         else {
             return None;
         };
@@ -88,6 +89,7 @@ pub(super) mod tests {
             threshold_at: NOW,
             service: None,
             behaviour: None,
+            witness: None,
         }
     }
 
@@ -126,6 +128,14 @@ pub(super) mod tests {
             limit.check(&forged, &Policy::default(), (2, 1), NOW);
         }
         assert_eq!(enforced_count(&mut limit, &["a"], (2, 1), NOW), 300);
+    }
+
+    #[test]
+    fn other_sensors_that_saw_a_source_do_not_lift_the_limit() {
+        let mut limit = SingleSensorLimit::default();
+        enforced_count(&mut limit, &["b"], (2, 1), NOW);
+        let seen_by_both = Proposal { witness: Some("b".into()), ..proposal(1, &["a", "b"]) };
+        assert!(limit.check(&seen_by_both, &Policy::default(), (2, 1), NOW).is_some());
     }
 
     #[test]

@@ -33,6 +33,7 @@ pub(super) fn enforcement_reason(ledger: &Ledger, decision: &Decision) -> String
         }
         Some(
             cause @ (SimulationCause::SingleSensor { .. }
+            | SimulationCause::SensorQuota { .. }
             | SimulationCause::ForeignService { .. }
             | SimulationCause::CircuitBreaker
             | SimulationCause::DecisionLimit { .. }),

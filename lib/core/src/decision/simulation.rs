@@ -23,6 +23,8 @@ pub enum SimulationCause {
     DecisionLimit { per_minute: u32 },
     /// The pack's rule is only reported until an operator enforces it by name. Since version 4.
     ReportOnlyRule,
+    /// This number of decisions is in force because of the sensor. Since version 5.
+    SensorQuota { sensor: String, limit: u32 },
 }
 
 impl SimulationCause {
@@ -47,6 +49,11 @@ impl SimulationCause {
         } else if let Some((sensor, rest)) = text.split_once(" alone led to ") {
             let limit = rest.strip_suffix(" decisions within a minute at this coordinator")?;
             Self::SingleSensor { sensor: sensor.to_owned(), limit: limit.parse().ok()? }
+        } else if let Some((sensor, rest)) = text.split_once(" has reached its quota of ") {
+            Self::SensorQuota {
+                sensor: sensor.to_owned(),
+                limit: rest.strip_suffix(" decisions")?.parse().ok()?,
+            }
         } else {
             let (sensor, rest) = text.strip_prefix("only ")?.split_once(" reports it, but ")?;
             let (address, owner) = rest.split_once(" belongs to ")?;
@@ -67,6 +74,9 @@ impl fmt::Display for SimulationCause {
             }
             Self::ForeignService { sensor, address, owner } => {
                 write!(f, "only {sensor} reports it, but {address} belongs to {owner}")
+            }
+            Self::SensorQuota { sensor, limit } => {
+                write!(f, "{sensor} has reached its quota of {limit} decisions")
             }
             Self::CircuitBreaker => f.write_str("the breaker is open"),
             Self::DecisionLimit { per_minute } => {

@@ -53,6 +53,8 @@ pub struct TokenUses {
     pub spent: u32,
     /// Whether this token for sensors also enrols the responder of each host.
     pub with_responder: bool,
+    /// Whether its hosts leave the registry by themselves.
+    pub ephemeral: bool,
 }
 
 impl TokenUses {

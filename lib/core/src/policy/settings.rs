@@ -38,6 +38,14 @@ const MAX_LADDER: usize = 16;
 /// Groups and suppressions are searched for each evidence record, and each takes a few comparisons.
 const MAX_GROUPS: usize = 64;
 const MAX_SUPPRESSIONS: usize = 1_000;
+const DECISIONS_PER_MINUTE: u32 = 600;
+/// Less than a hundredth of the list of decisions.
+const DECISIONS_PER_SENSOR: u32 = 2_000;
+const BOTNET_ADDRESSES: u32 = 8;
+
+const fn is_default_botnet(addresses: &u32) -> bool {
+    *addresses == BOTNET_ADDRESSES
+}
 
 /// The settings of the operator. Kinds that are not named keep the values of the table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -61,10 +69,20 @@ pub struct Policy {
     /// quiet for as long as the last step. A kind's own `ttl_seconds` takes precedence.
     pub ttl_ladder_seconds: Vec<u64>,
     /// Most new automatic decisions a minute in the whole fleet. Further ones are only simulated. Proven sources,
-    /// sources that may be forged, and shields each have this number for themselves.
+    /// sources that may be forged, and shields each have this number for themselves. The default grows to the number
+    /// of sensors; any other number is binding.
     pub max_new_decisions_per_minute: u32,
-    /// Widest IPv4 prefix that an admin may block. Automatic decisions are about a /32, /64 or /128, never a
-    /// wider prefix.
+    /// Most decisions that are in force on all hosts because of one sensor, each for proven sources and for sources that
+    /// may be forged; by default 2000. Further proven sources are stopped on its own host only.
+    // Programs of earlier releases refuse a policy that names it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_decisions_per_sensor: Option<u32>,
+    /// Number of addresses of one IPv4 /24 that have to be blocked within an hour before the whole /24 is; by default 8.
+    /// Addresses that stay below the thresholds count half or less. 0 turns this off.
+    #[serde(skip_serializing_if = "is_default_botnet")]
+    pub botnet_addresses: u32,
+    /// Widest IPv4 prefix that an admin may block. Automatic decisions are about an address, an IPv6 /64, or the /24 of a
+    /// botnet.
     pub widest_ipv4_prefix: u8,
     /// Widest IPv6 prefix that an admin may block.
     pub widest_ipv6_prefix: u8,
@@ -77,7 +95,7 @@ pub struct Policy {
     pub canary: CanarySettings,
     /// Number of responders that have to refuse decisions for the sake of their known peers before all
     /// automatic decisions are only simulated, until an operator resets the breaker. In a smaller fleet, all
-    /// responders have to.
+    /// responders have to; in a larger one, at least 1 % of them.
     pub breaker_responders: u32,
     /// Settings of single kinds, by name. They override the table of kinds.
     pub kinds: BTreeMap<String, KindSettings>,
@@ -166,7 +184,9 @@ impl Default for Policy {
             default_ttl_seconds: 4 * 3600,
             max_ttl_seconds: 30 * 24 * 3600,
             ttl_ladder_seconds: vec![600, 3600, 24 * 3600, 7 * 24 * 3600],
-            max_new_decisions_per_minute: 600,
+            max_new_decisions_per_minute: DECISIONS_PER_MINUTE,
+            max_decisions_per_sensor: None,
+            botnet_addresses: BOTNET_ADDRESSES,
             widest_ipv4_prefix: 8,
             widest_ipv6_prefix: 19,
             throttle_per_minute: 20,
@@ -244,6 +264,12 @@ impl Policy {
         if !(1..=64).contains(&self.breaker_responders) {
             return bad("breaker_responders", "1 to 64");
         }
+        if self.max_decisions_per_sensor == Some(0) {
+            return bad("max_decisions_per_sensor", "1 or more");
+        }
+        if !matches!(self.botnet_addresses, 0 | 4..=256) {
+            return bad("botnet_addresses", "0, or 4 to 256");
+        }
         self.canary.validate()?;
         self.models.validate()?;
         validate_kinds("kinds", &self.kinds, self.max_ttl_seconds, is_kind)?;
@@ -261,6 +287,20 @@ impl Policy {
             suppression.validate(&format!("suppressions[{number}]"), is_kind)?;
         }
         Ok(())
+    }
+
+    /// Returns the most new automatic decisions a minute in a fleet with this number of sensors.
+    #[must_use]
+    pub fn decision_limit(&self, sensors: usize) -> u32 {
+        match self.max_new_decisions_per_minute {
+            DECISIONS_PER_MINUTE => u32::try_from(sensors).unwrap_or(u32::MAX).max(DECISIONS_PER_MINUTE),
+            chosen => chosen,
+        }
+    }
+
+    #[must_use]
+    pub fn sensor_quota(&self) -> u32 {
+        self.max_decisions_per_sensor.unwrap_or(DECISIONS_PER_SENSOR)
     }
 
     #[must_use]

@@ -1,7 +1,7 @@
 //! The daily limit of a model's alerts. It is in the ledger, since each judge sees only its share of the addresses.
 
 use super::{ModelState, ShadowPhase};
-use crate::{Ledger, MAX_AGENTS, Outcome, Quality};
+use crate::{Detection, Ledger, MAX_AGENTS, Outcome, Quality};
 use netguard_core::{identity::Role, subject::Subject, time::Timestamp};
 use rpds::RedBlackTreeMapSync;
 use serde::{Deserialize, Serialize};
@@ -12,6 +12,9 @@ const KEPT_DAYS: usize = 28;
 const MAX_DAILY_LIMIT: u32 = 500;
 /// With this multiple of the limit, it is more likely that the fleet has changed than that all are attacks.
 const CHANGED_FACTOR: usize = 3;
+/// With more sensors, each gets a tenth of the limit, so that two of them cannot withdraw the model.
+const SMALL_FLEET: usize = 100;
+const SENSORS_PER_LIMIT: u32 = 10;
 
 /// The alerts of one day, and the findings beyond its limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,17 +38,29 @@ impl Ledger {
     }
 
     /// Counts a finding. Returns `None` if it is to be reported, otherwise the outcome of its command.
-    pub(crate) fn withhold_finding(&mut self, subject: &Subject, now: Timestamp) -> Option<Outcome> {
-        let (Some(active), Subject::Source(address)) = (self.models.alerting(), subject) else {
+    pub(crate) fn withhold_finding(&mut self, finding: &Detection, now: Timestamp) -> Option<Outcome> {
+        let (Some(active), Subject::Source(address)) = (self.models.alerting(), &finding.subject) else {
             return Some(Outcome::Unchanged);
         };
         let (today, limit) = (Quality::day_of(now), self.model_alert_limit());
+        let sensor = finding.sensors.first().filter(|_| self.sensor_count() > SMALL_FLEET);
         let models = &mut self.models;
-        if models.found.first().is_some_and(|(_, day)| *day != today) {
+        if models.found.first().is_none_or(|(_, day)| *day != today) {
+            models.found_by = RedBlackTreeMapSync::default();
             models.found = RedBlackTreeMapSync::default();
         }
         if models.found.contains_key(address) {
             return Some(Outcome::Unchanged);
+        }
+        if let Some(sensor) = sensor {
+            let count = models.found_by.get(sensor).copied().unwrap_or_default();
+            if count >= limit.div_ceil(SENSORS_PER_LIMIT) {
+                if let Some(day) = models.days.get_mut(&today) {
+                    day.suppressed = day.suppressed.saturating_add(1);
+                }
+                return Some(Outcome::Models(Vec::new()));
+            }
+            models.found_by.insert_mut(sensor.clone(), count + 1);
         }
         models.found.insert_mut(*address, today);
 

@@ -11,7 +11,7 @@ fn create(id: u64, role: Role, limit: u32, name: Option<&str>) -> Command {
         role,
         name: name.map(str::to_owned),
         ttl_seconds: 3600,
-        uses: TokenUses { limit, spent: 0, with_responder: role == Sensor },
+        uses: TokenUses { limit, spent: 0, with_responder: role == Sensor, ephemeral: false },
     }))
 }
 

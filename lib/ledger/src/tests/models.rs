@@ -150,3 +150,16 @@ fn version_4_stores_only_the_default_settings_of_models() {
     assert!(v4::Command::store(&Command::PolicyApply { policy, base_version: 0 }).is_err());
     assert!(v4::Command::store(&activate(1)).is_err());
 }
+
+#[test]
+fn two_sensors_do_not_withdraw_the_model_of_a_large_fleet() {
+    for (sensors, state) in [(2, Active), (50, Shadow)] {
+        let mut test = with_active_model().with_hosts(101);
+        for host in 0..50 {
+            let Command::Detect(mut found) = finding(host) else { unreachable!() };
+            found.sensors = vec![format!("web-{}", host % sensors)];
+            test.accepted(Command::Detect(found));
+        }
+        assert_eq!(states(&test), [state]);
+    }
+}

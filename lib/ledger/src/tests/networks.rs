@@ -214,3 +214,25 @@ fn hosts_are_found_by_their_addresses() {
     assert_eq!(within("10.50.0.0/24"), ["web-1", "web-2"]);
     assert!(within("10.50.0.23").is_empty());
 }
+
+#[test]
+fn the_network_of_a_botnet_is_blocked_unless_it_is_ours_private_or_allowed() {
+    let mut test = TestLedger::with_sensors(&[("a", &["198.18.0.0/23"], &["198.18.5.1"])]);
+    test.accepted(allow("198.18.6.200", None));
+    test.accepted(never_block("1", &["198.18.7.9"]));
+    for ours in ["198.18.1.0/24", "198.18.5.0/24", "198.18.7.0/24"] {
+        assert!(matches!(test.refused(propose(proposal(1, ours))), Refusal::NeverBlock { .. }), "{ours}");
+    }
+    assert!(matches!(test.refused(propose(proposal(1, "198.18.6.0/24"))), Refusal::Allowlisted { .. }));
+    for wide in ["10.1.2.0/24", "100.64.0.0/24", "198.18.8.0/23"] {
+        assert!(matches!(test.refused(propose(proposal(1, wide))), Refusal::TooWide { .. }), "{wide}");
+    }
+    let botnet = proposal(1, "203.0.113.0/24");
+    let unproven = Decision { proof: netguard_core::decision::Proof::None, ..botnet.clone() };
+    assert!(matches!(test.refused(propose(unproven)), Refusal::Unproven { .. }));
+    assert!(!test.decided(propose(botnet.clone())).is_simulated());
+
+    let mut older = TestLedger { ledger: Ledger::new(), now: 1_000_000, next: 1 };
+    older.accepted(Command::RaiseVersion { to: 4 });
+    assert!(matches!(older.refused(propose(botnet)), Refusal::TooWide { .. }));
+}

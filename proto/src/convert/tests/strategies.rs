@@ -93,6 +93,7 @@ fn causes() -> Vec<SimulationCause> {
     let (sensor, owner, address) = ("web-1".to_owned(), "web-2".to_owned(), "10.0.0.2".parse().unwrap());
     vec![
         SimulationCause::Policy,
+        SimulationCause::SensorQuota { sensor: sensor.clone(), limit: 2_000 },
         SimulationCause::SingleSensor { sensor: sensor.clone(), limit: 300 },
         SimulationCause::ForeignService { sensor, address, owner },
         SimulationCause::CircuitBreaker,

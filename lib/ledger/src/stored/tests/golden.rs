@@ -94,10 +94,10 @@ fn the_stored_format_of_version_5_is_unchanged() {
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "ef29318c4174abca6e3d644043f080a50eb1fac9be7ff80cd506aeb4fd7535d1",
-        "f1f3170237d1aaabe2997c1d37ec8457d0c9955d64d6351d7201f23518557618",
-        "c5bd40c610c4fafa372574016e9eaae52c5e6c20012fdc42b443a54f9052cffa",
-        "58609714cb346f0321b5122dba2072bf3b9f2f93080bb61dfc274bfe9e26a0aa",
+        "40c5c17d22b7d7839a8dbba65a210c28d5244ce5a4987b35ff1b7b28c3e84954",
+        "29dd12fa4c3d0119b39970143cc218be50370a7dfdea8d005c90e9df5bc95b9b",
+        "60428fa0a6f7cfd3385328d286f6a8aaf7062d78fca7fe012649f420f46626b3",
+        "b89ae6bdb5566ef2182c73bc49b752979bde3fb2db7afde34514d09b9f73f47b",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 5, "add such a test for the newest version");

@@ -49,7 +49,7 @@ stored! {
         decoys = parts::Decoys::default(),
         models = ledger::Models::default(),
         pauses = parts::Pauses::default(),
-        deleted_hosts = rpds::RedBlackTreeMapSync::<String, netguard_core::time::Timestamp>::default(),
+        quotas = parts::Quotas::default(),
         quality = ledger::Quality::default(),
     }
     derived { version, derived }
@@ -122,7 +122,8 @@ stored! {
         closed_so_far: u64,
         next_node_id: u64,
     }
-    derived { by_end, places }
+    without { departed = parts::Departed::default() }
+    derived { by_end, places, sensors }
 }
 
 stored! {
@@ -135,7 +136,7 @@ stored! {
         token: Option<TokenId>,
         node_id: Option<u64>,
     }
-    without { place = Option::default(), applicant = Option::default() }
+    without { place = Option::default(), applicant = Option::default(), ephemeral = bool::default(), left_at = Option::default() }
 }
 
 stored! {

@@ -27,7 +27,7 @@ stored! {
         trusted: Trusted,
         suppressions: Vec<Suppression>,
     }
-    without { models = policy::ModelSettings::default() }
+    without { models = policy::ModelSettings::default(), max_decisions_per_sensor = None::<u32>, botnet_addresses = 8_u32 }
     derived { reports_web_scanners }
 }
 

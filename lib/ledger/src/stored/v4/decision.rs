@@ -72,4 +72,5 @@ stored! {
         DecisionLimit { per_minute: u32 },
         ReportOnlyRule,
     }
+    without { SensorQuota }
 }

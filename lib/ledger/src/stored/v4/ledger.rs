@@ -55,7 +55,7 @@ stored! {
         decoys = parts::Decoys::default(),
         models = ledger::Models::default(),
         pauses = parts::Pauses::default(),
-        deleted_hosts = rpds::RedBlackTreeMapSync::<String, netguard_core::time::Timestamp>::default(),
+        quotas = parts::Quotas::default(),
         quality = ledger::Quality::default(),
     }
     derived { version, derived }
@@ -93,7 +93,8 @@ stored! {
         closed_so_far: u64,
         next_node_id: u64,
     }
-    derived { by_end, places }
+    without { departed = parts::Departed::default() }
+    derived { by_end, places, sensors }
 }
 
 stored! {
@@ -107,7 +108,7 @@ stored! {
         node_id: Option<u64>,
         place: Option<SensorLocation>,
     }
-    without { applicant = Option::default() }
+    without { applicant = Option::default(), ephemeral = bool::default(), left_at = Option::default() }
 }
 
 stored! {

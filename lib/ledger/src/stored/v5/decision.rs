@@ -2,7 +2,7 @@
 
 use crate::stored::{
     v3::{DecisionId, Origin, Proof, Protocol, Target, Timestamp, TraceParent, Verb},
-    v4::{Kind, Score, SimulationCause, Subject},
+    v4::{Kind, Score, Subject},
 };
 use netguard_core::{decision, net};
 use std::net::IpAddr;
@@ -32,6 +32,19 @@ stored! {
         threshold_at: Option<Timestamp>,
         service: Option<ServicePort>,
         behaviour: Option<Box<Behaviour>>,
+    }
+}
+
+stored! {
+    pub enum SimulationCause for decision::SimulationCause {
+        Policy,
+        NoService,
+        SingleSensor { sensor: String, limit: u32 },
+        ForeignService { sensor: String, address: IpAddr, owner: String },
+        CircuitBreaker,
+        DecisionLimit { per_minute: u32 },
+        ReportOnlyRule,
+        SensorQuota { sensor: String, limit: u32 },
     }
 }
 

@@ -35,8 +35,14 @@ stored! {
         closed: Map<u64, TokenId>,
         closed_so_far: u64,
         next_node_id: u64,
+        departed: Departed,
     }
-    derived { by_end, places }
+    derived { by_end, places, sensors }
+}
+
+stored! {
+    pub(crate) struct Departed for parts::Departed { agents: Map<(Role, String), Agent> }
+    derived { by_end }
 }
 
 stored! {
@@ -50,6 +56,8 @@ stored! {
         node_id: Option<u64>,
         place: Option<SensorLocation>,
         applicant: Option<Applicant>,
+        ephemeral: bool,
+        left_at: Option<Timestamp>,
     }
 }
 
@@ -68,7 +76,7 @@ stored! {
 }
 
 stored! {
-    pub struct TokenUses for identity::TokenUses { limit: u32, spent: u32, with_responder: bool }
+    pub struct TokenUses for identity::TokenUses { limit: u32, spent: u32, with_responder: bool, ephemeral: bool }
 }
 
 stored! {

@@ -52,7 +52,7 @@ stored! {
         models: Models,
         pauses: Pauses,
         quality: Quality,
-        deleted_hosts: Map<String, Timestamp>,
+        quotas: Quotas,
     }
     derived { version, derived }
 }
@@ -101,3 +101,7 @@ stored! {
 stored! {
     pub(crate) struct Detections for parts::Detections { latest: Map<u64, Detection>, made_so_far: u64 }
 }
+
+stored! { pub(crate) enum Quota for parts::Quota { Proven, Forgeable, Networks } }
+stored! { pub(crate) struct Charge for parts::Charge { witness: String, quota: Option<Quota> } }
+stored! { pub(crate) struct Quotas for parts::Quotas { charges: Map<DecisionId, Charge> } derived { counts } }

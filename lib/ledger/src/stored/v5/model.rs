@@ -94,5 +94,6 @@ stored! {
         drift: Option<ModelDrift>,
         days: Map<u64, ModelDay>,
         found: Map<IpAddr, u64>,
+        found_by: Map<String, u32>,
     }
 }

@@ -45,6 +45,8 @@ stored! {
         trusted: Trusted,
         suppressions: Vec<Suppression>,
         models: ModelSettings,
+        max_decisions_per_sensor: Option<u32>,
+        botnet_addresses: u32,
     }
     derived { reports_web_scanners }
 }

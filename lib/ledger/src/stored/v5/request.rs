@@ -97,6 +97,7 @@ stored! {
         HostDeleted { host: String, deleted: bool },
         CountedTokenCreate(token: Box<CountedToken>),
         Join(join: Box<Join>),
+        AgentLeft { role: Role, agent: String, left: bool },
     }
 }
 
