@@ -8,6 +8,7 @@ use super::{
 use http::StatusCode;
 use netguard_core::net::Prefix;
 use netguard_proto::{
+    hosts::{InvalidQuery, select},
     json::{AuditEntry, Flows, Host, Hosts, Rollouts, Session, Status},
     v1::{
         AuditFilter, EndRolloutRequest, GetSessionRequest, GetStatusRequest, HostQuery, ListAgentsRequest,
@@ -85,6 +86,13 @@ pub(super) async fn list_hosts(context: Context, query: HostList) -> Result<Page
 }
 
 async fn read_hosts(context: &Context, query: HostQuery) -> Result<Page<Hosts>, Failure> {
+    // Selecting from no hosts checks the query.
+    select(Vec::new(), &query).map_err(|error| match error {
+        InvalidQuery::Page => Failure::at("next", error.to_string()),
+        InvalidQuery::State => Failure::at("state", error.to_string()),
+        InvalidQuery::Order => Failure::at("sort", error.to_string()),
+        _ => tonic::Status::from(error).into(),
+    })?;
     let request = ListAgentsRequest { role: String::new(), hosts: Some(query.clone()) };
     let found = context.cluster().list_agents(request).await?.into_inner();
     let found = found.paged(&query).map_err(tonic::Status::from)?;

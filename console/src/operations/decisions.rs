@@ -189,7 +189,7 @@ pub(super) async fn get(
     if id.len() != 32 || !id.bytes().all(|digit| digit.is_ascii_hexdigit()) {
         return Err(unknown());
     }
-    let found = explain(context, What { what: id, all_hosts: false }).await?;
+    let found = explain(context, What { what: id, with_all_hosts: false }).await?;
     found.decisions.into_iter().next().ok_or_else(unknown)
 }
 
@@ -200,16 +200,16 @@ pub(super) struct What {
     what: String,
     /// List every host, also if there are more than 100. Otherwise `other_hosts` sums up most of them.
     #[serde(default)]
-    all_hosts: bool,
+    with_all_hosts: bool,
 }
 
 pub(super) async fn explain(
     context: Context,
-    What { what, all_hosts }: What,
+    What { what, with_all_hosts }: What,
 ) -> Result<Explanation, Failure> {
     let found = context
         .cluster()
-        .explain(ExplainRequest { what: what.clone(), brief: !all_hosts })
+        .explain(ExplainRequest { what: what.clone(), brief: !with_all_hosts })
         .await?
         .into_inner();
     Ok(Explanation::new(what, found))

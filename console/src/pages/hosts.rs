@@ -138,10 +138,12 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
             " Only those of the " (count(MAX_RANKED.into())) " most attacked hosts are counted."
         }
     };
+    let needs_all_filters =
+        status.is_large() || !view.get("problem").is_empty() || !view.get("coordinator").is_empty();
     let main = html! {
         (head(&html! { "Hosts" }, &html! { a.button href="#add" { "Add a host" } (range_links(&view, Some(&range), None)) }))
         (numbers(&all, &status, report.as_ref().ok(), &range))
-        @if all.hosts > 0 { (filters(&view, &FILTERS)) }
+        @if all.hosts > 0 { (filters(&view, if needs_all_filters { &FILTERS } else { &FILTERS[..2] })) }
         section #hosts data-part {
             @if all.hosts == 0 { p.empty { "No host has joined yet." } }
             @else if all.total == 0 { p.empty { "No host matches." } }

@@ -67,8 +67,12 @@ impl Sensors {
     fn of(agents: impl Iterator<Item = AgentStatus>, ledger: &Ledger) -> Self {
         let mut sensors = Self::default();
         let recently = now().saturating_sub(DISCONNECT_TOLERANCE);
-        let is_enrolled =
-            |id: &str| ledger.agent(Role::Sensor, id).is_some_and(|agent| agent.revoked.is_none());
+        // An ephemeral canary that has left is replaced. It has not crashed.
+        let is_enrolled = |id: &str| {
+            ledger
+                .agent(Role::Sensor, id)
+                .is_some_and(|agent| agent.revoked.is_none() && agent.left_at.is_none())
+        };
         for agent in agents {
             if agent.role != Role::Sensor.name() || !agent.reads_content || !is_enrolled(&agent.id) {
                 continue;
@@ -114,9 +118,9 @@ fn next_command(item: &ContentItem, sensors: &Sensors, ledger: &Ledger) -> Optio
     if staying.is_empty() || staying.len() < item.canaries.len() {
         let count = canary_count(sensors.connected.len(), settings.percent, settings.max_hosts);
         let candidates = sensors.connected.iter().chain(&staying).cloned().collect();
-        // The digest is the seed, so that each version has other canaries.
+        // Digest and number are the seed, so that each version has other canaries.
         let seed = tried.digest.0.iter().take(8).fold(0, |seed, byte| (seed << 8) | u64::from(*byte));
-        let canaries = choose_canaries(seed, &staying, &candidates, count);
+        let canaries = choose_canaries(seed.wrapping_add(version), &staying, &candidates, count);
         // The trial does not begin before there is a sensor.
         let has_changed = !canaries.is_empty() && canaries != item.canaries;
         return has_changed.then_some(ContentCommand::Stage { name, version, canaries });

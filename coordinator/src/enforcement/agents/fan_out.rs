@@ -177,7 +177,7 @@ impl Agents {
         let (ledger, key) = (consensus.ledger(), |id: &str| (role.name().to_owned(), id.to_owned()));
         let stays = |id: &String| {
             found.get(&key(id)).is_some_and(|it| it.connected && (it.reads_content || role != Role::Sensor))
-                && ledger.agent(role, id).is_some_and(|row| row.revoked.is_none())
+                && ledger.agent(role, id).is_some_and(|row| row.revoked.is_none() && row.left_at.is_none())
         };
         if canaries.iter().any(|names| names.is_empty() || !names.iter().all(stays)) {
             for agent in self.fleet(consensus).await.connected_as(role) {
