@@ -18,6 +18,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+/// The file in the data directory with a copy of the cluster's decisions, which `uninstall` removes.
+pub(crate) const DECISIONS_FILE: &str = "decisions";
 /// Name of the file that serves as a mark.
 const OFF_FILE: &str = "off";
 /// Directory for marks that a reboot removes.
@@ -188,6 +190,8 @@ pub fn remove_state(data_dir: &Path, run_dir: &Path, purge: bool) -> anyhow::Res
         }
         _ => Ok(()),
     };
+    let decisions = data_dir.join(DECISIONS_FILE);
+    check_removed(decisions.clone(), fs::remove_file(decisions))?;
     if purge {
         let identity = data_dir.join("identity");
         check_removed(identity.clone(), fs::remove_dir_all(identity))?;

@@ -9,6 +9,7 @@ use super::Service;
 use crate::{
     backend::Backend,
     clock::now,
+    emergency_stop::DECISIONS_FILE,
     enforcer::{Mirror, MirrorChange, Position, Resubscribe},
 };
 use anyhow::{Context as _, ensure};
@@ -24,7 +25,6 @@ use std::{
 };
 use tokio::task::{JoinHandle, spawn_blocking};
 
-const NAME: &str = "decisions";
 /// More than a million entries for IPv6 take.
 const MAX_BYTES: u64 = 64 << 20;
 
@@ -39,7 +39,7 @@ pub(super) struct StoredDecisions {
 impl<B: Backend> Service<B> {
     /// Continues from the decisions in this directory, and stores them there.
     pub(crate) fn with_stored_decisions(self, directory: &Path) -> Self {
-        let path = directory.join(NAME);
+        let path = directory.join(DECISIONS_FILE);
         let unconfirmed = path.is_file().then(|| read(&path)).transpose().unwrap_or_else(|error| {
             tracing::warn!(file = %path.display(), %error, "cannot read the stored decisions; requesting a snapshot");
             None
