@@ -9,8 +9,8 @@ const KEPT_FOR: Duration = Duration::from_secs(3_500);
 /// Number of contacts that are reported for a host in that time. Each is an entry of the replicated log, and its alert
 /// is open after the first.
 const MAX_CONTACTS: usize = 16;
-/// Number of hosts whose contacts are remembered, with at most 9 KiB each.
-const MAX_HOSTS: usize = 2_048;
+/// Number of hosts whose contacts are remembered: some hundred bytes each, and at most 9 KiB.
+const MAX_HOSTS: usize = 10_240;
 
 /// The recent contacts of each host, the oldest first.
 #[derive(Debug, Default)]

@@ -122,6 +122,7 @@ impl Finding {
             score: self.score,
             proof: self.newest.proof,
             sensors: self.agents,
+            witness: Some(case.arrival.sensor.to_owned()),
             sample_flows: case.record.flows.clone(),
             reason: self.reason,
             ttl: self.rule.ttl,

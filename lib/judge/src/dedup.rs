@@ -15,15 +15,10 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// Maximum number of runs for each sensor and subject. A subject that is in every batch needs one run; one that comes
-/// and goes needs more. When there are too many, the batches in the oldest gap count as seen.
+/// and goes needs more. When there are too many, the batches in one gap count as seen.
 const MAX_RUNS: usize = 24;
-/// Maximum number of runs of all sensors together, which take 2.1 KiB. When there are more, the gaps before the
-/// oldest evidence count as seen.
-const MAX_RUNS_OF_ALL: usize = 108;
-/// Maximum number of sensors (with their epochs) for each subject. When there are more, the one that was silent for
-/// longest is removed. If its evidence is sent again, it counts a second time, except for its distinct ports and
-/// hosts.
-const MAX_SENSORS_PER_SUBJECT: usize = 512;
+/// Number of runs in one list, which take 2.1 KiB. Beyond it, the batches in one gap count as seen for each new run.
+pub(super) const MAX_RUNS_OF_ALL: usize = 108;
 /// For how long batches may be sent again. A sensor keeps them for five minutes (`lib/evidence/src/retained.rs`),
 /// plus half a minute for the transport. After that time, a gap can no longer be filled.
 pub(super) const RETRANSMISSION_TIME: Duration = Duration::from_secs(330);
@@ -76,7 +71,7 @@ impl SequenceRun {
     }
 
     fn start(&self) -> u32 {
-        if self.earlier == ALL_EARLIER { 0 } else { self.end - u32::from(self.earlier) }
+        if self.earlier == ALL_EARLIER { 0 } else { self.end.saturating_sub(self.earlier.into()) }
     }
 
     /// Adds a record of this run.
@@ -233,7 +228,7 @@ fn position_after(all: &[SequenceRun], reporter: SensorEpoch, sequence: u32) -> 
     all.partition_point(|run| (run.reporter, run.start()) <= (reporter, sequence))
 }
 
-/// Inserts a run, and removes or merges others if there are too many. Returns the new position of the run.
+/// Inserts a run, and merges others if there are too many. Returns the new position of the run.
 fn insert(all: &mut Vec<SequenceRun>, at: usize, run: SequenceRun) -> usize {
     let (reporter, sequence) = (run.reporter, run.end);
     if all.len() == all.capacity() {
@@ -244,29 +239,28 @@ fn insert(all: &mut Vec<SequenceRun>, at: usize, run: SequenceRun) -> usize {
     }
     all.insert(at, run);
     let first = all.partition_point(|run| run.reporter < reporter);
-    if all.iter().skip(first).take_while(|run| run.reporter == reporter).count() > MAX_RUNS {
-        close_gaps(all, first + 1);
-    } else if all.len() > MAX_RUNS_OF_ALL {
-        evict_run(all, reporter);
+    let own = first..all.partition_point(|run| run.reporter <= reporter);
+    let crowded =
+        if own.len() > MAX_RUNS { Some(own) } else { (all.len() > MAX_RUNS_OF_ALL).then_some(0..all.len()) };
+    if let Some(at) = crowded.and_then(|runs| Some(runs.start + expendable_gap(all.get(runs)?)?)) {
+        merge_with_previous(all, at);
+        merge_earlier(all, at - 1);
     }
     position_after(all, reporter, sequence).saturating_sub(1)
 }
 
-fn evict_run(all: &mut Vec<SequenceRun>, reporter: SensorEpoch) {
-    // After a take-over, batches are sent again in order, but after the newest one. So the gap before the newest one
-    // must be kept for longest.
-    let gaps = all.windows(2).zip(1..).filter_map(|(runs, at)| match runs {
-        [before, run] if before.reporter == run.reporter => Some((run.last, at)),
-        _ => None,
+/// Returns the position of the run after the gap that is least likely to be filled: the oldest one. A sensor's widest
+/// gap is kept for longest, because after a take-over it lies between repeated batches and fresh ones.
+fn expendable_gap(all: &[SequenceRun]) -> Option<usize> {
+    let mut positions = 0..0;
+    let of_sensors = all.chunk_by(|one, next| one.reporter == next.reporter).filter_map(|runs| {
+        positions = positions.end..positions.end + runs.len();
+        let pairs = runs.iter().zip(runs.iter().skip(1));
+        let gaps = pairs.map(|(before, run)| (run.start().saturating_sub(before.end), run.last));
+        let widest = gaps.clone().max()?;
+        gaps.zip(positions.start + 1..).map(|((width, last), at)| ((width, last) == widest, last, at)).min()
     });
-    if let Some((_, at)) = gaps.min() {
-        close_gaps(all, at);
-    } else if all.len() > MAX_SENSORS_PER_SUBJECT {
-        let others = all.iter().enumerate().filter(|(_, run)| run.reporter != reporter);
-        if let Some((oldest, _)) = others.min_by_key(|(_, run)| run.last) {
-            all.remove(oldest);
-        }
-    }
+    of_sensors.min().map(|(.., at)| at)
 }
 
 /// Counts all batches in the gaps before a run as seen. Returns the new position of the run.
@@ -290,13 +284,12 @@ fn merge_earlier(all: &mut Vec<SequenceRun>, mut at: usize) -> usize {
     at
 }
 
-/// Merges a run with the previous one. If there is a gap between them, the result covers all earlier batches.
+/// Merges a run with the previous one. The batches in a gap between them count as seen.
 fn merge_with_previous(all: &mut Vec<SequenceRun>, at: usize) {
     let before = all.remove(at - 1);
     if let Some(run) = all.get_mut(at - 1) {
-        let is_adjacent = before.end.checked_add(1) == Some(run.start()) && before.earlier != ALL_EARLIER;
-        run.earlier = if is_adjacent {
-            u16::try_from(run.end - before.start()).unwrap_or(ALL_EARLIER)
+        run.earlier = if before.earlier != ALL_EARLIER && run.earlier != ALL_EARLIER {
+            u16::try_from(run.end.saturating_sub(before.start())).unwrap_or(ALL_EARLIER)
         } else {
             ALL_EARLIER
         };
@@ -329,7 +322,8 @@ pub(super) fn age(
     }
     let silent_sensors = silent_sensors.get_or_insert_default();
     silent().for_each(|runs| silent_sensors.add(number(runs), &SensorHistory::of(runs)));
-    all.retain(|run| !silent_sensors.contains(run.reporter.sensor()));
+    let moved: Vec<_> = silent().map(number).collect();
+    all.retain(|run| moved.binary_search(&run.reporter.sensor()).is_err());
 }
 
 /// Returns the batches of sensors that reported the subject since then: first the newest batch of each sensor, then
@@ -354,6 +348,12 @@ pub(super) fn batches<'a>(
     };
     // One more than the maximum, because the caller leaves one out.
     (0..=MAX_BATCHES as u64).flat_map(nth)
+}
+
+/// Returns the runs of one sensor, regardless of epochs.
+pub(super) fn of_sensor(all: &[SequenceRun], sensor: usize) -> &[SequenceRun] {
+    let first_of = |sensor| all.partition_point(|run| run.reporter.sensor() < sensor);
+    all.get(first_of(sensor)..first_of(sensor + 1)).unwrap_or_default()
 }
 
 /// Splits the runs by sensor, regardless of epochs.

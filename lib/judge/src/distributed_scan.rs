@@ -50,7 +50,7 @@ impl Judge {
             return JudgeOutput::default();
         }
         let state = self.subjects.entry(name);
-        state.reporters.record(reporter, record, case.counts, case.at);
+        state.reporters.record(reporter, case);
         let reach = self.rulebook.retention.without_long_term();
         let is_new = state.add_failures_of_source(record, source_number(*source), case.at, now, reach);
         state.update_weight(&mut self.weight);

@@ -237,6 +237,7 @@ pub(super) fn propose(
         kinds: assessment.kinds(),
         proof: if is_proven { Proof::Handshake } else { Proof::None },
         sensors: state.reporters.names(sensors, &assessment.reporters()),
+        witness: Some(state.reporters.witness(sensors).unwrap_or(case.arrival.sensor).to_owned()),
         sample_flows: state.sample_flows(),
         reason: reason_of(key, state, assessment),
         ttl: leading.rule.ttl,

@@ -16,6 +16,8 @@ pub const MAX_BYTES: usize = 256 << 20;
 /// Number of subjects compared in one step, of which an eighth is evicted. The rank up to which subjects are evicted
 /// deviates by about one hundredth of all subjects from the exact one (one standard deviation).
 const SAMPLE_SIZE: usize = 1_024;
+/// Weight in bytes of a source that more than a thousand sensors report.
+const HEAVY: usize = 32 << 10;
 
 /// The limits, which are lower in tests.
 #[derive(Debug, Clone, Copy)]
@@ -33,17 +35,30 @@ impl Default for JudgeLimits {
 /// How much a subject is worth keeping; subjects with the lowest rank are evicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct EvictionRank {
+    /// False for heavy sources that are decided, while memory is short. They would displace all undecided ones.
+    is_affordable: bool,
     /// Whether a decision was proposed. If that were forgotten, it would be proposed again at every further packet.
     is_decided: bool,
     /// False for subjects that only one sensor reported and of which this sensor has more than its share. This way
     /// one hostile or flooded sensor cannot displace what the others saw.
     is_within_share: bool,
+    /// Sensors report working sessions once, so monitoring that is forgotten becomes a sweep.
+    is_monitoring: bool,
     /// Points as a power of two.
     suspicion: u32,
+    /// Whether several sensors reported the subject, or it has returned after an eviction.
+    is_recurring: bool,
     last: CompactTime,
 }
 
 impl Judge {
+    /// Limits the memory of all subjects, copies included, in place of [`MAX_BYTES`].
+    #[must_use]
+    pub fn with_max_bytes(mut self, bytes: usize) -> Self {
+        self.limits.bytes = bytes;
+        self
+    }
+
     /// Evicts subjects while a limit is exceeded. Several at once, so that the cost is shared by many records.
     pub(super) fn evict_if_full(&mut self, now: Timestamp) {
         while self.subjects.len() >= self.limits.subjects.max(1) || self.weight > self.limits.bytes {
@@ -55,6 +70,7 @@ impl Judge {
                 self.subjects.remove(&name);
                 self.weight = self.weight.saturating_sub(weight);
                 self.evicted += 1;
+                self.evicted_subjects.insert(&name, self.limits.subjects);
             }
         }
     }
@@ -72,13 +88,20 @@ impl Judge {
             }
             over_share.retain(|_, count| *count * all > share * sample.len());
         }
-        let rank = |summary: SubjectSummary| EvictionRank {
+        let is_heavy = |(_, key): &ScopedKey, weight| {
+            self.weight > self.limits.bytes && weight > HEAVY && key.address().is_some()
+        };
+        let rank = |name: &ScopedKey, summary: SubjectSummary, weight| EvictionRank {
+            is_affordable: now >= summary.decided_until || !is_heavy(name, weight),
             is_decided: now < summary.decided_until,
             is_within_share: summary.sole_sensor.is_none_or(|sensor| !over_share.contains_key(&sensor)),
+            is_monitoring: summary.is_monitoring,
             suspicion: summary.points_log2,
+            is_recurring: summary.sole_sensor.is_none() || self.evicted_subjects.contains(name),
             last: summary.last,
         };
-        let ranked = sample.into_iter().map(|(name, summary, weight)| (rank(summary), name, weight));
+        let ranked =
+            sample.into_iter().map(|(name, summary, weight)| (rank(&name, summary, weight), name, weight));
         let mut ranked: Vec<_> = ranked.collect();
         let count = ranked.len().div_ceil(8);
         if count < ranked.len() {

@@ -13,6 +13,7 @@ use netguard_core::{
     decision::{Target, Verb},
     evidence::LogSummary,
     kind::{Kind, KindSet},
+    net::Prefix,
     policy::{KindSettings, Measure, Mode, Policy, Rule, Suppression},
     rules::{RuleKey, describe_leak},
     subject::Subject,
@@ -51,6 +52,11 @@ pub enum Explanation {
     Suppressed {
         address: IpAddr,
         suppression: Suppression,
+    },
+    /// What the addresses in the /24 of a source did, in the words of the reason for its block.
+    Botnet {
+        network: Prefix,
+        addresses: String,
     },
     /// Lines of a log that name the subject.
     Logged(LoggedLines),
@@ -290,6 +296,7 @@ impl fmt::Display for Explanation {
                 rounded(*ago),
                 points_milli / 1000
             ),
+            Self::Botnet { network, addresses } => write!(f, "{network}: {addresses}"),
             Self::Logged(lines) => lines.fmt(f),
             Self::Contact { host, ago, contact } => write!(f, "{} ago, {host} {contact}", rounded(*ago)),
             Self::Trusted { address, list } => {

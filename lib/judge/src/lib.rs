@@ -10,15 +10,18 @@
 
 mod attacked_service;
 mod bitmap;
+mod botnet;
 mod bucket_filling;
 mod busy_ports;
 mod compact_time;
 mod contacts;
+mod copies;
 mod counts;
 mod deception;
 mod dedup;
 mod distributed_scan;
 mod evaluate;
+mod evicted;
 mod eviction;
 mod explanation;
 mod findings;
@@ -27,6 +30,7 @@ mod last_peers;
 mod lifts;
 mod load;
 mod log_notes;
+mod many_sensors;
 mod measure;
 mod policy_preview;
 mod prevalence;
@@ -45,13 +49,16 @@ mod subject;
 mod subject_entry;
 mod subject_table;
 mod support;
+mod suspects;
 mod timed_matches;
 mod touches;
 mod traits;
 mod values;
 mod warning;
 mod window;
+mod witness;
 
+pub use copies::{CopyPage, CopyRequest};
 pub use eviction::{MAX_BYTES, MAX_SUBJECTS};
 pub use explanation::{ExplainedBucket, ExplainedEvidence, Explanation, LoggedLines};
 pub use policy_preview::{
@@ -131,6 +138,7 @@ pub struct Judge {
     /// Sum of the subjects' weights in bytes.
     weight: usize,
     evicted: u64,
+    evicted_subjects: evicted::EvictedSubjects,
     limits: eviction::JudgeLimits,
     rulebook: Rulebook,
     prevalence: PeerPrevalence,
@@ -189,6 +197,7 @@ impl Judge {
             sensors: SensorRegistry::new(seed),
             weight: 0,
             evicted: 0,
+            evicted_subjects: evicted::EvictedSubjects::new(seed),
             limits: eviction::JudgeLimits::default(),
             rulebook: Rulebook::default(),
             prevalence: PeerPrevalence::default(),
@@ -259,7 +268,7 @@ impl Judge {
         }
         let reporter = self.sensors.register(arrival.sensor, arrival.epoch, arrival.now);
         let state = self.subjects.entry((case.scope, key));
-        if !state.reporters.accept(reporter, arrival.sequence, record, counts, at) {
+        if !state.reporters.accept(reporter, &case) {
             return proposals;
         }
         if let (SubjectKey::Service(host), true) = (key, is_load) {
@@ -273,7 +282,9 @@ impl Judge {
         let is_judged_alone =
             (output.proposal.is_some() && !output.rests_on_model) || state.is_decided(arrival.now);
         state.update_weight(&mut self.weight);
+        let botnet = self.observe_botnet(key, output.proposal.as_ref(), &case);
         proposals.extend(self.take_output(output));
+        proposals.extend(botnet);
         if let (SubjectKey::Source(host), false) = (key, record.contacts.is_empty()) {
             self.report_contacts(host, &case);
         }
@@ -394,10 +405,13 @@ impl Judge {
         let Subject::Source(address) = case.record.subject else { return JudgeOutput::default() };
         self.evict_if_full(case.arrival.now);
         let state = self.subjects.entry(key);
+        if compact_time::CompactTime::of(case.at) <= state.rare().counted_until {
+            return JudgeOutput::default();
+        }
         state.add_member(address, case.at);
         // Repeated records were recognised at the source itself. Here it only matters which sensors reported, and
         // when.
-        state.reporters.record(reporter, case.record, case.counts, case.at);
+        state.reporters.record(reporter, case);
         let output = evaluate(&neighbourhood, state, case, &self.rulebook, &self.sensors);
         state.update_weight(&mut self.weight);
         output
@@ -503,6 +517,7 @@ impl Judge {
             })
             .collect();
         if let SubjectKey::Source(host) = key {
+            explanations.extend(self.explain_botnet(host, policy, now));
             let supporters = &self.rulebook.supporters;
             if let Some((ago, why)) = supporters.findings.of(host, now) {
                 let (rule, ignored) = (policy.rule(Kind::Model), in_force.ignored_kinds(&key));

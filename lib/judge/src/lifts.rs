@@ -65,7 +65,7 @@ impl Lifts {
     }
 
     /// Returns the time of the latest lift that includes the subject.
-    fn latest(&self, key: &SubjectKey) -> Option<Timestamp> {
+    pub(super) fn latest(&self, key: &SubjectKey) -> Option<Timestamp> {
         if self.by_target.is_empty() {
             return None;
         }

@@ -48,6 +48,10 @@ const CHECKS_PER_ENDPOINT: u64 = 4;
 const ERROR_FRACTION: u64 = 8;
 /// Multiple of the threshold from which the exact number does not matter.
 const PLENTY: u64 = 4;
+/// Beyond this number of sensors, a dozen different services are down somewhere at any time.
+const LARGE_FLEET: usize = 100;
+/// Beyond this number of hosts, [`ERROR_FRACTION`] no longer covers the error of an estimate.
+const MANY_SENSORS: u64 = 128;
 
 /// A measured value with its threshold.
 #[derive(Debug, Clone)]
@@ -187,7 +191,7 @@ fn measure_window(
     match rule.row.measure {
         Measure::FailedPorts | Measure::FailedHosts => {
             measurement.sensors = reporters();
-            measure_failures(&mut measurement, found, fleet, span);
+            measure_failures(&mut measurement, found, view, fleet, span);
         }
         Measure::ShortLoginSessions => {
             // Over a long time, a program with an outdated password looks like somebody who guesses slowly.
@@ -249,7 +253,7 @@ fn measure_window(
         Measure::UnansweredPings | Measure::ArpRequestedHosts => {
             // An ARP scan sends one request for each address. A source that pings also sends ARP requests, but is a
             // sweep by its pings.
-            measurement.hosts = found.distinct(ValueSet::SearchedHosts);
+            measurement.hosts = corrected(found.distinct(ValueSet::SearchedHosts), reporters().count);
             let by_arp = hosts_beyond(measurement.hosts, found.counts.arp_requests) == 0;
             // Hosts with a sensor exist, so requests for them are normal: a router that takes over from another
             // requests all of them at once. The rest is the view of a single sensor.
@@ -336,7 +340,13 @@ fn evidence_filter(measure: Measure) -> EvidenceFilter {
     }
 }
 
-fn measure_failures(measurement: &mut Measurement, found: &SubjectWindow<'_>, fleet: Fleet, span: Span) {
+fn measure_failures(
+    measurement: &mut Measurement,
+    found: &SubjectWindow<'_>,
+    view: &ReporterView<'_>,
+    fleet: Fleet,
+    span: Span,
+) {
     let Span { slow, thorough, .. } = span;
     let has_several_sensors = measurement.sensors.count > 1;
     let is_sweep = measurement.rule.row.measure == Measure::FailedHosts;
@@ -362,10 +372,12 @@ fn measure_failures(measurement: &mut Measurement, found: &SubjectWindow<'_>, fl
             many.saturating_sub(LOPSIDED.saturating_mul(others.saturating_sub(1)))
         }
     };
-    // Combining sketches is expensive. If one sub-window exceeds the threshold by far, its values are enough.
+    // Combining sketches is expensive. If one sub-window exceeds the threshold by far, its values are enough,
+    // unless the familiar hosts of the whole window are subtracted from them.
     let enough =
         |failures: &FailureCounts| measured(failures) >= measurement.threshold.saturating_mul(PLENTY);
-    let failures = found.busiest().filter(enough).unwrap_or_else(|| found.failures());
+    let busiest = found.busiest().filter(|_| !has_several_sensors || measurement.sensors.familiar == 0);
+    let failures = busiest.filter(enough).unwrap_or_else(|| found.failures());
     (measurement.ports, measurement.hosts, measurement.value) =
         (failures.ports, failures.hosts, measured(&failures));
     if is_sweep && measurement.value < measurement.threshold && measurement.hosts >= measurement.threshold {
@@ -374,6 +386,11 @@ fn measure_failures(measurement: &mut Measurement, found: &SubjectWindow<'_>, fl
         measurement.value = measurement.value.max(found.hosts_of_busiest_port());
     }
     if !is_sweep {
+        if has_several_sensors && fleet.sensors > LARGE_FLEET && measurement.sensors.has_good_history {
+            // Each host that the source works with may have one port closed.
+            let sensors = found.failure_reporters(view);
+            measurement.value = hosts_beyond(corrected(measurement.value, sensors.count), sensors.familiar);
+        }
         return;
     }
     // For a source that comes for hours, such as an office behind one address or monitoring, at least as many
@@ -381,7 +398,7 @@ fn measure_failures(measurement: &mut Measurement, found: &SubjectWindow<'_>, fl
     let is_client = slow && found.counts.payload_sessions >= found.counts.failed;
     if in_fleet && !is_client {
         // The source did not choose hosts blindly if more of its connections to them worked than failed.
-        measurement.value = hosts_beyond(measurement.value, measurement.sensors.familiar);
+        measurement.value = beyond_familiar(measurement.value, &found.failure_reporters(view));
     } else if slow || found.counts.succeeded >= WORKING_PER_FAILED.saturating_mul(found.counts.failed) {
         // Every ordinary client meets some dead hosts, and over an hour many.
         measurement.value = 0;
@@ -395,6 +412,21 @@ fn share_of_window(measurement: &Measurement) -> u64 {
     let covered = measurement.last_packet.since(measurement.first_packet).as_millis();
     let share = u128::from(measurement.value).saturating_mul(window) / covered.max(window).max(1);
     u64::try_from(share).unwrap_or(measurement.value)
+}
+
+/// Replaces an estimate of hosts by the exact number of their sensors, if it is near enough for each to have one
+/// host. Among thousands, the error of an estimate is far above every threshold.
+fn corrected(hosts: u64, sensors: u64) -> u64 {
+    if sensors > MANY_SENSORS && hosts / 2 <= sensors { hosts.min(sensors) } else { hosts }
+}
+
+/// Returns the number of failed hosts beyond one for each sensor that is familiar with the source. If nearly all are,
+/// working sessions also excuse further addresses of theirs, such as those of containers.
+fn beyond_familiar(failed: u64, sensors: &ReporterSummary) -> u64 {
+    let is_known =
+        sensors.has_good_history && sensors.familiar >= sensors.count - sensors.count / ERROR_FRACTION;
+    let excused = if is_known { sensors.working_sessions / WORKING_PER_FAILED } else { 0 };
+    hosts_beyond(corrected(failed, sensors.count), sensors.familiar.max(excused))
 }
 
 /// Returns the number of hosts beyond the known ones. Above the exact limit, the number of hosts has an error of 4 %,

@@ -16,6 +16,8 @@ pub(super) const MAX_PEERS: usize = 4_096;
 const COMMON_FRACTION: u64 = 10;
 /// Minimum number of hosts for a common peer.
 const MIN_HOSTS: u64 = 3;
+/// Number of hosts that is enough in any fleet. In a large one, the hosts of each role have their own software.
+const ENOUGH_HOSTS: u64 = 50;
 /// For how long a peer must be known before calls to it count. By then the calls of other hosts were recognised as
 /// regular too, if there are any.
 const MIN_KNOWN_TIME: Duration = Duration::from_secs(600);
@@ -59,7 +61,7 @@ impl PeerPrevalence {
         known.last = known.last.max(now);
         known.hosts.insert_address(host);
         let fleet = u64::try_from(fleet).unwrap_or(u64::MAX);
-        if known.hosts.count() >= (fleet / COMMON_FRACTION).max(MIN_HOSTS) {
+        if known.hosts.count() >= (fleet / COMMON_FRACTION).clamp(MIN_HOSTS, ENOUGH_HOSTS) {
             return Prevalence::Common;
         }
         let due = if fleet < MIN_HOSTS { known.since } else { known.since.saturating_add(MIN_KNOWN_TIME) };

@@ -32,6 +32,8 @@ pub struct Proposal {
     pub proof: Proof,
     /// Names, sorted; at most [`netguard_core::decision::MAX_SENSORS`].
     pub sensors: Vec<String>,
+    /// The sensor that gave most of the evidence against the target.
+    pub witness: Option<String>,
     pub sample_flows: Vec<String>,
     /// An explanation for people.
     pub reason: String,

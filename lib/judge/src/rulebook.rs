@@ -23,7 +23,9 @@ use std::{collections::BTreeMap, hash::BuildHasher, sync::Arc, time::Duration};
 const SUPPORT_WINDOW: Duration = Duration::from_secs(300);
 
 /// Identifies the rules that apply to a record: 0 for those of the whole fleet.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
+)]
 pub(super) struct PolicyScope(u64);
 
 /// Built-in rules by the subjects that they judge: sources; services over TCP; over UDP and other protocols; over ICMP;

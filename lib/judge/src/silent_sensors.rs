@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// Resolution of the times in seconds, which equals the sub-windows of the last hour.
-const WIDTH: u32 = 120;
+pub(super) const WIDTH: u32 = 120;
 /// Bits of a sensor's byte for the age of its last report: one plus the time before the latest report of all sensors,
 /// in units of [`WIDTH`].
 const AGE: u8 = 0b0001_1111;
@@ -83,17 +83,16 @@ impl SilentSensors {
         self.members.iter().enumerate().filter_map(|(sensor, byte)| Some((sensor, self.history(*byte)?)))
     }
 
-    pub(super) fn contains(&self, sensor: usize) -> bool {
-        self.members.get(sensor).is_some_and(|byte| *byte > 0)
+    pub(super) fn get(&self, sensor: usize) -> Option<SensorHistory> {
+        self.history(*self.members.get(sensor)?)
     }
 
     /// Whether evidence of this time was already reported by this sensor before it was added.
     pub(super) fn has_reported(&self, sensor: usize, at: CompactTime) -> bool {
-        at <= self.latest && self.contains(sensor)
+        at <= self.latest && self.get(sensor).is_some_and(|history| at.floor(WIDTH) <= history.last)
     }
 
-    /// Removes a sensor, which has something to report again.
-    pub(super) fn remove(&mut self, sensor: usize) -> Option<SensorHistory> {
+    fn remove(&mut self, sensor: usize) -> Option<SensorHistory> {
         let byte = std::mem::take(self.members.get_mut(sensor)?);
         self.history(byte)
     }
@@ -107,6 +106,13 @@ impl SilentSensors {
             self.remove(sensor);
         });
         self.members.iter().any(|byte| *byte > 0)
+    }
+
+    pub(super) fn renumber(&mut self, new: impl Fn(usize) -> Option<usize>) {
+        let members: Vec<_> =
+            self.members().filter_map(|(old, history)| Some((new(old)?, history))).collect();
+        self.members = vec![0; members.iter().map(|(sensor, _)| sensor + 1).max().unwrap_or(0)];
+        members.iter().for_each(|(sensor, history)| self.add(*sensor, history));
     }
 
     pub(super) fn weight(&self) -> usize {
@@ -138,7 +144,7 @@ mod tests {
         }));
         assert!(silent.remove_before(history(120).last));
         assert_eq!(members(&silent), [3, 5, 9]);
-        assert!(silent.has_reported(3, history(2_400).last) && !silent.has_reported(3, history(2_401).last));
+        assert!(silent.has_reported(3, history(1_319).last) && !silent.has_reported(3, history(1_320).last));
         assert_eq!(silent.remove(3).map(|found| found.last), Some(history(1_200).last));
         assert!(!silent.has_reported(3, history(0).last) && silent.remove(77).is_none());
         assert!(!silent.remove_before(history(9_999).last));

@@ -10,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+mod botnets;
 mod bounds;
 mod buckets;
 mod clients;
@@ -17,7 +18,9 @@ mod deception;
 mod distributed_scan;
 mod explaining;
 mod floods;
+mod handovers;
 mod intel;
+mod large_fleets;
 mod lifts;
 mod load;
 mod logs;

@@ -213,6 +213,11 @@ impl<'a> SubjectWindow<'a> {
         })
     }
 
+    /// Returns the sensors that may have reported the failures within the window. The times of silent ones are rounded.
+    pub(super) fn failure_reporters(&self, view: &ReporterView<'_>) -> ReporterSummary {
+        view.since(EvidenceFilter::Failures, self.since.floor(super::silent_sensors::WIDTH))
+    }
+
     pub(super) fn failures(&self) -> FailureCounts {
         FailureCounts {
             ports: self.distinct(ValueSet::Ports),

@@ -109,7 +109,8 @@ pub(super) fn measure(options: &Options) -> anyhow::Result<Measured> {
     let (mut judge, mut campaigns, mut traits) = (Judge::new(0), Campaigns::default(), Vec::new());
     let (policy, trace, now) =
         (Policy::default(), TraceParent::default(), Timestamp::from_secs(1_800_000_000));
-    let addresses = (0x0b00_0000_u32..).map(|number| IpAddr::from(Ipv4Addr::from(number))).take(count);
+    let addresses =
+        (0x0b00_0000_u32..).step_by(256).map(|number| IpAddr::from(Ipv4Addr::from(number))).take(count);
     for (sequence, (address, source)) in (1..).zip(addresses.clone().zip(&sources)) {
         let arrival = Arrival { sensor: "web-1", epoch: 1, sequence, trace: &trace, now };
         let proposal =

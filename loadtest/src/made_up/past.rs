@@ -32,6 +32,8 @@ const MAX_COUNTED: usize = 64;
 /// Enforces decisions, and for so short a time that none of the past is still in force.
 pub(super) fn set_policy(policy: &mut Policy) {
     policy.mode = Mode::Enforce;
+    // All made-up attackers have to share the few networks that are reserved for tests.
+    policy.botnet_addresses = 0;
     policy.ttl_ladder_seconds = vec![LONGEST_DECISION.as_secs() / 2, LONGEST_DECISION.as_secs()];
 }
 

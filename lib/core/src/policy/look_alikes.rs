@@ -53,8 +53,9 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
         Kind::PortSweep => {
             "Monitoring, `ansible` or `ssh-keyscan` that visit every host, file sharing with stale peers, \
              and browsing over a slow link. Connections that succeed do not count, nor do the ports of peers, \
-             and hosts on the Internet get 10 s to answer. But a source that finds a port closed on all hosts looks like a scanner: add it to the \
-             trusted sources."
+             and hosts on the Internet get 10 s to answer. Nor do hosts count that the source has worked with or \
+             checked three times. But a source that finds a port closed on 25 other hosts looks like a scanner: add it \
+             to the trusted sources."
         }
         Kind::HostSweep => {
             "Monitoring that pings every host. Only hosts that do not answer count, each once, so 25 have \

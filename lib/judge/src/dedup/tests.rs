@@ -96,7 +96,7 @@ fn batches_are_listed_from_the_newest_with_sensors_in_turn() {
 }
 
 #[test]
-fn sensors_are_distinguished_and_bounded() {
+fn sensors_are_distinguished_and_none_is_forgotten() {
     let (mut sensors, epochs) = sensors(&["a", "b"]);
     let (mut all, now) = (Vec::new(), Timestamp::from_secs(START));
     assert!(add(&mut all, epochs[0], 1).is_some());
@@ -109,7 +109,7 @@ fn sensors_are_distinguished_and_bounded() {
         let reporter = sensors.register(&number.to_string(), 1, now);
         assert!(add(&mut all, reporter, 9).is_some() && add(&mut all, reporter, 9).is_none());
     }
-    assert_eq!(all.len(), MAX_SENSORS_PER_SUBJECT);
+    assert_eq!(all.len(), 2_003);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Detects guessing that stays below the thresholds of minutes and hours all day.
 
-use super::{EvidenceFilter, Measurement, ReporterView, Rule, SubjectWindows};
+use super::{EvidenceFilter, Measurement, ReporterView, Rule, SubjectWindows, hosts_beyond};
 use netguard_core::evidence::Fact;
 use std::time::Duration;
 
@@ -27,7 +27,8 @@ pub(super) fn measure(
         {
             return None;
         }
-        value = value.saturating_sub(found.count_of(Fact::ExcusedEndpoint));
+        // The number of endpoints is an estimate, and that of their reports is exact.
+        value = hosts_beyond(value.min(found.count_of(fact)), found.count_of(Fact::ExcusedEndpoint));
     }
     (recent > 0 && value > 0).then(|| Measurement {
         value,

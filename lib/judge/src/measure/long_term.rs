@@ -7,7 +7,7 @@
 
 use super::{
     ERROR_FRACTION, EvidenceFilter, Fleet, LOPSIDED, MIN_SWEPT_HOSTS, Measurement, ReporterView, Rule,
-    SubjectWindows,
+    SubjectWindows, beyond_familiar,
 };
 use netguard_core::policy::Measure;
 use std::time::Duration;
@@ -55,6 +55,9 @@ pub(super) fn measure(
         failures.ports.saturating_sub(LOPSIDED.saturating_mul(failures.hosts.saturating_sub(1)))
     };
     measurement.value = many.saturating_sub(found.counts.payload_sessions);
+    if is_sweep && measurement.sensors.familiar > 0 {
+        measurement.value = measurement.value.min(beyond_familiar(many, &measurement.sensors));
+    }
     if measurement.value == 0 {
         return None;
     }

@@ -308,3 +308,24 @@ async fn a_policy_is_previewed_on_the_archived_evidence() {
     assert_eq!(rows(&archived), rows(&current));
     assert_eq!(rows(&archived).len(), sources.len());
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_botnet_that_rotates_within_a_network_gets_one_decision() {
+    let cluster = Cluster::of_three().await;
+    cluster.commit(1, Command::RaiseVersion { to: netguard_ledger::NEWEST_VERSION }).await;
+    let guess = |last: u8| {
+        let mut record = scan(IpAddr::from([203, 0, 113, last]), 1..2);
+        record.counters.add(Fact::Guess, 1);
+        record.proof = netguard_core::decision::Proof::Handshake;
+        record
+    };
+    for (node, addresses) in [(1, 1..7), (2, 7..13), (3, 13..30)] {
+        let mut sensor = Sensor::connect(&cluster, node, &format!("s{node}")).await;
+        let sent = sensor.send(addresses.map(guess).collect()).await;
+        sensor.until_acknowledged(sent).await;
+    }
+    let decided = cluster.decisions(1, 1).await;
+    let decided: Vec<_> =
+        decided.iter().map(|it| (it.verb, it.target.to_string(), it.is_simulated())).collect();
+    assert_eq!(decided, [(Verb::Block, "203.0.113.0/24".to_owned(), false)]);
+}
