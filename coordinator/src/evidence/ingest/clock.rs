@@ -9,6 +9,27 @@ use std::time::Duration;
 /// the network delay, and far less than the shortest detection window.
 pub(crate) const CLOCK_TOLERANCE: Duration = Duration::from_secs(2);
 
+/// For this time after a punctual batch, a late one has waited on its way: a sensor's clock is never set back.
+const PUNCTUAL_FOR: Duration = Duration::from_secs(60);
+
+/// Distinguishes the delays of an overload from a clock that is behind.
+#[derive(Debug, Default)]
+pub(super) struct Punctuality {
+    last: Option<Timestamp>,
+}
+
+impl Punctuality {
+    /// Records a batch, and returns whether it was only delayed.
+    pub(super) fn is_delayed(&mut self, sent_at: Option<Timestamp>, now: Timestamp) -> bool {
+        let offset = ClockOffset::between(sent_at, now);
+        if offset == ClockOffset::Within {
+            self.last = Some(now);
+        }
+        matches!(offset, ClockOffset::Behind(_))
+            && self.last.is_some_and(|last| now.since(last) < PUNCTUAL_FOR)
+    }
+}
+
 /// The difference between a sensor's clock and this coordinator's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ClockOffset {
@@ -75,6 +96,15 @@ mod tests {
     use proptest::prelude::*;
 
     const NOW: Timestamp = Timestamp::from_secs(1_800_000_000);
+
+    #[test]
+    fn a_late_batch_shortly_after_a_punctual_one_shows_no_wrong_clock() {
+        let mut punctuality = Punctuality::default();
+        let delayed = [(90, 100), (101, 101), (102, 110), (160, 170)].map(|(sent, now)| {
+            punctuality.is_delayed(Some(Timestamp::from_secs(sent)), Timestamp::from_secs(now))
+        });
+        assert_eq!(delayed, [false, false, true, false]);
+    }
 
     #[test]
     fn a_wrong_clock_is_corrected_and_reported_once() {

@@ -9,6 +9,7 @@ mod losses;
 mod window;
 
 use super::{
+    clock::Punctuality,
     conditions::ReportedConditions,
     credits::Credits,
     filter::{BatchFilter, ErrorBudget},
@@ -105,6 +106,7 @@ struct SensorSession {
     address: String,
     epoch: u64,
     filter: BatchFilter,
+    punctuality: Punctuality,
     named: NamedNetworks,
     /// When the accepted networks were last read.
     networks_refreshed: Instant,

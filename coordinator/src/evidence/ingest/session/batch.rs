@@ -81,6 +81,10 @@ impl SensorSession {
             self.losses.add("uplink.sequence_gap", missing);
         }
         batch.refused += self.keep_to_role(&mut batch.records);
+        let has_waited = batch.sent_at.is_some_and(|at| at.since(batch.cut_at) > CLOCK_TOLERANCE);
+        if self.window.has_credits && self.punctuality.is_delayed(batch.sent_at, now()) {
+            batch.sent_at = None;
+        }
         let mut filtered = self.filter.filter(&mut batch, now());
         let (valid, invalid) = (filtered.records.len() as u64, batch.refused + filtered.foreign);
         metrics.records.inc_by(valid + invalid + filtered.unconfirmed);
@@ -120,7 +124,6 @@ impl SensorSession {
             self.shared.events.emit_condition(Role::Sensor, &self.sensor, &name, action);
         }
         // Evidence from the spool may be from before the host's networks changed.
-        let has_waited = batch.sent_at.is_some_and(|at| at.since(batch.cut_at) > CLOCK_TOLERANCE);
         let foreign = if self.window.has_credits && has_waited { 0 } else { filtered.foreign };
         self.check_error_budget(valid, batch.refused + foreign)?;
         // Repeated batches may be about networks that the host had before. Such records are dropped, but do not count

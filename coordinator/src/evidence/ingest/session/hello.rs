@@ -14,6 +14,7 @@ use crate::{
     evidence::{
         flow_summaries::{ByteBudget, FlowSummaries},
         ingest::{
+            clock::Punctuality,
             conditions::ReportedConditions,
             filter::{BatchFilter, ErrorBudget, HelloError},
             log_changes::LogChanges,
@@ -148,6 +149,7 @@ pub(super) async fn open_session(
         address: caller.remote.to_string(),
         epoch: hello.epoch,
         filter,
+        punctuality: Punctuality::default(),
         named,
         networks_refreshed: Instant::now(),
         sequence: BatchSequence::after(settled.unwrap_or(0)),
