@@ -17,13 +17,15 @@ mod site;
 use crate::{
     figures::finish,
     fleet::{Binaries, CommonArgs, coordinators::agents_address},
-    world::{in_world, tools},
+    world::{HOSTS, World, in_created_world, tools},
 };
 use clap::{Args, ValueEnum, value_parser};
 use std::{path::PathBuf, process::ExitCode, time::Duration};
 
 /// The number of decisions that a ledger holds.
 const MAX_DECISIONS: u32 = 200_000;
+/// With one table of connections for the machine, each real responder would scan those of all simulated agents.
+const TCP_BUCKETS: u32 = 16_384;
 
 /// Options of `netguard-lab fleet`.
 #[derive(Debug, Clone, Args)]
@@ -115,7 +117,8 @@ pub async fn run(args: &FleetArgs) -> anyhow::Result<ExitCode> {
     // Earlier releases ignore an unknown variable, but refuse an unknown setting.
     let binaries = Binaries::find(args.common.bin_dir.as_deref())?
         .with_coordinator_variable("NETGUARD_MEMORY_LIMIT", limit);
-    in_world(async |world| {
+    let create = || World::create_with(HOSTS, Some(TCP_BUCKETS));
+    in_created_world(create, async |world| {
         let mut figures = figures::Figures { hosts: args.hosts, ..Default::default() };
         let mut site = setup::start(world, &binaries, args, &mut figures).await?;
         if let Err(error) = scenario::run(&mut site, &mut figures).await {

@@ -67,6 +67,11 @@ impl World {
     ///
     /// Errors: this needs root and `ip`. Everything that was created before a failure is removed again.
     pub fn create(hosts: u8) -> anyhow::Result<Self> {
+        Self::create_with(hosts, None)
+    }
+
+    /// Does the same. With `tcp_buckets`, each member has a table of TCP connections of its own, if Linux is 6.1 or later.
+    pub(crate) fn create_with(hosts: u8, tcp_buckets: Option<u32>) -> anyhow::Result<Self> {
         remove_leftovers()?;
         let pid = lab_id();
         let prefix = format!("ng{pid}-");
@@ -95,12 +100,13 @@ impl World {
             keep_scratch: Cell::new(false),
             _lock: lock,
         };
-        world.build()?;
+        world.build(tcp_buckets)?;
         Ok(world)
     }
 
-    fn build(&self) -> anyhow::Result<()> {
-        let mut names = format!("netns add {}\n", self.bridge.name());
+    fn build(&self, tcp_buckets: Option<u32>) -> anyhow::Result<()> {
+        ip(&["netns", "add", self.bridge.name()])?;
+        let mut names = String::new();
         let mut links = format!(
             "link set lo up\nlink add bridge0 type bridge forward_delay 0 mcast_snooping 0\n\
              addr add {GATEWAY}/24 dev bridge0\nlink set bridge0 up\n"
@@ -113,7 +119,14 @@ impl World {
                 namespace.name()
             )?;
         }
-        ip_batch(&[], &names)?;
+        match tcp_buckets {
+            // The setting applies to the namespaces that are created from the one that has it.
+            Some(buckets) => self.bridge.within(|| {
+                let _ = std::fs::write("/proc/sys/net/ipv4/tcp_child_ehash_entries", buckets.to_string());
+                ip_batch(&[], &names)
+            })??,
+            None => ip_batch(&[], &names)?,
+        }
         ip_batch(&["-n", self.bridge.name()], &links)?;
         // A new namespace inherits this setting from the machine. The bridge must neither forward packets nor
         // refuse them by ICMP.
@@ -211,11 +224,19 @@ pub async fn in_world_with_hosts<T>(
     hosts: u8,
     work: impl AsyncFnOnce(&World) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
+    in_created_world(|| World::create(hosts), work).await
+}
+
+/// Does the same with the world that `create` returns.
+pub(crate) async fn in_created_world<T>(
+    create: impl FnOnce() -> anyhow::Result<World>,
+    work: impl AsyncFnOnce(&World) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
     // The signals are registered before anything is created, so that the lab always cleans up.
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut terminate = signal(SignalKind::terminate())?;
     let mut hang_up = signal(SignalKind::hangup())?;
-    let world = World::create(hosts)?;
+    let world = create()?;
     world.control.enter()?;
     tokio::select! {
         result = work(&world) => {

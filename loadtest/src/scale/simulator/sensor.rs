@@ -79,8 +79,7 @@ pub(super) fn start(
             messages: mpsc::channel(1).1,
         }),
     };
-    let (endpoints, (updates, received)) =
-        (producer.endpoints().clone().for_short_calls(), mpsc::channel(16));
+    let (endpoints, (updates, received)) = (producer.endpoints().for_short_calls(), mpsc::channel(16));
     let running = producer.start(received, watched, settings, &Drain::new());
     agents.spawn_local(follow_content(simulator.clone(), endpoints, running.identity, instructions, reports));
     Ok(Sensor { host, updates, connected: running.connected })
