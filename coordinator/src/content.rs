@@ -10,6 +10,7 @@ mod replication;
 mod transfer;
 mod trials;
 mod unused;
+mod waves;
 
 use crate::enforcement::agents::Agents;
 use netguard_cluster::raft::Consensus;
@@ -27,6 +28,7 @@ use tokio_util::sync::CancellationToken;
 pub use transfer::ContentServer;
 pub(crate) use transfer::Parts;
 use unused::UnusedFiles;
+pub(crate) use waves::Announcer;
 
 /// The directory of the bytes, within the coordinator's data directory.
 const DIRECTORY: &str = "content";
@@ -54,6 +56,8 @@ struct Shared {
     incomplete: Notify,
     unused: std::sync::Mutex<UnusedFiles>,
     readers: Arc<Semaphore>,
+    /// The places of the sensors that were instructed to fetch.
+    places: Arc<Semaphore>,
     problems: KnownProblems,
 }
 
@@ -85,6 +89,7 @@ impl ContentHub {
             incomplete: Notify::new(),
             unused: std::sync::Mutex::default(),
             readers: Arc::new(Semaphore::new(MAX_READERS)),
+            places: Arc::new(Semaphore::new(waves::PLACES)),
             problems: KnownProblems::default(),
             consensus,
         };
@@ -114,6 +119,18 @@ impl ContentHub {
             changes: ledger.content_changes(),
             contents: ledger.content_for(sensor).into_iter().chain(models).map(Into::into).collect(),
         })
+    }
+
+    /// Returns the instructions for a sensor's stream.
+    pub(crate) fn announcer(&self, sensor: Arc<str>, reads_models: bool) -> Announcer {
+        let hub = self.clone();
+        let assign = move || {
+            let wanted = hub.wanted_by(&sensor, reads_models)?;
+            let ledger = hub.shared.consensus.ledger();
+            let is_canary = ledger.contents().flat_map(|item| &item.canaries).any(|canary| **canary == *sensor);
+            Some(waves::Assignment { wanted, is_canary })
+        };
+        Announcer::new(Box::new(assign), self.shared.places.clone(), self.revision())
     }
 
     #[must_use]

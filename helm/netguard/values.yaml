@@ -71,7 +71,8 @@ coordinator:
     # -- The storage class; by default that of the cluster. Use a fast disk, because each decision waits until it is
     # written
     className: ""
-  # -- An idle coordinator uses 20 MiB (docs/benchmarks.md). The usage grows with the number of agents and sources
+  # -- An idle coordinator uses 20 MiB (docs/benchmarks.md). Its limits follow from `limits.memory`; docs/scaling.md
+  # has the sizes for large fleets
   resources:
     requests:
       cpu: 100m

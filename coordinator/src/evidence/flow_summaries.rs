@@ -1,14 +1,16 @@
 //! Summaries of the flows that sensors reported to this coordinator. They are in memory only.
 //!
-//! Invariants: memory is limited to [`MAX_BYTES`], and the oldest windows are removed first and counted; each sensor
+//! Invariants: memory is limited to [`MAX_BYTES`], and the oldest windows lose their detail first, which is counted; each sensor
 //! has a limit that it is informed of, and windows beyond it are dropped; summaries are never evidence. Results are
 //! separate for each sensor, so that a flow that two sensors saw is not counted twice.
 
+mod coarse;
 mod query;
 
 pub use query::{FlowQuery, FlowQueryResult};
 
 use crate::pipeline_metrics::PipelineMetrics;
+use coarse::CoarseWindows;
 use netguard_core::time::Timestamp;
 use netguard_proto::convert::{FlowEntry, FlowWindow};
 use std::{
@@ -27,7 +29,7 @@ pub const MAX_RATE_PER_SENSOR: u32 = 4_096;
 /// The least that a sensor may send. A smaller window would have too few conversations to be useful.
 const MIN_RATE_PER_SENSOR: u32 = 256;
 /// What all sensors together may send per second. An hour of it fits into [`MAX_BYTES`], since decoded windows take
-/// about twice their encoded size. With more than 36 busy sensors the windows cover a shorter time.
+/// about twice their encoded size. With more than 36 busy sensors older windows keep only their largest conversations.
 const MAX_TOTAL_RATE: usize = 9_216;
 /// A sensor that was disconnected for up to a minute may send its stored windows at once.
 const BURST: Duration = Duration::from_secs(60);
@@ -40,8 +42,17 @@ struct StoredWindow {
     bytes: usize,
 }
 
+impl StoredWindow {
+    fn new(sensor: Arc<str>, window: FlowWindow) -> Arc<Self> {
+        let services: usize = window.entries.iter().map(|entry| entry.service.len()).sum();
+        let bytes = size_of::<Self>() + window.entries.len() * size_of::<FlowEntry>() + services;
+        Arc::new(Self { sensor, window, bytes })
+    }
+}
+
 #[derive(Debug, Default)]
 struct WindowStore {
+    coarse: CoarseWindows,
     windows: VecDeque<Arc<StoredWindow>>,
     bytes: usize,
 }
@@ -50,13 +61,18 @@ struct WindowStore {
 #[derive(Debug, Clone)]
 pub struct FlowSummaries {
     store: Arc<Mutex<WindowStore>>,
+    max_bytes: usize,
     metrics: PipelineMetrics,
 }
 
 impl FlowSummaries {
     #[must_use]
     pub fn new(metrics: PipelineMetrics) -> Self {
-        Self { store: Arc::default(), metrics }
+        Self { store: Arc::default(), max_bytes: MAX_BYTES, metrics }
+    }
+
+    pub(crate) fn with_max_bytes(self, max_bytes: usize) -> Self {
+        Self { max_bytes, ..self }
     }
 
     /// Returns how many encoded bytes each of `sensors` sensors may send per second.
@@ -68,22 +84,24 @@ impl FlowSummaries {
 
     /// Stores a window, and removes the oldest ones if they are too old or if there is no space left.
     pub fn add_window(&self, sensor: Arc<str>, window: FlowWindow, now: Timestamp) {
-        let services: usize = window.entries.iter().map(|entry| entry.service.len()).sum();
-        let bytes = size_of::<StoredWindow>() + window.entries.len() * size_of::<FlowEntry>() + services;
+        let stored = StoredWindow::new(sensor, window);
         let mut held = self.lock_store();
-        held.bytes += bytes;
-        held.windows.push_back(Arc::new(StoredWindow { sensor, window, bytes }));
+        held.bytes += stored.bytes;
+        held.windows.push_back(stored);
         let mut dropped = 0;
-        while let Some(oldest) = held.windows.front() {
+        while let Some(oldest) = held.windows.front().cloned() {
             let is_expired = now.since(oldest.window.end) > MAX_AGE;
-            if !is_expired && held.bytes <= MAX_BYTES {
+            if !is_expired && held.bytes + held.coarse.bytes <= self.max_bytes {
                 break;
             }
             dropped += u64::from(!is_expired);
             held.bytes -= oldest.bytes;
             held.windows.pop_front();
+            held.coarse.add(&oldest);
+            held.coarse.trim(self.max_bytes / 4 * 3, now);
         }
-        self.metrics.flow_summary_bytes.set(i64::try_from(held.bytes).unwrap_or(i64::MAX));
+        held.coarse.trim(self.max_bytes, now);
+        self.metrics.flow_summary_bytes.set(i64::try_from(held.bytes + held.coarse.bytes).unwrap_or(i64::MAX));
         drop(held);
         if dropped > 0 {
             self.metrics.count_dropped("flows", "window_full", dropped);
@@ -102,7 +120,8 @@ impl FlowSummaries {
 
     /// Returns the current windows, without copying their contents.
     fn windows(&self) -> Vec<Arc<StoredWindow>> {
-        self.lock_store().windows.iter().cloned().collect()
+        let held = self.lock_store();
+        held.coarse.windows().chain(&held.windows).cloned().collect()
     }
 
     fn lock_store(&self) -> MutexGuard<'_, WindowStore> {

@@ -20,7 +20,7 @@ pub(super) struct Fetcher {
 
 impl Fetcher {
     pub(super) fn new(endpoints: Endpoints, identity: watch::Receiver<Arc<Identity>>) -> Self {
-        Self { endpoints, identity }
+        Self { endpoints: endpoints.for_short_calls(), identity }
     }
 
     /// Fetches the bytes of a version from any coordinator, and stores them.

@@ -105,7 +105,7 @@ fn memory_is_bounded_and_dropped_windows_are_counted() {
         summaries.add_window("s1".into(), window(90_000 + u64::from(n), entries), now);
     }
     let bytes = summaries.lock_store().bytes;
-    let windows = summaries.windows();
+    let windows = Vec::from(summaries.lock_store().windows.clone());
     assert!(bytes <= MAX_BYTES && windows.len() > 50 && windows.len() < 200, "{bytes} {}", windows.len());
     assert_eq!(windows.iter().map(|kept| kept.bytes).sum::<usize>(), bytes);
     assert_eq!(windows.last().unwrap().window.end, Timestamp::from_secs(90_199), "the newest stay");
@@ -114,6 +114,23 @@ fn memory_is_bounded_and_dropped_windows_are_counted() {
     summaries.add_window("s1".into(), window(200_000, vec![]), Timestamp::from_secs(200_000));
     assert_eq!(summaries.windows().len(), 1);
     assert_eq!(summaries.metrics.dropped("flows", "window_full"), 200 - windows.len() as u64);
+}
+
+#[test]
+fn a_large_fleet_keeps_the_sums_and_the_largest_conversations_of_an_hour() {
+    // A hundredth of the sensors and of the memory that a coordinator of the chart has with 10,000 hosts.
+    let (sensors, max_bytes) = (33, (32 << 20) / 100);
+    let summaries = summaries().with_max_bytes(max_bytes);
+    for end in (1_000..4_600).step_by(10) {
+        for sensor in 0..sensors {
+            let entries = (1..=25).map(|port| entry([192, 0, 2, 1], port, 1, port.into())).collect();
+            summaries.add_window(format!("s{sensor}").into(), window(end, entries), Timestamp::from_secs(end));
+        }
+    }
+    assert!(summaries.windows().iter().map(|kept| kept.bytes).sum::<usize>() <= max_bytes);
+    let hour = summaries.run_query(&FlowQuery { top: 1, ..FlowQuery::default() });
+    assert_eq!(hour.rows[0].1.totals.bytes(), 360 * 25);
+    assert_eq!(360 + hour.rest.flows + hour.other.flows, sensors * 360 * 26);
 }
 
 #[tokio::test(start_paused = true)]
