@@ -127,7 +127,8 @@ impl ContentHub {
         let assign = move || {
             let wanted = hub.wanted_by(&sensor, reads_models)?;
             let ledger = hub.shared.consensus.ledger();
-            let is_canary = ledger.contents().flat_map(|item| &item.canaries).any(|canary| **canary == *sensor);
+            let is_canary =
+                ledger.contents().flat_map(|item| &item.canaries).any(|canary| **canary == *sensor);
             Some(waves::Assignment { wanted, is_canary })
         };
         Announcer::new(Box::new(assign), self.shared.places.clone(), self.revision())

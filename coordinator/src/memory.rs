@@ -1,4 +1,4 @@
-//! The shares of a coordinator's memory. What they leave, about a sixth, is for the ledger and the program.
+//! The shares of a coordinator's memory. What they leave, an eighth, is for the ledger and the program.
 
 use crate::enforcement::agents::Components;
 use netguard_core::shard::NodeId;
@@ -14,7 +14,7 @@ const FULL_BYTES: usize = 2 << 30;
 /// Control groups of version 1 have a huge number in place of no limit.
 const MAX_BYTES: usize = 1 << 40;
 /// As measured by `netguard-lab fleet`.
-const BYTES_PER_AGENT: usize = 48 << 10;
+const BYTES_PER_AGENT: usize = 56 << 10;
 const NEARLY_FULL: &str = "memory.nearly-full";
 /// A condition that is not reported again ends after 15 s.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -55,7 +55,9 @@ impl MemoryLimit {
 
     fn lowest_of(root: &Path, memberships: &str) -> Option<Self> {
         let mut limits: Vec<usize> = Vec::new();
-        for (controller, group) in memberships.lines().filter_map(|line| line.split_once(':')?.1.split_once(":/")) {
+        for (controller, group) in
+            memberships.lines().filter_map(|line| line.split_once(':')?.1.split_once(":/"))
+        {
             let file = if controller.is_empty() { "memory.max" } else { "memory.limit_in_bytes" };
             for parent in Path::new(group).ancestors() {
                 let text = fs::read_to_string(root.join(controller).join(parent).join(file));
@@ -67,11 +69,11 @@ impl MemoryLimit {
 
     /// Returns the most connections of agents and admins.
     pub(crate) const fn connections(self) -> usize {
-        self.0 / 16 * 9 / BYTES_PER_AGENT
+        self.0 / 32 * 21 / BYTES_PER_AGENT
     }
 
     pub(crate) fn judge_bytes(self) -> usize {
-        (self.0 / 16 * 3).min(netguard_judge::MAX_BYTES)
+        (self.0 / 8).min(netguard_judge::MAX_BYTES)
     }
 
     pub(crate) fn waiting_evidence_bytes(self) -> usize {
@@ -85,7 +87,8 @@ impl MemoryLimit {
     /// Reports a condition while the process uses nine tenths of the limit. Never returns.
     pub(crate) async fn watch(self, components: Components, node: NodeId) {
         loop {
-            let condition = fs::read_to_string("/proc/self/status").ok().and_then(|status| self.condition(&status));
+            let condition =
+                fs::read_to_string("/proc/self/status").ok().and_then(|status| self.condition(&status));
             let named = condition.map(|condition| (format!("coordinator {node}"), condition));
             components.report(NEARLY_FULL, named.into_iter().collect());
             tokio::time::sleep(CHECK_INTERVAL).await;
@@ -94,7 +97,8 @@ impl MemoryLimit {
 
     /// Pages of files do not count, since the kernel can take them back.
     fn condition(self, process_status: &str) -> Option<Condition> {
-        let used = process_status.lines().find_map(|line| line.strip_prefix("RssAnon:")?.strip_suffix("kB"))?;
+        let used =
+            process_status.lines().find_map(|line| line.strip_prefix("RssAnon:")?.strip_suffix("kB"))?;
         let used_kib: usize = used.trim().parse().ok()?;
         (used_kib > (self.0 >> 10) / 10 * 9).then(|| Condition {
             name: NEARLY_FULL.to_owned(),

@@ -45,7 +45,11 @@ pub(crate) struct Announcer {
 }
 
 impl Announcer {
-    pub(super) fn new(assign: Assign, places: Arc<Semaphore>, mut revision: watch::Receiver<ContentRevision>) -> Self {
+    pub(super) fn new(
+        assign: Assign,
+        places: Arc<Semaphore>,
+        mut revision: watch::Receiver<ContentRevision>,
+    ) -> Self {
         revision.mark_changed();
         Self { assign, places, revision, announced: None, has_lacked_content: false, turn: Turn::None }
     }
@@ -67,8 +71,12 @@ impl Announcer {
 
     /// Ends the turn once the sensor uses all that was announced, or has found that it cannot.
     pub(crate) fn reported(&mut self, used: &[UsedContent]) {
-        let (Turn::Fetching { began, until, .. }, Some(announced)) = (&mut self.turn, &self.announced) else { return };
-        let is_settled = |wanted: &WantedContent| used.iter().any(|used| used.name == wanted.name && used.wanted == wanted.version);
+        let (Turn::Fetching { began, until, .. }, Some(announced)) = (&mut self.turn, &self.announced) else {
+            return;
+        };
+        let is_settled = |wanted: &WantedContent| {
+            used.iter().any(|used| used.name == wanted.name && used.wanted == wanted.version)
+        };
         if !announced.contents.iter().all(is_settled) {
             self.has_lacked_content = true;
         } else if self.has_lacked_content {
@@ -84,7 +92,8 @@ impl Announcer {
             return None;
         }
         let known = self.announced.as_ref().map_or(&[][..], |announced| &announced.contents);
-        let new_bytes: u64 = wanted.contents.iter().filter(|item| !known.contains(item)).map(|item| item.size).sum();
+        let new_bytes: u64 =
+            wanted.contents.iter().filter(|item| !known.contains(item)).map(|item| item.size).sum();
         match &mut self.turn {
             Turn::Fetching { began, until, .. } => {
                 *until = (*until).max(*began + MAX_TURN + Duration::from_secs(new_bytes >> 20));
@@ -133,13 +142,22 @@ mod tests {
 
     impl Cluster {
         fn with(contents: &[(&str, u64)]) -> Self {
-            let cluster = Self { wanted: watch::Sender::default(), revision: watch::Sender::default(), places: Arc::new(Semaphore::new(1)) };
+            let cluster = Self {
+                wanted: watch::Sender::default(),
+                revision: watch::Sender::default(),
+                places: Arc::new(Semaphore::new(1)),
+            };
             cluster.set(contents);
             cluster
         }
 
         fn set(&self, contents: &[(&str, u64)]) {
-            let item = |&(name, version): &(&str, u64)| WantedContent { name: name.into(), version, size: 100, ..Default::default() };
+            let item = |&(name, version): &(&str, u64)| WantedContent {
+                name: name.into(),
+                version,
+                size: 100,
+                ..Default::default()
+            };
             self.wanted.send_modify(|wanted| wanted.contents = contents.iter().map(item).collect());
             self.revision.send_modify(|revision| revision.changes += 1);
         }

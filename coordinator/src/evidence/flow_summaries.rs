@@ -101,7 +101,9 @@ impl FlowSummaries {
             held.coarse.trim(self.max_bytes / 4 * 3, now);
         }
         held.coarse.trim(self.max_bytes, now);
-        self.metrics.flow_summary_bytes.set(i64::try_from(held.bytes + held.coarse.bytes).unwrap_or(i64::MAX));
+        self.metrics
+            .flow_summary_bytes
+            .set(i64::try_from(held.bytes + held.coarse.bytes).unwrap_or(i64::MAX));
         drop(held);
         if dropped > 0 {
             self.metrics.count_dropped("flows", "window_full", dropped);

@@ -19,12 +19,15 @@ use netguard_core::{time::Timestamp, trace::TraceParent};
 use netguard_daemon::telemetry;
 use netguard_proto::v1::{Credit, EvidenceBatch};
 use spooling::{STORE_EVERY, Spooling};
+use std::time::Duration;
 use tokio::time::Instant;
 
 /// The size from which a portion is complete. A batch exceeds its credit by at most one portion.
 const PORTION_BYTES: usize = 4 << 10;
 /// The size from which a batch is complete: several hundred records.
 const BATCH_BYTES: usize = 64 << 10;
+/// The longest time for which unproven evidence is gathered in a large fleet. All other evidence waits a tenth as long.
+const MAX_GATHERING: Duration = Duration::from_secs(4);
 
 /// The credit of one stream, as in [`Credit`].
 #[derive(Debug)]
@@ -33,6 +36,9 @@ struct Stream {
     spent: u64,
     limit: u64,
     window: u64,
+    gathering: Duration,
+    /// When the last waiting evidence was sent; `None` while more waits behind a batch.
+    emptied_at: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -90,7 +96,14 @@ impl Outbox {
     /// Begins a stream. A coordinator without credits gets all retained batches, since it names no owners.
     pub(crate) fn connect(&mut self, has_credits: bool) {
         let limit = if has_credits { 0 } else { u64::MAX };
-        self.stream = Some(Stream { since: Instant::now(), spent: 0, limit, window: 0 });
+        self.stream = Some(Stream {
+            since: Instant::now(),
+            spent: 0,
+            limit,
+            window: 0,
+            gathering: Duration::ZERO,
+            emptied_at: None,
+        });
         self.totals.withheld = 0;
         self.retained.begin_stream();
         if !has_credits {
@@ -107,6 +120,7 @@ impl Outbox {
     pub(crate) fn acknowledge(&mut self, sequence: u64, credit: Option<&Credit>) {
         if let (Some(stream), Some(credit)) = (&mut self.stream, credit) {
             (stream.limit, stream.window) = (credit.limit, credit.window);
+            stream.gathering = Duration::from_millis(credit.gather_ms.into()).min(MAX_GATHERING);
             self.retained.confirm(credit.batches, &credit.owners);
         }
         self.totals.count_acknowledged(self.retained.acknowledge(sequence), credit);
@@ -141,6 +155,15 @@ impl Outbox {
         has_spare && self.retained.has_repeats()
     }
 
+    /// Returns the time until which waiting evidence should stay, so that more of it shares a message.
+    pub(crate) fn gathers_until(&self) -> Option<Instant> {
+        let stream =
+            self.stream.as_ref().filter(|_| (1..self.max_bytes / 4).contains(&self.waiting.bytes))?;
+        let gathering =
+            if self.waiting.has_only_unproven() { stream.gathering } else { stream.gathering / 10 };
+        Some(stream.emptied_at? + gathering).filter(|until| *until > Instant::now())
+    }
+
     /// Whether [`Self::take_next`] may be called.
     pub(crate) fn may_send(&self) -> bool {
         self.credit() > 0
@@ -163,6 +186,9 @@ impl Outbox {
     fn add_batch(&mut self, now: Timestamp) {
         let max_bytes = usize::try_from(self.credit()).unwrap_or(usize::MAX).min(BATCH_BYTES);
         let taken = if self.may_send_records() { self.waiting.take_batch(max_bytes) } else { None };
+        if let Some(stream) = self.stream.as_mut().filter(|_| taken.is_some()) {
+            stream.emptied_at = (self.waiting.bytes == 0).then(Instant::now);
+        }
         let empty = || (Portion { at: now.as_micros(), ..Portion::default() }, Vec::new());
         let (portion, receipts) = taken.unwrap_or_else(empty);
         let trace = TraceParent::for_batch(self.epoch, self.retained.next_sequence());

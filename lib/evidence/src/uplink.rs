@@ -258,6 +258,7 @@ impl Uplink {
             if self.log_hosts.0.len() > self.log_hosts.1 {
                 return Ok(());
             }
+            let gathers_until = self.outbox.gathers_until();
             // Repeated batches let updates pass.
             let may_send = self.outbox.may_send() && (self.outbox.has_unsent() || updates.is_empty());
             tokio::select! {
@@ -283,13 +284,17 @@ impl Uplink {
                     permit.context("the stream ended")?.send(SensorMessage { of });
                 },
                 () = self.outbox.run_spool() => self.report_changes(),
-                permit = outgoing.reserve(), if may_send => {
+                permit = outgoing.reserve(), if may_send && gathers_until.is_none() => {
                     let permit = permit.context("the stream ended")?;
                     if let Some(batch) = self.next_batch() {
                         permit.send(batch);
                     }
                 },
                 Some(update) = updates.recv() => self.enqueue(update),
+                Some(()) = async {
+                    tokio::time::sleep_until(gathers_until?).await;
+                    Some(())
+                } => {}
                 () = ContentOutbox::changed(&mut self.content) => {}
                 permit = outgoing.reserve(), if self.has_content_report() => {
                     let permit = permit.context("the stream ended")?;

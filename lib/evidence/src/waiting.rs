@@ -66,6 +66,10 @@ impl Waiting {
         self.queues[rank as usize].entries.get(at)
     }
 
+    pub(crate) fn has_only_unproven(&self) -> bool {
+        self.get(Rank::Proof, 0).is_none() && self.get(Rank::Services, 0).is_none()
+    }
+
     fn first_since(&self, rank: Rank, since: Option<Instant>) -> usize {
         self.queues[rank as usize].entries.partition_point(|entry| entry.since < since)
     }

@@ -1,4 +1,4 @@
-//! A process that runs the agents of many hosts on one thread, in the directory of the lab.
+//! A process that runs the agents of many hosts in the directory of the lab.
 
 mod enrolment;
 mod responder;
@@ -11,7 +11,10 @@ use netguard_core::identity::Role;
 use netguard_evidence::UplinkMetrics;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::{cell::RefCell, collections::BTreeMap, os::fd::AsFd, path::PathBuf, rc::Rc};
-use tokio::task::{JoinSet, LocalSet};
+use tokio::{
+    runtime::{Builder, Handle},
+    task::{JoinSet, LocalSet},
+};
 
 /// Arguments of one simulator.
 #[derive(Debug, Clone, Args)]
@@ -30,6 +33,8 @@ struct Simulator {
     /// The numbers of its hosts.
     hosts: Vec<u32>,
     metrics: UplinkMetrics,
+    /// The thread of the sensors' uplinks. On real hosts too, a busy sensor does not hold up the responder.
+    uplinks: Handle,
     progress: RefCell<Progress>,
     left_at: RefCell<BTreeMap<u64, u64>>,
     /// The agents that are enrolled and not started yet.
@@ -44,7 +49,13 @@ fn directory(host: u32, role: Role) -> PathBuf {
 pub async fn run(args: SimulatorArgs) -> anyhow::Result<()> {
     let maximum = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
+    let runtime = Builder::new_current_thread().enable_all().build()?;
+    let uplinks = runtime.handle().clone();
+    std::thread::Builder::new()
+        .name("uplinks".into())
+        .spawn(move || runtime.block_on(std::future::pending::<()>()))?;
     let simulator = Rc::new(Simulator {
+        uplinks,
         hosts: (args.index..args.hosts).step_by(args.simulators.max(1)).collect(),
         args,
         metrics: UplinkMetrics::default(),

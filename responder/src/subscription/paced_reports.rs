@@ -21,6 +21,8 @@ use tokio_stream::Stream;
 
 /// The shortest time between two reports of success in a large fleet, and their longest delay.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// A report costs as much as a push. This many delays lie between two reports: 3 s with 10,000 responders.
+const DELAYS_BETWEEN: u32 = 8;
 
 /// The state that outlasts a subscription.
 #[derive(Debug, Default)]
@@ -65,7 +67,7 @@ impl Stream for PacedReports {
             if let Some(earlier) = self.delayed.take() {
                 merge(&mut report, *earlier);
             } else {
-                let due = (Instant::now() + delay).max(self.sent_at + INTERVAL);
+                let due = (Instant::now() + delay).max(self.sent_at + INTERVAL.max(delay * DELAYS_BETWEEN));
                 self.due.as_mut().reset(due);
             }
             if delay.is_zero() || self.known.as_ref().is_none_or(|known| is_urgent(&report, known)) {
@@ -116,7 +118,7 @@ mod tests {
     use tokio_stream::StreamExt as _;
 
     #[tokio::test(start_paused = true)]
-    async fn success_is_reported_once_a_second_with_its_times_and_a_failure_at_once() {
+    async fn success_is_reported_rarely_with_its_times_and_a_failure_at_once() {
         let ((sender, reports), pace) = (mpsc::channel(8), Arc::<Pace>::default());
         let mut paced = PacedReports::new(reports, pace.clone());
         let mut send = async |revisions: &[u64], failures: usize| {
@@ -136,9 +138,9 @@ mod tests {
         assert_eq!(send(&[1], 0).await, (0, 0, vec![], 1));
         assert_eq!(send(&[2], 0).await, (0, 1, vec![], 2), "a small fleet has no delay");
         pace.report_after_ms.store(300, Relaxed);
-        assert_eq!(send(&[3, 4, 5], 0).await, (10, 2, vec![30, 40], 5));
+        assert_eq!(send(&[3, 4, 5], 0).await, (24, 2, vec![30, 40], 5));
         assert_eq!(send(&[6], 1).await, (0, 5, vec![], 6));
-        tokio::time::advance(INTERVAL).await;
+        tokio::time::advance(3 * INTERVAL).await;
         assert_eq!(send(&[7], 1).await, (3, 6, vec![], 7), "the push reaches the others first");
     }
 }

@@ -276,7 +276,7 @@ impl Subscriber {
             push::Of::Snapshot(_) | push::Of::Delta(_) => Vec::new(),
         };
         // Reports arrive after a tick has reached everybody, and before the next one.
-        let report_after_ms = self.ticks.borrow().pause.subsec_millis() * 2 / 3;
+        let report_after_ms = self.ticks.borrow().pause.subsec_millis() / 2;
         let message = v1::Push { of: Some(of), time, coordinators, report_after_ms, ..v1::Push::default() };
         match self.outbound.send_timeout(Ok(message.into()), SEND_TIMEOUT).await {
             Ok(()) => Ok(()),

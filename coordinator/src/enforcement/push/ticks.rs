@@ -16,9 +16,9 @@ use std::{
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-/// A push and its report cost about 35 µs, so that they take a quarter of a tick.
-const PAUSE_PER_SUBSCRIBER: Duration = Duration::from_micros(150);
-const MAX_PAUSE: Duration = Duration::from_millis(500);
+/// A push and its report cost about 55 µs, so that they take a quarter of a tick.
+const PAUSE_PER_SUBSCRIBER: Duration = Duration::from_micros(225);
+const MAX_PAUSE: Duration = Duration::from_millis(750);
 /// The most revisions from which the delta to a tick is kept. Nearly all subscribers are at the tick before.
 const MAX_SHARED_DELTAS: usize = 16;
 

@@ -53,7 +53,11 @@ fn merge(window: &mut FlowWindow, earlier: &FlowWindow) {
     (window.start, window.end) = (window.start.min(earlier.start), window.end.max(earlier.end));
     window.other.add(&earlier.other);
     for entry in &earlier.entries {
-        match window.entries.iter_mut().find(|same| ends(same) == ends(entry) && same.service == entry.service) {
+        match window
+            .entries
+            .iter_mut()
+            .find(|same| ends(same) == ends(entry) && same.service == entry.service)
+        {
             Some(same) => same.totals.add(&entry.totals),
             None => window.entries.push(entry.clone()),
         }

@@ -124,7 +124,11 @@ fn a_large_fleet_keeps_the_sums_and_the_largest_conversations_of_an_hour() {
     for end in (1_000..4_600).step_by(10) {
         for sensor in 0..sensors {
             let entries = (1..=25).map(|port| entry([192, 0, 2, 1], port, 1, port.into())).collect();
-            summaries.add_window(format!("s{sensor}").into(), window(end, entries), Timestamp::from_secs(end));
+            summaries.add_window(
+                format!("s{sensor}").into(),
+                window(end, entries),
+                Timestamp::from_secs(end),
+            );
         }
     }
     assert!(summaries.windows().iter().map(|kept| kept.bytes).sum::<usize>() <= max_bytes);

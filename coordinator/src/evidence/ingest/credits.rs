@@ -32,6 +32,11 @@ pub(super) const fn is_small_fleet(sensors: usize) -> bool {
     sensors <= SMALL_FLEET
 }
 
+/// Returns how long sensors gather evidence. A message costs as much as ten records, and this allows about 1,000 a second.
+pub(super) fn gather_ms(sensors: usize) -> u32 {
+    u32::try_from(sensors.saturating_sub(SMALL_FLEET)).unwrap_or(u32::MAX)
+}
+
 impl Credits {
     pub(super) fn new(max_bytes: usize) -> Self {
         Self { max_bytes, memory: Arc::new(Semaphore::new(max_bytes)), supply: Semaphore::new(0) }

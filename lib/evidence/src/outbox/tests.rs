@@ -327,3 +327,24 @@ async fn a_spool_that_cannot_be_written_shows_and_loses_nothing() {
     outbox.run_spool().await;
     assert_eq!(outbox.conditions().count(), 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_a_large_fleet_gathers_evidence_and_proof_waits_least() {
+    let mut outbox = outbox();
+    let mut peer = Peer::connect(&mut outbox, 8_192, &THREE);
+    let wait_after = |outbox: &mut Outbox, number, proof| {
+        outbox.add(update(number..number + 1, proof));
+        outbox.gathers_until().map(|until| (until - Instant::now()).as_millis())
+    };
+    for number in 0..2 {
+        assert_eq!(wait_after(&mut outbox, number, Proof::None), None);
+        peer.judge_all(&mut outbox);
+    }
+    peer.credit.gather_ms = 3_000;
+    peer.acknowledge(&mut outbox);
+    assert_eq!(wait_after(&mut outbox, 2, Proof::None), Some(3_000));
+    assert_eq!(wait_after(&mut outbox, 3, Proof::Handshake), Some(300));
+    assert_eq!(peer.judge_all(&mut outbox).len(), 1);
+    tokio::time::advance(Duration::from_secs(3)).await;
+    assert_eq!(wait_after(&mut outbox, 4, Proof::None), None, "a quiet sensor sends at once");
+}

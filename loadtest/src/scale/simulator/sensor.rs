@@ -80,7 +80,10 @@ pub(super) fn start(
         }),
     };
     let (endpoints, (updates, received)) = (producer.endpoints().for_short_calls(), mpsc::channel(16));
-    let running = producer.start(received, watched, settings, &Drain::new());
+    let running = {
+        let _runtime = simulator.uplinks.enter();
+        producer.start(received, watched, settings, &Drain::new())
+    };
     agents.spawn_local(follow_content(simulator.clone(), endpoints, running.identity, instructions, reports));
     Ok(Sensor { host, updates, connected: running.connected })
 }

@@ -1,7 +1,7 @@
 //! Acknowledges a sensor's batches once the judges have them, and returns their credit.
 
 use super::{IngestState, Outbound, instructions::send, window::PendingBatch};
-use crate::enforcement::agents::Connection;
+use crate::{enforcement::agents::Connection, evidence::ingest::credits::gather_ms};
 use netguard_proto::v1::{self, sensor_instruction::Of};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, mpsc};
@@ -99,7 +99,8 @@ impl Acknowledgements {
             }
             limit += due;
             let Ok(permit) = outbound.reserve().await else { return };
-            let (mut credit, mut coordinators) = (v1::Credit { limit, window, ..self.take() }, Vec::new());
+            let (mut credit, mut coordinators) =
+                (v1::Credit { limit, window, gather_ms: gather_ms(sensors), ..self.take() }, Vec::new());
             if owners.has_changed().unwrap_or(false) {
                 let live = owners.borrow_and_update().clone();
                 credit.owners =
