@@ -1,7 +1,7 @@
 //! Divides among the sensors the evidence that this coordinator manages. Credit is counted in encoded bytes.
 //!
 //! Invariants: sensors that wait for credit take turns, with equal amounts; less is given while evidence waits for the
-//! judges, and while other tasks wait for the processor.
+//! judges, while other tasks wait for the processor, and while agents connect, since their hosts get no decisions until then.
 
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::Semaphore, time::Instant};
@@ -64,20 +64,21 @@ impl Credits {
         let mut supply = self.max_bytes;
         loop {
             let due = Instant::now() + if is_small_fleet(sensors()) { 25 * TICK } else { TICK };
+            let connected = sensors();
             tokio::time::sleep_until(due).await;
             // A task that a timer wakes may pass those that wait.
             tokio::task::yield_now().await;
-            supply = self.next_supply(supply, due.elapsed());
+            supply = self.next_supply(supply, due.elapsed() > MAX_LAG || sensors() > connected);
             self.supply.forget_permits(usize::MAX);
             self.supply.add_permits(supply);
         }
     }
 
     /// Lets waiting evidence approach a quarter of its memory within four ticks. The rest is for the credit that sensors hold.
-    fn next_supply(&self, supply: usize, lag: Duration) -> usize {
+    fn next_supply(&self, supply: usize, is_busy: bool) -> usize {
         let waiting = self.max_bytes - self.memory.available_permits();
         let by_judges = (self.max_bytes / 4).saturating_sub(waiting) / DECODED_FACTOR / 4;
-        let by_processor = if lag > MAX_LAG { supply / 4 * 3 } else { supply + supply / 16 };
+        let by_processor = if is_busy { supply / 4 * 3 } else { supply + supply / 16 };
         by_judges.min(by_processor).max(MIN_SUPPLY)
     }
 }
@@ -89,11 +90,11 @@ mod tests {
     #[test]
     fn the_supply_follows_the_judges_and_the_processor() {
         let credits = Credits::new(128 << 20);
-        let settled = |from, lag| (0..100).fold(from, |supply, _| credits.next_supply(supply, lag));
-        assert_eq!(settled(MIN_SUPPLY, Duration::ZERO), 1 << 20);
-        assert_eq!(settled(1 << 20, 2 * MAX_LAG), MIN_SUPPLY);
+        let settled = |from, is_busy| (0..100).fold(from, |supply, _| credits.next_supply(supply, is_busy));
+        assert_eq!(settled(MIN_SUPPLY, false), 1 << 20);
+        assert_eq!(settled(1 << 20, true), MIN_SUPPLY);
         let _waiting = credits.memory.try_acquire_many(24 << 20).unwrap();
-        assert_eq!(settled(1 << 20, Duration::ZERO), 256 << 10);
+        assert_eq!(settled(1 << 20, false), 256 << 10);
     }
 
     #[tokio::test(start_paused = true)]
