@@ -35,7 +35,7 @@ impl TryFrom<HumanSize> for MemoryLimit {
 
     fn try_from(size: HumanSize) -> Result<Self, String> {
         let bytes = usize::try_from(size.0).ok().filter(|bytes| (MIN_BYTES..=MAX_BYTES).contains(bytes));
-        bytes.map(Self).ok_or_else(|| "memory_limit takes 64MiB to 1TiB".to_owned())
+        bytes.map(Self).ok_or_else(|| "takes 64MiB to 1TiB".to_owned())
     }
 }
 

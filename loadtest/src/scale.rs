@@ -58,7 +58,7 @@ pub struct FleetArgs {
     #[arg(long, default_value_t = 10, value_parser = value_parser!(u32).range(1..=600))]
     idle_seconds: u32,
     /// The `memory_limit` of each coordinator, which its peak must not exceed. The default is the chart's.
-    #[arg(long, value_name = "MIB", default_value_t = 1_024)]
+    #[arg(long, value_name = "MIB", default_value_t = 1_024, value_parser = value_parser!(u32).range(64..=65_536))]
     memory_limit: u32,
     /// Longest wait for one condition, such as that all agents are connected.
     #[arg(long, value_name = "SECONDS", default_value_t = 180)]

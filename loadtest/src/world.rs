@@ -282,8 +282,14 @@ const LOCK: &str = "lock";
 /// Returns whether the lab with this process id holds its lock. The process id alone proves nothing, since
 /// another program may have it by now.
 fn is_alive(pid: u32) -> bool {
-    File::open(scratch_directory(pid).join(LOCK))
-        .is_ok_and(|file| flock(&file, FlockOperation::NonBlockingLockShared).is_err())
+    match File::open(scratch_directory(pid).join(LOCK)) {
+        Ok(file) => flock(&file, FlockOperation::NonBlockingLockShared).is_err(),
+        // A lab with another `TMPDIR` has its lock elsewhere.
+        Err(_) => std::fs::read_dir(format!("/proc/{pid}/fd")).is_ok_and(|files| {
+            let lock = format!("netguard-lab-{pid}/{LOCK}");
+            files.flatten().any(|file| file.path().read_link().is_ok_and(|path| path.ends_with(&lock)))
+        }),
+    }
 }
 
 /// Returns the prefix and the process id of the lab that created a namespace, or `None` if no lab created it.

@@ -293,6 +293,8 @@ impl SensorConfig {
     ///
     /// Errors: what is missing or invalid, and where to configure it.
     pub fn check(&self) -> anyhow::Result<()> {
+        // A smaller spool would shed what fits into the memory.
+        anyhow::ensure!(!(1..8 << 20).contains(&self.spool_size.0), "spool_size takes 0B, or at least 8MiB");
         anyhow::ensure!(
             !self.interfaces.is_empty() || !self.logs.zeek_networks.is_empty(),
             "no interface to capture on: give --interface NAME or `interfaces:` in the configuration"

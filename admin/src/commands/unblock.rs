@@ -47,6 +47,11 @@ pub(super) async fn lift_selected(
     let ids: Vec<String> = list.decisions.iter().map(|decision| decision.id.clone()).collect();
     if ids.is_empty() {
         output.remark("no decision matches, so there is nothing to lift");
+        if filter.sensor.is_some() {
+            output.remark(
+                "a misspelt sensor matches nothing either: check its name with `netguard-admin sensors`",
+            );
+        }
         return Ok(());
     }
     if !filter.yes {

@@ -90,6 +90,7 @@ impl<'a> Host<'a> {
     fn state(&self) -> (Tone, &'static str) {
         match self.gap {
             None if self.agents.iter().all(|agent| agent.revoked) => (Tone::Neutral, "revoked"),
+            None if self.agents.iter().any(|agent| agent.revoked) => (Tone::Warning, "partly revoked"),
             None => (Tone::Good, "reporting"),
             Some(Gap::Silent) => (Tone::Bad, "silent"),
             Some(Gap::Quarantined) => (Tone::Bad, "ignored"),

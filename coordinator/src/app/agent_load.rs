@@ -37,6 +37,14 @@ impl AgentLoad {
             for (index, reason) in [AT_LIMIT, ADDRESS_AT_LIMIT].into_iter().enumerate() {
                 let count = self.dropped.get(AGENTS_STAGE, reason);
                 if count > refused[index] {
+                    if full_until[index] <= Instant::now() {
+                        let setting = if reason == AT_LIMIT {
+                            "memory_limit and open files"
+                        } else {
+                            "per_address.connections"
+                        };
+                        tracing::warn!("refusing connections: raise {setting}");
+                    }
                     (refused[index], full_until[index]) = (count, Instant::now() + FULL_FOR);
                 }
             }

@@ -18,7 +18,7 @@ use std::{collections::HashSet, net::IpAddr, time::Duration};
 
 /// The condition of a sensor that reports networks which no admin has accepted yet.
 const UNCONFIRMED_NETWORKS: &str = "networks.unconfirmed";
-/// Time after which a responder that lacks a revision is behind. Pushes and reports of a large fleet take up to 2 s.
+/// Time after which a responder that lacks a revision is behind. Pushes and reports of a large fleet take up to 4 s.
 const BEHIND_AFTER: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Clone, PartialEq)]

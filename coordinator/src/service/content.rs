@@ -189,7 +189,7 @@ impl Service {
         let why = reason_with_author(&writer, reason)?;
         let command = ContentCommand::Promote { name, version, why };
         let describe = |outcome: &Outcome| match outcome {
-            Outcome::Content(item) => format!("all sensors use version {version} of {} now", item.name),
+            Outcome::Content(item) => describe_release(version, &item.name),
             _ => format!("all sensors use version {version} already"),
         };
         writer.commit_and_describe(Command::Content(command), describe).await
@@ -209,7 +209,10 @@ impl Service {
         let describe = |outcome: &Outcome| match outcome {
             Outcome::Content(item) => match item.active() {
                 Some(active) => {
-                    format!("version {version} is withdrawn: all sensors use version {} again", active.number)
+                    format!(
+                        "version {version} is withdrawn: all sensors go back to version {}",
+                        active.number
+                    )
                 }
                 None => format!("version {version} is withdrawn: no sensor uses {} now", item.name),
             },
@@ -247,6 +250,10 @@ fn no_content(name: &str) -> ServiceError {
     Refusal::NoContent { name: name.chars().take(63).collect() }.into()
 }
 
+fn describe_release(version: u64, name: &str) -> String {
+    format!("version {version} of {name} goes to all sensors now: `netguard-admin content show {name}`")
+}
+
 fn describe_added(outcome: &Outcome) -> String {
     let Outcome::Content(item) = outcome else {
         return "this is the newest version already".to_owned();
@@ -257,7 +264,7 @@ fn describe_added(outcome: &Outcome) -> String {
             "version {number} of {name} goes to a few sensors first, and to all once these have used it for a while: \
              `netguard-admin content show {name}`"
         ),
-        None => format!("all sensors use version {number} of {name} now"),
+        None => describe_release(number, name),
     }
 }
 

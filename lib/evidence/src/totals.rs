@@ -71,7 +71,14 @@ impl Totals {
     pub(crate) fn shed(&mut self, reason: &'static str, records: u64) {
         if records > 0 {
             self.count_shed(reason, records);
-            self.last_shed = Some(Instant::now());
+            if reason == "spool_damaged" {
+                tracing::warn!(
+                    records,
+                    "a file of the spool is damaged or has gone: check the disk, unless the host has crashed"
+                );
+            } else {
+                self.last_shed = Some(Instant::now());
+            }
             let lacks_space = Rank::ALL.iter().any(|rank| rank.name() == reason);
             self.count_dropped(if lacks_space { "retained_full" } else { reason }, records);
         }

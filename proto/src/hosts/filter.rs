@@ -36,7 +36,7 @@ pub enum InvalidQuery {
     Order,
     #[error("`within` takes addresses and prefixes")]
     Prefix,
-    #[error("the page is not one that an answer with this list has named")]
+    #[error("a page is no number: copy the value that the page before names at its end")]
     Page,
     #[error("the coordinator is too old to select by this state: upgrade it")]
     TooOld,
@@ -71,10 +71,18 @@ impl<'a> Filter<'a> {
         }
         let within: Result<Vec<Prefix>, _> = query.within.iter().map(|prefix| prefix.parse()).collect();
         let mut within = within.map_err(|_| InvalidQuery::Prefix)?;
+        let mut search = query.search.to_lowercase();
+        if within.is_empty()
+            && search.contains('/')
+            && let Ok(prefix) = search.parse()
+        {
+            within.push(prefix);
+            search.clear();
+        }
         within.sort_by_key(|prefix| (prefix.address(), prefix.prefix_len()));
         within.dedup_by(|later, earlier| earlier.contains(later.address()));
         let names = query.names.iter().map(String::as_str).collect();
-        Ok(Self { query, search: query.search.to_lowercase(), names, within })
+        Ok(Self { query, search, names, within })
     }
 
     /// Whether each filter that is set matches one of the agents of a host.
