@@ -95,6 +95,8 @@ pub struct StandaloneConfig {
     pub records: Vec<RecordsConfig>,
     /// Memory for everything that grows with traffic, as in `sensor.yaml`.
     pub memory_limit: Option<HumanSize>,
+    /// Disk space for evidence that waits for a coordinator, as in `sensor.yaml`.
+    pub spool_size: Option<HumanSize>,
     /// How frames are captured from the interfaces.
     pub capture: CaptureConfig,
     /// Limits of the flow table.

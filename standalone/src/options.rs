@@ -158,6 +158,7 @@ fn sensor(settings: StandaloneConfig, data_dir: PathBuf) -> SensorConfig {
         metrics: settings.listen.sensor_metrics,
         logs: sensor_logs(settings.logs, &settings.geoip),
         memory_limit: settings.memory_limit,
+        spool_size: settings.spool_size.unwrap_or(defaults.spool_size),
         capture: settings.capture,
         flows: settings.flows,
         records: settings.records,
