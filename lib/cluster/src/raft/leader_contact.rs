@@ -14,6 +14,8 @@ pub(super) struct LeaderContact {
     started_at: Instant,
     /// Milliseconds from `started_at` to the last message.
     last_message_ms: AtomicU64,
+    /// The highest term in which another member has stood for election.
+    requested_term: AtomicU64,
     pub(super) is_handing_over: AtomicBool,
 }
 
@@ -22,6 +24,7 @@ impl LeaderContact {
         Self {
             started_at: Instant::now(),
             last_message_ms: AtomicU64::new(0),
+            requested_term: AtomicU64::new(0),
             is_handing_over: AtomicBool::new(false),
         }
     }
@@ -34,6 +37,15 @@ impl LeaderContact {
 
     pub(super) fn on_snapshot(&self) {
         self.record_message();
+    }
+
+    pub(super) fn on_vote_request(&self, term: u64) {
+        self.requested_term.fetch_max(term, Ordering::Relaxed);
+    }
+
+    /// Returns the number of terms after `own` that other candidates have taken already.
+    pub(super) fn terms_taken_after(&self, own: u64) -> u64 {
+        self.requested_term.load(Ordering::Relaxed).saturating_sub(own)
     }
 
     fn record_message(&self) {

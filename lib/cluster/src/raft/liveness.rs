@@ -49,6 +49,8 @@ const ELECTION_CHECK_INTERVAL: Duration = Duration::from_millis(25);
 const OUTDATED_AFTER_LEASES: u32 = 5;
 /// Longest time that a vote gets, in leases, however slow the disk is.
 const MAX_VOTE_LEASES: u32 = 8;
+/// Each term that a candidate passes costs a sync. It learns of further ones from the answers.
+const MAX_PASSED_TERMS: u64 = 4;
 
 /// Keeps this node's view of the cluster up to date and stands for election when necessary. Members and leader come
 /// from Raft, liveness comes from pings.
@@ -222,8 +224,12 @@ impl ClusterMonitor {
         if decision == ElectionDecision::Stand {
             term.rose_at = Some(now);
             tracing::info!(term = metrics.current_term, silence = ?situation.silence, "no leader: standing for election");
-            // This fails only if Raft has stopped, which `Consensus::wait_for_failure` reports.
-            let _ = self.raft.trigger().elect().await;
+            // In openraft, a member that refuses a candidate with a shorter log keeps its own term. It could then stand
+            // for ever in the term that the other has just taken, so it passes such terms.
+            for _ in 0..=self.contact.terms_taken_after(metrics.current_term).min(MAX_PASSED_TERMS) {
+                // This fails only if Raft has stopped, which `Consensus::wait_for_failure` reports.
+                let _ = self.raft.trigger().elect().await;
+            }
         }
         let is_isolated = voters.len() > 1 && situation.silence > lease * OUTDATED_AFTER_LEASES;
         self.isolated.send_if_modified(|before| std::mem::replace(before, is_isolated) != is_isolated);

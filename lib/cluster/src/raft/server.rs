@@ -132,6 +132,7 @@ impl RaftService for RaftRpc {
             return Err(Status::permission_denied(format!("node {node} requests votes for another node")));
         }
         self.check_has_reported(node)?;
+        self.contact.on_vote_request(vote.vote.leader_id().term);
         encode_answer(message, self.node_id, version, self.raft.vote(vote).await)
     }
 
