@@ -145,7 +145,7 @@ impl Sessions {
     }
 
     /// Ends the streams of sensors and responders, and later ones immediately, as long as the coordinator is isolated
-    /// from the majority. Those of a large fleet stay until [`Self::release`].
+    /// from the majority. Those of a large fleet stay until they are released.
     pub fn set_isolated(&self, is_isolated: bool) {
         if is_isolated {
             self.redirect_all(RedirectReason::Isolated);
