@@ -27,7 +27,7 @@ const LISTS: [(&str, &str, &str); 9] = [
     ("audit --last 1000000", "entries", "number"),
 ];
 /// Fields with current observations, which the ledger does not store.
-const VOLATILE_FIELDS: [&str; 24] = [
+const VOLATILE_FIELDS: [&str; 26] = [
     "packets",
     "bytes",
     "connected",
@@ -52,6 +52,8 @@ const VOLATILE_FIELDS: [&str; 24] = [
     "probe_why",
     "probed_at",
     "not_effective",
+    "reads_models",
+    "services",
 ];
 /// Time limit until all coordinators have applied every acknowledged command.
 const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(60);
