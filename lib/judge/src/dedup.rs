@@ -5,6 +5,7 @@ use super::{
     compact_time::CompactTime,
     counts::Counts,
     sensors::{SensorEpoch, SensorRegistry},
+    sessions::{PackedSessions, Sessions},
     silent_sensors::SilentSensors,
 };
 use netguard_core::{
@@ -52,8 +53,7 @@ pub(super) struct SequenceRun {
     /// A bit for each failed port, so that repeated failures on the same port are recognised. Two ports may share a
     /// bit.
     failed_ports: [u8; 3],
-    /// Number of sessions with payload in both directions; saturates.
-    working_sessions: u8,
+    sessions: PackedSessions,
 }
 
 impl SequenceRun {
@@ -66,7 +66,7 @@ impl SequenceRun {
             failure_age: NEVER,
             login_age: NEVER,
             failed_ports: [0; 3],
-            working_sessions: 0,
+            sessions: PackedSessions::default(),
         }
     }
 
@@ -82,11 +82,21 @@ impl SequenceRun {
             DistinctValues::Exact(ports) => ports.iter().fold(0, |bits, port| bits | bit_of(*port)),
             DistinctValues::Sketch(_) => ALL_PORTS,
         };
-        let sessions = u8::try_from(record.counters.get(Fact::PayloadSession)).unwrap_or(u8::MAX);
+        let sessions = Sessions {
+            with_payload: record.counters.get(Fact::PayloadSession),
+            checks: u64::from(counts.failed == 0 && record.counters.get(Fact::EmptySession) > 0),
+        };
         self.add(at, time_if(counts.failed > 0), time_if(counts.short_sessions > 0), ports, sessions);
     }
 
-    fn add(&mut self, last: CompactTime, failed: CompactTime, login: CompactTime, ports: u32, sessions: u8) {
+    fn add(
+        &mut self,
+        last: CompactTime,
+        failed: CompactTime,
+        login: CompactTime,
+        ports: u32,
+        sessions: Sessions,
+    ) {
         let (failed, login) = (self.last_failed().max(failed), self.last_login().max(login));
         self.last = self.last.max(last);
         let age_of = |at: CompactTime| match at {
@@ -96,7 +106,7 @@ impl SequenceRun {
         (self.failure_age, self.login_age) = (age_of(failed), age_of(login));
         let [first, second, third, _] = (self.failed_ports() | ports).to_le_bytes();
         self.failed_ports = [first, second, third];
-        self.working_sessions = self.working_sessions.saturating_add(sessions);
+        self.sessions = sessions.plus(self.sessions.into()).into();
     }
 
     fn failed_ports(&self) -> u32 {
@@ -123,8 +133,13 @@ impl SequenceRun {
 
     /// Adds the history of a sensor that was among the silent ones.
     pub(super) fn add_history(&mut self, history: &SensorHistory) {
-        let sessions = u8::try_from(history.working_sessions).unwrap_or(u8::MAX);
-        self.add(history.last, history.last_failed, history.last_login, history.failed_ports, sessions);
+        self.add(
+            history.last,
+            history.last_failed,
+            history.last_login,
+            history.failed_ports,
+            history.sessions,
+        );
     }
 
     /// Returns the number of batches that are known to exist. Of a run that includes gaps only the last one is.
@@ -148,7 +163,7 @@ pub(super) struct SensorHistory {
     pub(super) last: CompactTime,
     pub(super) last_failed: CompactTime,
     pub(super) last_login: CompactTime,
-    pub(super) working_sessions: u64,
+    pub(super) sessions: Sessions,
     /// As in [`SequenceRun`].
     pub(super) failed_ports: u32,
 }
@@ -159,7 +174,7 @@ impl SensorHistory {
             last: sum.last.max(run.last),
             last_failed: sum.last_failed.max(run.last_failed()),
             last_login: sum.last_login.max(run.last_login()),
-            working_sessions: sum.working_sessions + u64::from(run.working_sessions),
+            sessions: sum.sessions.plus(run.sessions.into()),
             failed_ports: sum.failed_ports | run.failed_ports(),
         })
     }
@@ -176,7 +191,7 @@ impl SensorHistory {
     /// Whether more connections worked than ports failed. A port that fails repeatedly belongs to a service that is
     /// down, not to a scan.
     pub(super) fn is_familiar(&self) -> bool {
-        !self.is_scan() && self.working_sessions > self.failed_port_count()
+        !self.is_scan() && self.sessions.working() > self.failed_port_count()
     }
 }
 

@@ -43,6 +43,7 @@ mod rulebook;
 mod sample_flows;
 mod score;
 mod sensors;
+mod sessions;
 mod silent_sensors;
 mod sub_window;
 mod subject;

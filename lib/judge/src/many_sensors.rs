@@ -31,7 +31,7 @@ impl Totals {
             sensors: 1,
             familiar: history.is_familiar().into(),
             scanned: history.is_scan().into(),
-            working_sessions: u16::try_from(history.working_sessions).unwrap_or(u16::MAX).into(),
+            working_sessions: u16::try_from(history.sessions.working()).unwrap_or(u16::MAX).into(),
             failed_ports: history.failed_ports.count_ones().cast_signed(),
         }
     }

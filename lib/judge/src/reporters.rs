@@ -9,14 +9,12 @@ use super::{
     silent_sensors::SilentSensors,
     witness::Witness,
 };
-use netguard_core::{decision::MAX_SENSORS, evidence::Fact, time::Timestamp};
+use netguard_core::{decision::MAX_SENSORS, time::Timestamp};
 use serde::{Deserialize, Serialize};
 use std::{cell::Cell, collections::BTreeSet, time::Duration};
 
 /// Benign first contacts succeed four times in five (Jung, Paxson, Berger and Balakrishnan, 2004).
 const GOOD_HISTORY: i32 = 4;
-/// Number of health checks that count as working sessions: enough to be familiar, too few for a good history.
-const MAX_CHECKS: u64 = 3;
 /// Evidence of this age has waited on its sensor, or is sent again.
 const LATE: Duration = Duration::from_secs(30);
 /// Seconds between two passes over many sensors.
@@ -162,11 +160,6 @@ impl Reporters {
         run.add_record(record, counts, at);
         if let Some(silent) = before.filter(|_| !has_runs) {
             run.add_history(&silent);
-        }
-        // A balancer connects again and again without payload, long before a port is closed. A scan does not.
-        let is_check = counts.failed == 0 && record.counters.get(Fact::EmptySession) > 0;
-        if is_check && before.is_some_and(|it| it.failed_ports == 0 && it.working_sessions < MAX_CHECKS) {
-            run.add_history(&SensorHistory { working_sessions: 1, ..SensorHistory::default() });
         }
         if let Some(many) = &mut self.many {
             let group = many.group(sensor)?;

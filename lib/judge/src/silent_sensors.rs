@@ -1,6 +1,6 @@
 //! Remembers with one byte each the sensors that reported a subject a while ago, if they are many.
 
-use super::{compact_time::CompactTime, dedup::SensorHistory};
+use super::{compact_time::CompactTime, dedup::SensorHistory, sessions::Sessions};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -73,7 +73,11 @@ impl SilentSensors {
             last,
             last_failed: time_if(FAILED),
             last_login: time_if(LOGIN),
-            working_sessions: if is_familiar { ASSUMED_SUCCESSES } else { 0 },
+            sessions: Sessions {
+                with_payload: if is_familiar { ASSUMED_SUCCESSES } else { 0 },
+                // Health checks add up although their sensor falls silent between them.
+                checks: u64::from(byte & !AGE == 0),
+            },
             failed_ports: u32::from(byte & FAILED > 0 && !is_familiar),
         })
     }

@@ -122,7 +122,7 @@ fn many_silent_sensors_are_compacted_without_losing_their_history() {
         let history = SensorHistory {
             last: CompactTime::of(at(number * 10)),
             last_failed: if number % 2 == 0 { CompactTime::of(at(number * 10)) } else { CompactTime::NEVER },
-            working_sessions: number % 4 * 3,
+            sessions: Sessions { with_payload: number % 4 * 3, checks: 0 },
             failed_ports: 1,
             ..SensorHistory::default()
         };
@@ -166,9 +166,9 @@ fn the_time_of_a_failure_stays_known_despite_later_reports() {
     let (mut all, at) = (Vec::new(), |seconds| CompactTime::of(Timestamp::from_secs(START + seconds)));
     let run = add(&mut all, epochs[0], 1).unwrap();
     assert!(size_of_val(run) <= 20);
-    run.add(at(0), at(0), CompactTime::NEVER, 0, 0);
+    run.add(at(0), at(0), CompactTime::NEVER, 0, Sessions::default());
     for seconds in 0..7_200 {
-        run.add(at(seconds), CompactTime::NEVER, CompactTime::NEVER, 0, 0);
+        run.add(at(seconds), CompactTime::NEVER, CompactTime::NEVER, 0, Sessions::default());
         let failed = run.last_failed();
         assert!(at(0) <= failed && run.last_login() == CompactTime::NEVER);
         assert!(failed < at(16) || failed < run.last.before(3_600), "{seconds}");

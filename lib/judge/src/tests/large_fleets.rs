@@ -73,6 +73,18 @@ fn health_checks_during_a_restart_of_all_backends_are_no_sweep() {
 }
 
 #[test]
+fn health_checks_count_although_they_arrive_after_a_later_failure() {
+    let mut fixture = TestJudge::with_sensors(600);
+    assert_eq!(round(&mut fixture, 20, |record, number| failed(record, number, 8080)), []);
+    for _ in 0..3 {
+        assert_eq!(round(&mut fixture, 600, |record, number| touched(record, number, 8080)), []);
+    }
+    assert_eq!(round(&mut fixture, 600, |record, number| failed(record, number, 8080)), []);
+    let key = (PolicyScope::default(), SubjectKey::Source(SCANNER.parse().unwrap()));
+    assert_eq!(fixture.judge.subjects.get(&key).unwrap().reporters.familiar(), 600);
+}
+
+#[test]
 fn another_stopped_service_on_each_of_many_hosts_is_no_scan() {
     let mut fixture = TestJudge::with_sensors(2_000);
     let stopped = |record: &mut EvidenceRecord, number| {
