@@ -10,6 +10,7 @@
 //! * `replicated` records the events of the log, which `ledger_events` makes of the ledger's commands
 //! * `located` adds countries and networks to both
 //! * `peer_events` copies the local events of the other coordinators, and `copy` what this one missed
+//! * `unstored` fetches the own events that only the others have after a crash
 //! * `stream` sends the history (`crate::history`) to one reader, which gets what is `unread` according to its cursor
 //! * `past` searches the history backwards, for lists
 //! * [`relay`] sends events to journald and syslog
@@ -29,6 +30,7 @@ mod stream;
 #[cfg(test)]
 mod tests;
 mod unread;
+mod unstored;
 
 pub(crate) use backlog::Backlog;
 pub(crate) use host_summaries::is_large_fleet;
@@ -57,6 +59,7 @@ pub(crate) fn start(
     stop: CancellationToken,
 ) -> EventHub {
     let hub = EventHub::new(consensus, history, locations, metrics);
+    tokio::spawn(stop.clone().run_until_cancelled_owned(unstored::recover(hub.clone())));
     tokio::spawn(stop.clone().run_until_cancelled_owned(local_events::emit_membership_changes(hub.clone())));
     tokio::spawn(stop.clone().run_until_cancelled_owned(replicated::record_log(hub.clone())));
     tokio::spawn(stop.clone().run_until_cancelled_owned(replicated::release_snapshots(hub.clone())));

@@ -17,6 +17,9 @@ use netguard_intel::Locations;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{RwLock, watch};
 
+/// The most events that are held after a start: a quarter of those that the history keeps in memory.
+const MAX_HELD: usize = 8_192;
+
 /// Emits events and serves them to readers. Clones share the same stream.
 #[derive(Debug, Clone)]
 pub struct EventHub {
@@ -35,6 +38,8 @@ pub(super) struct HubState {
     pub(super) recorded: watch::Sender<u64>,
     pub(super) copying: Copying,
     summaries: Mutex<HostSummaries>,
+    /// New events of this coordinator, while those of its last start are [fetched](super::unstored).
+    held: Mutex<Option<Vec<EventRecord>>>,
     pub(super) metrics: PipelineMetrics,
 }
 
@@ -69,6 +74,7 @@ impl EventHub {
             recorded,
             copying: Copying::default(),
             summaries: Mutex::default(),
+            held: Mutex::new((epoch > 1).then(Vec::new)),
             metrics,
         };
         Self { shared: Arc::new(shared) }
@@ -86,17 +92,39 @@ impl EventHub {
 
     /// Emits an event that belongs to a trace or a revision.
     pub(super) fn emit_with(&self, context: EventContext, event: Event) {
-        let HubState { node, epoch, .. } = *self.shared;
-        let (at, context) = (now(), EventContext { coordinator: Some(node), ..context });
-        let record = located(EventRecord::new(at, context, event), self.locations());
+        let context = EventContext { coordinator: Some(self.shared.node), ..context };
+        let record = located(EventRecord::new(now(), context, event), self.locations());
         if is_large_fleet(&self.shared.consensus, &self.shared.metrics) && !self.summaries().admit(&record) {
             return;
         }
+        let mut held = self.held();
+        match held.as_mut().filter(|held| held.len() < MAX_HELD) {
+            Some(held) => held.push(record),
+            None => held.take().into_iter().flatten().chain([record]).for_each(|it| self.record_own(it)),
+        }
+    }
+
+    pub(super) fn is_holding(&self) -> bool {
+        self.held().is_some()
+    }
+
+    /// Records the held events, and all later ones at once.
+    pub(super) fn release_held(&self) {
+        let mut held = self.held();
+        held.take().into_iter().flatten().for_each(|record| self.record_own(record));
+    }
+
+    fn held(&self) -> MutexGuard<'_, Option<Vec<EventRecord>>> {
+        self.shared.held.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn record_own(&self, record: EventRecord) {
+        let HubState { node, epoch, .. } = *self.shared;
         self.shared.history.add(|end| {
             let last = end.local.get(&node).filter(|last| last.epoch == epoch);
             let sequence = last.map_or(0, |last| last.sequence) + 1;
             let id = EventId::Local { node, epoch, sequence };
-            Some(Record::new(EmittedEvent::new(Some(id), record), at))
+            Some(Record::new(EmittedEvent::new(Some(id), record), now()))
         });
     }
 
@@ -142,6 +170,7 @@ impl EventHub {
 
     /// Waits until all events are on the disk, or until there is no disk for them.
     pub async fn flush(&self) {
+        self.release_held();
         self.emit_summaries();
         self.shared.history.flush().await;
     }

@@ -103,7 +103,7 @@ async fn follow_version_0_1(
 impl EventHub {
     /// Returns the position of a reader who has all replicated events, and of the local ones those of `node` that
     /// are here. It gets the other ones of that coordinator only.
-    fn position_of(&self, node: NodeId) -> Cursor {
+    pub(super) fn position_of(&self, node: NodeId) -> Cursor {
         let read = self.position().local.get(&node).copied().unwrap_or_default();
         Cursor { log: LogPosition::END, local: BTreeMap::from([(node, read)]) }
     }

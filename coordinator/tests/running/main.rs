@@ -49,3 +49,4 @@ mod relay;
 mod second_factor;
 mod sign_in;
 mod stale_answers;
+mod unstored_events;

@@ -24,8 +24,6 @@ pub(super) struct Figures {
     pub(super) elections: u64,
     /// In the history that lacks most.
     pub(super) events_lost: Option<u64>,
-    /// Events that a killed coordinator had observed and sent to another one, but not stored. They are not in `events_lost`.
-    pub(super) events_unstored_at_kill: usize,
     pub(super) events: usize,
     pub(super) events_per_decision: f64,
     pub(super) decisions: usize,

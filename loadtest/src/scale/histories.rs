@@ -6,7 +6,6 @@ use crate::{
     fleet::{admin_client::AdminClient, coordinators::agents_address},
 };
 use anyhow::{Context, ensure};
-use netguard_core::event::EventId;
 use netguard_proto::v1;
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
@@ -82,7 +81,6 @@ pub(super) async fn check(
     site: &mut Site<'_>,
     cursor: String,
     blocks: &[Block],
-    killed: &[u64],
     figures: &mut Figures,
 ) -> anyhow::Result<f64> {
     let mut histories = Vec::new();
@@ -100,13 +98,6 @@ pub(super) async fn check(
         if expected.is_empty() {
             expected.extend(histories.iter().flat_map(|(_, history)| history.ids.iter().cloned()));
         }
-        let is_unstored = |id: &String| {
-            let Ok(EventId::Local { node, .. }) = id.parse() else { return false };
-            let own = site.fleet.coordinators.index_of(node).and_then(|index| histories.get(index));
-            killed.contains(&node) && own.is_some_and(|(_, history)| !history.ids.contains(id))
-        };
-        let (unstored, expected): (HashSet<_>, _) = expected.iter().cloned().partition(is_unstored);
-        figures.events_unstored_at_kill = unstored.len();
         // The report of a responder that changes its coordinator may reach neither.
         let responders = if figures.resubscriptions == 0 { site.args.hosts.into() } else { 0 };
         let lost: Vec<_> =

@@ -50,7 +50,7 @@ pub(super) async fn run(site: &mut Site<'_>, figures: &mut Figures) -> anyhow::R
     figures.resubscriptions = progress.subscriptions - subscriptions;
     figures.digests_compared = progress.digests_compared;
     figures.simulator_lag_ms = seconds(progress.lag * 1_000);
-    let events = histories::check(site, cursor, &all, &outage.victims, figures).await;
+    let events = histories::check(site, cursor, &all, figures).await;
     figures.check(events);
     figures.check(attack::check_innocents(site).await);
     if let Some(kib) = args.content {
@@ -154,7 +154,6 @@ async fn kill(site: &mut Site<'_>, figures: &mut Figures) -> anyhow::Result<Outa
     let (counted, usage) = (site.metrics(&["records_judged_total"]).await?, site.usage()?);
     let began = Instant::now();
     for id in victims {
-        outage.victims.push(id);
         let index = site.fleet.coordinators.index_of(id).context("no such coordinator")?;
         site.fleet.coordinators.kill(index)?;
         site.down.push(index);

@@ -36,7 +36,6 @@ pub(super) struct Site<'a> {
 /// What killing coordinators has changed.
 #[derive(Debug, Default)]
 pub(super) struct Outage {
-    pub(super) victims: Vec<u64>,
     pub(super) killed_leader: bool,
     /// The records that the killed coordinators had counted as judged.
     pub(super) counted: f64,
