@@ -10,7 +10,10 @@ use super::{
     not_found, text,
     writer::{ChangeContext, Written},
 };
-use netguard_core::net::Prefix;
+use netguard_core::{
+    decision::{Decision, Target, Verb},
+    net::Prefix,
+};
 use netguard_ledger::{Allow, AllowEntry, Command, Outcome};
 use netguard_proto::convert;
 
@@ -47,6 +50,16 @@ impl AllowRequest {
     }
 }
 
+/// Returns how to block the rest of a network again, if its block was lifted for an entry within it.
+fn name_lifted_network(lifted: &Decision, allowed: Prefix) -> Option<String> {
+    let Target::Source(network) = lifted.target else { return None };
+    (network.prefix_len() < allowed.prefix_len() && lifted.verb == Verb::Block && !lifted.is_simulated()).then(|| {
+        format!(
+            "that ends the block of all of {network}: `netguard-admin block {network} --except-allowed` blocks the rest again"
+        )
+    })
+}
+
 impl Service {
     /// Adds an entry; only a `wide` one may cover a large share of all addresses.
     pub(crate) async fn allow(
@@ -59,7 +72,8 @@ impl Service {
         if wide && self.ledger().version() >= 4 {
             return self.allow_wide(by, AllowEntry { prefix, reason, expires_at }).await;
         }
-        self.writer("allowlist.add", by)
+        let mut written = self
+            .writer("allowlist.add", by)
             .commit_and_describe(Command::AllowlistAdd { prefix, reason, expires_at }, |outcome| {
                 match (outcome, text::describe_lifted(outcome)) {
                     (_, Some(lifted)) => format!("{prefix} is allowed; {lifted}"),
@@ -67,7 +81,11 @@ impl Service {
                     (_, None) => format!("{prefix} is allowed"),
                 }
             })
-            .await
+            .await?;
+        written
+            .notes
+            .extend(written.decisions.iter().filter_map(|lifted| name_lifted_network(lifted, prefix)));
+        Ok(written)
     }
 
     /// Adds one entry that may cover a large share of all addresses.

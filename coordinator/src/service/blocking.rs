@@ -8,7 +8,7 @@ use super::{
 };
 use crate::caller::Caller;
 use netguard_core::{
-    decision::{Decision, DecisionId, Origin, Verb},
+    decision::{Decision, DecisionId, Origin, Target, Verb},
     net::Prefix,
 };
 use netguard_ledger::{Command, Ledger, Outcome};
@@ -112,6 +112,9 @@ impl Service {
                 "a feed that still lists it blocks it again within a day, unless it is on the allowlist"
                     .to_owned(),
             );
+        }
+        if let [Decision { target: Target::Source(source), .. }] = written.decisions.as_slice() {
+            written.notes.extend(not_found::describe_covering_decision(&self.ledger(), *source));
         }
         Ok(if is_partial { Written { total: None, ..written } } else { written })
     }

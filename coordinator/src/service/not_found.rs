@@ -10,18 +10,23 @@ use netguard_proto::error::ErrorKind;
 
 /// Explains that no decision is about exactly this source, and names a wider one that blocks it.
 pub(super) fn name_covering_decision(error: ServiceError, ledger: &Ledger, source: Prefix) -> ServiceError {
-    let wider = [Verb::Block, Verb::Throttle]
-        .into_iter()
-        .flat_map(|verb| ledger.decisions_covering(source.address(), verb))
-        .find(|decision| !decision.is_simulated());
-    match (error.kind(), wider) {
-        (ErrorKind::NotFound, Some(Decision { verb, target, .. })) => ServiceError::not_found(format!(
-            "{source} is {} with {target}: `netguard-admin unblock {target}` lifts that, and so does \
-             `netguard-admin allowlist add {source}`, which also protects {source} from later decisions",
-            participle(*verb)
-        )),
+    match (error.kind(), describe_covering_decision(ledger, source)) {
+        (ErrorKind::NotFound, Some(wider)) => ServiceError::not_found(wider),
         _ => error,
     }
+}
+
+/// Names a wider decision that is in force against this source, and how to lift it.
+pub(super) fn describe_covering_decision(ledger: &Ledger, source: Prefix) -> Option<String> {
+    let Decision { verb, target, .. } = [Verb::Block, Verb::Throttle]
+        .into_iter()
+        .flat_map(|verb| ledger.decisions_covering(source.address(), verb))
+        .find(|decision| !decision.is_simulated())?;
+    Some(format!(
+        "{source} is {} with {target}: `netguard-admin unblock {target}` lifts that, and so does \
+         `netguard-admin allowlist add {source}`, which also protects {source} from later decisions",
+        participle(*verb)
+    ))
 }
 
 /// Explains how the decision with this id ended, if it did recently.

@@ -119,6 +119,20 @@ async fn a_failed_unblock_names_the_decision_that_blocks_the_source() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lifting_an_address_says_what_becomes_of_the_block_of_its_network() {
+    let cluster = Cluster::start().await;
+    let mut owner = cluster.owner().await;
+    for prefix in ["198.51.100.7", "198.51.100.0/24"] {
+        owner.block(block(prefix, 60)).await.unwrap();
+    }
+    let notes = owner.unblock(unblock("198.51.100.7")).await.unwrap().into_inner().notes;
+    assert!(notes[0].starts_with("198.51.100.7 is blocked with 198.51.100.0/24"), "{notes:?}");
+    let innocent = AllowlistEntry { prefix: "198.51.100.7".into(), ..Default::default() };
+    let notes = owner.add_allowlist(innocent).await.unwrap().into_inner().notes;
+    assert!(notes[0].contains("`netguard-admin block 198.51.100.0/24 --except-allowed`"), "{notes:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_shorter_block_reports_that_the_longer_one_remains() {
     let cluster = Cluster::start().await;
     let mut owner = cluster.owner().await;
