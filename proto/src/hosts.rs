@@ -55,13 +55,23 @@ pub fn select<'a>(
     // Hosts with equal keys stay in the order of their names.
     let compare = |a: &str, b: &str| if query.descending { b.cmp(a) } else { a.cmp(b) };
     found.sort_by(|a, b| compare(&a.0, &b.0));
+    // A page begins with the name of its order, or with a digit in the order of states.
+    let order = match query.order.as_str() {
+        "" | "state" => String::new(),
+        order => format!("{order}."),
+    };
     if !query.page.is_empty() {
-        let (last_key, last_name) = query.page.rsplit_once(SEPARATOR).ok_or(InvalidQuery::Page)?;
+        let (last_key, last_name) = query
+            .page
+            .strip_prefix(&order)
+            .and_then(|page| page.rsplit_once(SEPARATOR))
+            .filter(|(key, _)| !order.is_empty() || key.parse::<u8>().is_ok())
+            .ok_or(InvalidQuery::Page)?;
         found.retain(|(key, name, _)| compare(key, last_key).then(name.cmp(&last_name)).is_gt());
     }
     let following = found.get(query.skip as usize..).unwrap_or_default();
     if let Some([(key, name, _), _, ..]) = following.get(limit - 1..) {
-        page.next_page = format!("{key}{SEPARATOR}{name}");
+        page.next_page = format!("{order}{key}{SEPARATOR}{name}");
     }
     Ok((following.iter().take(limit).flat_map(|(.., host)| *host).copied().collect(), page))
 }

@@ -258,6 +258,8 @@ pub(super) async fn list(
         limit,
         ..HostQuery::default()
     };
+    let needs_exact_name = query.coordinator != 0
+        || [&query.problem, &query.version, &query.service].iter().any(|name| !name.is_empty());
     let listed = fetch(role, query, cluster).await?;
     let page = listed.page.clone().unwrap_or_default();
     let HostPage { next_page, total, hosts, .. } = &page;
@@ -265,6 +267,9 @@ pub(super) async fn list(
         None => output.show(&Paged { list: Hosts::from(listed), next_page })?,
         Some(Role::Sensor) => output.show(&Paged { list: Sensors::from(listed), next_page })?,
         Some(Role::Responder) => output.show(&Paged { list: Responders::from(listed), next_page })?,
+    }
+    if *total == 0 && needs_exact_name {
+        output.remark("no host matches. A misspelt value matches none either: compare it with `netguard-admin status` and `hosts`");
     }
     if let Some(limit) = limit.filter(|_| !next_page.is_empty()) {
         output.remark(&format!(

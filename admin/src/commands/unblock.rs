@@ -43,14 +43,17 @@ pub(super) async fn lift_selected(
         ListDecisionsRequest { origin, sensor, linearizable: true, ..ListDecisionsRequest::default() };
     let mut list = decisions::fetch(request, usize::MAX, cluster).await?;
     let now = moment::cluster_now(cluster).await?;
+    let is_unknown = list.decisions.is_empty();
     list.decisions.retain(|decision| matches_filter(&filter, decision, now));
     let ids: Vec<String> = list.decisions.iter().map(|decision| decision.id.clone()).collect();
     if ids.is_empty() {
         output.remark("no decision matches, so there is nothing to lift");
         if filter.sensor.is_some() {
-            output.remark(
-                "a misspelt sensor matches nothing either: check its name with `netguard-admin sensors`",
-            );
+            output.remark(if is_unknown {
+                "a misspelt sensor matches nothing either: check its name with `netguard-admin sensors`"
+            } else {
+                "a decision stays if it has further reasons, or if another sensor gave most of its evidence"
+            });
         }
         return Ok(());
     }

@@ -228,6 +228,16 @@ async fn people_get_a_page_of_ten_thousand_hosts_and_programs_get_all() {
     assert!(err.contains("10000 hosts: 1 silent") && err.contains("--page 8~web-0098"), "{err}");
     let (_, out, err) = run(&[&fake.address], &["sensors", "list", "--page", "8~web-0098"]).await;
     assert!(out.lines().nth(1).unwrap().starts_with("web-0099"), "{out}{err}");
+    let by_name = ["hosts", "--sort", "name", "--page", "name.web-0098~web-0098"];
+    let (_, out, err) = run(&[&fake.address], &by_name).await;
+    assert!(out.lines().nth(1).unwrap().starts_with("web-0099"), "{out}{err}");
+    assert!(err.contains("--page name.web-0198~web-0198"), "{err}");
+    for (order, page) in [("name", "8~web-0098"), ("state", "name.web-0098~web-0098")] {
+        let (_, out, err) = run(&[&fake.address], &["hosts", "--sort", order, "--page", page]).await;
+        assert!(out.is_empty() && err.contains("not from a list in this order"), "{out}{err}");
+    }
+    let (_, _, err) = run(&[&fake.address], &["hosts", "--problem", "clock_off"]).await;
+    assert!(err.contains("A misspelt value matches none either"), "{err}");
     let (_, out, err) = run(&[&fake.address], &["-o", "json", "sensors"]).await;
     assert_eq!(out.matches("\"id\"").count(), 10_000, "{err}");
 }

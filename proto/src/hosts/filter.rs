@@ -36,7 +36,9 @@ pub enum InvalidQuery {
     Order,
     #[error("`within` takes addresses and prefixes")]
     Prefix,
-    #[error("a page is no number: copy the value that the page before names at its end")]
+    #[error(
+        "the page is not from a list in this order: copy the value at the end of the previous page, and sort as there"
+    )]
     Page,
     #[error("the coordinator is too old to select by this state: upgrade it")]
     TooOld,
