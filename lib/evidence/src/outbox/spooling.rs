@@ -69,6 +69,14 @@ impl Outbox {
             self.store(Rank::Unproven);
             self.finish_job().await;
         }
+        let (unconfirmed, unstored) = (self.retained.unacknowledged_records, self.waiting.records);
+        if unconfirmed + unstored > 0 {
+            tracing::warn!(
+                unconfirmed,
+                unstored,
+                "stopping with records that no coordinator has confirmed and that are not in the spool"
+            );
+        }
     }
 
     fn store(&mut self, lowest: Rank) {
