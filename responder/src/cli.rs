@@ -62,7 +62,7 @@ enum Command {
     /// Check whether this host can enforce decisions and which traffic would bypass the rules; changes nothing
     #[command(alias = "check")]
     Preflight(PreflightArgs),
-    /// Restore the stored decisions that have not expired, as ufw's `before.init` does at boot; works without network
+    /// Restore the unexpired decisions that were stored for ufw or firewalld, as ufw's `before.init` does at boot; works without network
     Restore(Restore),
     /// Create the sets that saved iptables rules need; run this at boot before the rules are loaded
     RestoreSets {

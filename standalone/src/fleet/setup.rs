@@ -209,7 +209,7 @@ impl<'a> Setup<'a> {
                 "NetGuard runs in the background without systemd, with logs in {directory}. Repeat this command after a boot or a crash; `netguard stop` ends it."
             );
             if options.place.data_dir.is_some() {
-                remark!("Other commands find it with NETGUARD_DATA_DIR={directory}");
+                remark!("`netguard` and `netguard-admin` find it with NETGUARD_DATA_DIR={directory}");
             }
         }
         if options.output == Format::Json {
