@@ -12,6 +12,8 @@ run() {
     shift
     echo "netguard-lab fleet $*"
     "$lab" fleet --json "$@" | tail -n 1 | tee "$results/$name.json" || failed="$failed $name"
+    # `ok` leaves elections out, since a machine that has other work causes them too.
+    grep -q '"elections":0,' "$results/$name.json" || failed="$failed $name(elections)"
 }
 scenario() { run "$@" --hosts "$hosts" --cache "$results/cache"; }
 
