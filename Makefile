@@ -81,6 +81,7 @@ test-long: setup-test go-tools
 		scripts/peers/intel.sh'
 	$(TIMED) chart scripts/chart.sh
 	scripts/test.sh long::
+	scripts/test.sh --ignored a_first_week_ends
 	scripts/test.sh --ignored a_thousand_hosts
 	@# Debian has no Traefik, but micromamba can install it.
 	@if command -v traefik micromamba >/dev/null; then $(MAKE) --no-print-directory peers-test; \
