@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// Health checks raise the working sessions up to this number: enough to be familiar, too few for a good history.
 const MAX_BY_CHECKS: u8 = 3;
-/// The first check does not count, so one more is needed. From zero on, these are the values that can be told apart.
+/// Number of distinct counts of checks: from 0 to one more than `MAX_BY_CHECKS`, since the first check does not count.
 const CHECK_VALUES: u8 = MAX_BY_CHECKS + 2;
 /// Number of values of a byte that hold both counts.
 const WITH_CHECKS: u8 = MAX_BY_CHECKS * CHECK_VALUES;
