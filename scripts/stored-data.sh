@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 here=$PWD/scripts
 if [ -z "${STORED_DATA_INSIDE:-}" ]; then
     [ $# -eq 2 ] || { sed -n 3p "$0" >&2; exit 2; }
-    for store in redb sled; do
+    for store in sled redb; do
         # All processes, mounts and networks end with this namespace.
         "$here/as-root.sh" unshare --net --uts --mount --pid --fork --kill-child --mount-proc \
             env STORED_DATA_INSIDE=yes "$here/stored-data.sh" "$(realpath "$1")" "$2" "$store"
@@ -22,7 +22,7 @@ programs=$1 store=$3
 out=$PWD/lib/cluster/tests/fixtures/$2/$store
 mkdir -p "$out"
 export PATH="$programs:$PATH:/usr/sbin:/sbin"
-for tool in lz4 nmap hping3 jq perl; do command -v "$tool" >/dev/null || { echo "missing: $tool" >&2; exit 1; }; done
+for tool in lz4 nmap hping3 sshpass jq perl; do command -v "$tool" >/dev/null || { echo "missing: $tool" >&2; exit 1; }; done
 release=$(netguard-coordinator --version | cut -d' ' -f2)
 work=$(mktemp -d)
 trap 'code=$?; [ $code -eq 0 ] && rm -rf "$work" || echo "the logs are in $work" >&2' EXIT
@@ -148,6 +148,8 @@ listing() { # SERVER
         --slurpfile alerts <("${query[@]}" alerts list --all | jq '.alerts |= sort_by(.id)') \
         --slurpfile silences <("${query[@]}" alerts silences) \
         --slurpfile outputs <("${query[@]}" outputs list) \
+        --slurpfile feeds <("${query[@]}" feeds list | jq '{feeds}') \
+        --slurpfile honeytokens <("${query[@]}" honeytoken list) \
         --slurpfile audit <("${query[@]}" audit --last 100000) \
         '$ARGS.named | map_values(.[0])'
 }
@@ -232,6 +234,8 @@ admin breaker reset --reason 'that was a mistake' >/dev/null
 
 # shellcheck source=scripts/stored-data/version-4.sh
 . "$here/stored-data/version-4.sh"
+# shellcheck source=scripts/stored-data/version-5.sh
+. "$here/stored-data/version-5.sh"
 
 # One coordinator stops here. Its log begins with the first entry, and it has no snapshot.
 say "coordinator 3 stops"
@@ -275,5 +279,6 @@ if [ "$store" = sled ]; then
     install -D -m 644 -t "responder/tests/fixtures/$release" "$work"/host-1-responder/*-peers.json
     install -D -m 644 -t "sensor/tests/fixtures/$release" "$work"/host-1-sensor/{baselines-*,log-*}
     install -D -m 644 -t "coordinator/src/history/testdata/$release" "$work"/coordinator-2/history/* "$work/events.txt"
+    store_files_of_version_5
 fi
 ls -l "$out" >&2
