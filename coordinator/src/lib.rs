@@ -45,6 +45,7 @@ mod models;
 pub mod never_block;
 mod past;
 pub mod pipeline_metrics;
+mod redaction;
 mod renaming;
 mod samples;
 pub mod self_test;

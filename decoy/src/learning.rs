@@ -109,3 +109,16 @@ fn read(sessions: &mut Sessions, log: &Path) -> anyhow::Result<usize> {
 fn thousandths(loss: f32) -> u32 {
     (loss * 1e3).round() as u32
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_added_logs_and_the_records_of_0_3_0_are_read() {
+        let released = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0"));
+        let stored = fs::read(released.join(LEARNED)).unwrap();
+        assert_eq!(postcard::to_stdvec(&added(released).unwrap()).unwrap(), stored);
+        assert_eq!(train(Sessions::default(), released).sessions, 1);
+    }
+}

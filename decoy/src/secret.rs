@@ -53,3 +53,21 @@ impl Secret {
             .into()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_secret_of_0_3_0_is_read() {
+        let stored = include_bytes!("../tests/fixtures/0.3.0/secret");
+        assert_eq!(
+            postcard::to_stdvec(
+                &Secret::open(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")))
+                    .unwrap()
+            )
+            .unwrap(),
+            stored
+        );
+    }
+}

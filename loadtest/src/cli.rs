@@ -38,7 +38,6 @@ use crate::{
     world::become_root,
 };
 use clap::{Parser, Subcommand};
-#[cfg(feature = "simulate")]
 use netguard::pages::{self, PagesArgs};
 use std::process::ExitCode;
 
@@ -92,7 +91,6 @@ pub enum Command {
     /// Open a web shop with many buyers, and stop attackers that are visible only in logs.
     Shop(ShopArgs),
     /// Run whole clusters on a simulated network, disk and clock, let everything fail, and check that nothing acknowledged is lost.
-    #[cfg(feature = "simulate")]
     Simulate(SimulateArgs),
     /// Upgrade a fleet from an earlier release while it is attacked, and check that nothing is lost.
     Upgrade(UpgradeArgs),
@@ -189,7 +187,6 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             become_root()?;
             runtime()?.block_on(shop::run(&args))
         }
-        #[cfg(feature = "simulate")]
         Command::Simulate(args) => simulate::run(&args),
         Command::Upgrade(args) => {
             become_root()?;

@@ -94,7 +94,7 @@ pub fn print_routes() {
     }
 }
 
-/// Runs all checks, measures, and prints the figures. The exit code is a failure if something does not work, or a goal is missed.
+/// Runs all checks, measures, and prints the figures. The exit code is a failure if something does not work.
 pub async fn run(args: &ConsoleArgs) -> anyhow::Result<ExitCode> {
     let binaries = Binaries::find(args.common.bin_dir.as_deref())?;
     tools::require(tools::WORLD, false)?;

@@ -39,7 +39,6 @@ pub mod responders;
 pub mod scale;
 pub mod schedules;
 pub mod shop;
-#[cfg(feature = "simulate")]
 pub mod simulate;
 mod subjects;
 mod traffic;

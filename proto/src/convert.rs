@@ -41,8 +41,8 @@ pub use enforcement::{ClusterTime, Delta, Digest, MAX_CHANGES, MAX_NEVER_BLOCK, 
 pub use envoy::AuthorizationCheck;
 pub use event::severity;
 pub use evidence::{
-    Batch, Hello, MAX_CONDITIONS, MAX_INTERFACES, MAX_LOSSES, MAX_NETWORKS, MAX_RECORDS, evidence_totals,
-    write_batch, write_records,
+    Batch, Hello, MAX_CONDITIONS, MAX_INTERFACES, MAX_LOSSES, MAX_NETWORKS, MAX_RECORDS, as_received,
+    evidence_totals, write_batch, write_records,
 };
 pub use flows::{FlowEntry, FlowWindow, MAX_CONVERSATIONS, flow_totals, sensor_conversation};
 pub use logs::{LogReport, MAX_SERVICE_PORTS, MAX_SERVICES};

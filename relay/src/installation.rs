@@ -82,4 +82,11 @@ mod tests {
         installation.set("");
         assert_eq!(Installation::stored_in(directory.path()).get(), "5f3a9c0e7b21d864");
     }
+
+    #[test]
+    fn the_id_of_0_3_0_is_read() {
+        let installation =
+            Installation::stored_in(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")));
+        assert_eq!(*installation.id.borrow(), include_str!("../tests/fixtures/0.3.0/installation"));
+    }
 }

@@ -80,7 +80,7 @@ impl EmergencyStop {
         let mut done = StopResult::default();
         let [in_run, in_data] = self.files();
         // Directories are not created here: the place may belong to another program, or the disk may be full.
-        if self.data_dir.is_dir() && fs::write(&in_data, "").is_ok() {
+        if self.data_dir.is_dir() && netguard_daemon::ownership::create_anew(&in_data, 0o644).is_ok() {
             done.marks.push(in_data.display().to_string());
         }
         // Setting the mark and removing the table are one transaction, so that a running responder cannot
@@ -103,7 +103,9 @@ impl EmergencyStop {
             }
         }
         // A running responder sees the mark, and may remove the program at the same moment.
-        match netguard_ebpf::remove_all().or_else(|_| netguard_ebpf::remove_all()) {
+        let ids = netguard_ebpf::ProgramIds::in_directory(&self.data_dir);
+        let remove = || netguard_ebpf::remove_all().and(ids.remove_unmarked());
+        match remove().or_else(|_| remove()) {
             Ok(()) => done.cleaned_firewalls.push("eBPF"),
             Err(error) => done.failures.push(BackendError::Ebpf(error).to_string()),
         }

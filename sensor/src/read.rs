@@ -16,7 +16,7 @@ use crate::{
 use anyhow::Context as _;
 use netguard_core::time::Timestamp;
 use netguard_detect::application::ApplicationLimits;
-use netguard_proto::v1::EvidenceBatch;
+use netguard_proto::{convert::as_received, v1::EvidenceBatch};
 use prost::Message as _;
 use serde_json::json;
 use std::{
@@ -84,6 +84,7 @@ pub fn write_evidence(
     let application = Some(ApplicationLimits::default());
     let mut pipeline = Pipeline::new(PipelineSettings { application, ..PipelineSettings::replay() });
     let (mut batch, mut written) = (EvidenceBatch { sequence: 1, ..EvidenceBatch::default() }, Ok(()));
+    let mut refused = None;
     let mut write = |batch: &mut EvidenceBatch, written: &mut io::Result<()>| {
         if written.is_ok() && !batch.records.is_empty() {
             *written = out.write_all(&batch.encode_length_delimited_to_vec());
@@ -98,7 +99,10 @@ pub fn write_evidence(
             write(&mut batch, &mut written);
             batch.cut_at = at.as_micros();
         }
-        batch.records.push(record.into());
+        match as_received(&record) {
+            Ok(record) => batch.records.push(record.into()),
+            Err(error) => refused.get_or_insert((0_u64, error)).0 += 1,
+        }
     });
     write(&mut batch, &mut written);
     written?;
@@ -110,8 +114,11 @@ pub fn write_evidence(
         }
         broken => broken.map(|error| format!("{} was read only in part: {error}", path.display())),
     };
+    let refused = refused
+        .map(|(count, first)| format!("invalid records of evidence that are not judged: {count} ({first})"));
     Ok(truncated
         .into_iter()
+        .chain(refused)
         .chain(finish(path, replayed.remark, &options.learning, &mut pipeline)?)
         .collect())
 }

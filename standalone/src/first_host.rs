@@ -81,3 +81,20 @@ pub(crate) fn listener_for(advertised: &HostPort) -> IpAddr {
         _ => Ipv4Addr::UNSPECIFIED.into(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_file_of_0_3_0_is_read() {
+        let host = FirstHost::load(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")))
+            .unwrap()
+            .unwrap();
+        assert_eq!(
+            [host.agents, host.peers].map(|it| it.to_string()),
+            ["10.77.0.22:7443", "10.77.0.22:7444"]
+        );
+        assert_eq!(host.invocation.arguments[..3], ["run", "--data-dir", "/srv/netguard"]);
+    }
+}

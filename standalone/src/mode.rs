@@ -46,8 +46,9 @@ pub(crate) async fn set(coordinator: &coordinator::Running, options: &Options) -
 fn is_chosen_by_admin(versions: &[&PolicyVersion]) -> bool {
     let Some(current) = versions.last().map(|version| version.policy.mode) else { return false };
     let same = versions.iter().rev().take_while(|version| version.policy.mode == current);
-    let author = same.last().and_then(|version| version.applied_by.parse::<SpiffeId>().ok());
-    author.is_some_and(|author| matches!(author.role, Role::AdminOwner | Role::AdminOperator))
+    // The first version has the defaults. A person at the console has a name that is no SPIFFE id.
+    let is_program = |author: &str| author.parse::<SpiffeId>().is_ok_and(|id| id.role == Role::Coordinator);
+    same.last().is_some_and(|version| version.version > 1 && !is_program(&version.applied_by))
 }
 
 #[cfg(test)]
@@ -75,6 +76,7 @@ mod tests {
         assert!(!is_chosen(&[(simulate, "defaults")]));
         assert!(is_chosen(&[(simulate, "defaults"), (enforce, ADMIN)]));
         assert!(!is_chosen(&[(simulate, "defaults"), (enforce, START)]));
+        assert!(is_chosen(&[(simulate, "defaults"), (enforce, "alice")]));
         // Another setting was changed after a start with --enforce.
         assert!(!is_chosen(&[(simulate, "defaults"), (enforce, START), (enforce, ADMIN)]));
     }

@@ -101,6 +101,9 @@ pub enum ApiTokenCommand {
         /// What the program may do, at most what the person may
         #[arg(long, value_enum, default_value = "viewer")]
         role: PersonRole,
+        /// Let the token read the shared blocks over TAXII, and nothing else
+        #[arg(long, conflicts_with = "role")]
+        taxii_only: bool,
         /// How long the token is valid, at most 366d [default: 90d]
         #[arg(long, value_parser = parse_seconds, value_name = "DURATION")]
         ttl: Option<u64>,

@@ -41,8 +41,9 @@ pub(super) async fn execute(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     match command.unwrap_or(ApiTokenCommand::List) {
-        ApiTokenCommand::Create { name, person, role, ttl } => {
-            let (role, ttl_seconds) = (role.name().to_owned(), ttl.unwrap_or_default());
+        ApiTokenCommand::Create { name, person, role, taxii_only, ttl } => {
+            let role = if taxii_only { "taxii" } else { role.name() };
+            let (role, ttl_seconds) = (role.to_owned(), ttl.unwrap_or_default());
             let request = CreateApiTokenRequest { name, person, role, ttl_seconds };
             // A repeated request would be refused, and the token in the first answer lost.
             let created = cluster

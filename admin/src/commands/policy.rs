@@ -66,14 +66,14 @@ pub(super) async fn execute(
         }
         PolicyCommand::Apply { file, mode, dry_run, base } => {
             let (yaml, base) = match (&file, mode) {
-                (Some(file), None) => (read(file)?, base),
-                (Some(file), Some(mode)) => (
-                    with_settings(
-                        parse_file(&file.display().to_string(), &read(file)?)?,
-                        &[mode_setting(mode)],
-                    )?,
-                    base,
-                ),
+                (Some(file), mode) => {
+                    let (name, mut text) = (file.display().to_string(), read(file)?);
+                    policy::refuse_empty(&name, &text).map_err(Failure::Usage)?;
+                    if let Some(mode) = mode {
+                        text = with_settings(parse_file(&name, &text)?, &[mode_setting(mode)])?;
+                    }
+                    (text, base)
+                }
                 (None, Some(mode)) => {
                     let current = get(0, cluster).await?;
                     let yaml =

@@ -90,7 +90,9 @@ pub(super) async fn execute(
 fn introduce(created: &NewToken, hides_secret: bool, output: &mut Output<'_>) {
     let NewToken { token, id, role, uses, command, .. } = created;
     if !command.is_empty() {
-        let command = if hides_secret { command.replace(token, "TOKEN") } else { command.clone() };
+        // An argument would show the token with the fleet's keys in sudo's log. `join` prompts for it.
+        let command = command.replace(&format!("{token} --coordinator"), "--coordinator");
+        let command = if hides_secret { command.replace(token, "TOKEN") } else { command };
         for line in ["Run this on each new host:", "", &format!("  {command}"), ""] {
             output.remark(line);
         }

@@ -94,6 +94,7 @@ pub(super) const WORDS: &[&str] = &[
     "rules.unloadable",
     "sensor.quota",
     "ssh.sessions_unseen",
+    "evidence.invalid",
     "uplink.shedding",
     "uplink.spool_failed",
     "version.old",

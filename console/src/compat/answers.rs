@@ -9,6 +9,7 @@ use crate::{
 };
 use axum::response::{IntoResponse as _, Response};
 use http::{HeaderValue, StatusCode, header::CONTENT_TYPE};
+use netguard_client::policy;
 use netguard_core::{
     alert::Problem,
     kind::{Kind, kind_title},
@@ -18,8 +19,8 @@ use netguard_proto::{
     change::with_id,
     json::{Blocklist, Channels, Event, Responders, Sensors, WriteResult, format_iso},
     v1::{
-        self, ListAgentsRequest, ListChannelsRequest, ListDecisionsRequest, ListEventsRequest,
-        ListFlowsRequest, TestChannelRequest, WatchRequest,
+        self, GetPolicyRequest, ListAgentsRequest, ListChannelsRequest, ListDecisionsRequest,
+        ListEventsRequest, ListFlowsRequest, TestChannelRequest, WatchRequest,
     },
 };
 use serde::Serialize;
@@ -240,11 +241,23 @@ pub(super) fn test_channel(context: Context, fields: Fields) -> Answering {
     })
 }
 
+/// Changes the settings in the body, and keeps the others. Scripts also call this route without a body, to reload.
 pub(super) fn apply_policy(context: Context, fields: Fields) -> Answering {
     Box::pin(async move {
+        let current = context.cluster().get_policy(GetPolicyRequest::default()).await?.into_inner();
+        let dry_run = fields.body.is_empty();
+        let policy = merge(&current.yaml, fields.body)
+            .map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?;
+        let input = Map::from_iter([("policy".to_owned(), policy), ("dry_run".to_owned(), dry_run.into())]);
+        let base_version = if context.base_version == 0 { current.version } else { context.base_version };
         let operation = find("apply_policy").ok_or_else(not_found)?;
-        let policy = Map::from_iter([("policy".to_owned(), Value::Object(fields.body))]);
-        let json = operation.run(context.clone(), Input::Json(policy)).await?;
+        let json = operation.run(Context { base_version, ..context.clone() }, Input::Json(input)).await?;
         Ok(json_response(&context.console, json))
     })
+}
+
+fn merge(current: &str, body: Map<String, Value>) -> anyhow::Result<Value> {
+    let settings = policy::settings_of(serde_json::from_value(Value::Object(body))?);
+    let merged = policy::with_settings(policy::parse("the cluster's policy", current)?, &settings)?;
+    Ok(serde_json::to_value(policy::parse("the policy", &merged)?)?)
 }

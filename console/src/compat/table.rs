@@ -135,7 +135,11 @@ pub(super) static ROUTES: &[OlderRoute] = &[
         path: "/api/v1/blocklist",
         answer: Operation("unblock", &[Named("ip", "prefix"), Named("reason", "reason")]),
     },
-    post(AGENT, "/api/v1/config", Own(answers::apply_policy, "applies the policy in the body")),
+    post(
+        AGENT,
+        "/api/v1/config",
+        Own(answers::apply_policy, "changes the settings of the policy that the body has"),
+    ),
     post(
         PROJECT,
         "/api/auth/signup",

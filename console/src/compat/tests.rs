@@ -182,3 +182,29 @@ async fn starting_the_capture_needs_an_owner_only_to_end_a_pause() {
     fake.answer("ListPauses", |()| Ok(v1::ListPausesResponse { pauses: vec![v1::CapturePause::default()] }));
     assert_eq!(post("/packet/start").await.status, 403);
 }
+
+#[tokio::test]
+async fn a_reload_keeps_every_setting_that_its_body_does_not_have() {
+    let (fake, program) = start().await;
+    fake.answer("GetPolicy", |_: v1::GetPolicyRequest| {
+        Ok(v1::PolicyDocument {
+            version: 3,
+            yaml: "mode: enforce\nact_score: 80\n".into(),
+            ..Default::default()
+        })
+    });
+    let (sender, applied) = std::sync::mpsc::channel();
+    fake.answer("ApplyPolicy", move |request: v1::ApplyPolicyRequest| {
+        sender.send(request).unwrap();
+        Ok(v1::WriteResponse::default())
+    });
+    for (body, score, dry_run) in [("", 80, true), ("{}", 80, true), (r#"{"act_score": 70}"#, 70, false)] {
+        assert_eq!(program.send("POST", "/api/v1/config", body.to_owned()).await.status, 200);
+        let request = applied.try_recv().unwrap();
+        let policy: serde_json::Value = serde_json::from_str(&request.yaml).unwrap();
+        assert_eq!(
+            (policy, request.base_version, request.dry_run),
+            (json!({ "mode": "enforce", "act_score": score }), 3, dry_run)
+        );
+    }
+}

@@ -147,6 +147,9 @@ pub(super) struct NewToken {
     /// At most the role of the person. Without it: `viewer`.
     #[serde(default)]
     role: Role,
+    /// Whether it only reads TAXII, whatever `role` says.
+    #[serde(default)]
+    taxii_only: bool,
     /// For how long it is valid. 0: 90 days.
     #[serde(default)]
     ttl_seconds: u64,
@@ -156,8 +159,9 @@ pub(super) struct NewToken {
 }
 
 pub(super) fn create_token(_: &Context, request: NewToken) -> Change {
-    let NewToken { name, role, ttl_seconds, person } = request;
-    Change::CreateApiToken(CreateApiTokenRequest { name, person, role: role.name(), ttl_seconds })
+    let NewToken { name, role, taxii_only, ttl_seconds, person } = request;
+    let role = if taxii_only { "taxii".to_owned() } else { role.name() };
+    Change::CreateApiToken(CreateApiTokenRequest { name, person, role, ttl_seconds })
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -26,8 +26,12 @@ use serde::Deserialize;
 use tonic::{Code, Status};
 
 /// The roles of API tokens, and for how long they are valid.
-const ROLES: [(&str, &str); 3] =
-    [("admin:viewer", "read"), ("admin:operator", "also block and allow"), ("admin:owner", "everything")];
+const ROLES: [(&str, &str); 4] = [
+    ("admin:viewer", "read"),
+    ("admin:operator", "also block and allow"),
+    ("admin:owner", "everything"),
+    ("taxii", "only read TAXII"),
+];
 const DURATIONS: [(&str, &str); 4] =
     [("90d", "90 days"), ("1d", "1 day"), ("30d", "30 days"), ("365d", "a year")];
 

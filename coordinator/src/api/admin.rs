@@ -18,6 +18,7 @@ use crate::{
     caller::Caller,
     capture::Packets,
     evidence::{evidence_pipeline::EvidencePipeline, flow_summaries::FlowQuery},
+    redaction::Redaction,
     service::{
         Service, alerts::parse_verdict, allowlist::AllowlistStart, blocking::Block, decisions::DecisionQuery,
         error::ServiceError, explain::ExplainTarget, freshness::Freshness, import::BlocklistImport,
@@ -28,9 +29,10 @@ use crate::{
 use netguard_cluster::{key_ring::KeyRing, node::Node, raft::Consensus, wall_clock::now};
 use netguard_core::{
     alert::{AlertId, SilenceId},
+    identity::Role,
     rollout::RolloutId,
 };
-use netguard_ledger::RelayAction;
+use netguard_ledger::{RelayAction, people::TAXII_ROLE};
 use netguard_proto::{LOCAL_READ_METADATA, STALE_METADATA, v1::*};
 use requests::{split, split_upload};
 use std::{pin::Pin, sync::Arc, time::Duration};
@@ -44,12 +46,13 @@ const BACKUP_MESSAGE_BYTES: usize = 1 << 20;
 #[derive(Debug, Clone)]
 pub struct Admin {
     service: Service,
+    ring: Arc<KeyRing>,
 }
 
 impl Admin {
     #[must_use]
     pub fn new(consensus: Consensus, node: Node, ring: Arc<KeyRing>, pipeline: EvidencePipeline) -> Self {
-        Self { service: Service::new(consensus, node, ring, pipeline) }
+        Self { service: Service::new(consensus, node, Arc::clone(&ring), pipeline), ring }
     }
 
     /// Returns the service with which consoles sign people in.
@@ -66,6 +69,11 @@ impl Admin {
     /// Trains models and records quality while this coordinator is the leader.
     pub(crate) async fn lead(self) {
         tokio::join!(self.service.clone().lead_models(), self.service.keep_quality());
+    }
+
+    /// Returns what the caller may see of secrets.
+    fn redaction<T>(&self, request: &Request<T>) -> Redaction {
+        Redaction::new(Caller::of(request).map_or(Role::AdminViewer, |caller| caller.role()), &self.ring)
     }
 
     /// Waits until reads are current, unless the client does not want that.
@@ -137,9 +145,13 @@ impl admin_service_server::AdminService for Admin {
     }
 
     async fn watch(&self, request: Request<WatchRequest>) -> RpcResult<Self::WatchStream> {
+        let redaction = self.redaction(&request);
         let events = self.service.watch(requests::watch_query(request.into_inner())?)?;
         let service = self.service.clone();
-        let events = events.map(move |event| Ok(event.to_wire(service.node_of_mixed_cluster())));
+        let events = events.map(move |mut watched| {
+            watched.event = redaction.event(watched.event);
+            Ok(watched.to_wire(service.node_of_mixed_cluster()))
+        });
         Ok(Response::new(Box::pin(events)))
     }
 
@@ -217,7 +229,7 @@ impl admin_service_server::AdminService for Admin {
         let ListAgentsRequest { role, hosts } = request.get_ref();
         let mut roles = requests::agent_roles(role)?.to_vec();
         let Some(query) = hosts else { return read(freshness, self.service.agents(&roles).await) };
-        roles.extend((query.with_decoys && role.is_empty()).then_some(netguard_core::identity::Role::Decoy));
+        roles.extend((query.with_decoys && role.is_empty()).then_some(Role::Decoy));
         read(freshness, self.service.hosts(&roles, query).await?)
     }
 
@@ -406,12 +418,14 @@ impl admin_service_server::AdminService for Admin {
 
     async fn list_alerts(&self, request: Request<ListAlertsRequest>) -> RpcResult<ListAlertsResponse> {
         let freshness = self.freshness(&request).await;
+        let redaction = self.redaction(&request);
         let ListAlertsRequest { id, with_ended, limit } = request.into_inner();
-        if id == 0 {
-            return read(freshness, self.service.alerts(with_ended, limit));
-        }
-        let alert = self.service.alert(AlertId(id))?;
-        read(freshness, ListAlertsResponse { alerts: vec![alert.into()], count: 1 })
+        let mut listed = match id {
+            0 => self.service.alerts(with_ended, limit).into(),
+            id => ListAlertsResponse { alerts: vec![self.service.alert(AlertId(id))?.into()], count: 1 },
+        };
+        listed.alerts.iter_mut().for_each(|alert| redaction.alert(alert));
+        read(freshness, listed)
     }
 
     async fn acknowledge_alert(&self, request: Request<AcknowledgeAlertRequest>) -> RpcResult<WriteResponse> {
@@ -482,7 +496,11 @@ impl admin_service_server::AdminService for Admin {
 
     async fn list_feeds(&self, request: Request<ListFeedsRequest>) -> RpcResult<ListFeedsResponse> {
         let freshness = self.freshness(&request).await;
-        read(freshness, self.service.feeds(&request.get_ref().name).await?)
+        let (mut listed, redaction) =
+            (self.service.feeds(&request.get_ref().name).await?, self.redaction(&request));
+        let settings = listed.feeds.iter_mut().flat_map(|feed| &mut feed.settings);
+        settings.flat_map(|settings| &mut settings.urls).for_each(|url| redaction.url(url));
+        read(freshness, listed)
     }
 
     async fn set_feed(&self, request: Request<SetFeedRequest>) -> RpcResult<WriteResponse> {
@@ -576,7 +594,7 @@ impl admin_service_server::AdminService for Admin {
         request: Request<ListDecoySessionsRequest>,
     ) -> RpcResult<ListDecoySessionsResponse> {
         let freshness = self.freshness(&request).await;
-        read(freshness, self.service.decoy_sessions(request.into_inner()).await?)
+        read(freshness, self.service.decoy_sessions(self.redaction(&request), request.into_inner()).await?)
     }
 
     async fn create_honeytoken(
@@ -592,7 +610,10 @@ impl admin_service_server::AdminService for Admin {
         request: Request<ListHoneytokensRequest>,
     ) -> RpcResult<ListHoneytokensResponse> {
         let freshness = self.freshness(&request).await;
-        read(freshness, ListHoneytokensResponse { honeytokens: self.service.honeytokens() })
+        read(
+            freshness,
+            ListHoneytokensResponse { honeytokens: self.service.honeytokens(&self.redaction(&request)) },
+        )
     }
 
     async fn revoke_honeytoken(&self, request: Request<RevokeHoneytokenRequest>) -> RpcResult<WriteResponse> {
@@ -667,7 +688,7 @@ impl admin_service_server::AdminService for Admin {
         request: Request<CreateApiTokenRequest>,
     ) -> RpcResult<CreateApiTokenResponse> {
         let (by, CreateApiTokenRequest { name, person, role, ttl_seconds }) = split(request)?;
-        let role = people::token_role(&role)?;
+        let role = (role != TAXII_ROLE).then(|| people::token_role(&role)).transpose()?;
         written(self.service.create_api_token(by, name, person, role, ttl_seconds).await)
     }
 
@@ -694,7 +715,10 @@ impl admin_service_server::AdminService for Admin {
     }
 
     async fn list_events(&self, request: Request<ListEventsRequest>) -> RpcResult<ListEventsResponse> {
-        let found = self.service.past_events(requests::event_query(request.into_inner())?).await?;
+        let found = self
+            .service
+            .past_events(self.redaction(&request), requests::event_query(request.into_inner())?)
+            .await?;
         let mixed = self.service.node_of_mixed_cluster();
         Ok(Response::new(responses::write_events(&found, mixed)))
     }

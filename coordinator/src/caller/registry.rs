@@ -53,6 +53,11 @@ pub trait Registry: Send + Sync + 'static {
     /// Returns who acts with the secret of a session or API token, if it is valid.
     fn signed_in(&self, secret: &SecretHash, now: Timestamp) -> Option<SignedIn>;
 
+    /// Returns whether this is the secret of an API token that only reads TAXII.
+    fn is_taxii_only(&self, _secret: &SecretHash) -> bool {
+        false
+    }
+
     /// Waits, for a limited time, until everything acknowledged so far is applied here. An agent may enrol, or a person
     /// sign in, at one coordinator and then call another one that has not applied this yet.
     fn catch_up(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
@@ -137,6 +142,10 @@ impl Registry for LedgerRegistry {
 
     fn signed_in(&self, secret: &SecretHash, now: Timestamp) -> Option<SignedIn> {
         self.consensus.ledger().people().signed_in(secret, now)
+    }
+
+    fn is_taxii_only(&self, secret: &SecretHash) -> bool {
+        self.consensus.ledger().people().api_token(secret).is_some_and(|token| token.taxii_only)
     }
 
     fn catch_up(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {

@@ -40,7 +40,7 @@ pub fn events_of(entry: &AppliedEvent) -> Vec<EventRecord> {
         Ok(Outcome::Unchanged) => Vec::new(),
         Ok(Outcome::Models(changes)) => changes.iter().map(models::changed).collect(),
         Ok(outcome) => {
-            let mut events = events_of_command(&request.command, outcome, changes);
+            let mut events = events_of_command(entry, outcome);
             events.extend(decisions::evicted(&request.command, changes));
             own_blocks::complete(&mut events, entry);
             events
@@ -60,7 +60,8 @@ fn actor_name(actor: &Actor) -> String {
 }
 
 /// Returns the events of a command that the ledger accepted.
-fn events_of_command(command: &Command, outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
+fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
+    let (command, changes): (_, &[Change]) = (&entry.request.command, &entry.changes);
     let event = match command {
         Command::Detect(detection) => Event::Detection(detection.as_ref().into()),
         Command::Propose { decision } => return decisions::proposed(decision, outcome),
@@ -107,7 +108,9 @@ fn events_of_command(command: &Command, outcome: &Outcome, changes: &[Change]) -
         Command::BreakerReset { reason } => rollouts::breaker_reset(reason),
         Command::PolicyApply { policy, .. } => {
             let version = if let Outcome::PolicyVersion(version) = outcome { *version } else { 0 };
-            Event::Policy(PolicyEvent { version, mode: policy.mode.name().to_owned() })
+            let previous_mode =
+                (entry.mode_before != policy.mode).then(|| entry.mode_before.name().to_owned());
+            Event::Policy(PolicyEvent { version, mode: policy.mode.name().to_owned(), previous_mode })
         }
         Command::Initialise { .. } => Event::Membership(MembershipEvent::Initialise),
         Command::MembershipChanged { what } => {

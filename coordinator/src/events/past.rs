@@ -5,9 +5,10 @@
 
 use super::{hub::EventHub, stream::WatchedEvent};
 use crate::history::{Cursor, EmittedEvent, Place, ReadRecords};
+use crate::redaction::Redaction;
 use netguard_core::{event::Severity, time::Timestamp};
 use serde_json::Value;
-use std::collections::VecDeque;
+use std::{collections::VecDeque, sync::Arc};
 use tokio::task::yield_now;
 
 /// The most records that one request searches, which takes some tenths of a second.
@@ -18,8 +19,10 @@ const MAX_BYTES: usize = 3 << 20;
 const TIMESTAMP: &str = "timestamp";
 
 /// Selects events.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(crate) struct EventFilter {
+    /// It applies before the search, so that no search reveals a secret.
+    pub(crate) redaction: Redaction,
     /// The event types. None stand for all.
     pub(crate) types: Vec<String>,
     /// A text that occurs in a value, in lower case. Empty: all events match.
@@ -62,16 +65,17 @@ struct Section {
 }
 
 impl EventFilter {
-    fn selects(&self, event: &EmittedEvent) -> bool {
+    fn select(&self, event: Arc<EmittedEvent>) -> Option<Arc<EmittedEvent>> {
         // Events without an id have no place in other coordinators' histories.
         let is_before =
             self.before.as_ref().is_none_or(|before| event.id().is_some_and(|id| before.covers(id)));
-        is_before
+        let is_candidate = is_before
             && event.is_selected(&self.types)
             && self.since.is_none_or(|since| event.happened_at() >= since)
             && self.until.is_none_or(|until| event.happened_at() < until)
-            && self.severity.is_none_or(|lowest| event.is_at_least(lowest))
-            && (self.text.is_empty() || has_text(event.json(), &self.text))
+            && self.severity.is_none_or(|lowest| event.is_at_least(lowest));
+        let shown = is_candidate.then(|| self.redaction.event(event));
+        shown.filter(|event| self.text.is_empty() || has_text(event.json(), &self.text))
     }
 }
 
@@ -165,7 +169,7 @@ impl EventHub {
             let first = reader.next() - records.len() as u64;
             for (_, record) in (first..end).zip(records) {
                 section.begins_at.get_or_insert(record.recorded_at);
-                let selected = record.event.clone().filter(|event| filter.selects(event));
+                let selected = record.event.clone().and_then(|event| filter.select(event));
                 let before = selected.is_some().then(|| position.clone());
                 record.advance(&mut position);
                 if let (Some(event), Some(before)) = (selected, before) {

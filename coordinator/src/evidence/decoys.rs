@@ -10,6 +10,8 @@ pub(crate) use own_networks::OwnNetworks;
 use super::flow_summaries::FlowSummaries;
 use crate::{enforcement::agents::Agents, feeds::FeedSets};
 use netguard_cluster::raft::Consensus;
+use netguard_core::net::Prefix;
+use netguard_ledger::Ledger;
 use netguard_proto::{
     convert::{AgentStatus, address, address_bytes},
     v1,
@@ -87,6 +89,20 @@ impl DecoyHub {
         known.insert((Instant::now(), Arc::new(Survey { attacked, ssh_decoys }))).1.clone()
     }
 
+    /// Returns the networks whose passwords a decoy keeps only as digests: the own ones, and all that are never blocked.
+    fn colleagues(&self, ledger: &Ledger) -> Vec<v1::Prefix> {
+        let own = self.own_networks();
+        let never_blocked =
+            ledger.computed_never_block().flat_map(|(_, entries)| entries).map(|it| it.prefix);
+        let all = own.iter().chain(never_blocked).chain(ledger.allowlist().map(|entry| entry.prefix));
+        let mut networks: Vec<Prefix> = all.take(MAX_NETWORKS + 1).collect();
+        if networks.len() > MAX_NETWORKS {
+            // No colleague may be left out, so every password becomes a digest.
+            networks = ["0.0.0.0/0", "::/0"].iter().filter_map(|all| all.parse().ok()).collect();
+        }
+        networks.into_iter().map(Into::into).collect()
+    }
+
     pub(crate) fn instruction(&self, decoy: &str, survey: &Survey) -> v1::DecoyInstruction {
         let ledger = self.consensus.ledger();
         let trusted = &ledger.policy().trusted;
@@ -99,7 +115,7 @@ impl DecoyHub {
         let others = survey.ssh_decoys.iter().filter(|(name, _)| name != decoy);
         let next = others.min_by_key(|(name, _)| name.as_str() < decoy);
         v1::DecoyInstruction {
-            own_networks: self.own_networks().iter().take(MAX_NETWORKS).map(Into::into).collect(),
+            own_networks: self.colleagues(&ledger),
             exempt: trusted.scanners.iter().chain(&trusted.proxies).copied().map(Into::into).collect(),
             attacked: survey.attacked.clone(),
             requested: requested.collect(),

@@ -29,30 +29,31 @@ pub(crate) struct CreatedApiToken {
 
 impl Service {
     /// Creates a token of a person, or of the caller if `person` is empty. A `ttl_seconds` of 0 stands for the default.
+    /// A token without a role only reads TAXII.
     pub(crate) async fn create_api_token(
         &self,
         by: ChangeContext,
         name: String,
         person: String,
-        role: Role,
+        role: Option<Role>,
         ttl_seconds: u64,
     ) -> Result<CreatedApiToken, ServiceError> {
         let person = own_or_named(&by.caller, person, "create API tokens for others")?;
         self.check_account_change(&by.caller)?;
         // A token must not create one that may do more than itself.
-        if role > by.caller.role() {
+        if let Some(role) = role.filter(|role| *role > by.caller.role()) {
             return Err(ServiceError::forbidden(format!(
                 "your role is {}: it cannot create an API token with the role {role}",
                 by.caller.role()
             )));
         }
         let secret = Secret::generate(SecretKind::ApiToken).ok_or_else(no_random_numbers)?;
-        let command = PeopleCommand::CreateApiToken {
-            name,
-            person,
-            role,
-            secret: secret.hash(),
-            ttl_seconds: if ttl_seconds == 0 { TTL_SECONDS } else { ttl_seconds },
+        let ttl_seconds = if ttl_seconds == 0 { TTL_SECONDS } else { ttl_seconds };
+        let command = match role {
+            Some(role) => {
+                PeopleCommand::CreateApiToken { name, person, role, secret: secret.hash(), ttl_seconds }
+            }
+            None => PeopleCommand::CreateTaxiiToken { name, person, secret: secret.hash(), ttl_seconds },
         };
         self.writer("api_token.create", by).commit(Command::People(command)).await?;
         let token = self.ledger().people().api_token(&secret.hash()).cloned();

@@ -116,7 +116,28 @@ impl Service {
         if let [Decision { target: Target::Source(source), .. }] = written.decisions.as_slice() {
             written.notes.extend(not_found::describe_covering_decision(&self.ledger(), *source));
         }
+        if !written.decisions.is_empty() {
+            written.notes.extend(self.describe_unreached().await);
+        }
         Ok(if is_partial { Written { total: None, ..written } } else { written })
+    }
+
+    /// Names the hosts that keep a lifted block, since their responders are away.
+    async fn describe_unreached(&self) -> Option<String> {
+        // A coordinator that has failed answers late, and must not delay an unblock.
+        let fleet = tokio::time::timeout(Duration::from_millis(300), self.fleet()).await.ok()?;
+        let (ledger, role) = (self.ledger(), netguard_core::identity::Role::Responder);
+        let enrolled =
+            ledger.agents().filter(|it| it.role == role && it.revoked.is_none() && it.left_at.is_none());
+        let mut away = enrolled.filter(|it| !fleet.get(role, &it.id).is_some_and(|status| status.connected));
+        let first = &away.next()?.id;
+        let others = match away.count() {
+            0 => String::new(),
+            more => format!(" and {more} more"),
+        };
+        Some(format!(
+            "not lifted yet on {first}{others}: a host whose responder is not connected keeps the block until it connects or the block ends"
+        ))
     }
 }
 

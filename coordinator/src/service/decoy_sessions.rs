@@ -6,7 +6,7 @@ use super::{
     past_query::{BEFORE_FIRST_EVENT, given, time},
     text,
 };
-use crate::single_host;
+use crate::{redaction::Redaction, single_host};
 use netguard_core::net::Prefix;
 use netguard_proto::{
     convert,
@@ -29,6 +29,7 @@ type Found<'a> = (&'a str, &'a DecoySession);
 impl Service {
     pub(crate) async fn decoy_sessions(
         &self,
+        redaction: Redaction,
         request: v1::ListDecoySessionsRequest,
     ) -> Result<v1::ListDecoySessionsResponse, ServiceError> {
         let v1::ListDecoySessionsRequest { id, decoy, source, period, limit, top } = request;
@@ -46,7 +47,9 @@ impl Service {
                     && (decoy.is_empty() || name == decoy)
                     && source.is_none_or(has_source)
             };
-            let mut answer = summarise(kept.iter().filter(is_selected).collect(), limit, top);
+            let selected = kept.iter().filter(is_selected);
+            let shown: Vec<_> = selected.map(|(name, it)| (name, redaction.session(it))).collect();
+            let mut answer = summarise(shown.iter().map(|(name, it)| (*name, &**it)).collect(), limit, top);
             if id.is_empty() {
                 answer.notes = past.notes(&period);
                 answer.notes.retain(|note| note != BEFORE_FIRST_EVENT);

@@ -7,6 +7,7 @@ use super::{
     text,
     writer::{ChangeContext, Written},
 };
+use crate::redaction::Redaction;
 use netguard_core::{honeytoken::HoneytokenKind, identity::Role, net::is_public};
 use netguard_honeytoken::CreateError;
 use netguard_ledger::{Command, DecoyCommand, Honeytoken};
@@ -96,8 +97,9 @@ impl Service {
     }
 
     /// Lists all: the last used first, then the newest.
-    pub(crate) fn honeytokens(&self) -> Vec<v1::Honeytoken> {
+    pub(crate) fn honeytokens(&self, redaction: &Redaction) -> Vec<v1::Honeytoken> {
         let mut all: Vec<_> = self.ledger().honeytokens().map(write).collect();
+        all.iter_mut().for_each(|token| redaction.place(&token.id, &mut token.place));
         all.sort_by_key(|token| Reverse((token.last_used, token.created_at)));
         all
     }

@@ -4,6 +4,7 @@ use super::{Service, decisions::page_size, error::ServiceError, watch::check_typ
 use crate::{
     events::{EventFilter, FoundEvents},
     history::Cursor,
+    redaction::Redaction,
 };
 use netguard_core::{event::Severity, time::Timestamp};
 
@@ -33,14 +34,25 @@ pub(crate) struct EventQuery {
 
 impl Service {
     /// Returns a page of the events that have happened. Its search is limited, so it can be short although there are more.
-    pub(crate) async fn past_events(&self, query: EventQuery) -> Result<FoundEvents, ServiceError> {
+    pub(crate) async fn past_events(
+        &self,
+        redaction: Redaction,
+        query: EventQuery,
+    ) -> Result<FoundEvents, ServiceError> {
         let EventQuery { types, search, since, until, severity, limit, before } = query;
         check_types(&types)?;
         if search.len() > MAX_SEARCH_BYTES {
             return Err(ServiceError::invalid(format!("a search has at most {MAX_SEARCH_BYTES} bytes")));
         }
-        let filter =
-            EventFilter { types, text: search.trim().to_lowercase(), since, until, severity, before };
+        let filter = EventFilter {
+            types,
+            text: search.trim().to_lowercase(),
+            since,
+            until,
+            severity,
+            before,
+            redaction,
+        };
         // The semaphore is never closed.
         let _permit = self.shared.searches.acquire().await.ok();
         let limit = page_size(limit, DEFAULT_PAGE, MAX_PAGE);

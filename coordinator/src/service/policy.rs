@@ -39,6 +39,7 @@ impl Service {
         base_version: u64,
         dry_run: bool,
     ) -> Result<Written, ServiceError> {
+        netguard_client::policy::refuse_empty("the policy", yaml).map_err(ServiceError::invalid)?;
         let policy = parse_policy(yaml)?;
         let ledger = self.ledger();
         let changes = changes(ledger.policy(), &policy);

@@ -47,6 +47,8 @@ mod quality;
 mod raw_http2;
 mod relay;
 mod second_factor;
+mod secrets;
 mod sign_in;
+mod silent_faults;
 mod stale_answers;
 mod unstored_events;

@@ -73,8 +73,11 @@ fn without_times(text: &str) -> String {
     text.split(' ').filter(|word| !is_time(word)).collect::<Vec<_>>().join(" ")
 }
 
-/// The changes in an order in which most of them are possible.
-async fn changes(cluster: &Cluster) -> Vec<Change> {
+const MADE: bool = true;
+const REFUSED: bool = false;
+
+/// The changes with their outcomes, in an order in which most of them are possible.
+async fn changes(cluster: &Cluster) -> Vec<(bool, Change)> {
     let content = || ChangeContentRequest { name: "shop".into(), reason: String::new() };
     let rollout = |id| EndRolloutRequest { id, reason: "checked".into() };
     let canary = |prefix| Change::Block(BlockRequest { canary: true, ..block(prefix) });
@@ -93,75 +96,110 @@ async fn changes(cluster: &Cluster) -> Vec<Change> {
     let agent = RevokeAgentRequest { role: "responder".into(), id: "web-1".into(), reason: "gone".into() };
     let unblock = || UnblockRequest { what: "203.0.113.0/24".into(), ..UnblockRequest::default() };
     vec![
-        Change::Block(block("203.0.113.7")),
-        Change::Block(BlockRequest { ttl_seconds: 60, ..block("203.0.113.7") }),
-        Change::Block(block("224.0.0.1")),
-        Change::Block(block("203.0.113.7/33")),
-        Change::Unblock(unblock()),
-        Change::Unblock(unblock()),
-        Change::Import(ImportRequest {
-            entries: vec![import_entry("203.0.113.8"), import_entry("224.0.0.1")],
-            ..ImportRequest::default()
-        }),
-        Change::AddAllowlist(allow("203.0.113.0/24")),
-        Change::AddAllowlist(allow("203.0.113.0/24")),
-        Change::RemoveAllowlist(RemoveAllowlistRequest { prefix: "203.0.113.0/24".into() }),
-        Change::ImportAllowlist(ImportAllowlistRequest {
-            entries: vec![allow("198.51.100.0/24")],
-            ..ImportAllowlistRequest::default()
-        }),
-        Change::ApplyPolicy(policy),
-        canary("203.0.113.9"),
-        Change::PromoteRollout(rollout(1)),
-        canary("203.0.113.10"),
-        Change::RevertRollout(rollout(2)),
-        Change::ResetBreaker(ResetBreakerRequest { reason: "checked".into() }),
-        Change::AcknowledgeAlert(AcknowledgeAlertRequest { id: 99, for_seconds: 0 }),
-        Change::ResolveAlert(ResolveAlertRequest {
-            id: 99,
-            verdict: "real".into(),
-            technique: String::new(),
-        }),
-        Change::SilenceAlerts(silence),
-        Change::EndSilence(EndSilenceRequest { id: 1 }),
-        Change::SetPerson(SetPersonRequest { add: true, role: "admin:viewer".into(), link: true, ..alice() }),
-        Change::CreateApiToken(api_token),
-        Change::RevokeApiToken(revoked_token),
-        Change::EndSessions(EndSessionsRequest { name: "alice".into(), ..EndSessionsRequest::default() }),
-        Change::RemovePerson(RemovePersonRequest { name: "alice".into(), request_id: Vec::new() }),
-        Change::CreateToken(CreateTokenRequest { role: "sensor".into(), ..CreateTokenRequest::default() }),
-        Change::RevokeToken(RevokeTokenRequest { id: format!("{token:016x}") }),
-        Change::AcceptNetworks(AcceptNetworksRequest {
-            id: "web-9".into(),
-            networks: vec!["10.0.0.0/8".into()],
-        }),
-        Change::RevokeAgent(agent),
-        Change::PruneAgents(PruneAgentsRequest { dry_run: false }),
-        Change::AddBouncer(AddBouncerRequest { name: "nginx".into() }),
-        Change::RemoveBouncer(RemoveBouncerRequest { name: "nginx".into() }),
-        Change::PromoteContent(content()),
-        Change::RollBackContent(content()),
-        Change::RemoveContent(content()),
-        Change::SetFeed(SetFeedRequest {
-            name: "bad".into(),
-            add: true,
-            settings: Some(FeedSettings { action: Some("block".into()), ..FeedSettings::default() }),
-            file: Some(b"45.9.20.1\n10.0.0.1\nbad-name.net\n".to_vec()),
-        }),
-        FeedChange::Refresh.of("bad".into()),
-        Change::SetDecoyPort(SetDecoyPortRequest { name: "dmz-1".into(), port: None }),
-        Change::CreateHoneytoken(CreateHoneytokenRequest {
-            kind: "login".into(),
-            place: "web-1".into(),
-            ..Default::default()
-        }),
-        Change::RevokeHoneytoken(RevokeHoneytokenRequest { id: "0".into() }),
-        Change::TrainModel(TrainModelRequest { seed: Some(1) }),
-        Change::ActivateModel(ActivateModelRequest { version: 1 }),
-        Change::SwitchModels(SwitchModelsRequest { on: false }),
-        Change::ImportQuality(ImportQualityRequest::default()),
-        Change::SetCapture(SetCaptureRequest { paused: true, ..Default::default() }),
-        Change::UpgradeCluster(UpgradeClusterRequest {}),
+        (MADE, Change::Block(block("203.0.113.7"))),
+        (MADE, Change::Block(BlockRequest { ttl_seconds: 60, ..block("203.0.113.7") })),
+        (REFUSED, Change::Block(block("224.0.0.1"))),
+        (REFUSED, Change::Block(block("203.0.113.7/33"))),
+        (MADE, Change::Unblock(unblock())),
+        (REFUSED, Change::Unblock(unblock())),
+        (
+            MADE,
+            Change::Import(ImportRequest {
+                entries: vec![import_entry("203.0.113.8"), import_entry("224.0.0.1")],
+                ..ImportRequest::default()
+            }),
+        ),
+        (MADE, Change::AddAllowlist(allow("203.0.113.0/24"))),
+        (MADE, Change::AddAllowlist(allow("203.0.113.0/24"))),
+        (MADE, Change::RemoveAllowlist(RemoveAllowlistRequest { prefix: "203.0.113.0/24".into() })),
+        (
+            MADE,
+            Change::ImportAllowlist(ImportAllowlistRequest {
+                entries: vec![allow("198.51.100.0/24")],
+                ..ImportAllowlistRequest::default()
+            }),
+        ),
+        (MADE, Change::ApplyPolicy(policy)),
+        (MADE, canary("203.0.113.9")),
+        (MADE, Change::PromoteRollout(rollout(1))),
+        (MADE, canary("203.0.113.10")),
+        (MADE, Change::RevertRollout(rollout(2))),
+        (MADE, Change::ResetBreaker(ResetBreakerRequest { reason: "checked".into() })),
+        (REFUSED, Change::AcknowledgeAlert(AcknowledgeAlertRequest { id: 99, for_seconds: 0 })),
+        (
+            REFUSED,
+            Change::ResolveAlert(ResolveAlertRequest {
+                id: 99,
+                verdict: "real".into(),
+                technique: String::new(),
+            }),
+        ),
+        (MADE, Change::SilenceAlerts(silence)),
+        (MADE, Change::EndSilence(EndSilenceRequest { id: 1 })),
+        (
+            MADE,
+            Change::SetPerson(SetPersonRequest {
+                add: true,
+                role: "admin:viewer".into(),
+                link: true,
+                ..alice()
+            }),
+        ),
+        (MADE, Change::CreateApiToken(api_token)),
+        (MADE, Change::RevokeApiToken(revoked_token)),
+        (
+            MADE,
+            Change::EndSessions(EndSessionsRequest { name: "alice".into(), ..EndSessionsRequest::default() }),
+        ),
+        (MADE, Change::RemovePerson(RemovePersonRequest { name: "alice".into(), request_id: Vec::new() })),
+        (
+            MADE,
+            Change::CreateToken(CreateTokenRequest {
+                role: "sensor".into(),
+                ..CreateTokenRequest::default()
+            }),
+        ),
+        (MADE, Change::RevokeToken(RevokeTokenRequest { id: format!("{token:016x}") })),
+        (
+            REFUSED,
+            Change::AcceptNetworks(AcceptNetworksRequest {
+                id: "web-9".into(),
+                networks: vec!["10.0.0.0/8".into()],
+            }),
+        ),
+        (MADE, Change::RevokeAgent(agent)),
+        (MADE, Change::PruneAgents(PruneAgentsRequest { dry_run: false })),
+        (MADE, Change::AddBouncer(AddBouncerRequest { name: "nginx".into() })),
+        (MADE, Change::RemoveBouncer(RemoveBouncerRequest { name: "nginx".into() })),
+        (REFUSED, Change::PromoteContent(content())),
+        (REFUSED, Change::RollBackContent(content())),
+        (REFUSED, Change::RemoveContent(content())),
+        (
+            MADE,
+            Change::SetFeed(SetFeedRequest {
+                name: "bad".into(),
+                add: true,
+                settings: Some(FeedSettings { action: Some("block".into()), ..FeedSettings::default() }),
+                file: Some(b"45.9.20.1\n10.0.0.1\nbad-name.net\n".to_vec()),
+            }),
+        ),
+        (REFUSED, FeedChange::Refresh.of("bad".into())),
+        (REFUSED, Change::SetDecoyPort(SetDecoyPortRequest { name: "dmz-1".into(), port: None })),
+        (
+            MADE,
+            Change::CreateHoneytoken(CreateHoneytokenRequest {
+                kind: "login".into(),
+                place: "web-1".into(),
+                ..Default::default()
+            }),
+        ),
+        (REFUSED, Change::RevokeHoneytoken(RevokeHoneytokenRequest { id: "0".into() })),
+        (REFUSED, Change::TrainModel(TrainModelRequest { seed: Some(1) })),
+        (REFUSED, Change::ActivateModel(ActivateModelRequest { version: 1 })),
+        (MADE, Change::SwitchModels(SwitchModelsRequest { on: false })),
+        (REFUSED, Change::ImportQuality(ImportQualityRequest::default())),
+        (MADE, Change::SetCapture(SetCaptureRequest { paused: true, ..Default::default() })),
+        (MADE, Change::UpgradeCluster(UpgradeClusterRequest {})),
     ]
 }
 
@@ -178,10 +216,10 @@ async fn every_change_does_what_its_preview_says() {
     cluster.enrol("responder", "web-1").await;
     let mut owner = cluster.owner().await;
     let changes = changes(&cluster).await;
-    let covered: HashSet<_> = changes.iter().map(discriminant).collect();
+    let covered: HashSet<_> = changes.iter().map(|(_, change)| discriminant(change)).collect();
     assert_eq!(covered.len(), previewed_changes(), "a change is missing here");
-    let mut refusals = 0;
-    for change in changes {
+    let mut unexpected = Vec::new();
+    for (is_made, change) in changes {
         // If the preview changed something, the change itself would have another outcome.
         let expected = preview(&mut owner, change.clone()).await;
         let outcome = carry_out(&mut owner, change.clone()).await;
@@ -190,9 +228,9 @@ async fn every_change_does_what_its_preview_says() {
             Err(why) => (String::new(), why.clone()),
         };
         assert_eq!((without_times(&expected.outcome), expected.refused), (text, why), "{change:?}");
-        refusals += usize::from(outcome.is_err());
+        unexpected.extend((outcome.is_ok() != is_made).then(|| format!("{change:?}: {outcome:?}")));
     }
-    assert!((5..=17).contains(&refusals), "most changes are possible, and {refusals} were refused");
+    assert_eq!(unexpected, [""; 0]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -206,6 +206,16 @@ async fn people_manage_their_own_sessions_passwords_and_tokens() {
     first.admin().revoke_api_token(first.request(revoke)).await.unwrap();
     assert_eq!(status_code(&program).await, Code::Unauthenticated);
 
+    let made = first.admin().create_api_token(first.request(create("taxii"))).await.unwrap().into_inner();
+    let reader = console.with_token(&made.token);
+    assert_eq!(made.created.unwrap().role, "taxii");
+    assert_eq!(code(reader.admin().list_shared_blocks(reader.request(Default::default()))).await, Code::Ok);
+    assert_eq!(status_code(&reader).await, Code::PermissionDenied);
+    assert_eq!(
+        code(reader.admin().create_api_token(reader.request(create("admin:viewer")))).await,
+        Code::PermissionDenied
+    );
+
     first.sessions().sign_out(first.request(SignOutRequest {})).await.unwrap();
     assert_eq!(status_code(&first).await, Code::Unauthenticated);
 }

@@ -146,3 +146,16 @@ impl Sources {
         .collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_sources_of_0_3_0_are_read() {
+        let Sources { memories, file, .. } =
+            Sources::open(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")));
+        assert!(memories.get([10, 77, 0, 104].into()).is_some());
+        assert_eq!(postcard::to_stdvec(&memories).unwrap(), fs::read(file).unwrap());
+    }
+}

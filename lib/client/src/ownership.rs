@@ -2,6 +2,12 @@
 //! daemon's directory is given to the owner of that directory, since the daemon could not read its own key
 //! otherwise.
 
+mod root_paths;
+
+pub use root_paths::check_only_root_writes;
+pub(crate) use root_paths::pinned;
+
+use root_paths::check_links;
 use rustix::{
     fs::{Access, access},
     process::geteuid,
@@ -24,6 +30,7 @@ const TEST_BYTES: usize = 64 << 10;
 ///
 /// Errors: those of the file system.
 pub fn create_anew(path: &Path, mode: u32) -> io::Result<File> {
+    check_links(directory_of(path))?;
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
@@ -56,18 +63,17 @@ pub fn give_all_to_directory_owner(path: &Path) -> io::Result<()> {
     if place.uid() == ROOT {
         return Ok(());
     }
-    let mut remaining = vec![path.to_owned()];
-    while let Some(path) = remaining.pop() {
-        let made = fs::symlink_metadata(&path)?;
-        if made.is_dir() {
-            for entry in fs::read_dir(&path)? {
-                remaining.push(entry?.path());
-            }
-        }
-        // A file with several hard links may belong to somebody else who linked it here.
-        if made.uid() == ROOT && (made.is_dir() || made.nlink() == 1) {
-            lchown(&path, Some(place.uid()), Some(place.gid()))?;
-        }
+    pinned(above, |above| give_all(&above.join(path.file_name().unwrap_or_default()), &place))?
+}
+
+fn give_all(path: &Path, owner: &fs::Metadata) -> io::Result<()> {
+    let made = fs::symlink_metadata(path)?;
+    if made.is_dir() {
+        pinned(path, |path| fs::read_dir(path)?.try_for_each(|entry| give_all(&entry?.path(), owner)))??;
+    }
+    // A file with several hard links may belong to somebody else who linked it here.
+    if made.uid() == ROOT && (made.is_dir() || made.nlink() == 1) {
+        lchown(path, Some(owner.uid()), Some(owner.gid()))?;
     }
     Ok(())
 }
@@ -77,6 +83,7 @@ pub fn give_all_to_directory_owner(path: &Path) -> io::Result<()> {
 ///
 /// Errors: those of the file system.
 pub fn create_private_dir(path: &Path) -> io::Result<()> {
+    check_links(path)?;
     let above = directory_of(path);
     match DirBuilder::new().mode(0o700).create(path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists && path.is_dir() => return Ok(()),

@@ -37,6 +37,34 @@ pub fn parse_file(name: &str, text: &str) -> Result<Mapping, Failure> {
     read_as(name, text).map_err(Failure::Usage)
 }
 
+/// Checks that a text that is to replace the policy has a setting. An empty one is far likelier a failed download or an
+/// unset variable than the wish for all defaults.
+///
+/// Errors: it has none. Other mistakes are left to [`read`].
+pub fn refuse_empty(name: &str, text: &str) -> Result<(), String> {
+    if !read_as(name, text).is_ok_and(|policy| settings_of(policy).iter().all(|(_, value)| value.is_null())) {
+        return Ok(());
+    }
+    Err(format!(
+        "{name} has no setting, so nothing was changed: to return to all defaults, apply a policy that has only `mode`"
+    ))
+}
+
+/// Returns each value of a policy with its path.
+#[must_use]
+pub fn settings_of(policy: Mapping) -> Vec<Setting> {
+    let mut all = Vec::new();
+    for (name, value) in policy {
+        let name = name.as_str().map_or_else(|| format!("{name:?}"), str::to_owned);
+        let below = match value {
+            Value::Mapping(inner) => settings_of(inner),
+            value => vec![(Vec::new(), value)],
+        };
+        all.extend(below.into_iter().map(|(path, value)| ([vec![name.clone()], path].concat(), value)));
+    }
+    all
+}
+
 fn read_as<T: DeserializeOwned>(name: &str, text: &str) -> Result<T, String> {
     if text.len() > MAX_POLICY_BYTES {
         return Err(format!("a policy has at most {MAX_POLICY_BYTES} bytes"));
@@ -94,29 +122,17 @@ fn set_value(mapping: &mut Mapping, path: &[String], value: Value) -> Result<(),
     }
 }
 
-/// Collects all settings with their paths.
-fn collect_settings(mapping: &Mapping, before: &str, all: &mut BTreeMap<String, String>) {
-    for (name, value) in mapping {
-        let name = name.as_str().map_or_else(|| format!("{name:?}"), str::to_owned);
-        let path = if before.is_empty() { name } else { format!("{before}.{name}") };
-        match value {
-            Value::Mapping(inner) => collect_settings(inner, &path, all),
-            // A setting that is null has its default value, as if it were missing.
-            Value::Null => {}
-            other => {
-                let text = serde_norway::to_string(other).unwrap_or_default();
-                all.insert(path, text.trim().to_owned());
-            }
-        }
-    }
+/// Returns the values as texts, by their dotted paths. A setting that is null has its default value, as if it were missing.
+fn shown_settings(policy: &Mapping) -> BTreeMap<String, String> {
+    let given = settings_of(policy.clone()).into_iter().filter(|(_, value)| !value.is_null());
+    let text = |value| serde_norway::to_string(&value).unwrap_or_default().trim().to_owned();
+    given.map(|(path, value)| (path.join("."), text(value))).collect()
 }
 
 /// Returns the settings that differ, by name.
 #[must_use]
 pub fn difference(old: &Mapping, new: &Mapping) -> Vec<SettingChange> {
-    let (mut before, mut after) = (BTreeMap::new(), BTreeMap::new());
-    collect_settings(old, "", &mut before);
-    collect_settings(new, "", &mut after);
+    let (before, after) = (shown_settings(old), shown_settings(new));
     let mut settings: Vec<_> = before.keys().chain(after.keys()).cloned().collect();
     settings.sort_unstable();
     settings.dedup();

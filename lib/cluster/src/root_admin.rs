@@ -11,6 +11,8 @@ use netguard_core::identity::Role;
 use netguard_daemon::identity::{Identity, IdentityDir, peer_identity_from_pem};
 use netguard_ledger::ROOT_ADMIN_PREFIX;
 use std::{
+    fs,
+    os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
 };
@@ -26,7 +28,7 @@ const RECORD_INTERVAL: Duration = Duration::from_millis(50);
 ///
 /// Errors: the authorities cannot be read, or the data directory cannot be written.
 pub async fn identity(data_dir: &Path) -> Result<PathBuf, SetupError> {
-    let (directory, authorities) = (data_dir.join("root"), AuthoritySet::load(data_dir)?);
+    let (directory, authorities) = (directory_for(data_dir), AuthoritySet::load(data_dir)?);
     // A rotation does not wait for this identity.
     if valid_issuer(&directory, &authorities) == Some(authorities.signing().agents.name_sha256()) {
         return Ok(directory);
@@ -47,6 +49,16 @@ pub async fn identity(data_dir: &Path) -> Result<PathBuf, SetupError> {
         sleep(RECORD_INTERVAL).await;
     }
     Ok(directory)
+}
+
+/// Returns where the identity is kept. Root keeps nothing in a directory of the coordinator's user.
+fn directory_for(data_dir: &Path) -> PathBuf {
+    match fs::metadata(data_dir) {
+        Ok(found) if found.uid() != 0 && rustix::process::geteuid().is_root() => {
+            format!("/run/netguard-admin/{}-{}", found.dev(), found.ino()).into()
+        }
+        _ => data_dir.join("root"),
+    }
 }
 
 /// Returns whether the identity in `directory` is valid in the cluster of the coordinator in `data_dir`.

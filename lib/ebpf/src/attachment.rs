@@ -4,7 +4,7 @@ use crate::{Direction, LOOPBACK, classifier::Chain, maps::io_error, netlink, tcx
 use aya::programs::{ProgramFd, SchedClassifier};
 use std::{io, os::fd::AsFd as _};
 
-const DIRECTIONS: [Direction; 2] = [Direction::Ingress, Direction::Egress];
+pub(crate) const DIRECTIONS: [Direction; 2] = [Direction::Ingress, Direction::Egress];
 
 /// Without `CAP_SYS_ADMIN`, tcx shows only the ids of programs. So each of ours is also a named filter in this chain, which
 /// no packet passes. Unlike a file, such a mark is seen from every container, and ends with the kernel.
@@ -73,7 +73,7 @@ impl Program {
     }
 }
 
-fn marked() -> io::Result<Vec<u32>> {
+pub(crate) fn marked() -> io::Result<Vec<u32>> {
     Ok(MARKS.ours()?.iter().filter_map(|mark| mark.program).collect())
 }
 

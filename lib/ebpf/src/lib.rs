@@ -14,11 +14,13 @@ mod netlink;
 mod prefilter;
 mod sources;
 mod tcx;
+mod unmarked;
 
 pub use attachment::{Position, attached, detach, other_programs, remove_all};
 pub use filter::{Blocked, Counters, Filter, Rate, Rates};
 pub use ipnet::IpNet;
 pub use sources::{Entry, Verb};
+pub use unmarked::ProgramIds;
 
 /// The index of `lo` in every network namespace.
 const LOOPBACK: u32 = 1;

@@ -203,3 +203,23 @@ impl Spool {
 fn space(bytes: u64) -> u64 {
     bytes.clamp(1, MAX_FILE_BYTES).next_multiple_of(BLOCK_BYTES)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_spool_of_0_3_0_is_read() {
+        let released = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0"));
+        let (spool, mut records) = (Spool::new(released.clone(), MAX_FILE_BYTES, 1), 0);
+        for file in fs::read_dir(released).unwrap() {
+            let name = Name::parse(file.unwrap().file_name().to_str().unwrap()).unwrap();
+            assert_eq!(
+                spool.read(name).unwrap().iter().map(|portion| portion.subjects.len()).sum::<usize>(),
+                name.records as usize
+            );
+            records += name.records;
+        }
+        assert!(records > 0);
+    }
+}

@@ -286,3 +286,16 @@ impl fmt::Debug for IndicatorSet {
         write!(f, "{} indicators in {} bytes", self.len(), self.bytes.len())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_set_of_0_3_0_is_read() {
+        let stored = include_bytes!("../tests/fixtures/0.3.0/set");
+        let set = IndicatorSet::from_bytes(stored.to_vec()).unwrap();
+        assert_eq!(set.counts(), [3, 1, 1, 0]);
+        assert_eq!(IndicatorSet::new(set.rating(), set.entries()).bytes(), stored);
+    }
+}

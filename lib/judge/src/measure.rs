@@ -102,8 +102,10 @@ impl Measurement {
         self.handshakes = found.distinct(ValueSet::TouchedEndpoints);
         let are_checks = found.counts.empty_sessions >= CHECKS_PER_ENDPOINT.saturating_mul(self.handshakes);
         let is_monitoring = are_checks && self.handshakes < MANY_ENDPOINTS;
-        self.is_proven =
-            self.handshakes >= PROVING_ENDPOINTS && found.are_touched_endpoints_proven() && !is_monitoring;
+        // In a fleet, some hosts of a scan have no open port.
+        let are_of_scan =
+            found.proven_failures() >= self.threshold.min(found.counts.failed).div_ceil(2).max(1);
+        self.is_proven = self.handshakes >= PROVING_ENDPOINTS && are_of_scan && !is_monitoring;
     }
 }
 

@@ -159,7 +159,10 @@ impl SubWindow {
             record.rules.iter().for_each(|matches| rules.add(matches, precision.max_exact));
         }
         let is_proven = record.proof >= Proof::Handshake;
-        self.is_proven |= is_proven && !record.touched.is_empty();
+        // A record can have its proof from something else, such as a refused login.
+        let has = |fact| record.counters.get(fact) > 0;
+        let is_of_scan = has(Fact::ScanHandshake) || !has(Fact::UnrelatedHandshake);
+        self.is_proven |= is_proven && is_of_scan && !record.touched.is_empty();
         let sets = [
             (ValueSet::Ports, &record.failed_ports),
             (ValueSet::Hosts, &record.failed_hosts),
@@ -204,7 +207,7 @@ impl SubWindow {
         self.payload_sessions = self.payload_sessions.saturating_add(added);
     }
 
-    fn counts(&self) -> Counts {
+    pub(super) fn counts(&self) -> Counts {
         Counts { payload_sessions: u64::from(self.payload_sessions), ..self.counts.counts() }
     }
 

@@ -248,9 +248,10 @@ impl<'a> SubjectWindow<'a> {
         super::busy_ports::hosts_beyond_average(slots.flat_map(SubWindow::hosts_by_port))
     }
 
-    /// Whether the evidence with touched endpoints was proven.
-    pub(super) fn are_touched_endpoints_proven(&self) -> bool {
-        self.slots().any(|slot| slot.is_proven)
+    /// Returns the number of failures up to the last proven handshakes. Handshakes prove nothing that came after them.
+    pub(super) fn proven_failures(&self) -> u64 {
+        let last = self.slots().filter(|slot| slot.is_proven).map(|slot| slot.begin).max();
+        self.slots().filter(|slot| Some(slot.begin) <= last).map(|slot| slot.counts().failed).sum()
     }
 
     /// Returns the failures of the sub-window with the most; of several the youngest.

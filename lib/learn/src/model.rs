@@ -77,3 +77,18 @@ impl fmt::Debug for Model {
         write!(formatter, "model {} with threshold {}", self.version, self.threshold)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_model_and_samples_of_0_3_0_are_read() {
+        let model = include_bytes!("../tests/fixtures/0.3.0/model");
+        assert!(Model::from_bytes(model).unwrap().to_bytes() == model);
+        let samples = include_bytes!("../tests/fixtures/0.3.0/all.samples");
+        let written: Vec<u8> =
+            crate::read_frames(samples).flat_map(|batch| batch.unwrap().to_bytes()).collect();
+        assert!(written == samples);
+    }
+}

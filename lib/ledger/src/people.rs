@@ -106,6 +106,9 @@ impl Session {
     }
 }
 
+/// What requests and lists have in place of a role, for a token that only reads TAXII.
+pub const TAXII_ROLE: &str = "taxii";
+
 /// A secret with which a program has rights of a person.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApiToken {
@@ -118,6 +121,9 @@ pub struct ApiToken {
     pub expires_at: Timestamp,
     /// The last use that was recorded. There is one record in [`API_TOKEN_USE_INTERVAL`] at most.
     pub used_at: Option<Timestamp>,
+    /// Whether it only reads the blocks that are shared over TAXII. Since version 6.
+    #[serde(default)]
+    pub taxii_only: bool,
 }
 
 /// Who acts with a secret, and with which role.

@@ -117,9 +117,21 @@ impl Ledger {
             }
             PeopleCommand::EndSessions { name, session } => self.end_sessions(name, session.as_deref()),
             PeopleCommand::RecordUse { uses } => Ok(self.record_use(context, uses)),
-            PeopleCommand::CreateApiToken { name, person, role, secret, ttl_seconds } => {
-                self.create_api_token(context, (person.as_str(), name.as_str()), *role, *secret, *ttl_seconds)
-            }
+            PeopleCommand::CreateApiToken { name, person, role, secret, ttl_seconds } => self
+                .create_api_token(
+                    context,
+                    (person.as_str(), name.as_str()),
+                    (*role, false),
+                    *secret,
+                    *ttl_seconds,
+                ),
+            PeopleCommand::CreateTaxiiToken { name, person, secret, ttl_seconds } => self.create_api_token(
+                context,
+                (person, name),
+                (Role::AdminViewer, true),
+                *secret,
+                *ttl_seconds,
+            ),
             PeopleCommand::RevokeApiToken { name, person } => self.revoke_api_token(person, name),
             PeopleCommand::SetConsoleUrl { url } => self.set_console_url(url),
             PeopleCommand::NotSignedIn { .. } => return Ok(Outcome::Done),
@@ -368,7 +380,7 @@ impl Ledger {
         &mut self,
         context: &Context<'_>,
         (person, name): (&str, &str),
-        role: Role,
+        (role, taxii_only): (Role, bool),
         secret: SecretHash,
         ttl_seconds: u64,
     ) -> Result<Outcome, Refusal> {
@@ -399,6 +411,7 @@ impl Ledger {
             created_at: context.now,
             expires_at: context.now.saturating_add(length),
             used_at: None,
+            taxii_only,
         };
         self.people.tokens.insert_mut(secret, token);
         Ok(Outcome::Done)

@@ -29,7 +29,7 @@ use super::{
 };
 use crate::{
     people::People,
-    stored::{NeedsUpgrade, Stored, v3, v4, v5},
+    stored::{NeedsUpgrade, Stored, v3, v4, v5, v6},
 };
 use netguard_core::{
     audit_chain::AuditChain,
@@ -391,7 +391,8 @@ impl Ledger {
         Ok(match version {
             OLDEST_VERSION => postcard::to_stdvec(&(version, v3::Ledger::store(self)?))?,
             4 => postcard::to_stdvec(&(version, v4::Ledger::store(self)?))?,
-            _ => postcard::to_stdvec(&(version, v5::Ledger::store(self)?))?,
+            5 => postcard::to_stdvec(&(version, v5::Ledger::store(self)?))?,
+            _ => postcard::to_stdvec(&(version, v6::Ledger::store(self)?))?,
         })
     }
 
@@ -407,7 +408,8 @@ impl Ledger {
         let (mut ledger, rest) = match version {
             OLDEST_VERSION => read::<v3::Ledger>(rest)?,
             4 => read::<v4::Ledger>(rest)?,
-            _ => read::<v5::Ledger>(rest)?,
+            5 => read::<v5::Ledger>(rest)?,
+            _ => read::<v6::Ledger>(rest)?,
         };
         ledger.version = Version(version);
         if !rest.is_empty() {

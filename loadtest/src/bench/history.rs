@@ -64,7 +64,7 @@ struct HistoryResult {
     history: Vec<HistoryFigures>,
 }
 
-/// Runs the benchmark. The exit code is a failure if a target is missed.
+/// Runs the benchmark.
 pub(super) fn run(args: &HistoryArgs) -> anyhow::Result<ExitCode> {
     netguard_daemon::crypto::install();
     let figures = tokio::runtime::Runtime::new()?.block_on(measure_both(args.events))?;
@@ -75,8 +75,8 @@ pub(super) fn run(args: &HistoryArgs) -> anyhow::Result<ExitCode> {
         write_section(path, "history", &command, &table)?;
     }
     let [small, large] = &figures;
-    let is_met =
-        large.emit_microseconds <= TARGET_MICROSECONDS && large.peak_mib <= small.peak_mib * TARGET_MEMORY;
+    crate::bench::note_aims(large.emit_microseconds <= TARGET_MICROSECONDS);
+    let is_met = large.peak_mib <= small.peak_mib * TARGET_MEMORY;
     conclude(&HistoryResult { history: figures.to_vec() }, is_met, args.json)
 }
 

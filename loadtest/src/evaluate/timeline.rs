@@ -111,7 +111,10 @@ impl<'a> TimedJudge<'a> {
         let activity = self.activities.entry(without_port(&record.subject)).or_default();
         activity.add(record.first_packet, record.last_packet);
         let arrival = Arrival { sensor, epoch: 1, sequence, trace: &self.trace, now };
-        proposals.extend(self.judge.observe(&arrival, record, self.policy, self.fleet));
+        match netguard_proto::convert::as_received(record) {
+            Ok(record) => proposals.extend(self.judge.observe(&arrival, &record, self.policy, self.fleet)),
+            Err(error) => eprintln!("a coordinator refuses the evidence about {}: {error}", record.subject),
+        }
         self.warnings.extend(self.judge.take_warnings().into_iter().map(|warning| JudgeWarning {
             subject: warning.subject,
             kinds: warning.kinds,

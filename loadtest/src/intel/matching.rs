@@ -155,6 +155,10 @@ fn alarms(capture: &Path, sets: Vec<NamedSet>) -> anyhow::Result<(BTreeSet<Strin
     // Some captures are cut off within their last packet.
     let _ = replay(&mut file, &mut pipeline, |output| match output {
         ReplayOutput::Evidence(now, record) => {
+            let Ok(record) = netguard_proto::convert::as_received(&record) else {
+                alarms.insert(format!("invalid evidence about {}", record.subject));
+                return;
+            };
             sequence += 1;
             let arrival = Arrival { sensor: "replay", epoch: 1, sequence, trace: &trace, now };
             let proposals = judge.observe(&arrival, &record, &policy, Fleet::with_one_judge(1));

@@ -32,7 +32,7 @@ pub(super) struct Material {
     planted: Observed,
 }
 
-/// Windows to learn from, and held-out ones. Those of attacks are of the sources that rules decide on.
+/// Windows to learn from, and others to score. Those of attacks are of the sources that rules decide on.
 #[derive(Debug)]
 pub(super) struct Windows {
     pub(super) learn: Vec<Sample>,
@@ -142,7 +142,7 @@ pub(super) fn measure(options: &Options) -> anyhow::Result<Measured> {
     let with_windows = captures.iter().filter(|it| it.samples().next().is_some()).count();
     let could_alarm = captures.iter().filter(|it| !it.highest_hours(&|_| 0).is_empty()).count();
     let mut rows = vec![[
-        "held-out harmless captures; with a window; with the ten in an hour that an alarm takes".to_owned(),
+        "harmless captures; with a window; with the ten in an hour that an alarm takes".to_owned(),
         format!("{}; {with_windows}; {could_alarm}", captures.len()),
         String::new(),
     ]];
@@ -190,5 +190,16 @@ pub(super) fn measure(options: &Options) -> anyhow::Result<Measured> {
         "host_days": host_days, "planted": planted.planted.len(), "planted_but_found_by_rules": planted.found_by_rules,
         "detectors": results, "false_alarms": false_alarms.collect::<Vec<_>>(),
     });
-    Ok(Measured { rows, figures, ok: captures.iter().all(|capture| capture.findings.is_empty()) })
+    let found = planted
+        .planted
+        .iter()
+        .filter(|(_, address)| planted.findings.contains_key(&Subject::Source(*address)))
+        .count();
+    let in_fleets: usize = fleets.iter().map(|fleet| fleet.findings.len()).sum();
+    // At the aim of one in 41 host-days, chance exceeds three times the expected number in one run of fifty.
+    let ok = captures.iter().all(|capture| capture.findings.is_empty())
+        && found > 0
+        && found * 2 >= planted.planted.len()
+        && in_fleets as f64 <= (3.0 * host_days / 41.0).max(1.0);
+    Ok(Measured { rows, figures, ok })
 }

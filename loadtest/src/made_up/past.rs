@@ -171,6 +171,7 @@ impl Past {
             Request { id: RequestId(self.new_id()), at, actor, trace: TraceParent::default(), command };
         let (applied, changes) = self.ledger.apply(log_index, &request);
         for mut record in events_of(&AppliedEvent {
+            mode_before: Default::default(),
             log_index,
             at,
             request,

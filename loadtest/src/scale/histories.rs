@@ -99,7 +99,7 @@ pub(super) async fn check(
             expected.extend(histories.iter().flat_map(|(_, history)| history.ids.iter().cloned()));
         }
         // The report of a responder that changes its coordinator may reach neither.
-        let responders = if figures.resubscriptions == 0 { site.args.hosts.into() } else { 0 };
+        let responders = u64::from(site.args.hosts).saturating_sub(figures.resubscriptions.into());
         let lost: Vec<_> =
             histories.iter().map(|(_, history)| history.lost(&expected, &addresses, responders)).collect();
         figures.events_lost = lost.iter().copied().max();

@@ -19,6 +19,7 @@ const LAYERS: &[&[&str]] = &[
     &["content", "coordinator_metrics", "geoip", "memory", "samples", "capture"],
     &["enforcement", "past"],
     &["events"],
+    &["redaction"],
     &["history"],
     &["caller", "coalesce", "installation", "log_budget", "pipeline_metrics", "single_host", "token_bucket"],
 ];

@@ -8,7 +8,8 @@ use std::{collections::BTreeSet, process::Command};
 /// Returns each library that the tests of these crates need, with its features.
 fn libraries(selection: &str) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
-        .args(["tree", "--locked", "--offline", "--prefix=none", "--format={p} with {f}", selection])
+        .args(["tree", "--locked", "--offline", "--prefix=none", "--format={p} with {f}"])
+        .args(selection.split(' '))
         // With a target, the libraries of build scripts are listed apart from those of the programs.
         .arg("--target=x86_64-unknown-linux-gnu")
         .current_dir(env!("CARGO_MANIFEST_DIR"))
@@ -37,4 +38,13 @@ fn each_crate_is_tested_with_the_features_of_the_workspace() {
         missing.is_empty(),
         "request these in lib/features/Cargo.toml, or those of NetGuard's crates in the dev-dependencies of their users: {missing:#?}"
     );
+}
+
+#[test]
+fn the_demo_has_the_features_of_the_tests() {
+    assert!(
+        include_str!("../../../Makefile").contains("\nBUILD_DEMO = $(BUILD) --profile demo --workspace\n")
+    );
+    let (demo, tests) = (libraries("--workspace --edges=no-dev"), libraries("--workspace"));
+    assert_eq!(demo.difference(&tests).collect::<Vec<_>>(), [""; 0], "the gate does not compile these");
 }

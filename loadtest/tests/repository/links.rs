@@ -100,6 +100,16 @@ fn every_link_has_a_target_and_every_page_is_linked() {
 }
 
 #[test]
+fn the_manual_has_every_page() {
+    let (pages, docs) = (pages(), root().join("docs"));
+    let mut listed = targets(&pages[&docs.join("SUMMARY.md")]);
+    listed.push("SUMMARY.md".to_owned());
+    let names = pages.keys().filter_map(|page| page.strip_prefix(&docs).ok()?.to_str());
+    let missing: Vec<_> = names.filter(|name| !listed.iter().any(|known| known == name)).collect();
+    assert!(missing.is_empty(), "add these to docs/SUMMARY.md: {missing:?}");
+}
+
+#[test]
 fn anchors_are_generated_as_on_github() {
     let page = "# A `netguard-admin` page: [x]\n```\n# no heading\n```\n## Again\n## Again\n";
     let expected = ["a-netguard-admin-page-x", "again", "again-1"];

@@ -36,7 +36,7 @@ fn unchecked_advisories_are_reported_and_can_be_required() {
 
     let found = deny(directory.path(), "error[vulnerability]: a hole", "");
     assert!(!found.status.success() && String::from_utf8(found.stdout).unwrap().contains("a hole"));
-    assert!(!report.exists());
+    assert!(fs::read_to_string(&report).unwrap().starts_with(&warning), "only the summary empties the list");
 }
 
 /// Runs a script of the repository in `directory` with these variables.
@@ -118,4 +118,23 @@ fn a_missing_traefik_is_reported_with_what_can_install_it() {
     let output = Command::new("/bin/bash").arg(script).env("PATH", programs).output().unwrap();
     let message = String::from_utf8(output.stderr).unwrap();
     assert!(!output.status.success() && message.contains("micromamba"), "{message}");
+}
+
+#[test]
+fn what_was_skipped_is_printed_last_also_after_a_failure() {
+    let scratch = tempfile::tempdir().unwrap();
+    for name in ["first", "second"] {
+        let command = format!("echo 'NOT RUN: {name}' >>target/not-checked; echo later; exit 3");
+        let output = script("summary.sh", scratch.path(), &["sh", "-c", &command], &[]);
+        assert_eq!(output.status.code(), Some(3));
+        assert!(output.stdout.ends_with(format!("s in all\nNOT RUN: {name}\n").as_bytes()), "{output:?}");
+    }
+}
+
+#[test]
+fn a_release_is_installed_only_if_its_signature_and_checksum_are_right() {
+    if netguard_testkit::requirements::has_root() && has_programs(&["ssh-keygen", "curl", "rpmbuild"]) {
+        let output = script("install-test.sh", Path::new("/"), &[], &[]);
+        assert!(output.status.success(), "{output:?}");
+    }
 }

@@ -4,6 +4,7 @@ mod fields;
 mod read;
 mod write;
 
+pub use read::as_received;
 pub use write::{write_batch, write_records};
 
 use super::{

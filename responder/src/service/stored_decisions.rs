@@ -120,3 +120,18 @@ fn read(path: &Path) -> anyhow::Result<Mirror> {
     }
     Ok(mirror)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_decisions_of_0_3_0_are_read() {
+        let mirror = read(
+            &Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")).join(DECISIONS_FILE),
+        )
+        .unwrap();
+        assert!(mirror.position().is_some_and(|position| position.revision > 20));
+        assert!(format!("{mirror:?}").contains("198.51.100.77"));
+    }
+}

@@ -87,3 +87,18 @@ impl IndexFile {
         replace::file(&self.0, &serde_json::to_vec_pretty(index)?, 0o600)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_index_of_0_3_0_is_read() {
+        let contents =
+            IndexFile::in_directory(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")))
+                .load()
+                .contents;
+        let names: Vec<_> = contents.into_iter().map(|entry| entry.content().unwrap().name).collect();
+        assert!(names.len() == 3 && names.contains(&"shop".to_owned()), "{names:?}");
+    }
+}

@@ -20,7 +20,12 @@ fn decisions(path: &Path) -> BTreeSet<(Verb, Kind, String)> {
         let ReplayOutput::Evidence(now, record) = output else { return };
         sequence += 1;
         let arrival = Arrival { sensor: "s", epoch: 1, sequence, trace: &trace, now };
-        let proposals = judge.observe(&arrival, &record, &policy, Fleet::with_one_judge(1));
+        let proposals = judge.observe(
+            &arrival,
+            &netguard_proto::convert::as_received(&record).unwrap(),
+            &policy,
+            Fleet::with_one_judge(1),
+        );
         decided.extend(proposals.iter().map(|it| (it.verb, it.kinds[0], it.target.to_string())));
     };
     let input = Input::open(path, Filter::default()).unwrap();

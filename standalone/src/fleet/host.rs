@@ -15,6 +15,7 @@ use netguard_coordinator::config::Config;
 use netguard_core::identity::Role;
 use netguard_daemon::{
     identity::{Identity, IdentityDir},
+    ownership::check_only_root_writes,
     say,
 };
 use netguard_relay::config::RelayConfig;
@@ -60,6 +61,7 @@ impl Host {
     /// Looks at this host, and changes nothing. `config` is the file of a single host that does not run.
     pub(super) fn find(place: &Place, config: Option<&Path>) -> anyhow::Result<Self> {
         anyhow::ensure!(rustix::process::geteuid().is_root(), "this command needs root: run it with sudo");
+        place.data_dir.as_deref().map(check_only_root_writes).transpose()?;
         let named = place
             .data_dir
             .as_ref()

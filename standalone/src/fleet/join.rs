@@ -16,14 +16,18 @@ use netguard_cluster::{
 use netguard_core::identity::Role;
 use netguard_daemon::{config::read_group_secret, identity::EnrolmentCredential};
 use serde_json::json;
-use std::path::PathBuf;
+use std::{
+    io::{BufRead as _, IsTerminal as _, Read as _, stdin},
+    path::PathBuf,
+};
 
-const NO_TOKEN: &str =
-    "a token is missing: `sudo netguard init` on the first host prints the line to paste here";
+/// A token that names seven coordinators has less than half of this.
+const MAX_TOKEN_BYTES: u64 = 8_192;
+const NO_TOKEN: &str = "a token is missing: `sudo netguard init` on the first host prints it. Without a terminal, pass it with --token-file FILE";
 
 #[derive(Debug, Args)]
 pub(crate) struct Join {
-    /// Token from `netguard init` or `netguard-admin token create`; a host that has joined needs none
+    /// Token from `netguard init` or `netguard-admin token create`, or `-` for standard input [default: prompt for it, unless the host has joined]
     #[arg(env = "NETGUARD_TOKEN", hide_env_values = true)]
     token: Option<String>,
     /// File with the token, which keeps it out of the list of processes
@@ -42,7 +46,12 @@ pub(crate) struct Join {
 impl Join {
     pub(crate) async fn run(self) -> anyhow::Result<()> {
         let mut host = Host::find(&self.options.place, None)?;
-        let text = self.token_file.as_deref().map(read_group_secret).transpose()?.or(self.token.clone());
+        let mut text = self.token_file.as_deref().map(read_group_secret).transpose()?.or(self.token.clone());
+        let role = if self.coordinator { Role::Coordinator } else { Role::Responder };
+        let needs_token = text.is_none() && (host.is_alone() || host.identity(role)?.is_none());
+        if text.as_deref() == Some("-") || needs_token && stdin().is_terminal() {
+            text = Some(read_token()?);
+        }
         // Mail wraps a token, and templates leave quotes around it.
         let text = text
             .map(|text| text.replace(|sign: char| sign.is_whitespace() || matches!(sign, '"' | '\''), ""));
@@ -105,6 +114,19 @@ impl Join {
         }
         Ok(())
     }
+}
+
+/// Reads the token from standard input, which keeps it out of sudo's log and the list of processes.
+fn read_token() -> anyhow::Result<String> {
+    let (mut token, mut input) = (String::new(), stdin().lock().take(MAX_TOKEN_BYTES));
+    let read = if stdin().is_terminal() {
+        eprint!("Paste the token: ");
+        input.read_line(&mut token)
+    } else {
+        input.read_to_string(&mut token)
+    };
+    read.context("cannot read the token from standard input")?;
+    Ok(token)
 }
 
 fn with_remedies(refusal: anyhow::Error) -> anyhow::Error {

@@ -20,6 +20,7 @@ use netguard_sensor::{capture::InterfaceSelection, config::SensorConfig, interfa
 use serde_json::{Value, json};
 use std::{
     fs::{self, File},
+    os::unix::fs::DirBuilderExt as _,
     os::unix::fs::OpenOptionsExt as _,
     path::Path,
     time::Duration,
@@ -50,8 +51,13 @@ impl<'a> Setup<'a> {
             None => {
                 ownership::check_writing(&host.data_dir)?;
                 for directory in [&mut host.data_dir, &mut host.settings_dir] {
-                    fs::create_dir_all(&directory)
+                    fs::DirBuilder::new()
+                        .recursive(true)
+                        .mode(0o755)
+                        .create(&directory)
                         .with_context(|| format!("cannot create {}", directory.display()))?;
+                    // Another user may have made it first, for instance in /tmp.
+                    ownership::check_only_root_writes(directory)?;
                     // Processes are found by the paths in their arguments.
                     *directory = directory.canonicalize()?;
                 }

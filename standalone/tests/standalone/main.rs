@@ -5,6 +5,7 @@ mod conditions;
 mod decoys;
 mod devices;
 mod feeds;
+mod first_block;
 mod first_day;
 mod one_host;
 mod services;

@@ -117,11 +117,11 @@ impl From<ChangedPerson> for v1::SetPersonResponse {
 
 /// Converts an API token, without its secret.
 pub(super) fn write_api_token(token: ApiToken) -> v1::ApiToken {
-    let ApiToken { name, person, role, created_at, expires_at, used_at } = token;
+    let ApiToken { name, person, role, created_at, expires_at, used_at, taxii_only } = token;
     v1::ApiToken {
         name,
         person,
-        role: role.name().to_owned(),
+        role: if taxii_only { netguard_ledger::people::TAXII_ROLE } else { role.name() }.to_owned(),
         created_at: created_at.as_micros(),
         expires_at: expires_at.as_micros(),
         last_used_at: wire_time(used_at),

@@ -30,7 +30,7 @@ impl Admin {
         if let Err(denied) = check_role(&caller, change.rules().method) {
             return Ok(refused(denied.status().message()));
         }
-        let trial = Self { service: self.service.on_copy() };
+        let trial = Self { service: self.service.on_copy(), ..self.clone() };
         match change.hand_to(&trial, metadata, extensions).await {
             Ok(answer) => Ok(with_outcome(trial.service.into_preview().await?, answer.into())),
             Err(status) if is_refusal(status.code()) => Ok(refused(status.message())),

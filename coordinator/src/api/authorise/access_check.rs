@@ -59,7 +59,12 @@ pub fn check_access(
     let person = if row.access.includes(identity.role) {
         None
     } else if identity.role == Role::Console {
+        // This comes first, so that a token that is revoked in between is refused below.
+        let is_taxii_only = secret.is_some_and(|secret| registry.is_taxii_only(secret));
         let person = secret.and_then(|secret| registry.signed_in(secret, now)).ok_or(Denied::NotSignedIn)?;
+        if is_taxii_only && method != netguard_proto::methods::named::ListSharedBlocks.method {
+            return Err(Denied::TaxiiOnly { person });
+        }
         if !row.access.includes_person(person.role) {
             return Err(Denied::WrongRoleOfPerson { person });
         }
@@ -130,6 +135,8 @@ pub enum Denied {
     NotSignedIn,
     #[error("the role of {person} does not include this call")]
     WrongRoleOfPerson { person: SignedIn },
+    #[error("the token of {person} only reads TAXII")]
+    TaxiiOnly { person: SignedIn },
 }
 
 impl Denied {
@@ -147,7 +154,7 @@ impl Denied {
             Self::Revoked { .. } => "revoked",
             Self::RefusedCertificate { .. } => "refused_certificate",
             Self::NotSignedIn => "not_signed_in",
-            Self::WrongRoleOfPerson { .. } => "wrong_role_of_person",
+            Self::WrongRoleOfPerson { .. } | Self::TaxiiOnly { .. } => "wrong_role_of_person",
         }
     }
 
@@ -155,9 +162,10 @@ impl Denied {
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
-            Self::UnknownMethod | Self::WrongRole { .. } | Self::WrongRoleOfPerson { .. } => {
-                ErrorKind::Forbidden
-            }
+            Self::UnknownMethod
+            | Self::WrongRole { .. }
+            | Self::WrongRoleOfPerson { .. }
+            | Self::TaxiiOnly { .. } => ErrorKind::Forbidden,
             Self::NoCertificate
             | Self::NotAnIdentity(_)
             | Self::OtherCluster { .. }
@@ -181,7 +189,8 @@ impl Denied {
                 format!("{person} may not do this: the role {} does not include this call", person.role)
             }
             Self::NotSignedIn => "nobody is signed in: the session or API token is unknown or has ended".to_owned(),
-            Self::UnknownMethod => "not allowed".to_owned(),
+            Self::TaxiiOnly { .. } => "this token only reads TAXII, below /taxii2/".to_owned(),
+Self::UnknownMethod => "not allowed".to_owned(),
             Self::NoCertificate
             | Self::NotAnIdentity(_)
             | Self::OtherCluster { .. }

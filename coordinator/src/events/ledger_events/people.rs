@@ -31,6 +31,11 @@ pub(super) fn changed(command: &PeopleCommand) -> Vec<Event> {
             role: Some(role.name().to_owned()),
             ..event(PersonAction::TokenCreated, person)
         },
+        PeopleCommand::CreateTaxiiToken { name, person, .. } => PersonEvent {
+            api_token: Some(name.clone()),
+            role: Some(netguard_ledger::people::TAXII_ROLE.to_owned()),
+            ..event(PersonAction::TokenCreated, person)
+        },
         PeopleCommand::RevokeApiToken { name, person } => {
             PersonEvent { api_token: Some(name.clone()), ..event(PersonAction::TokenRevoked, person) }
         }

@@ -97,6 +97,7 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("made", "Number of new decisions."),
     ("met", "Whether the firewall rules applied to the packet."),
     ("mode", "`simulate` or `enforce`, the mode of the whole policy."),
+    ("previous_mode", "The mode before this version of the policy, if it was another one."),
     ("name", "The agent's name, if the token is for a single name; or the name of the feed."),
     ("networks", "Networks that the sensor reports and no admin has accepted yet."),
     ("node_id", "A new coordinator's id."),

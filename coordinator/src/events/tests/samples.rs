@@ -341,8 +341,15 @@ pub(super) fn replicated() -> Vec<String> {
         };
         let request = Request { id: RequestId(log_index.into()), at, actor, trace: trace(), command };
         let (applied, changes) = ledger.apply(log_index, &request);
-        let entry =
-            AppliedEvent { log_index, at, request, applied, changes: changes.into(), own_blocks: Vec::new() };
+        let entry = AppliedEvent {
+            mode_before: Default::default(),
+            log_index,
+            at,
+            request,
+            applied,
+            changes: changes.into(),
+            own_blocks: Vec::new(),
+        };
         events.extend(events_of(&entry).into_iter().map(|record| located(record, &locations).to_json()));
     }
     events

@@ -31,8 +31,15 @@ fn apply(ledger: &mut Ledger, second: u64, command: Command) -> Vec<Option<u64>>
     };
     let (applied, changes, own_blocks) = apply_with_own_blocks(ledger, log_index, &request);
     assert!(applied.outcome.is_ok(), "{applied:?}");
-    let events =
-        events_of(&AppliedEvent { log_index, at, request, applied, changes: changes.into(), own_blocks });
+    let events = events_of(&AppliedEvent {
+        mode_before: Default::default(),
+        log_index,
+        at,
+        request,
+        applied,
+        changes: changes.into(),
+        own_blocks,
+    });
     let shared = events.iter().filter_map(|record| SharedBlock::of(&record.event, record.at));
     shared.map(|block| (!block.is_revoked).then(|| block.until.as_secs() - NOON)).collect()
 }

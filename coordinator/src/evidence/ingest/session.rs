@@ -120,6 +120,8 @@ struct SensorSession {
     event_limits: EventLimits,
     capture: Option<Arc<CaptureLink>>,
     content: Option<Announcer>,
+    /// When a record could last not be read.
+    invalid_at: Option<netguard_core::time::Timestamp>,
 }
 
 /// Serves a sensor's stream until either side ends it.

@@ -77,6 +77,25 @@ impl IdentityDir {
 
     /// Deletes the identity, beginning with the key.
     pub fn remove(&self) -> Result<(), IdentityError> {
+        self.pinned(Self::remove_files)
+    }
+
+    /// Does `work` in this directory, even if its owner makes it a link meanwhile.
+    fn pinned(&self, work: impl FnOnce(&Self) -> Result<(), IdentityError>) -> Result<(), IdentityError> {
+        let within = |directory: &Path| {
+            work(&Self { directory: directory.to_owned(), key_file: self.key_file.clone() }).map_err(
+                |error| match error {
+                    IdentityError::Io { path, source } => {
+                        io_error(&self.directory.join(path.strip_prefix(directory).unwrap_or(&path)))(source)
+                    }
+                    other => other,
+                },
+            )
+        };
+        ownership::pinned(&self.directory, within).map_err(io_error(&self.directory))?
+    }
+
+    fn remove_files(&self) -> Result<(), IdentityError> {
         for file in self.files().iter().rev().flat_map(|file| [staged_path(file), file.clone()]) {
             match fs::remove_file(&file) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(io_error(&file)(error)),
@@ -132,7 +151,7 @@ impl IdentityDir {
     pub fn store(&self, identity: &Identity) -> Result<(), IdentityError> {
         ownership::create_private_dir(&self.directory).map_err(io_error(&self.directory))?;
         let _lock = self.lock();
-        self.replace(identity)
+        self.pinned(|directory| directory.replace(identity))
     }
 
     /// Waits until no other program reads or replaces the identity, and keeps them out until the result is dropped.

@@ -228,6 +228,7 @@ mod tests {
         };
         let (applied, changes) = ledger.apply(n, &request);
         AppliedEvent {
+            mode_before: Default::default(),
             log_index: n,
             at: ledger.now(),
             request,

@@ -113,6 +113,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 }
                 EntryPayload::Normal(request) => {
                     let request = simulation::with_planted_faults(&mut self.ledger, log_index, request);
+                    let mode_before = self.ledger.policy().mode;
                     let (applied, changes, own_blocks) =
                         apply_with_own_blocks(&mut self.ledger, log_index, &request);
                     // A repeated request was already an event the first time.
@@ -124,6 +125,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                             request,
                             applied,
                             changes: changes.into(),
+                            mode_before,
                             own_blocks,
                         });
                     }

@@ -14,7 +14,7 @@ mod tests;
 use super::configuration::{Member, TypeConfig};
 use netguard_ledger::{
     Applied, Command, OLDEST_VERSION, Request,
-    stored::{EncodingError, NeedsUpgrade, Stored, v3, v4, v5},
+    stored::{EncodingError, NeedsUpgrade, Stored, v3, v4, v5, v6},
 };
 use openraft::{
     Entry, EntryPayload, SnapshotMeta,
@@ -32,6 +32,7 @@ pub(super) trait Versioned: Sized {
     type V3: Stored<Domain = Self>;
     type V4: Stored<Domain = Self>;
     type V5: Stored<Domain = Self>;
+    type V6: Stored<Domain = Self>;
 
     /// Returns the oldest version in which the value may be written.
     fn least_version(&self) -> u16 {
@@ -43,7 +44,7 @@ pub(super) trait Versioned: Sized {
 ///
 /// Errors: those of the encoder, none in practice.
 pub(super) fn encode<T: Versioned>(value: &T, version: u16) -> Result<Vec<u8>, EncodingError> {
-    netguard_ledger::stored::encode::<T::V3, T::V4, T::V5>(value, version.max(value.least_version()))
+    netguard_ledger::stored::encode::<T::V3, T::V4, T::V5, T::V6>(value, version.max(value.least_version()))
 }
 
 /// Checks that a cluster of this version supports the value.
@@ -53,6 +54,7 @@ pub(super) fn check<T: Versioned>(value: &T, version: u16) -> Result<(), NeedsUp
     match version.max(value.least_version()) {
         ..=OLDEST_VERSION => T::V3::store(value).map(drop),
         4 => T::V4::store(value).map(drop),
+        5 => T::V5::store(value).map(drop),
         _ => Ok(()),
     }
 }
@@ -62,13 +64,14 @@ pub(super) fn check<T: Versioned>(value: &T, version: u16) -> Result<(), NeedsUp
 /// Errors: [`EncodingError::Newer`] for a version that this program does not know. Any other error means that the data
 /// is damaged.
 pub(super) fn decode<T: Versioned>(bytes: &[u8]) -> Result<(T, u16), EncodingError> {
-    netguard_ledger::stored::decode::<T::V3, T::V4, T::V5>(bytes)
+    netguard_ledger::stored::decode::<T::V3, T::V4, T::V5, T::V6>(bytes)
 }
 
 impl Versioned for Request {
     type V3 = v3::Request;
     type V4 = v4::Request;
     type V5 = v5::Request;
+    type V6 = v6::Request;
 
     /// A command that raises the version is written in the new version. A program that does not know that version stops
     /// there, instead of going on in the old one.
@@ -81,12 +84,14 @@ impl Versioned for Applied {
     type V3 = v3::Applied;
     type V4 = v4::Applied;
     type V5 = v5::Applied;
+    type V6 = v6::Applied;
 }
 
 impl Versioned for Entry<TypeConfig> {
     type V3 = entries::Entry<v3::Request>;
     type V4 = entries::Entry<v4::Request>;
     type V5 = entries::Entry<v5::Request>;
+    type V6 = entries::Entry<v6::Request>;
 
     fn least_version(&self) -> u16 {
         if let EntryPayload::Normal(request) = &self.payload { request.least_version() } else { 0 }
@@ -97,12 +102,14 @@ impl Versioned for SnapshotMeta<u64, Member> {
     type V3 = entries::SnapshotMeta;
     type V4 = entries::SnapshotMeta;
     type V5 = entries::SnapshotMeta;
+    type V6 = entries::SnapshotMeta;
 }
 
 impl Versioned for AppendEntriesRequest<TypeConfig> {
     type V3 = messages::AppendEntries<v3::Request>;
     type V4 = messages::AppendEntries<v4::Request>;
     type V5 = messages::AppendEntries<v5::Request>;
+    type V6 = messages::AppendEntries<v6::Request>;
 
     fn least_version(&self) -> u16 {
         self.entries.iter().map(Versioned::least_version).max().unwrap_or_default()
@@ -116,6 +123,7 @@ macro_rules! unchanged {
             type V3 = $stored;
             type V4 = $stored;
             type V5 = $stored;
+            type V6 = $stored;
         }
     )* };
 }

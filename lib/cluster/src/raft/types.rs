@@ -122,6 +122,8 @@ pub struct AppliedEvent {
     pub request: Request,
     pub applied: Applied,
     pub changes: Arc<[Change]>,
+    /// The mode of the policy before the command.
+    pub mode_before: netguard_core::policy::Mode,
     pub own_blocks: Vec<super::own_blocks::OwnBlock>,
 }
 

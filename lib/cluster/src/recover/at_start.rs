@@ -25,7 +25,9 @@ impl RecoveryRequest {
     /// Errors: the file cannot be written.
     pub fn save(&self, data_dir: &Path) -> anyhow::Result<()> {
         let path = data_dir.join(REQUEST);
-        let written = fs::write(&path, serde_json::to_vec(self)?)
+        let bytes = serde_json::to_vec(self)?;
+        let written = ownership::create_anew(&path, 0o644)
+            .and_then(|mut file| std::io::Write::write_all(&mut file, &bytes))
             .and_then(|()| ownership::give_all_to_directory_owner(&path));
         written.with_context(|| format!("{} cannot be written", path.display()))
     }

@@ -4,8 +4,8 @@ use super::{
     AlertChange, AlertNews, Basis, Concern, MAX_NAMED_SOURCES, Problem, Sighting, Silences,
     change::later_end,
     problem::{
-        BREAKER, CONTENT_WITHDRAWN, ENROLMENT_REFUSED, FIREWALL_CHANGED, MODEL_WITHDRAWN, NOT_EFFECTIVE,
-        ROLLOUT_REVERTED,
+        BREAKER, CONTENT_WITHDRAWN, ENFORCEMENT_OFF, ENROLMENT_REFUSED, FIREWALL_CHANGED, MODEL_WITHDRAWN,
+        NOT_EFFECTIVE, ROLLOUT_REVERTED,
     },
 };
 use crate::{
@@ -220,6 +220,12 @@ fn observe(record: &EventRecord) -> Option<Observation> {
             let suffix = if event.credential { "" } else { "-link" };
             let concern = Concern::Host(format!("honeytoken-{}{suffix}", event.honeytoken));
             Some(Observation::seen(Kind::Honeytoken.name(), concern, seen))
+        }
+        Event::Policy(event) if event.ends_enforcement() => {
+            Some(Observation::seen(ENFORCEMENT_OFF, Concern::Cluster, Seen::occurrence(later(DAY))))
+        }
+        Event::Policy(event) if event.previous_mode.is_some() => {
+            Some(Observation::over(ENFORCEMENT_OFF, Concern::Cluster))
         }
         Event::NotEffective(event) => {
             Some(Observation::seen(NOT_EFFECTIVE, host(&event.responder), Seen::condition()))

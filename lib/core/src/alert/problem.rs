@@ -5,6 +5,7 @@ use crate::kind::Kind;
 pub const AGENT_GONE: &str = "agent_gone";
 pub(super) const BREAKER: &str = "breaker";
 pub(super) const CONTENT_WITHDRAWN: &str = "content_withdrawn";
+pub(super) const ENFORCEMENT_OFF: &str = "enforcement_off";
 pub(super) const ENROLMENT_REFUSED: &str = "enrolment_refused";
 pub(super) const EVENTS_EXPIRING: &str = "events_expiring";
 /// The condition of a responder on whose host packets may be delivered or forwarded without the firewall.
@@ -112,6 +113,11 @@ impl Problem {
             remedy: "`netguard-admin status` gives the reason and what to change",
         },
         Self {
+            kind: ENFORCEMENT_OFF,
+            meaning: "the policy has left the mode `enforce`, so new attackers are only reported",
+            remedy: "`netguard-admin policy history` says who changed it; `netguard-admin policy rollback` takes that back",
+        },
+        Self {
             kind: ENROLMENT_REFUSED,
             meaning: "a host tried to enrol, and was refused",
             remedy: "if it is yours, give it a new token from `netguard-admin token create`",
@@ -125,6 +131,11 @@ impl Problem {
             kind: "evidence.ignored",
             meaning: "the evidence of a sensor is ignored, since it was malformed or about other networks",
             remedy: "`netguard-admin sensors` gives the reason",
+        },
+        Self {
+            kind: "evidence.invalid",
+            meaning: "a sensor has sent evidence that the coordinator cannot read, so attacks can be missed",
+            remedy: "run the same version on both; if it stays, report the warning in the coordinator's log as a bug",
         },
         Self {
             kind: "feed.failing",

@@ -87,6 +87,7 @@ impl Event {
                 (Informational, EventSubject::Target(EventTarget::Source(*prefix)))
             }
             Self::Allowlist(AllowlistEvent::NeverBlockSet { .. }) => (Informational, Cluster),
+            Self::Policy(event) if event.ends_enforcement() => (Warning, Cluster),
             Self::Policy(_) | Self::Token(_) | Self::Bouncer(_) | Self::AuditHead(_) => {
                 (Informational, Cluster)
             }

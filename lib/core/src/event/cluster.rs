@@ -64,6 +64,17 @@ pub enum AllowlistEvent {
 pub struct PolicyEvent {
     pub version: u64,
     pub mode: String,
+    /// The mode before this version, if it was another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_mode: Option<String>,
+}
+
+impl PolicyEvent {
+    /// Returns whether automatic decisions were enforced until this version.
+    #[must_use]
+    pub fn ends_enforcement(&self) -> bool {
+        self.previous_mode.as_deref() == Some(crate::policy::Mode::Enforce.name())
+    }
 }
 
 /// A change of a rule pack, indicator set or model for sensors.

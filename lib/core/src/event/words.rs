@@ -99,6 +99,9 @@ impl Event {
             Self::Rollout(event) => describe_rollout(event),
             Self::Breaker(event) => describe_breaker(event),
             Self::Allowlist(event) => describe_allowlist(event),
+            Self::Policy(event) if event.ends_enforcement() => {
+                format!("version {} mode {}: attackers are no longer blocked", event.version, event.mode)
+            }
             Self::Policy(event) => format!("version {} mode {}", event.version, event.mode),
             Self::Agent(event) => describe_agent(event),
             Self::Token(event) => describe_token(event),

@@ -160,6 +160,10 @@ facts! {
     FirstFailedLogin = "first_failed_login",
     /// Withdraws one of these endpoints: the source has logged in there, or checks it regularly.
     ExcusedEndpoint = "excused_endpoint",
+    /// Connections without payload that prove no scan without the next fact. Sensors before 0.4.0 send neither.
+    UnrelatedHandshake = "unrelated_handshake",
+    /// The touched endpoints of the record were found by a scan, so they prove its source.
+    ScanHandshake = "scan_handshake",
 }
 
 impl Fact {

@@ -31,6 +31,7 @@ mod pending;
 mod portless;
 mod protocols;
 mod remote_hosts;
+mod scan_proof;
 mod services;
 mod sessions;
 mod spare_connections;
@@ -48,6 +49,7 @@ use multicast_queries::MulticastQueries;
 use pending::{Failure, RecordPool, ReportCandidate, SourceState, priority, recycle, stamped};
 use portless::PortlessFlows;
 use remote_hosts::RemoteHosts;
+use scan_proof::{HealthChecks, ScanProof};
 use services::{ConnectionStep, ServiceKey, Services};
 use spare_connections::SpareConnections;
 pub use standalone::RuleMatch;
@@ -62,9 +64,6 @@ mod lane {
 /// Numbers of distinct failed ports at which a source is reported at once: steps towards the threshold of a port
 /// scan.
 const HOT_FAILED_PORTS: [usize; 3] = [4, 8, 15];
-/// Number of distinct endpoints that a source must have opened and left without sending anything before that proves a
-/// scan. One is what any health check does, and anybody else may do from an address that is being spoofed.
-const PROVING_ENDPOINTS: usize = 2;
 /// Number of connections without payload within [`EMPTY_SESSIONS_WITHIN`] that prove their source by themselves: a
 /// flood. Health checks open at most one a second.
 const PROVING_EMPTY_SESSIONS: u32 = 20;
@@ -93,6 +92,7 @@ pub struct Accumulator {
     sources: LaneTable<u128, SourceState, 2>,
     /// Working clients that are not among the sources.
     known_clients: KnownClients,
+    health_checks: HealthChecks,
     spare_connections: SpareConnections,
     used_services: UsedServices,
     remote_hosts: RemoteHosts,
@@ -128,6 +128,7 @@ impl Accumulator {
             limits,
             sources: LaneTable::new(seed),
             known_clients: KnownClients::new(seed),
+            health_checks: HealthChecks::new(seed),
             spare_connections: SpareConnections::new(seed),
             used_services: UsedServices::new(seed),
             remote_hosts: RemoteHosts::new(seed),
@@ -357,7 +358,13 @@ impl Accumulator {
         source.forget_if_old(observation.at, retention);
         source.record_failure(Failure::new(observation, fact), working_sessions, start, &mut self.pool);
         let failed_ports = source.failed_ports.add(flow.destination_port);
-        if failed_ports.is_some_and(|count| HOT_FAILED_PORTS.contains(&count)) {
+        let mut is_newly_proven = false;
+        // Only these can be attempts of a program that completes handshakes.
+        if flow.protocol == Protocol::TCP && matches!(fact, Fact::Refused | Fact::Silent) {
+            source.scan.add_failure(observation.since, retention);
+            is_newly_proven = source.prove_scan(flow.source, &mut self.health_checks, &mut self.pool);
+        }
+        if is_newly_proven || failed_ports.is_some_and(|count| HOT_FAILED_PORTS.contains(&count)) {
             self.make_hot(flow.source);
         }
     }

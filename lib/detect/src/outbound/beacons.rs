@@ -179,8 +179,8 @@ impl BeaconDetector {
             host: pair.host,
             kind: FindingKind::Beacon,
             peer: SocketAddr::new(pair.peer, pair.port).to_string(),
-            count: peer.calls,
-            since: peer.since,
+            count: peer.calls.saturating_sub(std::mem::replace(&mut peer.reported_calls, peer.calls)),
+            since: std::mem::replace(&mut peer.since, at),
             at,
         })
     }

@@ -111,6 +111,8 @@ pub(super) struct CallHistory {
     connectivity_checks: u32,
     /// Number of calls before the peer is evaluated again.
     evaluate_from: u64,
+    /// Number of calls that findings have counted. The judge adds findings up.
+    pub(super) reported_calls: u64,
 }
 
 impl CallHistory {
@@ -139,6 +141,7 @@ impl CallHistory {
             followed_calls: 0,
             connectivity_checks: 0,
             evaluate_from: 0,
+            reported_calls: 0,
         }
     }
 

@@ -60,6 +60,13 @@ pub enum PeopleCommand {
         secret: SecretHash,
         ttl_seconds: u64,
     },
+    /// Creates an API token that only reads TAXII. Since version 6.
+    CreateTaxiiToken {
+        name: String,
+        person: String,
+        secret: SecretHash,
+        ttl_seconds: u64,
+    },
     RevokeApiToken {
         name: String,
         person: String,
@@ -197,7 +204,7 @@ impl PeopleCommand {
             Self::SetPassword { .. } => "person.password",
             Self::EndSessions { .. } => "session.end",
             Self::RecordUse { .. } => "session.use",
-            Self::CreateApiToken { .. } => "api_token.create",
+            Self::CreateApiToken { .. } | Self::CreateTaxiiToken { .. } => "api_token.create",
             Self::RevokeApiToken { .. } => "api_token.revoke",
             Self::SetConsoleUrl { .. } => "console.address",
             Self::NotSignedIn { .. } => "session.refused",
@@ -240,6 +247,9 @@ impl PeopleCommand {
             Self::RecordUse { uses } => format!("{} uses", uses.len()),
             Self::CreateApiToken { name, person, role, ttl_seconds, .. } => {
                 format!("{name} of {person} as {role} for {}", format_duration(*ttl_seconds))
+            }
+            Self::CreateTaxiiToken { name, person, ttl_seconds, .. } => {
+                format!("{name} of {person} for TAXII for {}", format_duration(*ttl_seconds))
             }
             Self::RevokeApiToken { name, person } => format!("{name} of {person}"),
             Self::SetConsoleUrl { url } => url.clone(),

@@ -10,6 +10,7 @@ use netguard_detect::logs::{AccessFormat, LocalClock, LogReader, SyslogMessage};
 use netguard_rules::logs::{
     DataFiles, Event, LineInput, Parser, ParserMemory, Parsers, Patterns, decode, documents,
 };
+use netguard_testkit::requirements::{can_run, samples};
 use std::{
     collections::{BTreeMap, BTreeSet},
     env, fs,
@@ -20,11 +21,14 @@ use std::{
 /// One of the hub's tests was recorded in this month, and its dates have no year.
 const RECORDED: Timestamp = Timestamp::from_secs(1_769_000_000);
 
-fn directory(variable: &str, beside: &str) -> PathBuf {
-    let beside = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(beside);
-    let directory = env::var_os(variable).map_or(beside, PathBuf::from);
-    assert!(directory.is_dir(), "{} does not exist: set {variable}", directory.display());
-    directory
+fn patterns() -> PathBuf {
+    let unpacked =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/crowdsec/etc/crowdsec/patterns");
+    env::var_os("NETGUARD_PATTERNS").map_or(unpacked, PathBuf::from)
+}
+
+fn has_hub() -> bool {
+    samples("hub").is_some() && can_run(patterns().is_dir(), "scripts/install-crowdsec.sh has not run")
 }
 
 fn entries(directory: &Path) -> Vec<PathBuf> {
@@ -40,12 +44,12 @@ fn name(path: &Path) -> String {
 
 /// Reads all parsers of the hub. Returns them by stage, how many documents there are, and why some cannot be used.
 fn hub() -> (BTreeMap<String, Vec<Parser>>, usize, Vec<String>) {
-    let patterns = entries(&directory("NETGUARD_PATTERNS", "hub-debian/etc/crowdsec/patterns"));
+    let patterns = entries(&patterns());
     let patterns: Vec<_> =
         patterns.iter().map(|file| (name(file), fs::read_to_string(file).unwrap())).collect();
     let (patterns, _) = Patterns::new(patterns.iter().map(|(file, text)| (file.as_str(), text.as_str())));
     let (mut stages, mut count, mut problems) = (BTreeMap::new(), 0, Vec::new());
-    for stage in entries(&directory("NETGUARD_DATA", "shared/data").join("hub/parsers")) {
+    for stage in entries(&samples("").unwrap().join("hub/parsers")) {
         let parsers: &mut Vec<Parser> = stages.entry(name(&stage)).or_default();
         let files = entries(&stage).iter().flat_map(|author| entries(author)).collect::<Vec<_>>();
         for file in files.iter().filter(|file| file.extension().is_some_and(|extension| extension == "yaml"))
@@ -168,7 +172,7 @@ fn compare(results: &Results, line: &str) -> Option<(String, String)> {
 /// Compares all fields that the tests of the hub name. Returns how many there are, and the differences.
 fn compare_all(hub: &BTreeMap<String, Vec<Parser>>, as_sensor: bool) -> (usize, Vec<String>) {
     let (mut compared, mut differences) = (0, Vec::new());
-    for test in entries(&directory("NETGUARD_DATA", "shared/data").join("logs/crowdsec")) {
+    for test in entries(&samples("").unwrap().join("logs/crowdsec")) {
         let Ok(assertions) = fs::read_to_string(test.join("parser.assert")) else { continue };
         if assertions.trim().is_empty() {
             continue;
@@ -186,8 +190,10 @@ fn compare_all(hub: &BTreeMap<String, Vec<Parser>>, as_sensor: bool) -> (usize, 
 }
 
 #[test]
-#[ignore = "needs CrowdSec's hub: set NETGUARD_DATA and NETGUARD_PATTERNS"]
 fn the_fields_of_the_hubs_samples_are_found() {
+    if !has_hub() {
+        return;
+    }
     let (hub, count, problems) = hub();
     println!("{} of {count} parsers cannot be used:\n{}", problems.len(), problems.join("\n"));
     assert!(problems.len() * 20 <= count, "more than 5 % cannot be used");
@@ -210,8 +216,10 @@ const USED_BY_SCENARIOS: [&str; 8] = [
 ];
 
 #[test]
-#[ignore = "needs CrowdSec's hub: set NETGUARD_DATA and NETGUARD_PATTERNS"]
 fn scenarios_see_the_same_fields_after_the_readers_of_known_programs() {
+    if !has_hub() {
+        return;
+    }
     let (_, differences) = compare_all(&hub().0, true);
     println!("{} fields differ:\n{}", differences.len(), differences.join("\n"));
     let is_used = |difference: &&String| {

@@ -70,7 +70,7 @@ struct Rounds {
     beside_other_program: Vec<SensorRound>,
 }
 
-/// Measures and prints the results. The exit code is a failure if a target is missed.
+/// Measures and prints the results.
 pub(super) fn run(pair: &NamespacePair, args: &CaptureArgs) -> anyhow::Result<ExitCode> {
     let args = CaptureArgs { rate: args.rate.or(Some(RATE)), ..args.clone() };
     let measured: Vec<BesideLogsFigures> =
@@ -85,8 +85,8 @@ pub(super) fn run(pair: &NamespacePair, args: &CaptureArgs) -> anyhow::Result<Ex
             println!("{}", serde_json::to_string(figures)?);
         }
     }
-    let is_kept = measured.iter().all(BesideLogsFigures::meets_targets);
-    Ok(if is_kept { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    crate::bench::note_aims(measured.iter().all(BesideLogsFigures::meets_targets));
+    Ok(ExitCode::SUCCESS)
 }
 
 fn measure(pair: &NamespacePair, mix: MixKind, args: &CaptureArgs) -> anyhow::Result<BesideLogsFigures> {

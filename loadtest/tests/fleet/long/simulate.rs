@@ -1,6 +1,5 @@
 //! Whole clusters of real coordinators on a simulated network, disk and clock.
 
-#![cfg(feature = "simulate")]
 #![allow(clippy::unwrap_used, reason = "a panic here is the report")]
 
 use crate::lab;

@@ -1,7 +1,7 @@
 //! Judges generated traffic: attacks of every kind are found from their thresholds on, and ordinary traffic
 //! that resembles them leads to no decision.
 
-use netguard_core::{kind::Kind, policy};
+use netguard_core::kind::Kind;
 use netguard_lab::evaluate::{GeneratedResults, evaluate_generated};
 use std::{path::Path, sync::LazyLock};
 
@@ -47,15 +47,30 @@ kinds! {
     web_path_traversal, web_rce, web_scan, web_attack, beacon, dns_tunnel, icmp_tunnel, exfiltration, arp_spoof, anomaly,
 }
 
+/// The lab writes and reads each record as sensors and coordinators do, before it judges it.
 #[test]
-fn every_kind_has_generated_attacks() {
-    let untried: Vec<_> = Kind::BUILT_IN
-        .iter()
-        // These need a feed, a decoy or a model: `netguard-lab intel`, `decoys` and `learn` test them.
-        .filter(|kind| !matches!(kind, Kind::Intel | Kind::Model) && !kind.is_deception())
-        .filter(|kind| policy::first_row(**kind).is_some() && !TESTED.contains(&kind.name()))
-        .collect();
-    assert!(untried.is_empty(), "add attacks for {untried:?} to loadtest/src/evaluate/made/");
+fn every_kind_travels_from_its_detector_through_the_encoding_to_the_judge() {
+    let running = crate::guarantees::running_tests();
+    for kind in Kind::BUILT_IN {
+        // These need a feed, a decoy or a model, and are tested with running programs.
+        let test = match kind {
+            Kind::Intel => "a_listed_url_is_an_alert_and_blocks_follow_their_feed",
+            Kind::Decoy | Kind::DecoyContact => {
+                "a_password_blocks_a_browser_does_not_and_a_real_service_keeps_its_port"
+            }
+            Kind::Honeytoken => "a_planted_login_names_its_place_and_blocks_and_a_link_only_alerts",
+            Kind::Model => "a_first_week_ends_with_an_explained_alert_and_no_block",
+            _ => {
+                assert!(
+                    TESTED.contains(&kind.name()),
+                    "add attacks for {kind} to loadtest/src/evaluate/made/"
+                );
+                check_kind(kind.name());
+                continue;
+            }
+        };
+        assert!(running.contains(test), "no test sends evidence of {kind}");
+    }
 }
 
 #[test]

@@ -164,6 +164,12 @@ fn membership_errors() -> Vec<MembershipError> {
 
 fn denials() -> Vec<Denied> {
     let identity = SpiffeId { cluster: "prod".into(), role: Role::AdminViewer, id: "alice".into() };
+    let person = SignedIn {
+        name: "alice".into(),
+        role: Role::AdminViewer,
+        token: None,
+        secret: SecretHash::of("secret"),
+    };
     let all = vec![
         Denied::UnknownMethod,
         Denied::NoCertificate,
@@ -175,14 +181,8 @@ fn denials() -> Vec<Denied> {
         Denied::Revoked { identity: identity.clone() },
         Denied::RefusedCertificate { identity },
         Denied::NotSignedIn,
-        Denied::WrongRoleOfPerson {
-            person: SignedIn {
-                name: "alice".into(),
-                role: Role::AdminViewer,
-                token: None,
-                secret: SecretHash::of("secret"),
-            },
-        },
+        Denied::TaxiiOnly { person: person.clone() },
+        Denied::WrongRoleOfPerson { person },
     ];
     // A new variant does not compile until it is added here. Add it to the list above too.
     for denied in &all {
@@ -197,6 +197,7 @@ fn denials() -> Vec<Denied> {
             | Denied::Revoked { .. }
             | Denied::RefusedCertificate { .. }
             | Denied::NotSignedIn
+            | Denied::TaxiiOnly { .. }
             | Denied::WrongRoleOfPerson { .. } => {}
         }
     }

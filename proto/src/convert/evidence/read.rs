@@ -92,6 +92,18 @@ impl Batch {
     }
 }
 
+/// Returns a record as a coordinator gets it: written as sensors write it, and read again.
+///
+/// Errors: why a coordinator would refuse it.
+pub fn as_received(record: &EvidenceRecord) -> Result<EvidenceRecord, ConvertError> {
+    let mut bytes = Vec::new();
+    super::write_records(std::slice::from_ref(record), &mut bytes);
+    match Fields::new(&bytes).next()? {
+        Some((_, Value::Bytes(written))) => read_record(written, &mut Vec::new()),
+        _ => Err(ConvertError::Malformed),
+    }
+}
+
 impl TryFrom<v1::EvidenceBatch> for Batch {
     type Error = ConvertError;
 
@@ -205,10 +217,6 @@ fn read_record(bytes: &[u8], buffer: &mut Vec<u64>) -> Result<EvidenceRecord, Co
     record.first_packet = known_time("record.first_packet", *first_packet)?;
     record.last_packet = known_time("record.last_packet", *last_packet)?;
     record.proof = proof(known_proof)?;
-    // Only the explanation of a model has several words.
-    if !record.peer.is_empty() && record.counters.get(Fact::UnusualHour) == 0 {
-        record.peer = visible("record.peer", record.peer, EvidenceRecord::MAX_PEER)?;
-    }
     if record.end < record.start {
         return Err(ConvertError::Order { field: "record.end", other: "record.start" });
     }

@@ -159,3 +159,15 @@ fn digest(user: &[u8]) -> Option<u32> {
     let name = user.split(|byte| *byte == b'@').next().filter(|_| !user.is_empty())?;
     Sha256::digest(name.to_ascii_lowercase()).first_chunk().copied().map(u32::from_be_bytes)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_successes_of_0_3_0_are_read() {
+        let text = include_str!("../../../tests/fixtures/0.3.0/accepted-logins.json");
+        let stored: Stored = serde_json::from_str(text).unwrap();
+        assert_eq!((stored.len(), serde_json::to_string(&stored).unwrap().as_str()), (1, text));
+    }
+}

@@ -208,7 +208,11 @@ mod tests {
     #[test]
     fn positions_of_earlier_releases_are_read_and_written_alike() {
         let text = r#"{"version":1,"logs":{"/var/log/a.log":{"files":[{"generation":1,"device":2,"inode":3,"head_bytes":4,"head":5,"offset":6,"tail":7,"skips_line":true,"modified":8}]},"journal":{"cursor":"s=1"}}}"#;
-        for text in [text, include_str!("../../../tests/fixtures/0.2.0/log-positions.json")] {
+        for text in [
+            text,
+            include_str!("../../../tests/fixtures/0.2.0/log-positions.json"),
+            include_str!("../../../tests/fixtures/0.3.0/log-positions.json"),
+        ] {
             let positions = StoredPositions::decode(text.as_bytes()).unwrap();
             assert_eq!(String::from_utf8(positions.encode()).unwrap(), text);
         }

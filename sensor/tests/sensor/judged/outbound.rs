@@ -303,3 +303,22 @@ fn a_dns_load_test_is_ignored_and_tunnels_at_its_pace_are_not() {
     assert_eq!(query(1, &[60, 60], 0), tunnel(), "an upload in long names");
     assert_eq!(query(100, &[40], 0), tunnel(), "an upload by a script");
 }
+
+#[test]
+fn each_call_of_a_beacon_counts_once() {
+    let mut scene = Scene::new();
+    for calls in 1..=400 {
+        crate::judged::connection::run_connection(
+            &mut scene,
+            (HOST, 40_000 + calls),
+            (PEER, 4_444),
+            &[(true, bytes(200)), (false, bytes(90))],
+        );
+        scene.advance(Duration::from_secs(5));
+        assert!(
+            scene.proposals().iter().all(|it| it.score.parts[0].measured <= calls.into()),
+            "after {calls}"
+        );
+    }
+    assert!(scene.proposals().len() > 1);
+}

@@ -149,7 +149,7 @@ impl Scene {
                 Arrival { sensor: "s", epoch: 1, sequence: self.sequence, trace: &trace, now: self.now };
             self.proposals.extend(self.judge.observe(
                 &arrival,
-                record,
+                &netguard_proto::convert::as_received(record).unwrap(),
                 &self.policy,
                 Fleet::with_one_judge(1),
             ));

@@ -1,10 +1,12 @@
 //! A million packets that anybody can send with a forged source address block nobody.
 
 use crate::judged::{
+    connection::run_connection,
     packets::*,
     scene::{HOST, Scene},
 };
 use netguard_core::decision::Verb;
+use proptest::prelude::*;
 use std::{net::Ipv4Addr, time::Duration};
 
 const PACKETS: u32 = 1_000_000;
@@ -118,4 +120,84 @@ fn a_million_forged_packets_block_nobody() {
     assert!(!decided.is_empty(), "such a flood is detected");
     let blocked: Vec<_> = scene.proposals().iter().filter(|proposal| proposal.verb == Verb::Block).collect();
     assert!(blocked.is_empty(), "{:?}", blocked.iter().map(|p| (&p.target, &p.reason)).collect::<Vec<_>>());
+}
+
+/// Sends a probe in the customer's name that anybody can forge: a datagram, or a segment with these flags.
+fn probe(scene: &mut Scene, flags: Option<u8>, number: u16) {
+    let (from, to) = ((CUSTOMER, 40_000 + number), (HOST, 2_000 + number));
+    let (sent, answer) = match flags {
+        Some(flags) => (tcp(from, to, flags, (9, 0), &[]), tcp(to, from, RST | ACK, (0, 10), &[])),
+        None => (udp(from, to, b"x"), icmp(3, 3, HOST, CUSTOMER, &udp(from, to, b"x"))),
+    };
+    scene.send(&sent, MOMENT);
+    scene.send(&answer, MOMENT);
+}
+
+fn verbs(scene: &mut Scene) -> Vec<Verb> {
+    scene.decisions().into_iter().map(|(verb, ..)| verb).collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
+
+    /// The first round has no forged SYN: with one, its packets would be those of a real scan.
+    #[test]
+    fn forged_probes_block_no_client_whatever_else_it_does(
+        interval in prop::sample::select(vec![3, 10, 60, 120, 300, 900, 4_000, 86_400]),
+        open_ports in 1..30_u16,
+        has_closed_port: bool,
+        sends_requests: bool,
+        rounds in prop::collection::vec((prop::sample::select(vec![None, Some(SYN), Some(FIN), Some(0)]), any::<bool>()), 1..7),
+        quiet_rounds in 0..6_usize,
+        probes in 40..120_u16,
+    ) {
+        let mut scene = Scene::new();
+        let rounds = std::iter::repeat_n(None, quiet_rounds).chain(rounds.into_iter().map(Some));
+        for (round, forged) in (0..).zip(rounds) {
+            let forge = |scene: &mut Scene, is_before| {
+                if let Some((flags, _)) = forged.filter(|(_, when)| *when == is_before) {
+                    let flags = flags.filter(|flags| round > 0 || *flags != SYN);
+                    (1..probes).for_each(|number| probe(scene, flags, round * 200 + number));
+                }
+            };
+            forge(&mut scene, true);
+            for service in 0..open_ports {
+                run_connection(&mut scene, (CUSTOMER, 20_000 + round), (HOST, 8_000 + service), &[]);
+            }
+            if has_closed_port {
+                probe(&mut scene, Some(SYN), 0);
+            }
+            if sends_requests {
+                let messages = [(true, b"hello".to_vec()), (false, b"hello to you".to_vec())];
+                run_connection(&mut scene, (CUSTOMER, 30_000 + round), (HOST, 8_000), &messages);
+            }
+            forge(&mut scene, false);
+            scene.advance(Duration::from_secs(interval));
+        }
+        let verbs = verbs(&mut scene);
+        prop_assert!(verbs.contains(&Verb::Throttle) && !verbs.contains(&Verb::Block), "{verbs:?}");
+    }
+}
+
+#[test]
+fn a_real_scan_is_blocked_at_any_pace_and_again_the_next_day() {
+    for (pause, open_at) in [(0, [0, 1]), (0, [38, 39]), (15, [5, 30])] {
+        let mut scene = Scene::new();
+        for day in 0..2 {
+            let earlier = scene.proposals().len();
+            for number in 0..40 {
+                if open_at.contains(&number) {
+                    run_connection(&mut scene, (CUSTOMER, 20_000), (HOST, 8_000 + number), &[]);
+                } else {
+                    probe(&mut scene, Some(SYN), number);
+                }
+                scene.advance(Duration::from_secs(pause));
+            }
+            scene.advance(Duration::from_secs(86_400));
+            assert!(
+                scene.proposals()[earlier..].iter().any(|it| it.verb == Verb::Block),
+                "{pause} {open_at:?} {day}"
+            );
+        }
+    }
 }

@@ -28,6 +28,9 @@ use prost::Message as _;
 use std::{collections::BTreeMap, time::Instant};
 use tonic::Status;
 
+/// Time for which invalid evidence shows as a condition. The rarest findings are sent once an hour.
+const INVALID_SHOWS_FOR: std::time::Duration = std::time::Duration::from_secs(3_600);
+
 impl SensorSession {
     /// Processes a batch. Delays the sensor if the batch contains nothing usable, or more than the judge can take.
     pub(super) async fn process_batch(&mut self, batch: &[u8]) -> Result<(), Status> {
@@ -90,10 +93,14 @@ impl SensorSession {
         metrics.records.inc_by(valid + invalid + filtered.unconfirmed);
         if batch.refused > 0 {
             metrics.count_dropped("ingest", "record_malformed", batch.refused);
-            if let Some(error) = &batch.first_refusal {
-                tracing::debug!(sensor = %self.sensor, refused = batch.refused, %error, "cannot parse some records");
-            }
         }
+        self.invalid_at.take_if(|at| now().since(*at) >= INVALID_SHOWS_FOR);
+        if let Some(error) = &batch.first_refusal
+            && self.invalid_at.replace(now()).is_none()
+        {
+            tracing::warn!(sensor = %self.sensor, refused = batch.refused, %error, "cannot parse some records");
+        }
+        batch.conditions.extend(self.invalid_at.map(|_| "evidence.invalid".to_owned()));
         if filtered.foreign > 0 {
             metrics.count_dropped("ingest", "not_on_sensors_networks", filtered.foreign);
         }

@@ -160,6 +160,7 @@ pub(super) async fn open_session(
         allowance: ByteBudget::new(budget),
         log_changes: LogChanges::default(),
         event_limits: EventLimits::new(),
+        invalid_at: None,
         capture,
         content,
     });

@@ -18,8 +18,8 @@ pub(super) struct SourceState {
     pub(super) failed_ports: FailedPorts,
     /// Recently failed IP protocols, a bit for each.
     protocols: Option<Box<[u128; 2]>>,
-    /// Distinct endpoints that the source recently opened and left without payload, up to [`PROVING_ENDPOINTS`].
-    pub(super) opened_endpoints: Vec<(IpAddr, u16)>,
+    pub(super) scan: ScanProof,
+    pub(super) has_proven_scan: bool,
     /// Number of recent connections without payload, and when counting began.
     empty: (u32, Timestamp),
     pub(super) last: Timestamp,
@@ -49,6 +49,10 @@ const MAX_FAILED_PORTS: usize = {
 };
 
 impl FailedPorts {
+    pub(super) fn is_full(&self) -> bool {
+        usize::from(self.count) == MAX_FAILED_PORTS
+    }
+
     /// Adds a port. Returns the new number of ports, or `None` if the port is known or there is no space.
     pub(super) fn add(&mut self, port: u16) -> Option<usize> {
         let count = usize::from(self.count);
@@ -103,7 +107,8 @@ impl SourceState {
             is_listed: false,
             failed_ports: FailedPorts::default(),
             protocols: None,
-            opened_endpoints: Vec::new(),
+            scan: ScanProof::default(),
+            has_proven_scan: false,
             empty: (0, at),
             last: at,
         }
@@ -120,7 +125,7 @@ impl SourceState {
     }
 
     /// Writes the first failure into a record.
-    fn write_first_failure(&mut self, spare: &mut RecordPool) {
+    pub(super) fn write_first_failure(&mut self, spare: &mut RecordPool) {
         if let Some(first) = self.first.take() {
             first.write(self.record_for(&first.flow, (first.since, first.at), first.since, spare));
             self.add_sample(&first.flow);
@@ -233,13 +238,15 @@ impl SourceState {
     pub(super) fn forget_if_old(&mut self, now: Timestamp, retention: Duration) {
         if now.since(self.last) >= retention {
             self.failed_ports = FailedPorts::default();
-            self.opened_endpoints.clear();
+            (self.scan, self.has_proven_scan) = (ScanProof::default(), false);
             self.protocols = None;
         }
     }
 }
 
 pub(super) fn stamped(mut record: EvidenceRecord, start: Timestamp, now: Timestamp) -> EvidenceRecord {
+    // Before the first flush, only a flow begins the window.
+    let start = if start == Timestamp::default() { record.first_packet } else { start };
     record.start = start.min(now);
     record.end = now;
     record.last_packet = record.last_packet.max(record.first_packet);

@@ -44,18 +44,14 @@ impl Accumulator {
         source.forget_if_old(observation.at, retention);
         let mut hot = short;
         let mut proof = if short { Proof::Handshake } else { Proof::None };
-        let mut is_spare = false;
+        let (mut is_spare, mut is_check) = (false, false);
         if empty {
             let endpoint = (flow.destination, flow.destination_port);
-            if source.opened_endpoints.len() < PROVING_ENDPOINTS
-                && !source.opened_endpoints.contains(&endpoint)
-            {
-                source.opened_endpoints.push(endpoint);
-                hot |= source.opened_endpoints.len() == PROVING_ENDPOINTS;
-            }
+            is_check = self.health_checks.repeats(flow.source, endpoint, observation.since);
+            source.scan.add_handshake(endpoint, observation.since, is_check);
             let number = source.count_empty_session(observation.at);
             is_spare = self.spare_connections.excuses(flow.source, number, session.duration);
-            if source.opened_endpoints.len() >= PROVING_ENDPOINTS || number >= PROVING_EMPTY_SESSIONS {
+            if number >= PROVING_EMPTY_SESSIONS {
                 proof = Proof::Handshake;
             }
         }
@@ -70,6 +66,7 @@ impl Accumulator {
         }
         if empty {
             record.counters.add(Fact::EmptySession, u64::from(!is_spare));
+            record.counters.add(Fact::UnrelatedHandshake, 1);
             record.touched.insert_endpoint(flow.destination, flow.destination_port);
         } else if session.source_bytes > 0 && session.service_bytes > 0 {
             record.counters.add(Fact::PayloadSession, 1);
@@ -90,6 +87,9 @@ impl Accumulator {
                 short_sessions: refused_logins,
                 long_sessions: u64::from(long),
             });
+        }
+        if empty && !is_check && source.scan.is_under_way(observation.since) {
+            hot |= source.prove_scan(flow.source, &mut self.health_checks, &mut self.pool);
         }
         if short || empty {
             source.is_reportable = true;

@@ -155,7 +155,8 @@ impl Accumulator {
             return false;
         }
         record.counters.add(fact, finding.count);
-        record.peer.clone_from(&finding.peer);
+        netguard_core::escape::beginning(&finding.peer, EvidenceRecord::MAX_PEER)
+            .clone_into(&mut record.peer);
         true
     }
 

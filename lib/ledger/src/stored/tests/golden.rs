@@ -1,7 +1,7 @@
 use super::{Numbers, Sample};
 use crate::{
     NEWEST_VERSION,
-    stored::{Stored, v3, v4, v5},
+    stored::{Stored, v3, v4, v5, v6},
 };
 use sha2::{Digest, Sha256};
 
@@ -83,22 +83,42 @@ fn the_stored_format_of_version_4_is_unchanged() {
     check_order(&names, "697a6ad0c2176ae226513eb5685f221e0017e9e5cd8b23865f24e20038850674");
 }
 
-/// Not released yet: these digests follow the declarations, so a failure shows the new ones.
+/// NetGuard 0.3.0. These digests never change.
 #[test]
 fn the_stored_format_of_version_5_is_unchanged() {
+    let names = [
+        check::<v5::Request>(
+            "a version 5 request",
+            "40c5c17d22b7d7839a8dbba65a210c28d5244ce5a4987b35ff1b7b28c3e84954",
+        ),
+        check::<v5::Applied>(
+            "a version 5 outcome",
+            "29dd12fa4c3d0119b39970143cc218be50370a7dfdea8d005c90e9df5bc95b9b",
+        ),
+        check::<v5::Ledger>(
+            "a version 5 ledger",
+            "60428fa0a6f7cfd3385328d286f6a8aaf7062d78fca7fe012649f420f46626b3",
+        ),
+    ];
+    check_order(&names, "b89ae6bdb5566ef2182c73bc49b752979bde3fb2db7afde34514d09b9f73f47b");
+}
+
+/// Not released yet: these digests follow the declarations, so a failure shows the new ones.
+#[test]
+fn the_stored_format_of_version_6_is_unchanged() {
     let (request, outcome, ledger) = (
-        written::<v5::Request>("a version 5 request"),
-        written::<v5::Applied>("a version 5 outcome"),
-        written::<v5::Ledger>("a version 5 ledger"),
+        written::<v6::Request>("a version 6 request"),
+        written::<v6::Applied>("a version 6 outcome"),
+        written::<v6::Ledger>("a version 6 ledger"),
     );
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "40c5c17d22b7d7839a8dbba65a210c28d5244ce5a4987b35ff1b7b28c3e84954",
+        "502cc730060855259ad77ec7aff66caf05c9279511136ea7f808247e87d18091",
         "29dd12fa4c3d0119b39970143cc218be50370a7dfdea8d005c90e9df5bc95b9b",
-        "60428fa0a6f7cfd3385328d286f6a8aaf7062d78fca7fe012649f420f46626b3",
-        "b89ae6bdb5566ef2182c73bc49b752979bde3fb2db7afde34514d09b9f73f47b",
+        "ac12182e4b9dbce54013a9fe71fed7a37cbad2aa50e18bd07f8262962255a031",
+        "acf4f048ac0d4830a83153561b6eb49a76cd62088e325d4717ac315443047ec7",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
-    assert_eq!(NEWEST_VERSION, 5, "add such a test for the newest version");
+    assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");
 }

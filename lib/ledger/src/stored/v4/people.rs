@@ -75,6 +75,7 @@ stored! {
         expires_at: Timestamp,
         used_at: Option<Timestamp>,
     }
+    without { taxii_only = false }
 }
 
 stored! {
@@ -91,7 +92,7 @@ stored! {
         SetConsoleUrl { url: String },
         NotSignedIn { refused: Vec<RefusedSignIn> },
     }
-    without { SignInWithCode, AddSecondFactor, RenewRecoveryCodes, RemoveSecondFactor }
+    without { SignInWithCode, AddSecondFactor, RenewRecoveryCodes, RemoveSecondFactor, CreateTaxiiToken }
 }
 
 stored! {

@@ -67,4 +67,5 @@ stored! {
         RenewRecoveryCodes { name: String, code: CodeProof, recovery_codes: Vec<SecretHash> },
         RemoveSecondFactor { name: String, code: Option<CodeProof> },
     }
+    without { CreateTaxiiToken }
 }

@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     people::{CodeProof, SecondFactor},
-    stored::{Stored as _, decode, encode, v3, v4, v5},
+    stored::{Stored as _, decode, encode, v3, v4, v5, v6},
 };
 use netguard_core::net::{Protocol, ServicePort};
 
@@ -87,8 +87,11 @@ fn only_version_5_stores_second_factors_and_attacked_services() {
     for command in [Command::People(add_factor()), propose(guessing.clone())] {
         let (_, request) = test.request(command);
         assert!(v3::Request::store(&request).is_err() && v4::Request::store(&request).is_err());
-        let written = encode::<v3::Request, v4::Request, v5::Request>(&request, 4).unwrap();
-        assert_eq!(decode::<v3::Request, v4::Request, v5::Request>(&written).unwrap(), (request, 5));
+        let written = encode::<v3::Request, v4::Request, v5::Request, v6::Request>(&request, 4).unwrap();
+        assert_eq!(
+            decode::<v3::Request, v4::Request, v5::Request, v6::Request>(&written).unwrap(),
+            (request, 5)
+        );
     }
     test.decided(propose(guessing));
     let restored = Ledger::from_bytes(&test.ledger.to_bytes().unwrap()).unwrap();

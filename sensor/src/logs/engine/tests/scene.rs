@@ -164,7 +164,12 @@ pub(super) fn decide(records: &[EvidenceRecord]) -> Vec<(Verb, String)> {
     let mut decisions = Vec::new();
     for (sequence, record) in (1..).zip(records) {
         let arrival = Arrival { sensor: "web-1", epoch: 1, sequence, trace: &trace, now: now() };
-        let proposals = judge.observe(&arrival, record, &policy, Fleet::with_one_judge(1));
+        let proposals = judge.observe(
+            &arrival,
+            &netguard_proto::convert::as_received(record).unwrap(),
+            &policy,
+            Fleet::with_one_judge(1),
+        );
         for proposal in proposals.into_iter().filter(|proposal| !proposal.is_simulated()) {
             if let Target::Source(source) = proposal.target {
                 decisions.push((proposal.verb, source.address().to_string()));

@@ -39,6 +39,8 @@ pub(super) fn all_of(ledger: &Ledger) -> Value {
         "alerts": { "alerts": version_4::alerts(ledger) },
         "silences": { "silences": version_4::silences(ledger) },
         "outputs": { "outputs": version_4::outputs(ledger) },
+        "feeds": { "feeds": feeds(ledger) },
+        "honeytokens": { "honeytokens": honeytokens(ledger) },
     })
 }
 
@@ -48,6 +50,12 @@ pub(super) fn compare(archive: &str, expected: &Value, listed: &Value) {
         for (name, rows) in content.as_object().unwrap() {
             let now = &listed[list][name];
             match rows.as_array() {
+                // Since 0.3.0, the newest are listed first.
+                Some(rows) if list == "blocklist" && name == "decisions" => {
+                    let mut rows = rows.clone();
+                    rows.sort_by_key(|row| row["id"].to_string());
+                    compare_rows(&format!("{archive}: {list}"), &rows, now);
+                }
                 Some(rows) => compare_rows(&format!("{archive}: {list}"), rows, now),
                 // These fields are for paging, or are computed, and are not content.
                 None if ["more", "next", "total", "count", "bytes", "max_bytes", "relay"]
@@ -183,6 +191,25 @@ fn agent(agent: &Agent) -> Value {
     time(&mut row, "enrolled_at", Some(agent.enrolled_at));
     time(&mut row, "certificate_expires_at", Some(agent.certificate_expires_at));
     row
+}
+
+fn feeds(ledger: &Ledger) -> Vec<Value> {
+    let rows = ledger.feeds().map(|feed| {
+        json!({
+            "name": feed.name, "version": feed.version, "sources": feed.settings.urls, "action": feed.settings.action.to_string(),
+            "entries": feed.set.as_ref().map_or(0, |set| set.summary.entries()),
+        })
+    });
+    rows.collect()
+}
+
+fn honeytokens(ledger: &Ledger) -> Vec<Value> {
+    let rows = ledger.honeytokens().map(|token| {
+        let mut row = json!({ "id": token.id, "kind": token.kind.name(), "place": token.place });
+        time(&mut row, "created_at", Some(token.created_at));
+        row
+    });
+    rows.collect()
 }
 
 fn bouncers(ledger: &Ledger) -> Vec<Value> {

@@ -1,0 +1,53 @@
+//! The ledger as version 6 stores it.
+
+use super::People;
+use crate as ledger;
+use crate::stored::{
+    ByPrefix, Map,
+    v3::{AllowlistEntry, Bouncer, Breaker, NeverBlockEntry, Offences, Removals, Rollouts, Timestamp},
+    v4::{Admins, AlertState, Audit, Claims, Clock, Contents, Relay},
+    v5::{
+        AuthorityState, Decisions, Decoys, Detections, Feeds, Models, Pauses, Policies, Quality, Quotas,
+        Registry, RequestCache,
+    },
+};
+
+stored! {
+    pub(crate) struct Ledger for ledger::Ledger {
+        id: String,
+        cluster: String,
+        revision: u64,
+        log_index: u64,
+        now: Timestamp,
+        decisions: Decisions,
+        allowlist: ByPrefix<AllowlistEntry>,
+        computed_never_block: Map<String, Vec<NeverBlockEntry>>,
+        policies: Policies,
+        registry: Registry,
+        audit: Audit,
+        request_cache: RequestCache,
+        bouncers: Map<String, Bouncer>,
+        removals: Removals,
+        offences: Offences,
+        rollouts: Rollouts,
+        breaker: Breaker,
+        clock: Clock,
+        claims: Claims,
+        detections: Detections,
+        contents: Contents,
+        alerts: AlertState,
+        relay: Relay,
+        people: People,
+        admins: Admins,
+        authorities: AuthorityState,
+        first_version: Option<u16>,
+        first_id: String,
+        feeds: Feeds,
+        decoys: Decoys,
+        models: Models,
+        pauses: Pauses,
+        quality: Quality,
+        quotas: Quotas,
+    }
+    derived { version, derived }
+}
