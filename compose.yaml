@@ -4,7 +4,7 @@ name: netguard
 services:
   host:
     # `make image` builds it. No registry has it.
-    image: netguard/netguard:0.3.0
+    image: netguard.invalid/netguard:0.4.0
     pull_policy: never
     command: [run]
     restart: unless-stopped

@@ -18,7 +18,7 @@ for values in "$chart"/values.yaml "$chart"/values-*.yaml "$chart"/ci/*.yaml; do
     "$tools/objects" <"$work/all.yaml"
 done
 [ -z "$(find "$chart" -type l)" ] || fail "the chart contains a symbolic link, about which Helm warns at each command"
-grep -qF "image: netguard/netguard:$(sed -n 's/^appVersion: //p' "$chart/Chart.yaml")" compose.yaml ||
+grep -qF "image: netguard.invalid/netguard:$(sed -n 's/^appVersion: //p' "$chart/Chart.yaml")" compose.yaml ||
     fail "compose.yaml names another version than the chart"
 
 # Each value needs a comment, unless the section that contains it has one.
@@ -69,6 +69,15 @@ for added in policy.mode=enforce agents.cleanup=now \
     chart=$work/upgraded render --set "$added" | diff -u "$work/new.yaml" - ||
         fail "an upgrade from 0.2.0 with --reuse-values --set $added differs from a new installation"
 done
+
+# Neither today's defaults nor those of 0.3.0 take a port of the nodes, or name an image that a stranger could publish.
+cp "$chart/ci/released/0.3.0.yaml" "$work/upgraded/values.yaml"
+render --is-upgrade --set decoy.enabled=true >"$work/new.yaml"
+chart=$work/upgraded render --is-upgrade --set decoy.enabled=true | diff -u "$work/new.yaml" - ||
+    fail "an upgrade from 0.3.0 with --reuse-values differs from one with today's defaults"
+if grep -E 'LoadBalancer|[pP]ort: 22$' "$work/new.yaml"; then fail "a default can take the SSH port of nodes"; fi
+if grep ' image: ' "$work/new.yaml" | grep -vF ' netguard.invalid/'; then fail "a default pulls an image"; fi
+if chart=$work/upgraded render --set image.tag=0.3.0 | grep imagePullPolicy | grep -v Never; then fail "reused values pull an image"; fi
 
 render --values "$chart/ci/openshift.yaml" --set openShift=null --api-versions security.openshift.io/v1 >"$work/openshift.yaml"
 if grep 65532 "$work/openshift.yaml"; then fail "OpenShift refuses pods with these ids"; fi

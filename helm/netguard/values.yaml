@@ -2,8 +2,8 @@
 clusterName: netguard
 
 image:
-  # -- One image with all programs; `make image` builds it
-  repository: netguard/netguard
+  # -- One image with all programs; `make image` builds it. No registry can have a name in `.invalid`: set yours, or load the image into each node
+  repository: netguard.invalid/netguard
   # -- By default the chart's appVersion
   tag: ""
   # -- The digest (sha256:…), which replaces the tag
@@ -190,13 +190,14 @@ decoy:
   # -- Whether a decoy runs, see docs/decoys.md
   enabled: false
   # -- Its services, on their usual ports or as in `ssh:2222`
-  listen: [ssh, telnet, mysql]
+  listen: ["ssh:2222", telnet, mysql]
   # -- Ports that it opens when the fleet sees them attacked
   sparePorts: []
   # -- Whether it stores dropped files, and not only their digests
   keepFiles: false
-  # -- `LoadBalancer`, `NodePort`, or `ClusterIP` for attackers inside the cluster. A load balancer has to keep the addresses of clients
-  serviceType: LoadBalancer
+  # -- `LoadBalancer`, `NodePort`, or `ClusterIP` for attackers inside the cluster. A load balancer has to keep the addresses of clients,
+  # and on k3s it takes the ports on every node. Empty: the type that the Service has already, otherwise `NodePort`
+  serviceType: ""
   # -- Annotations of its Service
   serviceAnnotations: {}
   # -- Size of the volume with its persona and records. Without one, each new pod is another machine

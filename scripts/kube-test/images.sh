@@ -13,9 +13,9 @@ load_context() {
     say "both nodes have the image $1"
 }
 
-# load_netguard VERSION PROGRAM…
+# load_netguard NAME:TAG PROGRAM…
 load_netguard() {
     lay_out_image $context "${@:2}"
     find $context/usr/bin -type f -exec strip {} +
-    load_context "docker.io/netguard/netguard:$1"
+    load_context "$1"
 }

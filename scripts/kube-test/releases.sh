@@ -23,7 +23,7 @@ install_release() {
     local release=target/released/$1
     if helm status netguard --namespace $system &>/dev/null; then uninstall; fi
     quietly kubectl delete namespace $system --ignore-not-found
-    load_netguard "$1" "$release"/build/debug/netguard-{admin,coordinator,responder,sensor}
+    load_netguard "docker.io/netguard/netguard:$1" "$release"/build/debug/netguard-{admin,coordinator,responder,sensor}
     quietly helm install netguard "$release/source/helm/netguard" --namespace $system --create-namespace "${until_ready[@]}" "${@:2}"
     wait_for_fleet
     check "the release $1 runs" query ".version == \"$1\"" status

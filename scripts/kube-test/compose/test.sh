@@ -7,7 +7,7 @@ export CONTAINERD_NAMESPACE=k8s.io
 service=$(docker-compose --file compose.yaml config --format json | jq --exit-status .services.host)
 say "docker-compose accepts compose.yaml"
 setting() { jq --raw-output "$1" <<<"$service"; }
-image=docker.io/$(setting .image)
+image=$(setting .image)
 mapfile -t capabilities < <(setting '"--cap-add=CAP_" + .cap_add[]')
 mapfile -t health_check < <(setting '.healthcheck.test[1:][]')
 

@@ -6,8 +6,8 @@ for program in busybox nginx; do add_program $context /usr/bin "$(command -v $pr
 load_context localhost/nginx:1 "$here/config/Containerfile"
 
 version=$(sed -n 's/^appVersion: //p' helm/netguard/Chart.yaml)
-load_netguard "$version" "${NETGUARD_LAB_BIN:-target/debug}/netguard"
+load_netguard "netguard.invalid/netguard:$version" "${NETGUARD_LAB_BIN:-target/debug}/netguard"
 # The documentation installs from this registry.
 for node in 1 2; do
-    quietly on_node $node ctr --namespace k8s.io images tag --force {docker.io/netguard,registry.example}/netguard:"$version"
+    quietly on_node $node ctr --namespace k8s.io images tag --force {netguard.invalid,registry.example}/netguard:"$version"
 done

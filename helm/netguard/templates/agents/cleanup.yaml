@@ -133,7 +133,7 @@ spec:
 {{- define "netguard.cleanupContainer" -}}
 command: [/usr/bin/netguard]
 image: {{ include "netguard.image" . }}
-imagePullPolicy: {{ .Values.image.pullPolicy }}
+imagePullPolicy: {{ include "netguard.pullPolicy" . }}
 resources:
   {{- toYaml .Values.responder.resources | nindent 2 }}
 {{- end }}

@@ -93,7 +93,7 @@ spec:
       containers:
         - name: console
           image: {{ include "netguard.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          imagePullPolicy: {{ include "netguard.pullPolicy" . }}
           command: [/usr/bin/netguard-console]
           # The console enrols when it starts.
           args:

@@ -75,7 +75,7 @@ spec:
       containers:
         - name: coordinator
           image: {{ include "netguard.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          imagePullPolicy: {{ include "netguard.pullPolicy" . }}
           command: [/usr/bin/netguard-coordinator]
           args: [run, --config=/etc/netguard/coordinator.yaml]
           env:

@@ -16,8 +16,8 @@ metadata:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  type: {{ .Values.decoy.serviceType | default "LoadBalancer" }}
-  {{- if ne (.Values.decoy.serviceType | default "") "ClusterIP" }}
+  type: {{ .Values.decoy.serviceType }}
+  {{- if ne .Values.decoy.serviceType "ClusterIP" }}
   # Otherwise the decoy would take a node for the source.
   externalTrafficPolicy: Local
   {{- end }}

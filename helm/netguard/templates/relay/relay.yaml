@@ -97,7 +97,7 @@ spec:
       containers:
         - name: relay
           image: {{ include "netguard.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          imagePullPolicy: {{ include "netguard.pullPolicy" . }}
           command: [/usr/bin/netguard-relay]
           # The relay enrols when it starts.
           args:
