@@ -16,57 +16,56 @@ FUZZ_SECONDS ?= 60
 # Samples of logs, rules and captures.
 NETGUARD_DATA ?= ../shared/data
 export CARGO_TERM_COLOR ?= never
-# One build for `run`, `demo`, `shop` and `screenshots`: they select the same crates, so that these get the same features.
+# There are two sets of features, and the gate compiles both. Whatever has the lab or the tests selects the whole workspace.
+# Releases have only the programs of users, with Kafka.
 DEMO_PROGRAMS ?= target/demo
-BUILD_DEMO = $(CARGO) build --locked --profile demo --no-default-features -p netguard -p netguard-lab -p netguard-admin \
-	-p netguard-console -p netguard-coordinator -p netguard-decoy -p netguard-relay -p netguard-responder -p netguard-sensor
-# Kafka's library needs Rust 1.95.
-KAFKA = $(shell printf '1.95\n%s\n' "$$(rustc -V | cut -d' ' -f2)" | sort -CV && echo netguard-relay/kafka)
-LINTED = --locked --workspace --features "netguard-fuzz/targets $(KAFKA)"
+# Huge pages make the compiler faster.
+BUILD = MALLOC_CONF=thp:always $(CARGO) build --locked
+BUILD_DEMO = $(BUILD) --profile demo --workspace
+BUILD_LAB = $(BUILD) --release --workspace --bins
+MEASUREMENTS := logs relay console intel decoys learn simulate fleet
 TIMED := scripts/timed.sh
 
-.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test go-tools
+.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
 
 help:
-	@echo "make run     watches this host without enforcing, and prints the link to its web console (root or sudo)"
-	@echo "make demo    a fleet in network namespaces, real attacks, real blocks, and the mail about them (root or sudo)"
-	@echo "make shop    a web shop with 200 buyers on three hosts, and attackers that are visible only in logs (root or sudo)"
-	@echo "make check   format, lints and the tests without root, for the crates that changed"
-	@echo "make test    the quick tests, with the Debian packages that they need (root or sudo)"
-	@echo "make test-long  the other tests, with the tools that are built from Go (root or sudo)"
-	@echo "make peers-test  tests with Traefik, which Debian does not have: needs it or micromamba (root or sudo)"
-	@echo "make logs-test  lost lines, speed and alerts beside Debian's CrowdSec, and attacks spread over hosts and minutes (root or sudo)"
-	@echo "make relay-test  events and alerts in the systems that people use, also while relays, leaders and targets fail (root or sudo)"
-	@echo "make console-test  the web console in a browser, with programs, a sign-in provider, a model and a million events (root or sudo)"
-	@echo "make intel-test  feeds, matching, TAXII and campaigns at full size, beside ipset, real clients and DBSCAN (root or sudo)"
-	@echo "make decoys-test  decoys beside the real servers, Cowrie and OpenCanary, and under a million connections (root or sudo)"
-	@echo "make learn-test  learned models beside those of scikit-learn and PyOD, and what they add to rules"
-	@echo "make screenshots   takes pictures of all pages of the web console with a made-up week, and renews the one in README.md (root or sudo)"
-	@echo "make simulate-test  SEEDS clusters (2,000) on a simulated network, disk and clock, and faults that have to be found"
-	@echo "make fleet-test  HOSTS simulated hosts (10,000) on three coordinators: load, overload, attacks and failures (root or sudo)"
-	@echo "make upgrade-test  upgrades a fleet of the last release, built from the history, while it is attacked (root or sudo)"
-	@echo "make package       a Debian package and a tarball in target/package"
-	@echo "make package-test  installs it in a Debian of its own, and tries it there (root or sudo)"
-	@echo "make verify  format, lints, docs, dependency policy, fuzz targets: changes nothing"
-	@echo "make fuzz    each fuzz target for FUZZ_SECONDS, with what it executed and covered (needs rustup)"
-	@echo "make fix     format and apply what the lints can apply"
-	@echo "make release  packages, image, bill of materials, checksums and signature in target/dist"
-	@echo "make release-test  builds a release twice in different directories, and compares the files"
-	@echo "make image   one container image with all programs, each started once"
-	@echo "make kube-test  the chart on two real Kubernetes nodes in namespaces: needs micromamba (root or sudo)"
+	@echo "To use NetGuard (most need root or sudo):"
+	@echo "  make run           watches this host without blocking, and prints the link to its web console"
+	@echo "  make demo          attacks four hosts in network namespaces, and shows how they stop it"
+	@echo "  make test          runs the tests"
+	@echo "  make package       builds the Debian package in target/package"
+	@echo "  make image         builds the container image"
+	@echo ""
+	@echo "To work on NetGuard (see CONTRIBUTING.md):"
+	@echo "  make check         checks format, lints and tests of the crates that changed, without root"
+	@echo "  make verify        checks format, lints and dependencies of everything"
+	@echo "  make fix           formats the code, and applies what the lints can apply"
+	@echo "  make docs          builds the manual in target/book"
+	@echo "  make rustdoc       builds and checks the documentation of the code"
+	@echo "  make shop          attacks a web shop with 200 buyers in ways that only logs reveal"
+	@echo "  make screenshots   takes pictures of the web console, and renews the one in README.md"
+	@echo "  make test-long     runs the slow tests, and those of the chart"
+	@echo "  make peers-test    runs the tests with Traefik"
+	@echo "  make package-test  installs the package in a Debian of its own, and tries it there"
+	@echo "  make kube-test     installs the chart on two Kubernetes nodes in namespaces"
+	@echo "  make upgrade-test  upgrades a fleet of the last release while it is attacked"
+	@echo "  make measure WHAT=...  measures one of: $(MEASUREMENTS)"
+	@echo "  make fuzz          runs each fuzz target for FUZZ_SECONDS"
+	@echo "  make release       builds all files of a release in target/dist"
+	@echo "  make release-test  builds a release twice, and compares the files"
 
 run:
-	@PATH="$$PATH:/usr/sbin:/sbin" command -v nft >/dev/null || scripts/install-packages.sh nftables
+	scripts/install-tools.sh nft
 	$(BUILD_DEMO) --bin netguard
 	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard run --sign-in me $(RUN_ARGS)
 
 demo:
-	scripts/install-tools.sh
-	$(BUILD_DEMO)
+	scripts/install-tools.sh ip nft sysctl nmap hping3 hydra sshd sshpass curl
+	$(BUILD_DEMO) --bins
 	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab demo $(DEMO_ARGS)
 
 shop:
-	$(BUILD_DEMO)
+	$(BUILD_DEMO) --bins
 	scripts/install-shop.sh
 	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab shop $(SHOP_ARGS)
 
@@ -76,23 +75,22 @@ check:
 test: setup-test
 	scripts/test.sh --skip long::
 
-test-long: setup-test go-tools
-	$(TIMED) "tools of the long tests" sh -c 'scripts/install-shop.sh && scripts/install-clients.sh && scripts/peers/browser.sh && \
-		scripts/peers/intel.sh'
-	$(TIMED) chart scripts/chart.sh
-	scripts/test.sh long::
-	scripts/test.sh --ignored a_first_week_ends
-	scripts/test.sh --ignored a_thousand_hosts
-	@# Debian has no Traefik, but micromamba can install it.
-	@if command -v traefik micromamba >/dev/null; then $(MAKE) --no-print-directory peers-test; \
-		else echo "NOT RUN: the tests with Traefik need it, or micromamba"; fi
+test-long: setup-test setup-long go-tools
+	scripts/test-long.sh
+
+# Incremental builds would make the first one much slower. Set CARGO_INCREMENTAL=1 if you change the code.
+test test-long peers-test upgrade-test package-test kube-test: export CARGO_INCREMENTAL ?= 0
+
+measure:
+	$(if $(filter $(WHAT),$(MEASUREMENTS)),,$(error set WHAT to one of: $(MEASUREMENTS)))
+	$(MAKE) --no-print-directory $(WHAT)-test
 
 peers-test:
 	scripts/install-traefik.sh
 	scripts/test.sh --ignored traefik
 
 logs-test:
-	$(CARGO) build --locked --release --bins -p netguard-lab -p netguard-sensor -p netguard-coordinator -p netguard-responder -p netguard-admin
+	$(BUILD_LAB)
 	scripts/install-tools.sh
 	scripts/install-crowdsec.sh
 	scripts/install-shop.sh
@@ -103,8 +101,7 @@ logs-test:
 	done; [ -z "$$failed" ] || { echo "failed:$${failed#,}"; exit 1; }
 
 relay-test:
-	$(CARGO) build --locked --release --bins -p netguard-lab -p netguard-coordinator -p netguard-relay -p netguard-sensor \
-		-p netguard-responder -p netguard-admin --features netguard-relay/kafka
+	$(BUILD_LAB) --features netguard-relay/kafka
 	scripts/install-tools.sh
 	scripts/peers/relay.sh
 	[ ! -d target/tools/relay/ntfy ] || scripts/test.sh --ignored real_ntfy
@@ -114,8 +111,7 @@ relay-test:
 	done; [ -z "$$failed" ] || { echo "failed:$${failed#,}"; exit 1; }
 
 console-test:
-	$(CARGO) build --locked --release --bins -p netguard-lab -p netguard-coordinator -p netguard-console -p netguard-sensor \
-		-p netguard-responder -p netguard-admin
+	$(BUILD_LAB)
 	scripts/install-tools.sh
 	@set -e; for peer in browser oidc mcp openapi; do scripts/peers/$$peer.sh; done
 	target/release/netguard-lab console --routes
@@ -123,50 +119,47 @@ console-test:
 	scripts/as-root.sh target/release/netguard-lab report --events 1000000 --json
 
 intel-test:
-	$(CARGO) build --locked --release --bins -p netguard-lab -p netguard-coordinator -p netguard-console -p netguard-relay \
-		-p netguard-sensor -p netguard-responder -p netguard-admin
+	$(BUILD_LAB)
 	scripts/install-tools.sh
 	scripts/peers/intel.sh
 	scripts/as-root.sh target/release/netguard-lab intel --data $(NETGUARD_DATA) --json
 
 decoys-test:
-	$(CARGO) build --locked --release --bins -p netguard-lab -p netguard-coordinator -p netguard-decoy -p netguard-sensor \
-		-p netguard-responder -p netguard-admin
+	$(BUILD_LAB)
 	scripts/install-tools.sh
 	scripts/install-clients.sh
 	scripts/peers/decoys.sh
 	scripts/as-root.sh target/release/netguard-lab decoys --data $(NETGUARD_DATA) --json
 
 learn-test:
-	$(CARGO) build --locked --release --bins -p netguard-lab -p netguard-admin
+	$(BUILD_LAB)
 	target/release/netguard-lab learn --data $(NETGUARD_DATA) --peers --json
 	target/release/netguard-lab evaluate --data $(NETGUARD_DATA) --with rules,intel,model --json
 
 screenshots:
-	$(BUILD_DEMO)
-	scripts/install-tools.sh
+	$(BUILD_DEMO) --bins
+	scripts/install-tools.sh ip nft sysctl curl
 	scripts/peers/browser.sh
 	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab console --screenshots target/screenshots $(SCREENSHOTS_ARGS)
 	install -D -m 644 target/screenshots/now-light.png docs/images/console.png
 
 simulate-test:
-	$(CARGO) build --locked --release --bin netguard-lab
+	$(BUILD_LAB)
 	target/release/netguard-lab simulate --seeds $(SEEDS) --json
 
 fleet-test:
-	$(CARGO) build --locked --release --bins -p netguard-lab -p netguard-sensor -p netguard-coordinator -p netguard-responder -p netguard-admin
+	$(BUILD_LAB)
 	scripts/install-tools.sh
 	scripts/as-root.sh scripts/fleet-test.sh target/release/netguard-lab $(HOSTS)
 
-upgrade-test: FROM ?= 0.2.0
+upgrade-test: FROM ?= 0.3.0
 upgrade-test:
-	$(CARGO) build --locked --bins -p netguard-lab -p netguard-sensor -p netguard-coordinator -p netguard-responder -p netguard-admin
+	$(BUILD) --workspace --bins
 	scripts/install-tools.sh
 	released=$$(scripts/released.sh $(FROM)) && scripts/as-root.sh target/debug/netguard-lab upgrade --from "$$released"
 
 package:
-	$(CARGO) build --locked --release --bins -p netguard -p netguard-admin -p netguard-console -p netguard-coordinator \
-		-p netguard-decoy -p netguard-relay -p netguard-responder -p netguard-sensor --features netguard-relay/kafka
+	$(BUILD) --release --features netguard-relay/kafka
 	scripts/package.sh release
 
 package-test:
@@ -176,17 +169,17 @@ package-test:
 	scripts/as-root.sh scripts/package-test.sh debug
 
 verify:
-	$(TIMED) format $(CARGO) fmt --all --check
-	$(TIMED) "lints of scripts" scripts/lint-scripts.sh
-	$(TIMED) clippy $(CARGO) clippy $(LINTED) --all-targets -- -D warnings
-	@# With examples it takes the dependencies as clippy does, and checks none of them anew.
-	RUSTDOCFLAGS="-D warnings" $(TIMED) rustdoc $(CARGO) doc $(LINTED) --no-deps --lib --examples
-	$(TIMED) "installing cargo-deny" scripts/install-deny.sh
-	PATH="$$PATH:$(CURDIR)/target/tools/deny/bin" $(TIMED) "dependency policy" scripts/deny.sh
+	scripts/verify.sh
+
+docs:
+	scripts/docs.sh
+
+rustdoc:
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --lib
 
 fix:
 	$(CARGO) fmt --all
-	$(CARGO) clippy $(LINTED) --all-targets --fix --allow-dirty --allow-staged
+	$(CARGO) clippy --locked --workspace --all-targets --fix --allow-dirty --allow-staged
 
 fuzz:
 	scripts/fuzz.sh $(FUZZ_SECONDS)
@@ -205,7 +198,11 @@ kube-test:
 
 setup-test:
 	$(TIMED) "Debian's packages" sh -c 'scripts/install-tools.sh && scripts/install-persistent.sh && \
-		scripts/install-log-senders.sh && scripts/peers/relay.sh debian'
+		scripts/install-log-senders.sh && scripts/peers/relay.sh debian && scripts/install-crowdsec.sh'
+
+setup-long:
+	$(TIMED) "tools of the long tests" sh -c 'scripts/install-shop.sh && scripts/install-clients.sh && scripts/peers/browser.sh && \
+		scripts/peers/intel.sh'
 
 go-tools:
 	$(TIMED) "Helm and Jaeger" sh -c 'scripts/install-helm.sh && scripts/install-jaeger.sh'

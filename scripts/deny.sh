@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # Checks the dependency policy of deny.toml and known security advisories. If the RustSec database cannot be
-# downloaded, its last local copy is used. Without a usable copy, the script prints a warning, which `make test`
+# downloaded, its last local copy is used. Without a usable copy, the script prints a warning, which the gate
 # repeats at its end. ADVISORIES=required makes that an error.
 set -eu
 not_checked=target/not-checked
 mkdir -p target
-rm -f "$not_checked"
 cargo deny --workspace --locked check bans licenses sources
 
 advisories() { output=$(cargo deny --workspace --locked "$@" check advisories 2>&1); }
@@ -22,6 +21,6 @@ elif has_copy && ! grep -qiE 'staleness|failed to load' <<<"$output"; then
     exit 1
 else
     echo "WARNING: known advisories about dependencies were NOT checked: the RustSec database cannot be downloaded from here," \
-        "and there is no recent and complete copy of it. Run scripts/deny.sh where github.com can be reached." | tee "$not_checked" >&2
+        "and there is no recent and complete copy of it. Run scripts/deny.sh where github.com can be reached." | tee -a "$not_checked" >&2
     [ "${ADVISORIES:-}" != required ]
 fi

@@ -6,16 +6,14 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/image-files.sh
-name=${1:-netguard/netguard:$(sed -n 's/^appVersion: //p' helm/netguard/Chart.yaml)}
+name=${1:-netguard.invalid/netguard:$(sed -n 's/^appVersion: //p' helm/netguard/Chart.yaml)}
 # Size limit of the unpacked image. A node downloads less than half of that.
 limit_mib=53
-target=$(uname -m)-unknown-linux-musl
 context=$PWD/target/image/context
 export PATH="$PATH:/usr/sbin:/sbin"
 
 as_root() { scripts/as-root.sh "$@"; }
 missing=()
-command -v musl-gcc >/dev/null || missing+=(musl-tools)
 command -v nft >/dev/null || missing+=(nftables)
 command -v capsh >/dev/null || missing+=(libcap2-bin)
 [ -d $authorities ] || missing+=(ca-certificates)
@@ -29,10 +27,9 @@ if [ ${#missing[@]} -gt 0 ]; then
     as_root apt-get update -qq
     as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 fi
-rustup target list --installed | grep -qx "$target" || rustup target add "$target"
 
-cargo build --locked --profile image --target "$target" -p netguard --bin netguard --features netguard-relay/kafka
-lay_out_image "$context" "target/$target/image/netguard"
+program=$(scripts/static.sh)
+lay_out_image "$context" "$program"
 mib=$(du -sm --apparent-size "$context" | cut -f1)
 echo "$name: $mib MiB unpacked, at most $(($(tar -C "$context" -c . | gzip -9 | wc -c) / 1048576 + 1)) MiB to pull"
 [ "$mib" -le "$limit_mib" ] || { echo "the image is larger than $limit_mib MiB" >&2; exit 1; }

@@ -11,7 +11,8 @@ made="$tools/made-$HELM-$sources"
 
 go=$(scripts/go.sh)
 echo "building helm $HELM"
-export GOFLAGS=-buildvcs=false GOBIN=$tools CGO_ENABLED=0
+# They run for seconds, so optimising them would take longer than it saves.
+export GOFLAGS="-buildvcs=false '-gcflags=all=-N -l -dwarf=false' -ldflags=-w" GOBIN=$tools CGO_ENABLED=0
 "$go" install "helm.sh/helm/v3/cmd/helm@$HELM"
 (cd scripts/chart-objects && "$go" build -o "$tools/objects" .)
 rm -f "$tools"/made-*

@@ -21,7 +21,7 @@ if [ ! -x "$tools/jaeger-$version" ]; then
     chmod -R u+w "$source"
     rm -r "$source"/{cmd/jaeger/internal/extension/jaegerstorage,internal/storage/v1/factory}
     cp -r scripts/jaeger/. "$source"
-    (cd "$source" && GOFLAGS=-buildvcs=false CGO_ENABLED=0 "$go" build -ldflags "-s -w" -o "$tools/jaeger-$version" ./cmd/jaeger)
+    (cd "$source" && GOFLAGS=-buildvcs=false CGO_ENABLED=0 "$go" build -gcflags "all=-N -l -dwarf=false" -ldflags "-s -w" -o "$tools/jaeger-$version" ./cmd/jaeger)
     rm -r "$source"
 fi
 ln -sfn "jaeger-$version" "$tools/jaeger"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Installs the tools for attacks and defence that the demo and the tests use, if they are missing (Debian packages).
+# Arguments select some of the programs.
 set -eu
 declare -A package_of=(
     [ip]=iproute2 [nft]=nftables [nmap]=nmap [hping3]=hping3 [hydra]=hydra [sshd]=openssh-server [sysctl]=procps
@@ -15,13 +16,17 @@ declare -A package_of=(
     [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients [kamailio]=kamailio [sipsak]=sipsak
     [openssl]=openssl [location]=location
     [sshpass]=sshpass [telnet]=inetutils-telnet [tnftp]=tnftp [mbpoll]=mbpoll [pdftotext]=poppler-utils [sqlite3]=sqlite3 [unzip]=unzip
+    [rpmbuild]=rpm [setfacl]=acl
 )
 missing=()
-# The Lua module of nginx has no command to look for, nor has the JSON library that bouncers use there.
-[ -e /usr/lib/nginx/modules/ngx_http_lua_module.so ] || missing+=(libnginx-mod-http-lua)
-[ -e /usr/share/lua/5.1/cjson ] || missing+=(lua-cjson)
-[ -e /usr/share/libloc-location/location.db ] || missing+=(libloc-database)
-for tool in "${!package_of[@]}"; do
+if [ $# -eq 0 ]; then
+    set -- "${!package_of[@]}"
+    # The Lua module of nginx has no command to look for, nor has the JSON library that bouncers use there.
+    [ -e /usr/lib/nginx/modules/ngx_http_lua_module.so ] || missing+=(libnginx-mod-http-lua)
+    [ -e /usr/share/lua/5.1/cjson ] || missing+=(lua-cjson)
+    [ -e /usr/share/libloc-location/location.db ] || missing+=(libloc-database)
+fi
+for tool in "$@"; do
     PATH="$PATH:/usr/sbin:/sbin" command -v "$tool" >/dev/null || missing+=("${package_of[$tool]}")
 done
 [ "${#missing[@]}" -eq 0 ] && exit 0

@@ -19,6 +19,7 @@ git ls-files -z --cached --others --exclude-standard | grep -zvxFf scripts/lint/
         esac
     done
 
+mkdir -p target
 failed=0
 # As PROGRAM ARGUMENT…: runs a linter, whose Debian package has the same name.
 lint() {
@@ -54,7 +55,8 @@ if [ ${#workflows[@]} != 0 ]; then
     if command -v actionlint >/dev/null; then
         lint actionlint "${workflows[@]}"
     else
-        echo "NOT CHECKED: ${workflows[*]}: install actionlint, or micromamba, which gets it from conda-forge" >&2
+        echo "NOT CHECKED: ${workflows[*]}: install actionlint, or micromamba, which gets it from conda-forge" |
+            tee -a target/not-checked >&2
     fi
 fi
 exit $failed

@@ -33,6 +33,12 @@ fi
 # Two versions, to test an upgrade.
 scripts/package.sh "$profile" 1.0
 scripts/package.sh "$profile" 1.1
+# A signed release for install.sh. In its package, all programs are links to one, as in the rpm.
+NETGUARD_LAB_BIN=${NETGUARD_LAB_BIN:-target/$profile} NETGUARD_PACKAGE_DIR=$shared/release NETGUARD_QUICK_PACKAGES=1 scripts/package.sh static 1.1
+ssh-keygen -q -t ed25519 -N '' -f "$shared/signer"
+echo "netguard $(cat "$shared/signer.pub")" >"$shared/keys"
+RELEASE_KEY='' RELEASE_KEY_FILE=$shared/signer RELEASE_KEYS=$shared/keys scripts/sign.sh "$shared/release"
+cp install.sh "$shared"
 
 # Prints the commands in the code blocks of a page, one per line and without comments.
 commands() {

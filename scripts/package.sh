@@ -1,12 +1,16 @@
 #!/usr/bin/env bash
-# Creates the Debian package and the tarball from programs that are already built: scripts/package.sh [release|debug]
-# [VERSION]. Both contain the same files, and are written to target/package. The same sources and programs always
-# result in the same packages. NETGUARD_LAB_BIN names another directory with the programs.
+# Creates packages from programs that are already built: scripts/package.sh [release|debug|static] [VERSION]. A Debian
+# package and a tarball are written to target/package or NETGUARD_PACKAGE_DIR. With `static` there is also an rpm, and the other
+# programs are links to `netguard`. All formats are made of one tree of files, and the same sources and programs always
+# result in the same packages. NETGUARD_LAB_BIN names another directory with the programs. NETGUARD_QUICK_PACKAGES is for
+# tests: it compresses little, and makes no rpm.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 profile=${1:-release}
 version=${2:-$(sed -n '/^\[workspace.package\]/,/^\[/s/^version = "\(.*\)"/\1/p' Cargo.toml)}
 binaries=(netguard netguard-admin netguard-console netguard-coordinator netguard-decoy netguard-relay netguard-responder netguard-sensor)
+name=netguard links=()
+if [ "$profile" = static ]; then name=netguard-static links=("${binaries[@]:1}") binaries=(netguard); fi
 built=${NETGUARD_LAB_BIN:-target/$profile}
 for binary in "${binaries[@]}"; do
     if [ ! -x "$built/$binary" ]; then
@@ -17,7 +21,7 @@ done
 architecture=$(dpkg --print-architecture)
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 export SOURCE_DATE_EPOCH
-out=target/package
+out=$(realpath -m "${NETGUARD_PACKAGE_DIR:-target/package}")
 mkdir -p "$out"
 work=$(mktemp -d "$out/tree.XXXXXX")
 trap 'rm -rf "$work"' EXIT
@@ -31,6 +35,7 @@ for binary in "${binaries[@]}"; do
     install -D -m 755 "$built/$binary" "$tree/usr/bin/$binary"
     strip --strip-unneeded "$tree/usr/bin/$binary"
 done
+for link in "${links[@]}"; do ln -s netguard "$tree/usr/bin/$link"; done
 install -D -m 644 -t "$tree/usr/lib/systemd/system" packaging/systemd/*.{service,timer}
 install -D -m 644 -t "$share/netguard" packaging/tmpfiles.d/log-access.conf
 # This unit always starts at boot, because saved rules are loaded after it.
@@ -51,7 +56,7 @@ install -D -m 644 -t "$doc/adr" docs/adr/*.md
 install -D -m 644 -t "$doc/contrib/fail2ban" contrib/fail2ban/netguard*
 install -D -m 644 -t "$doc/contrib/fail2ban/action.d" contrib/fail2ban/action.d/*
 install -D -m 644 -t "$doc/contrib/fail2ban/jail.d" contrib/fail2ban/jail.d/*
-install -m 644 README.md CONTRIBUTING.md SECURITY.md packaging/release-keys "$doc"
+install -m 644 README.md CONTRIBUTING.md SECURITY.md install.sh packaging/release-keys "$doc"
 # In the package, these pages are in the same directory as those of docs/, and some files have other names.
 sed -i -e 's#](docs/#](#g' -e 's#](\.\./#](#g' -e 's#](packaging/release-keys)#](release-keys)#g' \
     -e 's#](relay/src/format/ecs/template\.json)#](examples/elasticsearch-template.json)#g' \
@@ -61,9 +66,11 @@ gzip -9n <CHANGELOG.md >"$doc/changelog.gz"
 "$built/netguard" pages "$share"
 find "$share/man" -type f -exec gzip -9n {} +
 
-name=netguard_${version}_$architecture
+name+=_${version}_$architecture
 tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -C "$tree" -c . |
     gzip -n >"$out/$name.tar.gz"
+
+[ "$profile" != static ] || [ -n "${NETGUARD_QUICK_PACKAGES:-}" ] || scripts/rpm.sh "$tree" "$version" "$out"
 
 # The oldest C library with all symbols that the programs need. Static programs need none.
 libc=$(objdump -T "${binaries[@]/#/$tree/usr/bin/}" 2>/dev/null | grep -o 'GLIBC_2[0-9.]*' | sort -uV | tail -n 1 || true)
@@ -77,6 +84,6 @@ install -m 755 packaging/debian/{postinst,prerm,postrm} "$tree/DEBIAN"
     >"$work/md5sums"
 install -m 644 "$work/md5sums" "$tree/DEBIAN/md5sums"
 compression=(-Zxz)
-[ "$profile" = release ] || compression=(-Zgzip -z1)
+[ "$profile" != debug ] && [ -z "${NETGUARD_QUICK_PACKAGES:-}" ] || compression=(-Zgzip -z1)
 dpkg-deb --root-owner-group "${compression[@]}" --build "$tree" "$out/$name.deb" >/dev/null
 ls -l "$out/$name".{deb,tar.gz} | awk '{ print $9, $5 }'

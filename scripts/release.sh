@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Builds the files of a release in target/dist, from the commit that is checked out: scripts/release.sh [PART…], with the
-# parts packages, image and sbom; by default all. Checksums and a signature cover them: see scripts/sign.sh.
+# parts packages, static, image and sbom; by default all. Checksums and a signature cover them: see scripts/sign.sh.
 #
 # Two builds of a commit with the same toolchain and the same Debian are identical byte for byte, in any directory:
 # scripts/release-test.sh shows it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 parts=("$@")
-[ $# -gt 0 ] || parts=(packages image sbom)
+[ $# -gt 0 ] || parts=(packages static image sbom)
 builds() { [[ " ${parts[*]} " == *" $1 "* ]]; }
 if [ -n "$(git status --porcelain)" ]; then
     echo "WARNING: there are uncommitted changes, so this build cannot be reproduced" >&2
@@ -26,23 +26,22 @@ fi
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC CARGO_INCREMENTAL=0 DPKG_DEB_THREADS_MAX=1
 umask 022
-crates=$(realpath "${CARGO_HOME:-$HOME/.cargo}")
-library=$(rustc --print sysroot)/lib/rustlib/src/rust
-directories=("$PWD=/netguard" "$crates=/cargo" "$library=/rustc/$(rustc -vV | sed -n 's/^commit-hash: //p')")
-flags=()
-for directory in "${directories[@]}"; do
-    flags+=("--remap-path-prefix=$directory")
-    CFLAGS="${CFLAGS:-} -ffile-prefix-map=$directory"
-done
-export CFLAGS CXXFLAGS="$CFLAGS" RUSTFLAGS="${RUSTFLAGS:-} ${flags[*]}"
+source scripts/reproducible.sh
 
 if builds packages; then
     rm -rf target/package/netguard_*
     make --no-print-directory package
     cp target/package/netguard_"$version"_*.{deb,tar.gz} "$dist"
 fi
+if builds static; then
+    program=$(scripts/static.sh)
+    NETGUARD_LAB_BIN=${program%/*} NETGUARD_PACKAGE_DIR=$dist scripts/package.sh static
+    cp "$program" "$dist/netguard-static_${version}_$architecture"
+fi
+# The installer has the public keys, so that one trusted file is enough to check all others.
+sed '/^# The keys of the maintainers/r packaging/release-keys' install.sh >"$dist/install.sh"
 if builds image; then
-    ARCHIVE_ONLY=$dist/netguard-image_${version}_$architecture.tar scripts/image.sh "netguard/netguard:$version"
+    ARCHIVE_ONLY=$dist/netguard-image_${version}_$architecture.tar scripts/image.sh "netguard.invalid/netguard:$version"
 fi
 if builds sbom; then
     # This crate contains all programs. The tool writes a file for each member of the workspace.
@@ -60,6 +59,7 @@ fi
 for file in "$dist"/*; do
     case $file in
     *.deb) content=(dpkg-deb --fsys-tarfile "$file") ;;
+    *.rpm) content=(rpm2cpio "$file") ;;
     *.gz) content=(gzip -dc "$file") ;;
     *) content=(cat "$file") ;;
     esac

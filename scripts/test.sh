@@ -1,12 +1,9 @@
 #!/usr/bin/env bash
 # Runs the tests of the workspace: scripts/test.sh [ARGUMENT…], with the arguments of test programs, such as a part of a
-# name. The program `fleet` runs at the same time as all others, because it mostly waits for timers and other programs.
+# name. It fails if they select no test.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-mkdir -p target
-: >target/not-checked
-touch target/times
-earlier_times=$(wc -l <target/times)
+[ -n "${NETGUARD_SUMMARY:-}" ] || exec scripts/summary.sh scripts/test.sh "$@"
 # Build programs and tests in one command, so that both use the same dependencies with the same features. The
 # end-to-end tests start the daemons as processes.
 scripts/timed.sh "compiling the tests" cargo build --locked --workspace --bins --tests
@@ -18,19 +15,24 @@ others=()
 shopt -s nullglob
 for test in {.,lib}/*/tests/{*.rs,*/main.rs}; do
     name=$(basename "${test%/main.rs}" .rs)
-    [ "$name" = fleet ] || others+=("--test=$name")
+    [[ $name =~ ^(fleet|standalone|responder)$ ]] || others+=("--test=$name")
 done
-output=$(mktemp)
-# A separate process group, so that these tests always end with this script.
+output=$(mktemp -d)
+# These mostly wait for timers and other programs, so they run beside all others. Each queue is a process group, so that
+# it always ends with this script.
 set -m
-run --test=fleet -- "$@" >"$output" 2>&1 &
-fleet=$!
+run --test=fleet -- "$@" >"$output/fleet" 2>&1 &
+queues=($!)
+run --test=standalone --test=responder -- "$@" >"$output/hosts" 2>&1 &
+queues+=($!)
 set +m
-trap 'kill -- "-$fleet" 2>/dev/null || true; rm -f "$output"' EXIT
+trap 'kill -- "${queues[@]/#/-}" 2>/dev/null || true; rm -r "$output"' EXIT
 failed=0
-run --lib --bins "${others[@]}" -- "$@" || failed=1
-wait "$fleet" || failed=1
-cat "$output"
-tail -n +$((earlier_times + 1)) target/times | sort -rn
-cat target/not-checked
+run --lib --bins "${others[@]}" -- "$@" | tee "$output/others" || failed=1
+for queue in "${queues[@]}"; do wait "$queue" || failed=1; done
+cat "$output"/{hosts,fleet}
+if ! grep -qE '^test result: (FAILED|ok\. [1-9])' "$output"/*; then
+    echo "scripts/test.sh: no test was run for: $*" >&2
+    failed=1
+fi
 exit "$failed"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a command, and prints its seconds: scripts/timed.sh NAME COMMAND… They are also added to target/times, which
-# `make test` and .ci/run print at their end. Commands that take less than a second are left out there.
+# scripts/summary.sh prints at the end. Commands that take less than a second are left out there.
 set -u
 target=$(dirname "$0")/../target
 mkdir -p "$target"

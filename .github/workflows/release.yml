@@ -1,10 +1,12 @@
-# Builds the files of `make release` for a tag such as v0.3.0, on x86-64 and arm64, and publishes them as one release.
+# Builds the files of `make release` for a tag such as v0.4.0, on x86-64 and arm64, and publishes them as one release.
 # The secret RELEASE_KEY is the private SSH key that signs the checksums. Without it, the release stays an unsigned draft.
+# Started by hand, it tests and builds everything, keeps the files as artifacts, and publishes nothing.
 name: release
 
 on:
   push:
     tags: ["v[0-9]*"]
+  workflow_dispatch:
 
 permissions: {}
 
@@ -13,6 +15,11 @@ defaults:
     shell: bash
 
 jobs:
+  check:
+    uses: ./.github/workflows/check.yml
+    permissions:
+      contents: read
+
   build:
     strategy:
       matrix:
@@ -21,8 +28,10 @@ jobs:
           - { architecture: arm64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
     # Programs need at least the C library that they were built with, so this is the oldest supported Debian.
-    container: rust:1.95.0-bookworm
-    timeout-minutes: 180
+    container:
+      image: rust:1.95.0-bookworm
+      options: --privileged --init
+    timeout-minutes: 300
     permissions:
       contents: read
     steps:
@@ -30,6 +39,7 @@ jobs:
         with:
           persist-credentials: false
       - name: Check that the tag is the version of the workspace
+        if: github.event_name == 'push'
         run: |
           version=$(sed -n '/^\[workspace.package\]/,/^\[/s/^version = "\(.*\)"/\1/p' Cargo.toml)
           if [ "$GITHUB_REF_NAME" != "v$version" ]; then
@@ -43,6 +53,10 @@ jobs:
           make release
           # The next job writes one list for both architectures.
           rm target/dist/SHA256SUMS
+      - name: Test this architecture, and check the advisories
+        run: |
+          rustup component add clippy rustfmt
+          make verify test ADVISORIES=required
       - uses: actions/upload-artifact@v6
         with:
           name: dist-${{ matrix.architecture }}
@@ -50,30 +64,40 @@ jobs:
           if-no-files-found: error
           retention-days: 7
 
-  # Only this job has the key and may write, and it runs no code of a dependency.
+  # Only this job has the key and may write, and it runs no code of a dependency, and no action.
   publish:
-    needs: build
+    needs: [check, build]
+    if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
+      actions: read
       contents: write
+      packages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v6
-        with:
-          persist-credentials: false
-      # The name of each file contains its architecture.
-      - uses: actions/download-artifact@v7
-        with:
-          pattern: dist-*
-          merge-multiple: true
-          path: target/dist
+      - name: Fetch the commit and its files
+        run: |
+          gh repo clone "$GITHUB_REPOSITORY" . -- --no-checkout
+          git checkout --detach "$GITHUB_SHA"
+          gh run download "$GITHUB_RUN_ID" --pattern 'dist-*' --dir target/built
+          mkdir target/dist
+          # The name of each file but the installer contains its architecture.
+          for built in target/built/*; do cp "$built"/* target/dist; done
+      - name: Pack the chart, with the image of this repository
+        run: scripts/publish.sh chart "ghcr.io/${GITHUB_REPOSITORY,,}"
       - name: Write and sign the checksums
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
         run: scripts/sign.sh target/dist
+      - name: Publish the image and the chart of a signed release
+        if: hashFiles('target/dist/SHA256SUMS.sig') != ''
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          scripts/publish.sh push "ghcr.io/${GITHUB_REPOSITORY,,}"
       - name: Publish
-        env:
-          GH_TOKEN: ${{ github.token }}
         run: |
           options=()
           if [ ! -e target/dist/SHA256SUMS.sig ]; then

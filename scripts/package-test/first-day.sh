@@ -5,8 +5,8 @@
 guesser=10.2.0.66
 
 install_package() { run_documented 'apt install ./target' 's/_\*/_1.1_*/' >/dev/null; }
-# Prints the token of the line to paste that ends like this.
-token() { sed -n "s/^ *sudo netguard join \([^ ]*\)$1\$/\1/p" /shared/init; }
+# Prints the token that follows this text in its line.
+token() { sed -n "s/^ *$1\(ngj1[^ ]*\)\$/\1/p" /shared/init; }
 # Runs a documented command twice: the second time must change nothing.
 twice() {
     run_documented "$@"
@@ -30,13 +30,17 @@ init)
     ;;
 coordinator)
     install_package
-    twice 'netguard join .* --coordinator$' "s/ngj1.…/$(token ' --coordinator')/"
+    # `script` provides the terminal at which the token is pasted.
+    twice 'netguard join --coordinator$' "s|.*|echo $(token '') \\| script -qec '&' /dev/null|"
     ;;
 host)
     install -D -o nobody -m 600 /dev/null /var/log/caddy/shop.log
-    install_package
-    twice 'netguard join ngj1.…$' "s/ngj1.…/$(token '')/"
+    sh /shared/install.sh --keys /shared/keys /shared/release
+    twice 'netguard join ngj1.…$' "s/ngj1.…/$(token 'sudo netguard join ')/"
     eventually has_open netguard-sensor /var/log/caddy/shop.log
+    chmod 600 /var/log/caddy/shop.log
+    systemctl start netguard-log-access.service
+    eventually runuser -u netguard-sensor -- test -r /var/log/caddy/shop.log
     systemctl start dovecot
     ;;
 guess)

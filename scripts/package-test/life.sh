@@ -71,15 +71,16 @@ echo 'decoys: [telnet]' >>/etc/netguard/standalone.yaml
 systemctl restart netguard
 decoy_greets 23
 
-say "purge leaves nothing"
+say "purge leaves only the sensor's account, for which logs have ACLs"
 dpkg -P netguard
 # The admin has created this directory, and its files are the admin's data.
 compgen -G '/srv/netguard/events/*/*.parquet' >/dev/null || fail "the purge has removed the Parquet files"
 rm -r /srv/netguard
+getent group netguard-sensor >/dev/null || fail "the number of the sensor's group is free"
 left=$(
     find / -xdev \( -path /proc -o -path /sys -o -path /checkout -o -path /var/log/journal \) -prune -o \
         -iname '*netguard*' -print
-    grep netguard /etc/passwd /etc/group || true
+    grep netguard /etc/passwd /etc/group | grep -v netguard-sensor || true
     nft list ruleset
 )
 [ -z "$left" ] || fail "left after the purge: $left"

@@ -1,0 +1,58 @@
+# Everything that the gate has no time for, without a cache. The measurements that compare with public captures and logs
+# need the variable NETGUARD_DATA_URL, which names a .tar.gz of them.
+name: weekly
+
+on:
+  schedule:
+    - cron: "17 2 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+env:
+  NETGUARD_DATA_URL: ${{ vars.NETGUARD_DATA_URL }}
+
+jobs:
+  weekly:
+    name: ${{ matrix.command }}
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - make verify ADVISORIES=required
+          - rustup default stable && cargo check --locked --features netguard-relay/kafka
+          - make demo shop screenshots
+          - make upgrade-test
+          - make package-test
+          - make kube-test
+          - make image
+          - make release-test
+          - make fuzz
+          - scripts/miri.sh
+          - make measure WHAT=logs
+          - make measure WHAT=relay
+          - make measure WHAT=console
+          - make measure WHAT=intel
+          - make measure WHAT=decoys
+          - make measure WHAT=learn
+          - make measure WHAT=simulate
+          - make measure WHAT=fleet
+    runs-on: ubuntu-24.04
+    container:
+      # The oldest supported Rust and Debian.
+      image: rust:1.95.0-bookworm
+      # Tests make network namespaces and firewall rules.
+      options: --privileged --init
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+          # Upgrades begin with releases that are built from the history.
+          fetch-depth: 0
+      - uses: ./.github/actions/setup
+      - if: env.NETGUARD_DATA_URL != ''
+        shell: bash
+        run: mkdir -p ../shared/data && curl -fsSL "$NETGUARD_DATA_URL" | tar -xz -C ../shared/data
+      - run: ${{ matrix.command }}

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Checks format, lints and dependencies, and changes nothing. It lints both sets of features that commands build: that of
+# the tests, the lab and the demo, and that of releases.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+[ -n "${NETGUARD_SUMMARY:-}" ] || exec scripts/summary.sh scripts/verify.sh "$@"
+scripts/timed.sh format cargo fmt --all --check
+scripts/timed.sh "lints of scripts" scripts/lint-scripts.sh
+if [ "${RUSTC_WORKSPACE_WRAPPER:-}" = clippy-driver ]; then
+    # The gate lints while it compiles the tests, and Cargo repeats the warnings of that build.
+    build=(cargo build --locked --workspace --bins --tests --examples --quiet)
+    messages=$("${build[@]}" --message-format json) || "${build[@]}"
+    if grep -q '"level":"warning"' <<<"$messages"; then
+        "${build[@]}"
+        exit 1
+    fi
+else
+    scripts/timed.sh "lints of the tests' features" cargo clippy --locked --workspace --all-targets -- -D warnings
+fi
+# This profile has no debug assertions, like releases, and a directory of its own, so that tests can start meanwhile.
+scripts/timed.sh "lints of the releases' features" cargo clippy --locked --profile demo --workspace \
+    --exclude netguard-lab --exclude netguard-features --exclude netguard-testkit \
+    --features netguard-relay/kafka,netguard-fuzz/targets -- -D warnings
+scripts/timed.sh "installing cargo-deny" scripts/install-rust-tool.sh cargo-deny 0.19 0.20.2
+PATH=$PATH:$PWD/target/tools/cargo-deny/bin scripts/timed.sh "dependency policy" scripts/deny.sh
