@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/audit: restricted
@@ -27,9 +27,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: agents
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     # Agents use the host's network, which only this profile permits. Their pods drop all other rights that they do
     # not need.
@@ -48,9 +48,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   podSelector:
@@ -96,9 +96,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   podSelector:
@@ -166,9 +166,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   podSelector:
@@ -221,9 +221,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   # This quota allows the priority class, and limits nothing.
@@ -246,9 +246,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: agents
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   # This quota allows the priority class, and limits nothing.
@@ -271,9 +271,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   maxUnavailable: 1
@@ -294,9 +294,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   # Only one at a time, so that the others are always a majority.
@@ -318,9 +318,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   maxUnavailable: 1
@@ -341,9 +341,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -358,9 +358,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -375,9 +375,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -392,9 +392,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 ---
 # Source: netguard/templates/coordinator/settings.yaml
@@ -408,9 +408,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: settings
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 ---
 # Source: netguard/templates/decoy/decoy.yaml
@@ -424,9 +424,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -441,9 +441,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
   annotations:
     eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/netguard-relay
@@ -460,9 +460,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 data:
   responder.yaml: |
@@ -494,9 +494,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 data:
   sensor.yaml: |
@@ -523,9 +523,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 data:
   console.yaml: |
@@ -559,9 +559,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 data:
   coordinator.yaml: |
@@ -626,9 +626,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 data:
   decoy.yaml: |
@@ -651,9 +651,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -670,9 +670,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -689,9 +689,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -708,9 +708,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -727,9 +727,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -746,9 +746,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     release: prometheus
 data:
@@ -973,9 +973,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 data:
   relay.yaml: |
@@ -1010,9 +1010,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 rules:
   - apiGroups: [authentication.k8s.io]
@@ -1032,9 +1032,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1056,9 +1056,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 rules:
   # The CA certificate is published in a ConfigMap. `create` cannot be limited to a name.
@@ -1086,9 +1086,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 rules:
   # The CA certificate is published in a ConfigMap. `create` cannot be limited to a name.
@@ -1111,9 +1111,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1135,9 +1135,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1159,9 +1159,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   ipFamilyPolicy: PreferDualStack
@@ -1185,9 +1185,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   ipFamilyPolicy: PreferDualStack
@@ -1215,9 +1215,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   clusterIP: None
@@ -1246,12 +1246,12 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
-  type: LoadBalancer
+  type: NodePort
   # Otherwise the decoy would take a node for the source.
   externalTrafficPolicy: Local
   selector:
@@ -1291,9 +1291,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   selector:
@@ -1311,9 +1311,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: responder
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.3.0
+        helm.sh/chart: netguard-0.4.0
         team: platform
       annotations:
         checksum/config: 97d819410918e30dc175a3cb10f76a826cc9e8574924e4b09bbace2befcad02c
@@ -1468,9 +1468,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   selector:
@@ -1488,9 +1488,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: sensor
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.3.0
+        helm.sh/chart: netguard-0.4.0
         team: platform
       annotations:
         checksum/config: 12bd6fc02b970facac4c9f4616f8f7a49ca6badeb8e99876ab6ee02169a6359b
@@ -1652,9 +1652,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   replicas: 3
@@ -1670,9 +1670,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: console
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.3.0
+        helm.sh/chart: netguard-0.4.0
         team: platform
       annotations:
         checksum/config: fd236740b4e4aad338507f1f570b5c2f470431a975501bbe2d0767ebc55f8c37
@@ -1808,9 +1808,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   serviceName: netguard-peers
@@ -1834,13 +1834,13 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: coordinator
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.3.0
+        helm.sh/chart: netguard-0.4.0
         team: platform
       annotations:
         # A changed configuration restarts the coordinators one after the other.
-        checksum/config: 4897319d2a6f5b1f6de7b9d04cb936117be8000f133afaf1beef9173f2bcd72d
+        checksum/config: e49a335c6f4bfec19e66038b75a74475e317ba94de155f814b30935b6b61a8c0
         example.com/owner: platform
     spec:
       serviceAccountName: netguard
@@ -2016,9 +2016,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   serviceName: netguard-decoy
@@ -2035,9 +2035,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: decoy
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.3.0
+        helm.sh/chart: netguard-0.4.0
         team: platform
       annotations:
         checksum/config: b40a734a5194349ce7b4aaa17eee86f14a4a8c9bcde0ddc45856ea95720be3b5
@@ -2169,9 +2169,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   serviceName: netguard-relay
@@ -2189,9 +2189,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: relay
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.3.0
+        helm.sh/chart: netguard-0.4.0
         team: platform
       annotations:
         checksum/config: 36a66725408712138aced98fd0ac4ed0c39a3d768a650c9194a79d3a731873b2
@@ -2321,9 +2321,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
   annotations:
     nginx.ingress.kubernetes.io/backend-protocol: HTTPS
@@ -2355,9 +2355,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
 spec:
   secretName: netguard-bouncers
@@ -2386,9 +2386,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     release: prometheus
 spec:
@@ -2415,9 +2415,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     release: prometheus
 spec:
@@ -2444,9 +2444,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     release: prometheus
 spec:
@@ -2473,9 +2473,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     release: prometheus
 spec:
@@ -2502,9 +2502,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     release: prometheus
 spec:
@@ -2531,9 +2531,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     release: prometheus
 spec:
@@ -2560,9 +2560,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
     release: prometheus
 spec:
@@ -2786,9 +2786,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: settings
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.3.0
+    helm.sh/chart: netguard-0.4.0
     team: platform
   annotations:
     helm.sh/hook: post-install,post-upgrade,post-rollback
@@ -2803,9 +2803,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: settings
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.3.0
+        helm.sh/chart: netguard-0.4.0
         team: platform
     spec:
       restartPolicy: OnFailure
