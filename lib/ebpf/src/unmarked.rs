@@ -1,19 +1,23 @@
 //! Removes programs of NetGuard whose marks another program has deleted, as Calico does with the qdisc of `lo`.
 //!
-//! They are recognised by a file with their ids, and by their names if the process has `CAP_SYS_ADMIN`.
+//! They are recognised by a file with their ids, and by the names of their maps if the process has `CAP_SYS_ADMIN`.
 
 use crate::{
     attachment::{DIRECTIONS, marked},
     netlink, tcx,
 };
-use aya::programs::ProgramError;
+use aya::{
+    maps::MapInfo,
+    programs::{ProgramError, loaded_programs},
+};
 use std::{
     fs,
     io::{self, Write as _},
     path::{Path, PathBuf},
 };
 
-const NAMES: [&[u8]; 2] = [b"netguard_in", b"netguard_out"];
+/// Maps of the program for incoming packets. The programs themselves have no names, unless their loader had `CAP_PERFMON`.
+const MAPS: [&[u8]; 5] = [b"hosts", b"prefixes", b"management", b"decoys", b"outgoing"];
 
 /// The file with the ids of the attached programs. It begins with the id of the boot, after which ids are used again.
 #[derive(Debug)]
@@ -40,9 +44,8 @@ impl ProgramIds {
     ///
     /// Errors: a program remains, with its id.
     pub fn remove_unmarked(&self) -> io::Result<()> {
-        let loaded = aya::programs::loaded_programs().take_while(|found| !is_forbidden(found));
         let mut ours = self.read();
-        ours.extend(loaded.flatten().filter(|it| NAMES.contains(&it.name())).map(|it| it.id()));
+        ours.extend(recognised_by_maps());
         let marked = marked()?;
         ours.retain(|id| !marked.contains(id));
         // A host that never had the program may forbid bpf(2).
@@ -72,6 +75,22 @@ impl ProgramIds {
         let lines: Vec<_> = ids.iter().map(u32::to_string).collect();
         writeln!(fs::File::create_new(&self.0)?, "{}{}", boot_id()?, lines.join("\n"))
     }
+}
+
+/// Returns the ids of the programs that have all [`MAPS`], and of those that share a map with one of them.
+fn recognised_by_maps() -> Vec<u32> {
+    let loaded = loaded_programs().take_while(|found| !is_forbidden(found)).flatten();
+    let programs: Vec<_> = loaded.filter_map(|it| Some((it.id(), it.map_ids().ok()??))).collect();
+    let has_all = |ids: &&Vec<u32>| {
+        let maps: Vec<_> = ids.iter().filter_map(|id| MapInfo::from_id(*id).ok()).collect();
+        MAPS.iter().all(|name| maps.iter().any(|map| map.name() == *name))
+    };
+    let ours: Vec<_> = programs.iter().map(|(_, maps)| maps).filter(has_all).flatten().collect();
+    programs
+        .iter()
+        .filter(|(_, maps)| maps.iter().any(|map| ours.contains(&map)))
+        .map(|(id, _)| *id)
+        .collect()
 }
 
 /// Returns whether the list of programs ends here. A program that is unloaded meanwhile causes another error.

@@ -119,7 +119,7 @@ fn a_conflict_or_a_missing_right_is_an_error() {
 }
 
 #[test]
-fn a_program_whose_mark_was_deleted_is_found_by_its_stored_id_or_by_its_name() {
+fn a_program_whose_mark_was_deleted_is_found_by_its_stored_id_or_by_its_maps() {
     for has_file in [true, false] {
         with_host(|host| {
             let directory = tempfile::tempdir().unwrap();
@@ -132,13 +132,18 @@ fn a_program_whose_mark_was_deleted_is_found_by_its_stored_id_or_by_its_name() {
             tc("qdisc replace dev lo clsact");
             tc("qdisc del dev lo clsact");
             remove_all().unwrap();
-            assert_eq!(host.passes(&udp(PEERS[0])), !has_tcx(), "the marks alone do not find it");
+            assert_eq!(
+                other_programs(UPLINK).unwrap(),
+                usize::from(has_tcx()),
+                "the marks alone do not find it"
+            );
             if has_file {
                 with_only(CapabilitySet::NET_ADMIN, || ids.remove_unmarked()).unwrap();
             } else {
                 ids.remove_unmarked().unwrap();
             }
-            assert!(host.passes(&udp(PEERS[0])));
+            assert_eq!(other_programs(UPLINK).unwrap(), 0);
+            assert_eq!(host.filter.position(UPLINK).unwrap(), Position::Missing);
         });
     }
 }
