@@ -28,6 +28,7 @@ use netguard_daemon::{
     drain::Drain,
     identity::{EnrolmentCredential, IdentityDir},
     joining::JoinOptions,
+    ownership::check_links_below,
     privileges::{Restrictions, restrict},
     program, say,
     self_test::SelfTestOptions,
@@ -239,6 +240,7 @@ impl NodeArgs {
     fn config(&self) -> anyhow::Result<Config> {
         let mut config = Config::load(self.config.as_deref())?;
         override_setting(&mut config.data_dir, self.data_dir.clone());
+        check_links_below(&config.data_dir)?;
         Ok(config)
     }
 }
@@ -290,6 +292,7 @@ impl Cli {
 }
 
 fn init(args: InitArgs) -> anyhow::Result<()> {
+    check_links_below(&args.data_dir)?;
     require_ports(&[&args.advertise_agents, &args.advertise_peers])?;
     let init = InitSettings {
         cluster: args.cluster,
@@ -320,6 +323,7 @@ fn init(args: InitArgs) -> anyhow::Result<()> {
 }
 
 async fn join(args: JoinArgs) -> anyhow::Result<()> {
+    check_links_below(&args.data_dir)?;
     require_ports(&[&args.advertise_agents, &args.advertise_peers])?;
     let text = match (args.token, args.token_file) {
         (Some(token), _) => token,
@@ -436,6 +440,7 @@ fn override_setting<T>(setting: &mut T, flag: Option<T>) {
 }
 
 fn issue_admin(args: &IssueAdminArgs) -> anyhow::Result<()> {
+    check_links_below(&args.data_dir)?;
     let out = IdentityDir::at(&args.out);
     let out = if args.unencrypted { out.unencrypted() } else { out };
     let identity = setup::issue_admin_into(&args.data_dir, args.role, &args.name, &out)?;
@@ -444,6 +449,7 @@ fn issue_admin(args: &IssueAdminArgs) -> anyhow::Result<()> {
 }
 
 fn issue_bouncer(args: &IssueBouncerArgs) -> anyhow::Result<()> {
+    check_links_below(&args.data_dir)?;
     let identity = setup::issue_bouncer(&args.data_dir, &args.name, &args.out)?;
     let (name, out) = (&args.name, args.out.display());
     say!("Saved {} to {out}, valid until {}.", identity.spiffe, format_expiry(&identity));

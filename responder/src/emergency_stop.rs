@@ -118,7 +118,7 @@ impl EmergencyStop {
     /// Errors: a mark could not be removed; with its place.
     pub async fn resume(&mut self) -> anyhow::Result<()> {
         for file in self.files() {
-            match fs::remove_file(&file) {
+            match remove(&file, fs::remove_file) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
                     anyhow::bail!("the mark {} could not be removed: {error}", file.display());
                 }
@@ -174,6 +174,13 @@ impl EmergencyStop {
     }
 }
 
+/// Removes an entry of a directory that the responder's user may have replaced by a link.
+fn remove(path: &Path, how: fn(PathBuf) -> io::Result<()>) -> io::Result<()> {
+    let path = std::path::absolute(path)?;
+    let (Some(directory), Some(name)) = (path.parent(), path.file_name()) else { return Ok(()) };
+    netguard_daemon::ownership::pinned(directory, |directory| how(directory.join(name)))?
+}
+
 /// Whether this firewall does not exist on this host, so that it cannot have any of our rules.
 fn is_not_installed(error: &BackendError) -> bool {
     matches!(
@@ -193,14 +200,14 @@ pub fn remove_state(data_dir: &Path, run_dir: &Path, purge: bool) -> anyhow::Res
         _ => Ok(()),
     };
     let decisions = data_dir.join(DECISIONS_FILE);
-    check_removed(decisions.clone(), fs::remove_file(decisions))?;
+    check_removed(decisions.clone(), remove(&decisions, fs::remove_file))?;
     if purge {
         let identity = data_dir.join("identity");
-        check_removed(identity.clone(), fs::remove_dir_all(identity))?;
+        check_removed(identity.clone(), remove(&identity, fs::remove_dir_all))?;
     }
     for directory in [data_dir, run_dir] {
         // Directories with other files are kept.
-        let _ = fs::remove_dir(directory);
+        let _ = remove(directory, fs::remove_dir);
     }
     Ok(())
 }
@@ -223,5 +230,19 @@ mod tests {
         remove_state(&data, &run, true).unwrap();
         assert!(data.join("notes").exists() && !data.join("identity").exists());
         remove_state(&place.path().join("nowhere"), &run, true).unwrap();
+    }
+
+    #[test]
+    fn nothing_is_removed_behind_a_link_of_another_user() {
+        if !netguard_testkit::requirements::has_root() {
+            return;
+        }
+        let place = tempfile::tempdir().unwrap();
+        let [data, foreign, run] = ["data", "foreign", "run"].map(|name| place.path().join(name));
+        fs::create_dir_all(foreign.join("identity")).unwrap();
+        std::os::unix::fs::symlink(&foreign, &data).unwrap();
+        std::os::unix::fs::lchown(&data, Some(54_321), None).unwrap();
+        assert!(remove_state(&data, &run, true).is_err());
+        assert!(foreign.join("identity").exists());
     }
 }

@@ -22,6 +22,7 @@ pub(super) async fn execute(args: NodeArgs) -> anyhow::Result<()> {
     let Some(data_dir) = places.iter().find(|place| DataDir::at(place).node_file().exists()) else {
         return Ok(());
     };
+    netguard_daemon::ownership::check_links_below(data_dir)?;
     let mut identity = identity_directory(None);
     if !root_admin::is_valid(&identity, data_dir) {
         identity = root_admin::identity(data_dir).await?;

@@ -4,8 +4,7 @@
 
 mod root_paths;
 
-pub use root_paths::check_only_root_writes;
-pub(crate) use root_paths::pinned;
+pub use root_paths::{check_links_below, check_only_root_writes, pinned};
 
 use root_paths::check_links;
 use rustix::{

@@ -3,6 +3,7 @@
 use super::ROOT;
 use rustix::process::geteuid;
 use std::{
+    collections::BTreeSet,
     env,
     fs::{self, File},
     io,
@@ -63,6 +64,23 @@ pub(super) fn check_links(path: &Path) -> io::Result<Option<PathBuf>> {
     Ok(is_shared.then_some(resolved))
 }
 
+/// Checks for root that no link of another user leads out of a daemon's directory, before root works in it.
+///
+/// Errors: the first such link.
+pub fn check_links_below(directory: &Path) -> io::Result<()> {
+    let mut remaining = vec![directory.to_owned()];
+    let mut seen = BTreeSet::new();
+    while let Some(path) = remaining.pop() {
+        if check_links(&path)?.is_some_and(|resolved| seen.insert(resolved)) {
+            let entries = fs::read_dir(&path).into_iter().flatten().flatten();
+            remaining.extend(
+                entries.filter(|it| !it.file_type().is_ok_and(|kind| kind.is_file())).map(|it| it.path()),
+            );
+        }
+    }
+    Ok(())
+}
+
 /// Returns whether a user or group is root's, or that of the person who has called sudo and so can become root anyway.
 fn is_trusted(id: u32, variable: &str) -> bool {
     id == ROOT || env::var(variable).is_ok_and(|caller| caller == id.to_string())
@@ -71,7 +89,7 @@ fn is_trusted(id: u32, variable: &str) -> bool {
 /// Calls `work` with a path to a directory that stays the same, even if another user replaces it by a link meanwhile.
 ///
 /// Errors: the path has such a link already.
-pub(crate) fn pinned<T>(directory: &Path, work: impl FnOnce(&Path) -> T) -> io::Result<T> {
+pub fn pinned<T>(directory: &Path, work: impl FnOnce(&Path) -> T) -> io::Result<T> {
     let Some(checked) = check_links(directory)? else { return Ok(work(directory)) };
     let open = File::open(&checked)?;
     let handle = PathBuf::from(format!("/proc/self/fd/{}", open.as_raw_fd()));
@@ -138,6 +156,10 @@ mod tests {
         pinned(&own, replaced_meanwhile).unwrap();
         assert!(moved.join("key.pem").exists());
 
+        check_links_below(&moved).unwrap();
+        symlink(&website, moved.join("raft")).unwrap();
+        lchown(moved.join("raft"), DAEMON, None).unwrap();
+        assert!(check_links_below(&moved).is_err());
         assert!(IdentityDir::at(&own).remove().is_err());
         assert!(create_private_dir(&own.join("below")).is_err());
         assert!(create_anew(&own.join("key.pem"), 0o600).is_err());
