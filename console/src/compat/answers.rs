@@ -257,7 +257,14 @@ pub(super) fn apply_policy(context: Context, fields: Fields) -> Answering {
 }
 
 fn merge(current: &str, body: Map<String, Value>) -> anyhow::Result<Value> {
-    let settings = policy::settings_of(serde_json::from_value(Value::Object(body))?);
-    let merged = policy::with_settings(policy::parse("the cluster's policy", current)?, &settings)?;
+    let mut settings = policy::settings_of(serde_json::from_value(Value::Object(body))?);
+    let current = policy::parse("the cluster's policy", current)?;
+    let mut lists = policy::settings_of(current.clone());
+    lists.retain(|(_, value)| value.is_sequence());
+    // `[]` empties the one list that it names, but no section.
+    settings.retain(|(path, value)| {
+        !policy::is_empty(value) || value.is_sequence() && lists.iter().any(|(list, _)| list == path)
+    });
+    let merged = policy::with_settings(current, &settings)?;
     Ok(serde_json::to_value(policy::parse("the policy", &merged)?)?)
 }

@@ -198,7 +198,12 @@ async fn a_reload_keeps_every_setting_that_its_body_does_not_have() {
         sender.send(request).unwrap();
         Ok(v1::WriteResponse::default())
     });
-    for (body, score, dry_run) in [("", 80, true), ("{}", 80, true), (r#"{"act_score": 70}"#, 70, false)] {
+    for (body, score, dry_run) in [
+        ("", 80, true),
+        ("{}", 80, true),
+        (r#"{"mode": null, "kinds": []}"#, 80, false),
+        (r#"{"act_score": 70}"#, 70, false),
+    ] {
         assert_eq!(program.send("POST", "/api/v1/config", body.to_owned()).await.status, 200);
         let request = applied.try_recv().unwrap();
         let policy: serde_json::Value = serde_json::from_str(&request.yaml).unwrap();

@@ -77,6 +77,10 @@ fn base_version(headers: &HeaderMap) -> Result<u64, Failure> {
 /// Returns the fields in the path of a request.
 pub(crate) async fn path_fields(parts: &mut Parts) -> Result<Vec<(String, String)>, Failure> {
     match RawPathParams::from_request_parts(parts, &()).await {
+        // An unset variable in a script must not select the default of a field.
+        Ok(fields) if fields.iter().any(|(_, value)| value.trim().is_empty()) => {
+            Err(Failure::at("path", "one of its names is empty"))
+        }
         Ok(fields) => Ok(fields.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()),
         Err(RawPathParamsRejection::InvalidUtf8InPathParam(_)) => {
             Err(Failure::at("path", "it is not UTF-8 text"))

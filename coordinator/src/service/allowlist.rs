@@ -68,7 +68,12 @@ impl Service {
         entry: AllowRequest,
         wide: bool,
     ) -> Result<Written, ServiceError> {
-        let AllowEntry { prefix, reason, expires_at } = entry.parse()?;
+        let AllowEntry { prefix, mut reason, expires_at } = entry.parse()?;
+        if reason.is_empty()
+            && let Some(known) = self.ledger().allowlist_entry(&prefix)
+        {
+            reason.clone_from(&known.reason);
+        }
         if wide && self.ledger().version() >= 4 {
             return self.allow_wide(by, AllowEntry { prefix, reason, expires_at }).await;
         }

@@ -22,7 +22,18 @@ async fn an_empty_policy_changes_nothing_and_leaving_enforce_is_an_alert() {
             .await
     };
     apply("mode: enforce").await.unwrap();
-    for empty in ["", "\u{feff}\r\n", "# mode: enforce\n", "---\n", "{}", "null", "kinds: {}", "trusted:\n"] {
+    for empty in [
+        "",
+        "\u{feff}\r\n",
+        "# mode: enforce\n",
+        "---\n",
+        "{}",
+        "null",
+        "kinds: {}",
+        "[]",
+        "{\"kinds\": []}",
+        "trusted:\n",
+    ] {
         assert!(apply(empty).await.is_err(), "{empty:?}");
     }
     assert_eq!(cluster.running.consensus.ledger().policy().mode, Mode::Enforce);

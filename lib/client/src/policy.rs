@@ -42,12 +42,21 @@ pub fn parse_file(name: &str, text: &str) -> Result<Mapping, Failure> {
 ///
 /// Errors: it has none. Other mistakes are left to [`read`].
 pub fn refuse_empty(name: &str, text: &str) -> Result<(), String> {
-    if !read_as(name, text).is_ok_and(|policy| settings_of(policy).iter().all(|(_, value)| value.is_null())) {
+    let has_no_setting = |policy| settings_of(policy).iter().all(|(_, value)| is_empty(value));
+    if !read_as::<Value>(name, text)
+        .is_ok_and(|policy| is_empty(&policy) || policy.as_mapping().cloned().is_some_and(has_no_setting))
+    {
         return Ok(());
     }
     Err(format!(
         "{name} has no setting, so nothing was changed: to return to all defaults, apply a policy that has only `mode`"
     ))
+}
+
+/// Returns whether a value is null or an empty list, which is also how PHP and Lua write an empty section.
+#[must_use]
+pub fn is_empty(value: &Value) -> bool {
+    value.is_null() || value.as_sequence().is_some_and(Vec::is_empty)
 }
 
 /// Returns each value of a policy with its path.
