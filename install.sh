@@ -54,6 +54,8 @@ check_list() {
     fetch SHA256SUMS.sig || fail "the release has no signature. If you have built it yourself, $otherwise"
     if [ -n "$keys" ]; then cat -- "$keys"; else maintainers; fi | tr -d '\r\357\273\277' >"$work/keys"
     grep -q '^[^#]' "$work/keys" || fail "no key of a signer is known: name the repository's packaging/release-keys with --keys"
+    grep -qE '^[^# ]+ (.* )?(ssh-|ecdsa-|sk-)[^ ]+ AAAA' "$work/keys" ||
+        fail "$keys is no list of signers: it needs lines such as \`netguard ssh-ed25519 AAAA…\`, in UTF-8"
     ssh-keygen -? 2>&1 | grep -q -e '-Y verify' ||
         fail "checking a signature needs ssh-keygen of OpenSSH 8.1 or later. Install it, or run this with --dry-run on another machine, and $otherwise"
     ssh-keygen -Y verify -f "$work/keys" -I netguard -n netguard-release -s "$work/SHA256SUMS.sig" <"$work/SHA256SUMS" >/dev/null ||
@@ -80,6 +82,12 @@ choose_package() {
     [ -n "$package" ] || fail "the release has no package for $manager on $(uname -m)"
 }
 
+# Takes the whole line that sha256sum prints, too.
+read_digest() {
+    digest=$(printf '%s\n' "$1" | tr A-F a-f | grep -owE -m 1 '[0-9a-f]{64}') ||
+        fail "--sha256 takes a checksum of 64 hexadecimal digits" 2
+}
+
 # Nothing runs before the last line, so a truncated copy of this file does nothing.
 main() {
     release='' keys='' digest='' dry_run=''
@@ -87,7 +95,7 @@ main() {
         case $1 in
         --keys | --sha256)
             [ -n "${2:-}" ] || fail "$1 needs a value" 2
-            if [ "$1" = --keys ]; then keys=$2; else digest=$(printf %s "${2%% *}" | tr A-F a-f); fi
+            if [ "$1" = --keys ]; then keys=$2; else read_digest "$2"; fi
             shift
             ;;
         --dry-run) dry_run=yes ;;
@@ -96,7 +104,7 @@ main() {
         *)
             [ -z "$release" ] || fail "name only one release" 2
             # People copy the address of a release's page on GitHub.
-            release=$(printf %s "${1%/}" | sed -e 's|/releases/tag/|/releases/download/|' -e 's|/releases/latest$|&/download|')
+            release=$(printf %s "${1%/}" | sed -e 's|/releases/tag/|/releases/download/|' -e 's|/releases/latest$|&/download|' -e '/^https\?:/s/ /%20/g')
             ;;
         esac
         shift
@@ -109,6 +117,7 @@ main() {
     trap 'exit 1' HUP INT TERM
 
     fetch SHA256SUMS || fail "cannot get $release/SHA256SUMS: name the URL or directory that has this file"
+    grep -qE '^[0-9a-f]{64} ' "$work/SHA256SUMS" || fail "$release/SHA256SUMS has no checksums: it may be a web page, or a proxy's message"
     check_list
     choose_package
     fetch "$package" || fail "cannot get $release/$package"

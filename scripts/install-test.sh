@@ -55,6 +55,7 @@ expect '' 'cannot get' rm "$release/$deb"
 expect '' 'is not valid' sed -i 1d "$release/SHA256SUMS"
 expect '' 'is not valid' sign stranger "$release"
 expect '' 'has no signature' rm "$release/SHA256SUMS.sig"
+expect '' 'has no checksums' sed -i 's/^/<p>/' "$release/SHA256SUMS"
 expect "apt-get $static" 'is installed' stand_in getconf 'echo glibc 2.31'
 expect "dnf $rpm" 'is installed' rm "$work/bin/apt-get"
 echo "the packages and install.sh are fine"

@@ -24,7 +24,7 @@ fi
 command -v ssh-keygen >/dev/null || fail "ssh-keygen is missing: install openssh-client"
 ssh-keygen -q -Y sign -f "$key" -n netguard-release SHA256SUMS ||
     fail "cannot sign, see above: the key must be a private SSH key, including its line breaks"
-if ! ssh-keygen -q -Y verify -f "$public" -I netguard -n netguard-release -s SHA256SUMS.sig \
+if ! ssh-keygen -q -Y verify -f <(tr -d '\r\357\273\277' <"$public") -I netguard -n netguard-release -s SHA256SUMS.sig \
     <SHA256SUMS >/dev/null; then
     rm -f SHA256SUMS.sig
     echo "users could not check this signature: add this line to packaging/release-keys, and publish it before the release:" >&2
