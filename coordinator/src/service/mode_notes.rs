@@ -83,7 +83,7 @@ pub(super) fn of_change(ledger: &Ledger, policy: &Policy, rules: &RuleSet) -> Ve
     }
     if in_force > 0 {
         notes.push(format!(
-            "{} will stay in force for the time that is left: `netguard-admin blocklist --origin detector` shows \
+            "{} will stay in force for the time that is left: `netguard-admin blocklist` shows \
              them, and `netguard-admin unblock ADDRESS` lifts one now",
             format_count(in_force, "automatic decision")
         ));

@@ -23,7 +23,7 @@ use std::{
 
 /// A token that names seven coordinators has less than half of this.
 const MAX_TOKEN_BYTES: u64 = 8_192;
-const NO_TOKEN: &str = "a token is missing: `sudo netguard init` on the first host prints it. Without a terminal, pass it with --token-file FILE";
+const NO_TOKEN: &str = "a token is missing: `sudo netguard init` on the first host prints it. Without a terminal, pass it with --token-file FILE, or on standard input with `-`";
 
 #[derive(Debug, Args)]
 pub(crate) struct Join {

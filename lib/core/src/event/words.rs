@@ -100,7 +100,7 @@ impl Event {
             Self::Breaker(event) => describe_breaker(event),
             Self::Allowlist(event) => describe_allowlist(event),
             Self::Policy(event) if event.ends_enforcement() => {
-                format!("version {} mode {}: attackers are no longer blocked", event.version, event.mode)
+                format!("attackers are no longer blocked: version {} mode {}", event.version, event.mode)
             }
             Self::Policy(event) => format!("version {} mode {}", event.version, event.mode),
             Self::Agent(event) => describe_agent(event),
