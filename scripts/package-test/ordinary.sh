@@ -129,7 +129,7 @@ eventually own status
 
 say "a single host writes records, becomes the first of a fleet, and keeps its decisions"
 echo 'records: [{ format: eve, to: file, path: /var/log/netguard/eve.json }]' >>/etc/netguard/standalone.yaml
-token=$(run_documented 'netguard init$' | sed -n 's/^ *sudo netguard join \([^ ]*\)$/\1/p')
+token=$(run_documented 'netguard init$' | sed -n 's/^ *sudo netguard join \(ngj1[^ ]*\)$/\1/p')
 eventually test -e /var/log/netguard/eve.json
 systemctl is-active --quiet netguard || fail "the service does not run any more"
 ip netns add second

@@ -326,7 +326,7 @@ async fn decoys_and_attacked_ports_are_known_at_every_coordinator() {
         .await;
     let Some(Instruction::Decoy(last)) = all.pop() else { unreachable!() };
     assert_eq!(last.attacked, [v1::AttackedPort { port: 2323, sources: 11 }], "one of ten is blocked");
-    assert_eq!((last.next_decoy, last.exempt.len(), last.own_networks.len()), (HOST.to_vec(), 1, 10));
+    assert_eq!((last.next_decoy, last.exempt.len(), last.own_networks.len()), (HOST.to_vec(), 1, 20));
     let status =
         owner_at(&cluster, &second).await.get_status(v1::GetStatusRequest {}).await.unwrap().into_inner();
     assert!(

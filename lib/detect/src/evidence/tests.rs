@@ -123,13 +123,13 @@ fn an_innocent_handshake_never_proves_spoofed_attempts() {
     accumulator.observe(&observation(5, victim, 2, 80, FlowEvent::Ended(empty())));
     // Somebody sends a scan with the victim's address as source.
     for port in 1..=50 {
-        accumulator.observe(&observation(6, victim, 2, port, FlowEvent::Unanswered));
+        accumulator.observe(&observation(6, victim, 2, port, FlowEvent::Refused));
         accumulator.observe(&observation(6, victim, 2, port, FlowEvent::HalfOpen));
     }
     let records = accumulator.flush(ms(100));
     let [record] = &sources(&records)[..] else { panic!("{records:?}") };
     assert_eq!((record.proof, record.touched.count()), (Proof::None, 1));
-    // A second endpoint that is opened and left without payload can only be part of a scan.
+    // A second endpoint that is opened and left during the failures is part of the scan.
     accumulator.observe(&observation(200, victim, 2, 443, FlowEvent::Ended(empty())));
     assert!(accumulator.is_hot());
     let records = accumulator.flush(ms(300));

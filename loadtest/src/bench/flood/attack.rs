@@ -6,7 +6,7 @@ use crate::{
         Traffic,
         connection::{Connection, Side},
         fleet::Host,
-        frame::{ACK, Endpoint, FIN, PSH, SYN},
+        frame::{ACK, Endpoint, FIN, PSH, RST, SYN},
     },
 };
 use Side::{Client, Server};
@@ -18,7 +18,7 @@ use std::{
 /// The method of an attacker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Attack {
-    /// Connects to several ports of several hosts and sends no data.
+    /// Connects to several ports of several hosts and sends no data. Two of the ports are closed.
     Scan,
     /// Guesses passwords of a MySQL server, with a new connection for each.
     MySql,
@@ -40,6 +40,7 @@ pub(super) const MAX_DURATION: Duration =
     Duration::from_millis(90 * CONNECTIONS_PER_ATTACKER as u64 + 12 * 16);
 /// Ports that the scanner tries. The other traffic does not use them.
 const SCANNED_PORTS: [u16; 8] = [21, 22, 23, 110, 143, 3_306, 5_432, 8_080];
+const CLOSED_PORTS: [u16; 2] = [23, 110];
 
 /// Lengths of the first message of MySQL 8, of a login, and of the refusal (error 1045).
 const MYSQL_GREETING: usize = 95;
@@ -69,7 +70,7 @@ pub(super) fn run(traffic: &mut Traffic, attack: Attack, attacker: IpAddr) {
         let mut connection =
             Connection::prepare(traffic, client, Endpoint { address: host.address(false), port });
         connection.at = traffic.now().saturating_add(CONNECTION_INTERVAL * u32::from(number));
-        for (side, flags, payload) in messages(attack) {
+        for (side, flags, payload) in messages(attack, port) {
             connection.send_segment(traffic, side, flags, &payload);
             connection.at = connection.at.saturating_add(PACKET_INTERVAL);
         }
@@ -80,7 +81,7 @@ pub(super) fn run(traffic: &mut Traffic, attack: Attack, attacker: IpAddr) {
 type Message = (Side, u8, Vec<u8>);
 
 /// Returns the messages of one connection.
-fn messages(attack: Attack) -> Vec<Message> {
+fn messages(attack: Attack, port: u16) -> Vec<Message> {
     let text = |side, text: &str| (side, PSH | ACK, text.as_bytes().to_vec());
     let spaces = |side, length| (side, PSH | ACK, vec![b' '; length]);
     let without_payload = |side, flags| (side, flags, Vec::new());
@@ -94,6 +95,9 @@ fn messages(attack: Attack) -> Vec<Message> {
         ]
     };
     let (middle, end) = match attack {
+        Attack::Scan if CLOSED_PORTS.contains(&port) => {
+            return vec![without_payload(Client, SYN), without_payload(Server, RST | ACK)];
+        }
         Attack::Scan => (Vec::new(), end_by(Client)),
         Attack::MySql => (
             vec![spaces(Server, MYSQL_GREETING), spaces(Client, MYSQL_LOGIN), spaces(Server, MYSQL_REFUSAL)],

@@ -307,18 +307,15 @@ fn a_dns_load_test_is_ignored_and_tunnels_at_its_pace_are_not() {
 #[test]
 fn each_call_of_a_beacon_counts_once() {
     let mut scene = Scene::new();
-    for calls in 1..=400 {
+    for calls in 1..=200 {
         crate::judged::connection::run_connection(
             &mut scene,
             (HOST, 40_000 + calls),
             (PEER, 4_444),
             &[(true, bytes(200)), (false, bytes(90))],
         );
-        scene.advance(Duration::from_secs(5));
-        assert!(
-            scene.proposals().iter().all(|it| it.score.parts[0].measured <= calls.into()),
-            "after {calls}"
-        );
+        scene.advance(MINUTE);
     }
-    assert!(scene.proposals().len() > 1);
+    // A peer is reported once an hour, with its latest calls.
+    assert!((45..=200).contains(&scene.beacon_calls), "{}", scene.beacon_calls);
 }

@@ -4,7 +4,7 @@ use crate::judged::packets::{Ipv4Endpoint, address};
 use netguard_core::{
     content::Bundle,
     decision::Verb,
-    evidence::{EvidenceRecord, MonitoredAddresses},
+    evidence::{EvidenceRecord, Fact, MonitoredAddresses},
     kind::Kind,
     policy::{HostGroup, KindSettings, Limits, Mode, Policy},
     rules::RuleSet,
@@ -31,6 +31,8 @@ pub(crate) struct Scene {
     next_flush: Timestamp,
     sequence: u64,
     proposals: Vec<Proposal>,
+    /// The calls of beacons in all records so far.
+    pub(crate) beacon_calls: u64,
 }
 
 impl Scene {
@@ -72,6 +74,7 @@ impl Scene {
             next_flush: now.saturating_add(FLUSH_INTERVAL),
             sequence: 0,
             proposals: Vec::new(),
+            beacon_calls: 0,
         }
     }
 
@@ -145,6 +148,7 @@ impl Scene {
         let trace = TraceParent::default();
         self.sequence += 1;
         for record in records {
+            self.beacon_calls += record.counters.get(Fact::BeaconCall);
             let arrival =
                 Arrival { sensor: "s", epoch: 1, sequence: self.sequence, trace: &trace, now: self.now };
             self.proposals.extend(self.judge.observe(
