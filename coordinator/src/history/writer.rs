@@ -17,9 +17,6 @@ use std::{
 };
 use tokio::sync::watch;
 
-/// The priority of the thread (setpriority(2)). On a busy core it gets a quarter of the time, and the judge the
-/// rest.
-const LOW_PRIORITY: i32 = 5;
 /// The pause after a write, in which further records are collected for the next one.
 const SYNC_INTERVAL: Duration = Duration::from_millis(10);
 /// The pause after a slow write, as a multiple of its duration. So the Raft log has the disk nine tenths of the time.
@@ -49,7 +46,7 @@ impl Writer {
     /// Writes until all senders of `wake` were dropped.
     pub(super) fn run(mut self, wake: &Receiver<()>) {
         // On Linux this applies to the calling thread only. If it is not allowed, the thread has normal priority.
-        let _ = rustix::process::setpriority_process(None, LOW_PRIORITY);
+        let _ = rustix::process::setpriority_process(None, crate::LOW_PRIORITY);
         self.clean_up(wall_clock::now());
         let mut cleaned_up = Instant::now();
         loop {

@@ -1,4 +1,4 @@
-//! Trains a version and measures drift, on a thread of the lowest priority.
+//! Trains a version and measures drift, on a thread of low priority.
 
 use super::{Job, millionths, schedule::WEEK_HOURS, suspects::Suspects};
 use crate::evidence::policy_preview::{Deadline, PreviewError, PreviewThreads};

@@ -19,7 +19,7 @@ use netguard_proto::v1::{
     self, admin_service_client::AdminServiceClient, preview_request::Change, sensor_message::Of as Message,
 };
 use netguard_testkit::waiting::until;
-use std::{fs, ops::Range, process::Command};
+use std::{fs, ops::Range, process::Command, time::Duration};
 use tonic::transport::Channel;
 
 const WHY: &str = "model 1: peers 340, usually 4";
@@ -84,8 +84,14 @@ impl Scene {
         what: &str,
         holds: impl Fn(&v1::ListModelsResponse) -> bool,
     ) -> v1::ListModelsResponse {
-        let list = async || self.owner.clone().list_models(v1::ListModelsRequest {}).await.ok();
-        until(what, async || Some(list().await?.into_inner()).filter(&holds)).await
+        // Frequent calls would take the processor from the training.
+        let mut pace = tokio::time::interval(Duration::from_millis(100));
+        until(what, async || {
+            pace.tick().await;
+            let list = self.owner.clone().list_models(v1::ListModelsRequest {}).await.ok()?;
+            Some(list.into_inner()).filter(&holds)
+        })
+        .await
     }
 
     /// Waits for the states of all versions, and returns the newest version.

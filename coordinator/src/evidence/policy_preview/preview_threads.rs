@@ -1,8 +1,9 @@
 //! Runs policy previews on threads of low priority, so that they do not slow the judge, the store or the network.
 //!
-//! Invariants: at most [`MAX_CONCURRENT`] previews run at a time; each one gets processor time that nothing else needs;
+//! Invariants: at most [`MAX_CONCURRENT`] previews run at a time; each one gets a quarter of a busy core;
 //! each ends soon after its deadline, or after its caller has gone.
 
+use crate::LOW_PRIORITY;
 use netguard_proto::convert::ConvertError;
 use std::{
     sync::Arc,
@@ -13,8 +14,6 @@ use tokio_util::sync::CancellationToken;
 
 /// The most previews at a time: one for an admin, and one for another coordinator.
 const MAX_CONCURRENT: usize = 2;
-/// The lowest priority (setpriority(2)): on a busy core such a thread gets about a seventieth of the time.
-const LOWEST_PRIORITY: i32 = 19;
 
 /// Limits the number of previews. Clones share the limit.
 #[derive(Debug, Clone)]
@@ -73,7 +72,7 @@ impl PreviewThreads {
         let thread = std::thread::Builder::new().name("trial".to_owned()).spawn(move || {
             // On Linux this applies to the calling thread only. If it is not allowed, the preview runs at normal
             // priority.
-            let _ = rustix::process::setpriority_process(None, LOWEST_PRIORITY);
+            let _ = rustix::process::setpriority_process(None, LOW_PRIORITY);
             let outcome = work(&deadline);
             drop(permit);
             // The caller may have gone.
@@ -118,6 +117,6 @@ mod tests {
         let own = || rustix::process::getpriority_process(None).unwrap();
         let before = own();
         let preview = PreviewThreads::default().run(Duration::from_secs(60), move |_| Some(own())).await;
-        assert_eq!((preview, own()), (Ok(LOWEST_PRIORITY), before));
+        assert_eq!((preview, own()), (Ok(LOW_PRIORITY), before));
     }
 }
