@@ -111,10 +111,11 @@ impl<'a> TimedJudge<'a> {
         let activity = self.activities.entry(without_port(&record.subject)).or_default();
         activity.add(record.first_packet, record.last_packet);
         let arrival = Arrival { sensor, epoch: 1, sequence, trace: &self.trace, now };
-        match netguard_proto::convert::as_received(record) {
-            Ok(record) => proposals.extend(self.judge.observe(&arrival, &record, self.policy, self.fleet)),
-            Err(error) => eprintln!("a coordinator refuses the evidence about {}: {error}", record.subject),
-        }
+        let received = netguard_proto::convert::as_received(record);
+        // Figures without this record would hide a fault of its detector.
+        assert!(received.is_ok(), "a coordinator refuses {record:?}: {received:?}");
+        proposals
+            .extend(received.iter().flat_map(|it| self.judge.observe(&arrival, it, self.policy, self.fleet)));
         self.warnings.extend(self.judge.take_warnings().into_iter().map(|warning| JudgeWarning {
             subject: warning.subject,
             kinds: warning.kinds,

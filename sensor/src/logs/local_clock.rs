@@ -13,7 +13,7 @@ use std::mem::MaybeUninit;
 #[must_use]
 pub fn local_clock() -> LocalClock {
     let now = now();
-    let seconds = libc::time_t::try_from(now.as_secs()).unwrap_or_default();
+    let seconds = now.as_secs().try_into().unwrap_or_default();
     let mut local = MaybeUninit::<libc::tm>::zeroed();
     // SAFETY: both pointers are valid, and zeros are a valid `tm` if the call fails. The call reads the
     // environment, which no thread of this program changes.

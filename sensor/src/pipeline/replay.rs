@@ -29,7 +29,11 @@ pub fn replay<S: FrameSource>(
     let outcome = loop {
         match source.next() {
             Ok(NextFrame::Frame(frame)) => {
-                let mut due = next_flush.unwrap_or_else(|| frame.at.saturating_add(FLUSH_INTERVAL));
+                let mut due = next_flush.unwrap_or_else(|| {
+                    // Frames that belong to no flow do not set the pipeline's clock.
+                    pipeline.advance(frame.at);
+                    frame.at.saturating_add(FLUSH_INTERVAL)
+                });
                 while due <= frame.at {
                     let records = pipeline.flush(due);
                     emit_results(pipeline, due, records, &mut emit);
@@ -44,7 +48,7 @@ pub fn replay<S: FrameSource>(
                 next_flush = Some(due);
                 pipeline.push(&frame);
                 if pipeline.is_hot() {
-                    let now = pipeline.now();
+                    let now = pipeline.now().max(frame.at);
                     let records = pipeline.flush_hot(now);
                     emit_results(pipeline, now, records, &mut emit);
                 }
