@@ -19,6 +19,7 @@ use netguard_cluster::{
     kubernetes,
     node::HostPort,
     recover::{Recovery, recover_at_start},
+    root_admin,
     setup::{self, InitSettings, JoinSettings},
     store::StoreKind,
 };
@@ -28,14 +29,14 @@ use netguard_daemon::{
     drain::Drain,
     identity::{EnrolmentCredential, IdentityDir},
     joining::JoinOptions,
-    ownership::check_links_below,
-    privileges::{Restrictions, restrict},
+    privileges::{Restrictions, confine_root, restrict},
     program, say,
     self_test::SelfTestOptions,
     service_manager, telemetry,
 };
 use std::ffi::OsString;
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode};
+use store::{ConvertArgs, StoreCommand};
 use time::OffsetDateTime;
 use tokio::runtime::Builder;
 
@@ -63,7 +64,7 @@ enum Command {
     /// Convert the log of a stopped coordinator, or remove the old copy
     Store {
         #[command(subcommand)]
-        command: store::StoreCommand,
+        command: StoreCommand,
     },
     /// Train a model from stored samples without a cluster, and print its figures
     #[command(
@@ -240,7 +241,6 @@ impl NodeArgs {
     fn config(&self) -> anyhow::Result<Config> {
         let mut config = Config::load(self.config.as_deref())?;
         override_setting(&mut config.data_dir, self.data_dir.clone());
-        check_links_below(&config.data_dir)?;
         Ok(config)
     }
 }
@@ -255,9 +255,7 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
     netguard_daemon::crypto::install();
     let mut cli = Cli::parse_from(arguments);
     // Other threads would keep their rights, so this comes before there are any.
-    if let Command::Run(run) = &mut cli.command {
-        run.restrict();
-    }
+    let restricted = cli.command.restrict();
     let workers =
         std::thread::available_parallelism().map_or(2, |cores| cores.get().clamp(2, MAX_WORKER_THREADS));
     program::run(
@@ -266,8 +264,39 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
             .worker_threads(workers)
             .max_blocking_threads(MAX_BLOCKING_THREADS)
             .thread_name("netguard-coordinator"),
-        cli.execute(),
+        async {
+            restricted?;
+            cli.execute().await
+        },
     )
+}
+
+impl Command {
+    /// Gives up the rights that the command does not need.
+    fn restrict(&mut self) -> anyhow::Result<()> {
+        match self {
+            Self::Run(args) => args.restrict(),
+            Self::Init(InitArgs { data_dir, admin_dir: out, .. })
+            | Self::IssueAdmin(IssueAdminArgs { data_dir, out, .. })
+            | Self::IssueBouncer(IssueBouncerArgs { data_dir, out, .. }) => {
+                confine_root(data_dir, Some(out))?
+            }
+            Self::Join(args) => confine_root(&args.data_dir, None)?,
+            Self::Recover(args) => args.restrict()?,
+            Self::Store {
+                command: StoreCommand::Convert(ConvertArgs { node, .. }) | StoreCommand::RemoveOld(node),
+            } => {
+                confine_root(&node.config()?.data_dir, None)?;
+            }
+            Self::RootIdentity(node) => {
+                if let Some((_, data_dir)) = root_identity::find_coordinator(node) {
+                    confine_root(&data_dir, Some(&root_admin::directory_for(&data_dir)))?;
+                }
+            }
+            Self::Train(_) | Self::Leave(_) | Self::EnrollAdmin(_) => {}
+        }
+        Ok(())
+    }
 }
 
 impl Cli {
@@ -292,7 +321,6 @@ impl Cli {
 }
 
 fn init(args: InitArgs) -> anyhow::Result<()> {
-    check_links_below(&args.data_dir)?;
     require_ports(&[&args.advertise_agents, &args.advertise_peers])?;
     let init = InitSettings {
         cluster: args.cluster,
@@ -323,7 +351,6 @@ fn init(args: InitArgs) -> anyhow::Result<()> {
 }
 
 async fn join(args: JoinArgs) -> anyhow::Result<()> {
-    check_links_below(&args.data_dir)?;
     require_ports(&[&args.advertise_agents, &args.advertise_peers])?;
     let text = match (args.token, args.token_file) {
         (Some(token), _) => token,
@@ -440,7 +467,6 @@ fn override_setting<T>(setting: &mut T, flag: Option<T>) {
 }
 
 fn issue_admin(args: &IssueAdminArgs) -> anyhow::Result<()> {
-    check_links_below(&args.data_dir)?;
     let out = IdentityDir::at(&args.out);
     let out = if args.unencrypted { out.unencrypted() } else { out };
     let identity = setup::issue_admin_into(&args.data_dir, args.role, &args.name, &out)?;
@@ -449,7 +475,6 @@ fn issue_admin(args: &IssueAdminArgs) -> anyhow::Result<()> {
 }
 
 fn issue_bouncer(args: &IssueBouncerArgs) -> anyhow::Result<()> {
-    check_links_below(&args.data_dir)?;
     let identity = setup::issue_bouncer(&args.data_dir, &args.name, &args.out)?;
     let (name, out) = (&args.name, args.out.display());
     say!("Saved {} to {out}, valid until {}.", identity.spiffe, format_expiry(&identity));

@@ -118,8 +118,7 @@ pub async fn run_with<B: Backend + 'static>(
 
     let backend_name = backend.name();
     let known_peers_file = KnownPeersFile::in_directory(&config.data_dir);
-    let backend =
-        Ebpf::new(backend, config.ebpf, treatment(&config), config.accept_bypass.clone(), &config.data_dir);
+    let backend = Ebpf::new(backend, config.ebpf, treatment(&config), config.accept_bypass.clone());
     let mut enforcer = create_enforcer(backend, &config, &known_peers_file, &responder_metrics);
     enforcer.mirror.set_own_name(&identity.spiffe.id);
     if let Some(forward_auth) = forward_auth {

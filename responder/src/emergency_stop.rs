@@ -103,9 +103,7 @@ impl EmergencyStop {
             }
         }
         // A running responder sees the mark, and may remove the program at the same moment.
-        let ids = netguard_ebpf::ProgramIds::in_directory(&self.data_dir);
-        let remove = || netguard_ebpf::remove_all().and(ids.remove_unmarked());
-        match remove().or_else(|_| remove()) {
+        match netguard_ebpf::remove_all().or_else(|_| netguard_ebpf::remove_all()) {
             Ok(()) => done.cleaned_firewalls.push("eBPF"),
             Err(error) => done.failures.push(BackendError::Ebpf(error).to_string()),
         }

@@ -63,6 +63,7 @@ async fn a_wrong_request_is_refused_with_its_place_before_the_cluster_gets_it() 
         ("DELETE", "/api/v1/decisions", r#"{"prefix":"192.0.2.7"}"#, 400, "body"),
         ("GET", "/api/v1/decisions?limit=201", "", 400, "limit"),
         ("GET", "/api/v1/decisions?verb=ban", "", 400, "verb"),
+        ("GET", "/api/v1/alerts/%20", "", 400, "path"),
         ("GET", "/api/v1/alerts/x", "", 400, "id"),
         ("GET", "/api/v1/hosts?next=x", "", 400, "next"),
         ("POST", "/api/v1/preview", r#"{"operation":"list_hosts"}"#, 400, "operation"),

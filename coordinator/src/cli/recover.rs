@@ -8,7 +8,7 @@ use netguard_cluster::{
     recover::{Recovery, RecoveryRequest},
     store::StoreKind,
 };
-use netguard_daemon::say;
+use netguard_daemon::{privileges::confine_root, say};
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, Args)]
@@ -39,6 +39,15 @@ pub(super) struct RecoverArgs {
     /// Recover even if enough coordinators respond to reach a majority: these are given up
     #[arg(long)]
     force: bool,
+}
+
+impl RecoverArgs {
+    pub(super) fn restrict(&self) -> anyhow::Result<()> {
+        let data_dir = self.node.config()?.data_dir;
+        // Without a data directory, the log is copied within its own.
+        let scratch = self.from.as_deref().filter(|from| from.is_dir() && !data_dir.is_dir());
+        Ok(confine_root(&data_dir, scratch)?)
+    }
 }
 
 pub(super) async fn execute(args: RecoverArgs) -> anyhow::Result<()> {

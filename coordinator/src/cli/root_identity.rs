@@ -13,16 +13,7 @@ const SINGLE_HOST_DIR: &str = "/var/lib/netguard/standalone/coordinator";
 /// Prints the directory of a valid identity, and then the addresses of this coordinator and of all members, one a line.
 /// Prints nothing if this user can read no coordinator's directory.
 pub(super) async fn execute(args: NodeArgs) -> anyhow::Result<()> {
-    // A mistake in the file may be the reason why the coordinator is down.
-    let config = Config::load(args.config.as_deref()).unwrap_or_default();
-    let places = match args.data_dir {
-        Some(named) => [named.clone(), named.join("coordinator")],
-        None => [config.data_dir, PathBuf::from(SINGLE_HOST_DIR)],
-    };
-    let Some(data_dir) = places.iter().find(|place| DataDir::at(place).node_file().exists()) else {
-        return Ok(());
-    };
-    netguard_daemon::ownership::check_links_below(data_dir)?;
+    let Some((config, data_dir)) = &find_coordinator(&args) else { return Ok(()) };
     let mut identity = identity_directory(None);
     if !root_admin::is_valid(&identity, data_dir) {
         identity = root_admin::identity(data_dir).await?;
@@ -39,4 +30,15 @@ pub(super) async fn execute(args: NodeArgs) -> anyhow::Result<()> {
         say!("{member}");
     }
     Ok(())
+}
+
+/// Returns the configuration and the data directory of this host's coordinator.
+pub(super) fn find_coordinator(args: &NodeArgs) -> Option<(Config, PathBuf)> {
+    // A mistake in the file may be the reason why the coordinator is down.
+    let config = Config::load(args.config.as_deref()).unwrap_or_default();
+    let places = match &args.data_dir {
+        Some(named) => [named.clone(), named.join("coordinator")],
+        None => [config.data_dir.clone(), PathBuf::from(SINGLE_HOST_DIR)],
+    };
+    Some((config, places.into_iter().find(|place| DataDir::at(place).node_file().exists())?))
 }

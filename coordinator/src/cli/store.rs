@@ -25,7 +25,7 @@ pub(super) struct ConvertArgs {
     #[arg(long)]
     to: StoreKind,
     #[command(flatten)]
-    node: NodeArgs,
+    pub(super) node: NodeArgs,
 }
 
 pub(super) fn execute(command: StoreCommand) -> anyhow::Result<()> {

@@ -9,7 +9,9 @@ use netguard_cluster::wall_clock::now;
 use netguard_core::{
     event::Severity, evidence::EvidenceRecord, policy::Mode, subject::Subject, time::Timestamp,
 };
-use netguard_proto::v1::{ApplyPolicyRequest, BlockRequest, GetStatusRequest, UnblockRequest};
+use netguard_proto::v1::{
+    AllowlistEntry, ApplyPolicyRequest, BlockRequest, GetStatusRequest, UnblockRequest,
+};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_empty_policy_changes_nothing_and_leaving_enforce_is_an_alert() {
@@ -69,4 +71,16 @@ async fn an_unblock_names_the_host_that_it_cannot_reach() {
     let lifted =
         owner.unblock(UnblockRequest { what: "203.0.113.7".into(), ..Default::default() }).await.unwrap();
     assert!(lifted.get_ref().notes.concat().starts_with("not lifted yet on web-1:"), "{lifted:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn allowing_an_address_again_without_a_reason_keeps_its_reason() {
+    let cluster = Cluster::start().await;
+    for reason in ["partner", ""] {
+        let entry =
+            AllowlistEntry { prefix: "203.0.113.7".into(), reason: reason.into(), ..Default::default() };
+        cluster.owner().await.add_allowlist(entry).await.unwrap();
+    }
+    let ledger = cluster.running.consensus.ledger();
+    assert_eq!(ledger.allowlist_entry(&"203.0.113.7".parse().unwrap()).unwrap().reason, "partner");
 }

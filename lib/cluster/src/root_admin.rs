@@ -52,7 +52,8 @@ pub async fn identity(data_dir: &Path) -> Result<PathBuf, SetupError> {
 }
 
 /// Returns where the identity is kept. Root keeps nothing in a directory of the coordinator's user.
-fn directory_for(data_dir: &Path) -> PathBuf {
+#[must_use]
+pub fn directory_for(data_dir: &Path) -> PathBuf {
     match fs::metadata(data_dir) {
         Ok(found) if found.uid() != 0 && rustix::process::geteuid().is_root() => {
             format!("/run/netguard-admin/{}-{}", found.dev(), found.ino()).into()

@@ -13,12 +13,13 @@ mod writing;
 
 pub use rustix::thread::CapabilitySet;
 
-use crate::encryption::key_file;
+use crate::{encryption::key_file, ownership};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::{
     env,
     fs::{self, File},
+    io,
     net::SocketAddr,
     os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
@@ -143,6 +144,24 @@ pub fn restrict(sandbox: Sandbox, needs: &Needs, can_read: impl Fn() -> bool) ->
         problems.push(format!("rare system calls are not refused: {error}"));
     }
     Restrictions { state: State::On(left), problems }
+}
+
+/// Prepares a command of root in a daemon's directory, whose owner could make links there at any time. From Linux 5.19 on,
+/// this thread and later ones can then write only there and in the directory `output`.
+///
+/// Errors: a link leads out of the directory already, or `output` cannot be created.
+pub fn confine_root(data_dir: &Path, output: Option<&Path>) -> io::Result<()> {
+    ownership::check_links_below(data_dir)?;
+    let data_dir = existing(data_dir);
+    if rustix::process::geteuid().is_root() && fs::metadata(data_dir)?.uid() != 0 {
+        output.map(ownership::create_private_dir).transpose()?;
+        ownership::pinned(data_dir, |data_dir| {
+            let places = [data_dir, Path::new("/dev/null")].into_iter().chain(output);
+            // Older kernels have only the check above.
+            let _ = writing::limit_to(&places.map(Path::to_owned).collect::<Vec<_>>());
+        })?;
+    }
+    Ok(())
 }
 
 /// Returns the part of a path that exists: the path itself, or the nearest directory above it.

@@ -130,7 +130,7 @@ pub fn detach(interface: u32) -> io::Result<()> {
 /// Removes the programs of any NetGuard process from all interfaces, even if one fails. Needs only `CAP_NET_ADMIN`.
 pub fn remove_all() -> io::Result<()> {
     let results: Vec<_> = attached()?.into_iter().map(detach).collect();
-    remove_unused_marks()?;
+    remove_unused_marks().and(crate::unmarked::remove_unmarked())?;
     results.into_iter().collect()
 }
 

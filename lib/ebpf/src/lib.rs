@@ -20,7 +20,7 @@ pub use attachment::{Position, attached, detach, other_programs, remove_all};
 pub use filter::{Blocked, Counters, Filter, Rate, Rates};
 pub use ipnet::IpNet;
 pub use sources::{Entry, Verb};
-pub use unmarked::ProgramIds;
+pub use unmarked::follow_marks;
 
 /// The index of `lo` in every network namespace.
 const LOOPBACK: u32 = 1;

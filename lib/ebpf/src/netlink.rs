@@ -6,6 +6,10 @@ use rustix::{
 };
 use std::io;
 
+// From linux/rtnetlink.h and linux/netlink.h.
+const NEW_LINK_PROPERTY: u16 = 108;
+const DELETE_LINK_PROPERTY: u16 = 109;
+const NESTED: u16 = 1 << 15;
 const HEADER_BYTES: usize = 16;
 /// The kernel sends dumps in datagrams of at most 32 KiB, unless one message is larger.
 const BUFFER_BYTES: usize = 1 << 16;
@@ -43,6 +47,30 @@ pub(crate) fn interfaces() -> io::Result<Vec<u32>> {
     Ok(links.iter().filter_map(|link| u32_at(link, 4)).collect())
 }
 
+/// Returns the `ifinfomsg` that selects an interface.
+fn link(interface: u32) -> Vec<u8> {
+    [0, interface, 0, 0].map(u32::to_ne_bytes).concat()
+}
+
+/// Returns what `ip link` shows as `altname`.
+pub(crate) fn alternative_names(interface: u32) -> io::Result<Vec<String>> {
+    let header = link(interface);
+    let answers = request(libc::RTM_GETLINK, 0, &header)?;
+    let lists = answers.iter().filter_map(|it| find(it.get(header.len()..)?, libc::IFLA_PROP_LIST));
+    let names = lists.flat_map(|list| find_all(list, libc::IFLA_ALT_IFNAME));
+    Ok(names.map(|name| String::from_utf8_lossy(name).trim_end_matches('\0').to_owned()).collect())
+}
+
+/// Adds or removes an alternative name, unless another process has just done that.
+pub(crate) fn set_alternative_name(interface: u32, name: &str, is_wanted: bool) -> io::Result<()> {
+    let name = attribute(libc::IFLA_ALT_IFNAME, format!("{name}\0").as_bytes());
+    let body = [link(interface), attribute(libc::IFLA_PROP_LIST | NESTED, &name)].concat();
+    match request(if is_wanted { NEW_LINK_PROPERTY } else { DELETE_LINK_PROPERTY }, 0, &body) {
+        Err(error) if matches!(error.raw_os_error(), Some(libc::EEXIST | libc::ENOENT)) => Ok(()),
+        result => result.map(drop),
+    }
+}
+
 /// Encodes an attribute with a short value.
 pub(crate) fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
     let length = u16::try_from(4 + value.len()).unwrap_or(u16::MAX);
@@ -52,15 +80,19 @@ pub(crate) fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
 }
 
 /// Returns the value of the first attribute of a kind.
-pub(crate) fn find(mut attributes: &[u8], kind: u16) -> Option<&[u8]> {
-    loop {
+pub(crate) fn find(attributes: &[u8], kind: u16) -> Option<&[u8]> {
+    find_all(attributes, kind).next()
+}
+
+fn find_all(mut attributes: &[u8], kind: u16) -> impl Iterator<Item = &[u8]> {
+    let all = std::iter::from_fn(move || {
         let length = usize::from(u16_at(attributes, 0)?);
-        let value = attributes.get(4..length)?;
-        if i32::from(u16_at(attributes, 2)?) & libc::NLA_TYPE_MASK == i32::from(kind) {
-            return Some(value);
-        }
-        attributes = attributes.get(length.next_multiple_of(4)..)?;
-    }
+        let next = (u16_at(attributes, 2)?, attributes.get(4..length)?);
+        attributes = attributes.get(length.next_multiple_of(4)..).unwrap_or_default();
+        Some(next)
+    });
+    all.filter(move |(found, _)| i32::from(*found) & libc::NLA_TYPE_MASK == i32::from(kind))
+        .map(|(_, value)| value)
 }
 
 pub(crate) fn u32_at(bytes: &[u8], offset: usize) -> Option<u32> {

@@ -1,8 +1,10 @@
 //! Removes programs of NetGuard whose marks another program has deleted, as Calico does with the qdisc of `lo`.
 //!
-//! They are recognised by a file with their ids, and by the names of their maps if the process has `CAP_SYS_ADMIN`.
+//! `lo` has an alternative name with the id of each program. Unlike a file, it cannot be lost with a pod's directory or to a
+//! full disk. Programs of 0.3.0 have none, and are recognised by their maps if the process has `CAP_SYS_ADMIN`.
 
 use crate::{
+    LOOPBACK,
     attachment::{DIRECTIONS, marked},
     netlink, tcx,
 };
@@ -10,71 +12,51 @@ use aya::{
     maps::MapInfo,
     programs::{ProgramError, loaded_programs},
 };
-use std::{
-    fs,
-    io::{self, Write as _},
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeSet, io};
 
 /// Maps of the program for incoming packets. The programs themselves have no names, unless their loader had `CAP_PERFMON`.
 const MAPS: [&[u8]; 5] = [b"hosts", b"prefixes", b"management", b"decoys", b"outgoing"];
 
-/// The file with the ids of the attached programs. It begins with the id of the boot, after which ids are used again.
-#[derive(Debug)]
-pub struct ProgramIds(PathBuf);
+/// The id of a program follows this in a name of `lo`.
+const NAME: &str = "netguard-ebpf-";
 
-impl ProgramIds {
-    #[must_use]
-    pub fn in_directory(data_dir: &Path) -> Self {
-        Self(data_dir.join("ebpf-programs"))
-    }
+fn named() -> io::Result<Vec<u32>> {
+    let names = netlink::alternative_names(LOOPBACK)?;
+    Ok(names.iter().filter_map(|name| name.strip_prefix(NAME)?.parse().ok()).collect())
+}
 
-    fn read(&self) -> Vec<u32> {
-        let text = fs::read_to_string(&self.0).unwrap_or_default();
-        let ids = boot_id().ok().and_then(|boot| text.strip_prefix(&boot)).unwrap_or_default();
-        ids.lines().filter_map(|id| id.parse().ok()).collect()
-    }
+/// Names the marked programs, and detaches those that have lost their marks. Call it after attaching.
+pub fn follow_marks() -> io::Result<()> {
+    if BTreeSet::from_iter(marked()?) == BTreeSet::from_iter(named()?) { Ok(()) } else { remove_unmarked() }
+}
 
-    /// Does [`Self::remove_unmarked`] if the marks differ from the file.
-    pub fn follow_marks(&self) -> io::Result<()> {
-        if marked()? == self.read() { Ok(()) } else { self.remove_unmarked() }
-    }
-
-    /// Detaches the programs that have no mark, and stores the ids of the others.
-    ///
-    /// Errors: a program remains, with its id.
-    pub fn remove_unmarked(&self) -> io::Result<()> {
-        let mut ours = self.read();
-        ours.extend(recognised_by_maps());
-        let marked = marked()?;
-        ours.retain(|id| !marked.contains(id));
-        // A host that never had the program may forbid bpf(2).
-        let interfaces = if ours.is_empty() { Vec::new() } else { netlink::interfaces()? };
-        for interface in interfaces {
-            for direction in DIRECTIONS {
-                for id in tcx::programs(interface, direction)?.into_iter().filter(|id| ours.contains(id)) {
-                    tcx::detach(interface, direction, id).map_err(|error| {
-                        io::Error::new(
-                            error.kind(),
-                            format!("program {id} remains at interface {interface}: {error}"),
-                        )
-                    })?;
-                }
+/// Detaches the programs that have no mark, and names the others.
+///
+/// Errors: a program remains, with its id.
+pub(crate) fn remove_unmarked() -> io::Result<()> {
+    let named = named()?;
+    let mut ours = named.clone();
+    ours.extend(recognised_by_maps());
+    let marked = marked()?;
+    ours.retain(|id| !marked.contains(id));
+    // A host that never had the program may forbid bpf(2).
+    let interfaces = if ours.is_empty() { Vec::new() } else { netlink::interfaces()? };
+    for interface in interfaces {
+        for direction in DIRECTIONS {
+            for id in tcx::programs(interface, direction)?.into_iter().filter(|id| ours.contains(id)) {
+                tcx::detach(interface, direction, id).map_err(|error| {
+                    io::Error::new(
+                        error.kind(),
+                        format!("program {id} remains at interface {interface}: {error}"),
+                    )
+                })?;
             }
         }
-        // A full disk must not stop enforcement. The next survey tries again.
-        let _ = self.write(&marked);
-        Ok(())
     }
-
-    fn write(&self, ids: &[u32]) -> io::Result<()> {
-        let removed = fs::remove_file(&self.0);
-        if ids.is_empty() {
-            return removed;
-        }
-        let lines: Vec<_> = ids.iter().map(u32::to_string).collect();
-        writeln!(fs::File::create_new(&self.0)?, "{}{}", boot_id()?, lines.join("\n"))
+    for id in named.iter().chain(&marked).filter(|id| named.contains(id) != marked.contains(id)) {
+        netlink::set_alternative_name(LOOPBACK, &format!("{NAME}{id}"), marked.contains(id))?;
     }
+    Ok(())
 }
 
 /// Returns the ids of the programs that have all [`MAPS`], and of those that share a map with one of them.
@@ -96,8 +78,4 @@ fn recognised_by_maps() -> Vec<u32> {
 /// Returns whether the list of programs ends here. A program that is unloaded meanwhile causes another error.
 fn is_forbidden<T>(found: &Result<T, ProgramError>) -> bool {
     matches!(found, Err(ProgramError::SyscallError(error)) if error.io_error.kind() != io::ErrorKind::NotFound)
-}
-
-fn boot_id() -> io::Result<String> {
-    fs::read_to_string("/proc/sys/kernel/random/boot_id")
 }

@@ -19,7 +19,6 @@ use netguard_core::{
     plan::{Action, Actual, Element},
     time::Timestamp,
 };
-use netguard_ebpf::ProgramIds;
 use program::{Clock, Program};
 use scanner::Scanner;
 use std::{
@@ -27,7 +26,6 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     io,
     net::{IpAddr, SocketAddr},
-    path::Path,
 };
 
 /// A firewall, and the eBPF program ahead of it.
@@ -44,20 +42,13 @@ pub struct Ebpf<B> {
     wanted: BTreeMap<u32, String>,
     management: BTreeSet<SocketAddr>,
     program: Option<Program>,
-    ids: ProgramIds,
     coverage: Coverage,
     needs_survey: bool,
 }
 
 impl<B: Backend> Ebpf<B> {
     /// Returns a layer that only passes calls on, until it is started.
-    pub fn new(
-        firewall: B,
-        mode: EbpfMode,
-        treatment: Treatment,
-        accepted: Vec<String>,
-        data_dir: &Path,
-    ) -> Self {
+    pub fn new(firewall: B, mode: EbpfMode, treatment: Treatment, accepted: Vec<String>) -> Self {
         Self {
             firewall,
             mode,
@@ -67,7 +58,6 @@ impl<B: Backend> Ebpf<B> {
             wanted: BTreeMap::new(),
             management: BTreeSet::new(),
             program: None,
-            ids: ProgramIds::in_directory(data_dir),
             coverage: Coverage::default(),
             needs_survey: false,
         }
@@ -107,7 +97,7 @@ impl<B: Backend> Ebpf<B> {
 
     fn remove_program(&mut self) -> io::Result<()> {
         self.program = None;
-        netguard_ebpf::remove_all().and(self.ids.remove_unmarked())
+        netguard_ebpf::remove_all()
     }
 
     /// Changes the program, if there is one. A failure is reported, and a survey follows the first one.
@@ -161,7 +151,7 @@ impl<B: Backend> Ebpf<B> {
         let mut covered = BTreeSet::new();
         if let Some(program) = &mut self.program {
             let failed = program.attach(&self.wanted, &mut survey.repaired);
-            failure = failure.or(self.ids.follow_marks().err());
+            failure = failure.or(netguard_ebpf::follow_marks().err());
             if failure.is_none() {
                 covered.extend(self.wanted.keys().filter(|index| !failed.contains_key(index)));
                 failure = failed.into_values().next();

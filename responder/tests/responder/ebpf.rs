@@ -82,7 +82,7 @@ fn bypass_netfilter() {
 }
 
 async fn started<B: Backend>(firewall: B, mode: EbpfMode, treatment: Treatment) -> Ebpf<B> {
-    let mut layer = Ebpf::new(firewall, mode, treatment, Vec::new(), "/nonexistent".as_ref());
+    let mut layer = Ebpf::new(firewall, mode, treatment, Vec::new());
     assert!(layer.start(BTreeSet::new()).await);
     layer
 }
@@ -173,13 +173,7 @@ fn management_connections_and_decoys_stay_open_to_a_blocked_source() {
         assert!(admin.works() && guesser.is_cut() && open(PORT).works());
         assert!(node.client.tcp("10.77.1.1", 22).is_none() && node.client.tcp(POD[0], PORT).is_none());
 
-        let mut restarted = Ebpf::new(
-            Nftables::default(),
-            EbpfMode::Auto,
-            Treatment::default(),
-            Vec::new(),
-            "/nonexistent".as_ref(),
-        );
+        let mut restarted = Ebpf::new(Nftables::default(), EbpfMode::Auto, Treatment::default(), Vec::new());
         restarted.start([admin.client()].into()).await;
         restarted.survey(now()).await.unwrap();
         assert!(admin.works() && guesser.is_cut());

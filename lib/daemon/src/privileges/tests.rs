@@ -123,3 +123,21 @@ fn with_the_sandbox_off_nothing_changes() {
     });
     assert_eq!(after, before);
 }
+
+#[test]
+fn root_writes_through_no_link_that_appears_during_its_command() {
+    let has_landlock = std::thread::spawn(|| writing::limit_to(&[]).is_ok()).join().unwrap();
+    if !netguard_testkit::requirements::has_root() {
+        return;
+    }
+    let scratch = tempfile::tempdir().unwrap();
+    let [data, out, foreign] = ["data", "out", "foreign"].map(|name| scratch.path().join(name));
+    fs::create_dir(&data).unwrap();
+    std::os::unix::fs::chown(&data, Some(54_321), None).unwrap();
+    let command = move || {
+        confine_root(&data, Some(&out)).unwrap();
+        std::os::unix::fs::symlink(foreign, data.join("link")).unwrap();
+        [data.join("log"), out.join("key"), data.join("link")].map(|file| fs::write(file, "").is_ok())
+    };
+    assert_eq!(std::thread::spawn(command).join().unwrap(), [true, true, !has_landlock]);
+}

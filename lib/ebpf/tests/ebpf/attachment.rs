@@ -9,7 +9,7 @@ use aya::{
     },
     util::KernelVersion,
 };
-use netguard_ebpf::{Blocked, Filter, Position, ProgramIds, Verb, attached, other_programs, remove_all};
+use netguard_ebpf::{Blocked, Filter, Position, Verb, attached, follow_marks, other_programs, remove_all};
 use netguard_testkit::{network::run, packets::ethernet, waiting::wait_until};
 use rustix::thread::CapabilitySet;
 use std::{io, mem, thread};
@@ -120,27 +120,24 @@ fn a_conflict_or_a_missing_right_is_an_error() {
 
 #[test]
 fn a_program_whose_mark_was_deleted_is_found_by_its_stored_id_or_by_its_maps() {
-    for has_file in [true, false] {
+    for is_named in [true, false] {
         with_host(|host| {
-            let directory = tempfile::tempdir().unwrap();
-            let ids = ProgramIds::in_directory(directory.path());
             host.filter = successor(has_tcx());
             assert_repairs(host, Position::Missing);
-            if has_file {
-                with_only(RIGHTS, || ids.follow_marks()).unwrap();
+            if is_named {
+                with_only(RIGHTS, follow_marks).unwrap();
             }
             tc("qdisc replace dev lo clsact");
             tc("qdisc del dev lo clsact");
-            remove_all().unwrap();
             assert_eq!(
                 other_programs(UPLINK).unwrap(),
                 usize::from(has_tcx()),
                 "the marks alone do not find it"
             );
-            if has_file {
-                with_only(CapabilitySet::NET_ADMIN, || ids.remove_unmarked()).unwrap();
+            if is_named {
+                with_only(CapabilitySet::NET_ADMIN, remove_all).unwrap();
             } else {
-                ids.remove_unmarked().unwrap();
+                remove_all().unwrap();
             }
             assert_eq!(other_programs(UPLINK).unwrap(), 0);
             assert_eq!(host.filter.position(UPLINK).unwrap(), Position::Missing);
