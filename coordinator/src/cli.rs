@@ -1,34 +1,26 @@
 //! The command line of `netguard-coordinator`.
 
+mod identities;
 mod recover;
 mod root_identity;
 mod service;
 mod store;
 mod train;
 
-use crate::{
-    app,
-    config::{Config, DEFAULT_DATA_DIR},
-    events::relay::Syslog,
-    self_test,
-};
+use crate::{app, config::Config, events::relay::Syslog, self_test};
 use anyhow::Context;
 use clap::{Args, Parser, Subcommand};
-use netguard_client::enrolment::enrol_client;
+use identities::{EnrollAdminArgs, InitArgs, IssueAdminArgs, IssueBouncerArgs, JoinArgs};
 use netguard_cluster::{
     kubernetes,
     node::HostPort,
     recover::{Recovery, recover_at_start},
     root_admin,
-    setup::{self, InitSettings, JoinSettings},
     store::StoreKind,
 };
-use netguard_core::{identity::Role, net::Prefix};
+use netguard_core::net::Prefix;
 use netguard_daemon::{
-    config::read_secret,
     drain::Drain,
-    identity::{EnrolmentCredential, IdentityDir},
-    joining::JoinOptions,
     privileges::{Restrictions, confine_root, restrict},
     program, say,
     self_test::SelfTestOptions,
@@ -37,7 +29,6 @@ use netguard_daemon::{
 use std::ffi::OsString;
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode};
 use store::{ConvertArgs, StoreCommand};
-use time::OffsetDateTime;
 use tokio::runtime::Builder;
 
 /// One coordinator of a NetGuard cluster.
@@ -82,50 +73,6 @@ enum Command {
     /// For netguard-admin: print the directory of root's identity on this coordinator, and the cluster's addresses
     #[command(hide = true)]
     RootIdentity(NodeArgs),
-}
-
-#[derive(Debug, Args)]
-struct InitArgs {
-    /// Name of the cluster: 1 to 63 characters of a-z, 0-9, '.', '_', '-'
-    #[arg(long, env = "NETGUARD_CLUSTER")]
-    cluster: String,
-    /// Directory for the coordinator's identity and state
-    #[arg(long, env = "NETGUARD_DATA_DIR", default_value = DEFAULT_DATA_DIR)]
-    data_dir: PathBuf,
-    /// Address at which agents and admins will reach this coordinator, host:port
-    #[arg(long, env = "NETGUARD_ADVERTISE_AGENTS")]
-    advertise_agents: HostPort,
-    /// Address at which other coordinators will reach it, host:port
-    #[arg(long, env = "NETGUARD_ADVERTISE_PEERS")]
-    advertise_peers: HostPort,
-    /// Directory for the owner's identity: key.pem, cert.pem, ca.pem
-    #[arg(long, env = "NETGUARD_ADMIN_DIR")]
-    admin_dir: PathBuf,
-    /// Name of the owner in the audit trail
-    #[arg(long, default_value = "owner")]
-    admin_name: String,
-}
-
-#[derive(Debug, Args)]
-struct JoinArgs {
-    /// Directory for the coordinator's identity and state
-    #[arg(long, env = "NETGUARD_DATA_DIR", default_value = DEFAULT_DATA_DIR)]
-    data_dir: PathBuf,
-    /// Any coordinator of the cluster: host:port of its listener for agents [default: those in the token]
-    #[arg(long, env = "NETGUARD_SERVER")]
-    server: Option<String>,
-    /// Join token, from `netguard-admin token create --role coordinator`; safer in the environment or in a file
-    #[arg(long, env = "NETGUARD_TOKEN", hide_env_values = true, required_unless_present = "token_file")]
-    token: Option<String>,
-    /// File with the join token; its mode must be 0600
-    #[arg(long, env = "NETGUARD_TOKEN_FILE", conflicts_with = "token")]
-    token_file: Option<PathBuf>,
-    /// Address at which agents and admins will reach this coordinator, host:port
-    #[arg(long, env = "NETGUARD_ADVERTISE_AGENTS")]
-    advertise_agents: HostPort,
-    /// Address at which other coordinators will reach it, host:port
-    #[arg(long, env = "NETGUARD_ADVERTISE_PEERS")]
-    advertise_peers: HostPort,
 }
 
 #[derive(Debug, Clone, Args)]
@@ -180,50 +127,6 @@ struct RunArgs {
     /// The rights that this process has given up.
     #[arg(skip)]
     restrictions: Restrictions,
-}
-
-#[derive(Debug, Args)]
-struct EnrollAdminArgs {
-    #[command(flatten)]
-    joining: JoinOptions,
-    /// admin:viewer, admin:operator or admin:owner
-    #[arg(long)]
-    role: Role,
-    /// Directory for the identity: key.pem, cert.pem, ca.pem
-    #[arg(long)]
-    out: PathBuf,
-}
-
-#[derive(Debug, Args)]
-struct IssueAdminArgs {
-    /// Data directory of a coordinator, which has the certificate authorities
-    #[arg(long, env = "NETGUARD_DATA_DIR", default_value = DEFAULT_DATA_DIR)]
-    data_dir: PathBuf,
-    /// admin:viewer, admin:operator or admin:owner
-    #[arg(long)]
-    role: Role,
-    /// Name of the admin in the audit trail
-    #[arg(long)]
-    name: String,
-    /// Directory for the identity: key.pem, cert.pem, ca.pem
-    #[arg(long)]
-    out: PathBuf,
-    /// Do not encrypt the private key with the key of this host, so that the admin can use it on another one
-    #[arg(long)]
-    unencrypted: bool,
-}
-
-#[derive(Debug, Args)]
-struct IssueBouncerArgs {
-    /// Data directory of a coordinator, which has the certificate authorities
-    #[arg(long, env = "NETGUARD_DATA_DIR", default_value = DEFAULT_DATA_DIR)]
-    data_dir: PathBuf,
-    /// Name of the bouncer, as given to `netguard-admin bouncers add`
-    #[arg(long)]
-    name: String,
-    /// Directory for key.pem, cert.pem and ca.pem
-    #[arg(long)]
-    out: PathBuf,
 }
 
 /// Selects a coordinator of this host.
@@ -305,81 +208,19 @@ impl Cli {
     /// Errors: what to check, in words.
     pub async fn execute(self) -> anyhow::Result<()> {
         match self.command {
-            Command::Init(args) => init(args),
-            Command::Join(args) => join(args).await,
+            Command::Init(args) => identities::init(args),
+            Command::Join(args) => identities::join(args).await,
             Command::Run(args) => run(*args).await,
             Command::Recover(args) => recover::execute(args).await,
             Command::Store { command } => store::execute(command),
             Command::Train(args) => train::execute(&args),
             Command::Leave(args) => leave(*args).await,
-            Command::EnrollAdmin(args) => enroll_admin(args).await,
-            Command::IssueAdmin(args) => issue_admin(&args),
+            Command::EnrollAdmin(args) => identities::enroll_admin(args).await,
+            Command::IssueAdmin(args) => identities::issue_admin(&args),
             Command::RootIdentity(args) => root_identity::execute(args).await,
-            Command::IssueBouncer(args) => issue_bouncer(&args),
+            Command::IssueBouncer(args) => identities::issue_bouncer(&args),
         }
     }
-}
-
-fn init(args: InitArgs) -> anyhow::Result<()> {
-    require_ports(&[&args.advertise_agents, &args.advertise_peers])?;
-    let init = InitSettings {
-        cluster: args.cluster,
-        data_dir: args.data_dir,
-        advertise_agents: args.advertise_agents,
-        advertise_peers: args.advertise_peers,
-        admin_dir: args.admin_dir,
-        admin_name: args.admin_name,
-    };
-    let owner = setup::init(&init)?;
-    let (data, admin) = (init.data_dir.display(), init.admin_dir.display());
-    say!("Created cluster {}. This host is its first coordinator, node 1.\n", init.cluster);
-    say!(
-        "  data directory   {data}   (ca/ contains the cluster's private keys: back it up and keep it secret)"
-    );
-    say!("  agents, admins   {}", init.advertise_agents);
-    say!("  coordinators     {}", init.advertise_peers);
-    say!(
-        "  owner {:<10} {admin}   (valid until {}; renew with issue-admin)",
-        init.admin_name,
-        format_expiry(&owner)
-    );
-    say!("\nNext:\n");
-    say!("  netguard-coordinator run --data-dir {data}");
-    say!("  netguard-admin --server {} --identity {admin} status", init.advertise_agents);
-    say!("  netguard-admin --server {} --identity {admin} token create --role sensor", init.advertise_agents);
-    Ok(())
-}
-
-async fn join(args: JoinArgs) -> anyhow::Result<()> {
-    require_ports(&[&args.advertise_agents, &args.advertise_peers])?;
-    let text = match (args.token, args.token_file) {
-        (Some(token), _) => token,
-        (None, Some(file)) => read_secret(&file)?,
-        (None, None) => anyhow::bail!("a join token is required: --token or --token-file"),
-    };
-    let ticket: EnrolmentCredential = text.parse()?;
-    let server = args.server.or_else(|| ticket.servers().first().cloned());
-    let join = JoinSettings {
-        data_dir: args.data_dir,
-        server: server.context("this token has no address of a coordinator: add --server HOST:7443")?,
-        ticket,
-        advertise_agents: args.advertise_agents,
-        advertise_peers: args.advertise_peers,
-    };
-    let node = setup::join(&join).await?;
-    say!("This host is enrolled as coordinator {} of cluster {}.\n\nNext:\n", node.node_id, node.cluster);
-    say!("  netguard-coordinator run --data-dir {}", join.data_dir.display());
-    say!(
-        "  netguard-admin --server {} --identity DIR cluster add {} {} {}",
-        join.server,
-        node.node_id,
-        node.advertise_peers,
-        node.advertise_agents
-    );
-    say!(
-        "\nTo replace a dead coordinator, use `cluster replace DEAD-ID` with the same arguments instead of `cluster add`."
-    );
-    Ok(())
 }
 
 async fn run(args: RunArgs) -> anyhow::Result<()> {
@@ -412,15 +253,6 @@ async fn leave(args: RunArgs) -> anyhow::Result<()> {
     let config = args.into_config()?;
     let kubernetes = config.kubernetes.as_ref().context("the configuration has no `kubernetes` section")?;
     say!("{}", kubernetes::leave(&config.data_dir, &config.advertise, kubernetes).await?);
-    Ok(())
-}
-
-async fn enroll_admin(args: EnrollAdminArgs) -> anyhow::Result<()> {
-    let (role, out) = (args.role, &args.out);
-    let identity =
-        args.joining.enrol(out, async |server, ticket| enrol_client(server, ticket, role, None, out).await);
-    let identity = identity.await?;
-    say!("Saved {} to {}, valid until {}.", identity.spiffe, out.display(), format_expiry(&identity));
     Ok(())
 }
 
@@ -464,38 +296,4 @@ fn override_setting<T>(setting: &mut T, flag: Option<T>) {
     if let Some(value) = flag {
         *setting = value;
     }
-}
-
-fn issue_admin(args: &IssueAdminArgs) -> anyhow::Result<()> {
-    let out = IdentityDir::at(&args.out);
-    let out = if args.unencrypted { out.unencrypted() } else { out };
-    let identity = setup::issue_admin_into(&args.data_dir, args.role, &args.name, &out)?;
-    say!("Saved {} to {}, valid until {}.", identity.spiffe, args.out.display(), format_expiry(&identity));
-    Ok(())
-}
-
-fn issue_bouncer(args: &IssueBouncerArgs) -> anyhow::Result<()> {
-    let identity = setup::issue_bouncer(&args.data_dir, &args.name, &args.out)?;
-    let (name, out) = (&args.name, args.out.display());
-    say!("Saved {} to {out}, valid until {}.", identity.spiffe, format_expiry(&identity));
-    say!(
-        "In the bouncer's settings: ca_cert_path: {out}/ca.pem, cert_path: {out}/cert.pem, key_path: {out}/key.pem"
-    );
-    say!(
-        "The certificate is accepted while the cluster has a bouncer of this name: `netguard-admin bouncers add {name}` adds it, `bouncers delete {name}` removes it"
-    );
-    Ok(())
-}
-
-/// Refuses port 0: only a process that binds the port itself can replace it with the port it got.
-fn require_ports(addresses: &[&HostPort]) -> anyhow::Result<()> {
-    for address in addresses {
-        anyhow::ensure!(address.port() != 0, "{address}: name the port, from 1 to 65535");
-    }
-    Ok(())
-}
-
-fn format_expiry(identity: &netguard_daemon::identity::Identity) -> String {
-    let format = time::macros::format_description!("[year]-[month]-[day] [hour]:[minute] UTC");
-    OffsetDateTime::from(identity.not_after).format(format).unwrap_or_default()
 }

@@ -56,8 +56,5 @@ pub mod simulation;
 pub mod single_host;
 #[cfg(feature = "testing")]
 pub mod testing;
+mod thread_priority;
 mod token_bucket;
-
-/// The priority of background threads (setpriority(2)). On a busy core one gets a quarter of the time, and the judge the
-/// rest. With the lowest priority, a busy host would never finish a training, or write its history.
-const LOW_PRIORITY: i32 = 5;

@@ -1,6 +1,6 @@
 //! `netguard-coordinator recover`: creates a working cluster from one disk or a backup.
 
-use super::{NodeArgs, require_ports, service::StoppedService};
+use super::{NodeArgs, identities::require_ports, service::StoppedService};
 use crate::{config::DEFAULT_DATA_DIR, single_host};
 use clap::Args;
 use netguard_cluster::{

@@ -45,8 +45,7 @@ pub(super) struct Writer {
 impl Writer {
     /// Writes until all senders of `wake` were dropped.
     pub(super) fn run(mut self, wake: &Receiver<()>) {
-        // On Linux this applies to the calling thread only. If it is not allowed, the thread has normal priority.
-        let _ = rustix::process::setpriority_process(None, crate::LOW_PRIORITY);
+        crate::thread_priority::lower();
         self.clean_up(wall_clock::now());
         let mut cleaned_up = Instant::now();
         loop {

@@ -149,7 +149,7 @@ pub fn restrict(sandbox: Sandbox, needs: &Needs, can_read: impl Fn() -> bool) ->
 /// Prepares a command of root in a daemon's directory, whose owner could make links there at any time. From Linux 5.19 on,
 /// this thread and later ones can then write only there and in the directory `output`.
 ///
-/// Errors: a link leads out of the directory already, or `output` cannot be created.
+/// Errors: a link leads out of the directory already, `output` cannot be created, or Landlock fails.
 pub fn confine_root(data_dir: &Path, output: Option<&Path>) -> io::Result<()> {
     ownership::check_links_below(data_dir)?;
     let data_dir = existing(data_dir);
@@ -157,9 +157,14 @@ pub fn confine_root(data_dir: &Path, output: Option<&Path>) -> io::Result<()> {
         output.map(ownership::create_private_dir).transpose()?;
         ownership::pinned(data_dir, |data_dir| {
             let places = [data_dir, Path::new("/dev/null")].into_iter().chain(output);
-            // Older kernels have only the check above.
-            let _ = writing::limit_to(&places.map(Path::to_owned).collect::<Vec<_>>());
-        })?;
+            match writing::limit_to(&places.map(Path::to_owned).collect::<Vec<_>>()) {
+                // A kernel without Landlock has only the check above.
+                Ok(()) | Err(landlock::RulesetError::HandleAccesses(_)) => Ok(()),
+                Err(error) => {
+                    Err(io::Error::other(format!("cannot limit this command to its directory: {error}")))
+                }
+            }
+        })??;
     }
     Ok(())
 }

@@ -21,7 +21,16 @@ const LAYERS: &[&[&str]] = &[
     &["events"],
     &["redaction"],
     &["history"],
-    &["caller", "coalesce", "installation", "log_budget", "pipeline_metrics", "single_host", "token_bucket"],
+    &[
+        "caller",
+        "coalesce",
+        "installation",
+        "log_budget",
+        "pipeline_metrics",
+        "single_host",
+        "thread_priority",
+        "token_bucket",
+    ],
 ];
 
 fn layer_of(module: &str) -> usize {

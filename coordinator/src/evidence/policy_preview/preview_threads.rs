@@ -3,7 +3,7 @@
 //! Invariants: at most [`MAX_CONCURRENT`] previews run at a time; each one gets a quarter of a busy core;
 //! each ends soon after its deadline, or after its caller has gone.
 
-use crate::LOW_PRIORITY;
+use crate::thread_priority;
 use netguard_proto::convert::ConvertError;
 use std::{
     sync::Arc,
@@ -70,9 +70,7 @@ impl PreviewThreads {
         let permit = permit.ok().and_then(Result::ok).ok_or(PreviewError::Busy)?;
         let (done, result) = oneshot::channel();
         let thread = std::thread::Builder::new().name("trial".to_owned()).spawn(move || {
-            // On Linux this applies to the calling thread only. If it is not allowed, the preview runs at normal
-            // priority.
-            let _ = rustix::process::setpriority_process(None, LOW_PRIORITY);
+            thread_priority::lower();
             let outcome = work(&deadline);
             drop(permit);
             // The caller may have gone.
@@ -117,6 +115,6 @@ mod tests {
         let own = || rustix::process::getpriority_process(None).unwrap();
         let before = own();
         let preview = PreviewThreads::default().run(Duration::from_secs(60), move |_| Some(own())).await;
-        assert_eq!((preview, own()), (Ok(LOW_PRIORITY), before));
+        assert_eq!((preview, own()), (Ok(thread_priority::LOW_PRIORITY), before));
     }
 }
