@@ -44,6 +44,7 @@ use crate::{
 };
 use clap::{Args, Parser, Subcommand};
 use help::Arranged as _;
+use netguard_core::decision::Ports;
 use std::path::PathBuf;
 
 /// Query and control a NetGuard cluster.
@@ -226,6 +227,9 @@ pub enum Command {
         /// Leave out the addresses in the prefix that must never be blocked, and block the rest
         #[arg(long)]
         except_allowed: bool,
+        /// Close only one service: web, mail, ssh, or the number of a port [default: all ports]
+        #[arg(long, conflicts_with = "throttle")]
+        ports: Option<Ports>,
     },
     /// Lift decisions
     #[command(
@@ -490,6 +494,9 @@ pub enum Command {
         /// Verb of the decisions to export
         #[arg(long, value_enum, default_value = "block")]
         verb: VerbName,
+        /// Export only the blocks that close these ports: web, mail, ssh, or a number
+        #[arg(long)]
+        ports: Option<Ports>,
     },
     /// Print the completion script for a shell
     #[command(

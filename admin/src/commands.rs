@@ -102,8 +102,9 @@ pub(crate) async fn execute(
             admins::execute(command.unwrap_or(AdminCommand::List), cluster, output).await
         }
         Command::Ca { command } => authorities::execute(command, cluster, output).await,
-        Command::Block { prefix, ttl, reason, throttle, canary, except_allowed } => {
-            let options = decisions::BlockOptions { prefix, ttl, reason, throttle, canary, except_allowed };
+        Command::Block { prefix, ttl, reason, throttle, canary, except_allowed, ports } => {
+            let options =
+                decisions::BlockOptions { prefix, ttl, reason, throttle, canary, except_allowed, ports };
             decisions::block(options, cluster, output).await
         }
         Command::Unblock { target: None, reason, filter, .. } => {
@@ -181,7 +182,7 @@ pub(crate) async fn execute(
                 import::ImportOptions { format, ttl: duration, reason, kind, throttle, dry_run, strict };
             import::import(&file, options, cluster, output).await
         }
-        Command::Export { format, verb } => export::run(format, verb, cluster, output).await,
+        Command::Export { format, verb, ports } => export::run(format, verb, ports, cluster, output).await,
         Command::Completions { shell } => completions(shell, output),
     }
 }

@@ -209,6 +209,7 @@ async fn start_consensus(
         cluster: node.cluster.clone(),
         data_dir: config.data_dir.clone(),
         store: StoreKind::for_node(&config.data_dir, config.store),
+        is_alone: node.cluster == crate::single_host::CLUSTER && config.listen.peers.ip().is_loopback(),
         peers: own.dialer.clone(),
         timing,
         clock: MachineClock::default(),

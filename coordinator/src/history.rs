@@ -177,7 +177,7 @@ impl History {
         let data_dir = self.data_dir.as_ref()?;
         let volume = Volume::of(data_dir).ok().filter(|volume| volume.is_short())?;
         let what = format!(
-            "only {} MiB are free for {}, and nothing is decided on a full disk: make space",
+            "only {} MiB are free for {}, and on a full disk a coordinator stops, or a single host keeps changes only in memory: make space",
             volume.available >> 20,
             data_dir.display()
         );

@@ -150,6 +150,7 @@ impl Machine {
         let runtime = runtime()?;
         let (sender, started) = oneshot::channel();
         let settings = RaftSettings {
+            is_alone: false,
             node_id: self.id,
             cluster: CLUSTER.to_owned(),
             data_dir: PathBuf::new(),

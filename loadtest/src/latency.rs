@@ -69,6 +69,7 @@ pub async fn run(args: &LatencyArgs) -> anyhow::Result<ExitCode> {
 /// Builds an admin's request to block one address.
 fn block_request(number: u32, ttl: Duration) -> v1::BlockRequest {
     v1::BlockRequest {
+        ports: String::new(),
         prefix: benchmark_address(number).to_string(),
         ttl_seconds: ttl.as_secs(),
         reason: "latency measurement".into(),

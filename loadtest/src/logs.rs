@@ -9,6 +9,7 @@ mod hub;
 mod latency;
 mod live_crowdsec;
 pub(crate) mod ordinary_lines;
+pub mod real;
 mod rotate;
 mod rule_set;
 
@@ -38,6 +39,8 @@ pub enum LogsCommand {
     Latency(latency::LatencyArgs),
     /// Rotate logs in every way that logrotate knows, kill the sensor again and again, and check that no line is lost.
     Rotate(rotate::RotateArgs),
+    /// Compare the share of attempts that NetGuard, fail2ban and CrowdSec stop in the logs of real servers.
+    Real(real::RealArgs),
 }
 
 /// Runs a command. The exit code is a failure if one of its checks fails or a goal is missed.
@@ -48,5 +51,6 @@ pub async fn run(args: &LogsArgs) -> anyhow::Result<ExitCode> {
         LogsCommand::Compare(args) => compare::run(args).await,
         LogsCommand::Latency(args) => latency::run(args).await,
         LogsCommand::Rotate(args) => rotate::run(args).await,
+        LogsCommand::Real(args) => real::run(args).await,
     }
 }

@@ -6,7 +6,8 @@
 #  - coordinator.example:7443
 
 # Names and patterns of interfaces. "!veth-mgmt" excludes an interface.
-interfaces: ["e*"]
+# "auto" stands for those with an address, except loopback and containers, also if they appear later.
+interfaces: ["auto"]
 
 # The memory limit for all data that grows with the traffic.
 #memory_limit: 256MiB

@@ -4,7 +4,8 @@
 #host_name: web-1
 
 # Names and patterns of interfaces. "!veth-mgmt" excludes an interface.
-interfaces: ["e*"]
+# "auto" stands for those with an address, except loopback and containers, also if they appear later.
+interfaces: ["auto"]
 
 # With false, decisions are only logged (journalctl -u netguard) until you run `netguard-admin policy apply --mode enforce`. Review them
 # for a while before you do that, or set this to true.

@@ -62,7 +62,9 @@ pub fn run(mut config: ResponderConfig, drain: Drain) -> BoxFuture<'static, anyh
 }
 
 fn treatment(config: &ResponderConfig) -> Treatment {
-    Treatment { decoys: config.decoys.open(), ..config.blocked.clone() }
+    let mut decoys = config.decoys.open();
+    decoys.extend(crate::agent_ports::of_this_host(&config.coordinators));
+    Treatment { decoys, ..config.blocked.clone() }
 }
 
 /// Creates the configured backend.

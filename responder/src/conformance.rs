@@ -40,6 +40,11 @@ pub fn block(text: &str) -> Element {
     Element::block(prefix(text))
 }
 
+#[must_use]
+pub fn block_at(text: &str, ports: &str) -> Element {
+    Element { verb: Verb::Block, target: Target::SourceAt(ports.parse().unwrap(), prefix(text)) }
+}
+
 pub fn throttle(text: &str) -> Element {
     Element::throttle(prefix(text))
 }
@@ -90,6 +95,7 @@ pub async fn suite(backend: &mut impl Backend) {
     reaches_any_random_state(backend).await;
     packets::drops_probes(backend).await;
     packets::keeps_management_connections_open(backend).await;
+    packets::closes_only_the_ports_of_a_scoped_block(backend).await;
     removes_everything(backend).await;
 }
 
@@ -101,6 +107,10 @@ async fn holds_all_kinds_of_elements(backend: &mut impl Backend) {
         (block("2001:db8:1::/48"), seconds_from_now(90)),
         (block("255.0.0.0/8"), seconds_from_now(90)),
         (block("ffff::/16"), seconds_from_now(366 * 24 * 3600)),
+        (block_at("192.0.2.1", "web"), seconds_from_now(70)),
+        (block_at("192.0.2.1", "80"), seconds_from_now(50)),
+        (block_at("192.0.2.0/24", "ssh"), seconds_from_now(70)),
+        (block_at("2001:db8::/64", "mail"), seconds_from_now(70)),
         (throttle("198.51.100.7"), seconds_from_now(60)),
         (throttle("198.51.100.0/24"), seconds_from_now(50)),
         (throttle("2001:db8::7"), seconds_from_now(60)),

@@ -57,6 +57,7 @@ struct Shared {
     open_reason: AtomicU8,
     /// Whether enforcement is switched off. Set by the task that watches the emergency stop.
     is_switched_off: AtomicBool,
+    was_asked: AtomicBool,
 }
 
 impl ForwardAuth {
@@ -126,6 +127,11 @@ impl ForwardAuth {
         drop(sources);
     }
 
+    /// Returns whether a proxy has asked about a request since the start.
+    pub(crate) fn was_asked(&self) -> bool {
+        self.0.was_asked.load(Ordering::Relaxed)
+    }
+
     /// Sets whether enforcement is switched off on this host.
     pub fn set_switched_off(&self, off: bool) {
         self.0.is_switched_off.store(off, Ordering::Relaxed);
@@ -163,6 +169,7 @@ impl ForwardAuth {
         if open != OpenReason::Closed {
             return Answer::Open(open);
         }
+        self.0.was_asked.store(true, Ordering::Relaxed);
         self.0.answering.fetch_add(1, Ordering::Relaxed);
         let decided = self.read().find(client, now);
         self.0.answering.fetch_sub(1, Ordering::Relaxed);

@@ -13,7 +13,7 @@ twice() {
     [[ $(run_documented "$@") == *'already protected'* ]] || fail "the repeated command has changed something"
     if dpkg --verify netguard | grep -v relay.yaml | grep /etc/; then fail "a file of the package was changed"; fi
 }
-has_rule() { [[ $(nft list set inet netguard block4) == *"$guesser"* ]]; }
+has_rule() { [[ $(nft list table inet netguard | sed -n '/set block/,/^\t}/p') == *"$guesser"* ]]; }
 is_complete() { [[ $(netguard status) == *'3 of 3 live'*'5 of 5'* ]]; }
 
 case $1 in

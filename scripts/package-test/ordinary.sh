@@ -80,7 +80,7 @@ attacks=(
 )
 # Succeeds if there is a decision about a client that names this log, a rule and a count.
 is_explained() { own explain "10.1.0.$1" | grep -E "see .*$2 of [a-z0-9._-]+ \([^:]+: [0-9]+ lines?\)|[0-9]+ lines? of $2 on [a-z0-9]"; }
-in_kernel() { nft list set inet netguard block4 2>/dev/null | grep -q "10\\.1\\.0\\.$1\\b"; }
+in_kernel() { nft list table inet netguard 2>/dev/null | sed -n '/set block/,/^\t}/p' | grep -q "10\\.1\\.0\\.$1\\b"; }
 
 say "attacks are shown, with log, rule and count, and nobody is blocked"
 guess 11 8 wrong

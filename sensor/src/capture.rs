@@ -1,6 +1,6 @@
 //! Captures frames: from live interfaces, by threads of their own, and from capture files. Both are a [`FrameSource`].
 
-mod file;
+pub(crate) mod file;
 pub mod filter;
 mod live;
 mod metrics;

@@ -4,6 +4,7 @@ mod default_selection;
 mod offloads;
 
 pub use default_selection::default_selection;
+pub(crate) use default_selection::reachable;
 pub use offloads::Offload;
 
 use crate::capture::{Interface, LiveError, LiveOptions, LiveSource, bridge_or_bond};

@@ -25,6 +25,7 @@ mod reading;
 mod registry;
 mod rotated_name;
 mod running;
+mod saved;
 mod self_test;
 mod services;
 mod source;
@@ -36,7 +37,7 @@ mod witness;
 pub use config::{LogFileConfig, LogTlsConfig, LogsConfig};
 pub use coverage::ListeningSocket;
 pub use discovery::{LogSettings, NamedFiles};
-pub use engine::{EngineSettings, LogEngine, ZeekSettings, addresses_in};
+pub use engine::{EngineSettings, LogEngine, ReplaySensor, ZeekSettings, addresses_in};
 pub(crate) use geoip::check_database;
 pub use kept_lines::{KeptLine, kept_lines};
 pub use line::{Author, Line, LineBatch, LogId, MAX_LINE_BYTES, Symbol};
@@ -48,6 +49,7 @@ pub use proxies::{KnownProxies, ListedProxy};
 pub use reading::{LogReading, Surroundings};
 pub use registry::{HiddenClients, Log, LogFault, LogReport, Logs, NewLog};
 pub use running::LogSources;
+pub use saved::{Outcome, SavedLine, SavedLog, Visit};
 pub use self_test::check_files;
 pub use source::{
     ExportParser, InvalidExport, InvalidFrame, InvalidMessage, JournalEntry, LineSink, MAX_MESSAGE_BYTES,

@@ -465,7 +465,8 @@ impl Pipeline {
 
     /// Returns the evidence that should not wait for the next flush.
     pub fn flush_hot(&mut self, now: Timestamp) -> Vec<EvidenceRecord> {
-        self.collector.evidence.flush_hot(now)
+        let records = self.collector.evidence.flush_hot(now);
+        self.collector.with_standing(records)
     }
 
     /// Returns the evidence since the last flush, including what timed out by `now`.

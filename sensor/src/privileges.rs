@@ -114,7 +114,7 @@ fn open_sockets(config: &SensorConfig) -> Option<PacketSockets> {
     if config.capture.workers() > 1 || config.capture.source == SourceKind::Portable {
         return None;
     }
-    let selection = InterfaceSelection::new(&config.interfaces).ok()?;
+    let selection = InterfaceSelection::new(&config.interfaces).ok()?.among(&pnet_datalink::interfaces());
     let present = pnet_datalink::interfaces();
     let present = present.iter().filter(|found| selection.selects(&found.name, found.is_loopback())).count();
     let mut count = 2 * present.max(selection.names().count()) + SPARE_SOCKETS;

@@ -33,6 +33,7 @@ pub fn run(config: &SensorConfig) -> SelfTestReport {
 pub fn check_interfaces(config: &SensorConfig, findings: &mut SelfTestReport) {
     // A mistake in the list itself is reported as a fault of the configuration.
     let Ok(selection) = InterfaceSelection::new(&config.interfaces) else { return };
+    let selection = selection.among(&pnet_datalink::interfaces());
     let open = |name: &str| LiveSource::open(name, &config.live(), &[], None).map(drop);
     for name in selection.names() {
         let opened = open(name).map(|()| "can be captured from".to_owned());

@@ -122,7 +122,10 @@ fn prepare_cluster(options: &Options, coordinator_dir: &Path, admin_dir: &Path) 
             [listen.agents, listen.peers].map(|address| from_this_host(address).to_string());
         setup::create_cluster(CLUSTER, coordinator_dir, [agents.parse()?, peers.parse()?])?;
     }
-    netguard_daemon::ownership::check_writing(coordinator_dir)?;
+    // The second check names the remedy.
+    if options.is_in_fleet || netguard_daemon::ownership::keep_spare_space(&options.data_dir).is_err() {
+        netguard_daemon::ownership::check_writing(coordinator_dir)?;
+    }
     owner::issue(coordinator_dir, admin_dir)?;
     Ok(())
 }
@@ -196,7 +199,7 @@ async fn start_console(
 impl Running {
     /// Prints how to use NetGuard, and then a line for each event that matters to people, until the process has to stop.
     ///
-    /// Errors: the coordinator's store failed, for example because the disk is full. The process has to exit then,
+    /// Errors: the coordinator's store failed, for example because the disk is broken. The process has to exit then,
     /// since nothing can be decided any more. The service manager starts it again.
     pub(crate) async fn print_events(self, interfaces: &str, link: Option<String>) -> anyhow::Result<()> {
         let program = std::env::current_exe().unwrap_or_else(|_| "netguard".into());

@@ -26,6 +26,11 @@ pub struct Cli {
 enum Command {
     /// Watch the interfaces and print decisions as they happen; enforce them with --enforce
     Run(Box<Run>),
+    /// Show whom NetGuard would have blocked in your logs; needs no root, and changes nothing
+    #[command(
+        after_help = "Examples:\n  netguard replay /var/log/auth.log* /var/log/nginx\n  journalctl -u ssh | netguard replay -"
+    )]
+    Replay(netguard_replay::Replay),
     /// Make this host the first of a fleet, and print the lines that add others; a single host keeps its data
     #[command(
         after_help = "Examples:\n  netguard init\n  netguard init --enforce --mail ops@example.org --smtp smtps://mail.example"
@@ -52,6 +57,9 @@ pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
         Command::Run(mut run) => {
             run.restrict();
             program::run("netguard", Builder::new_multi_thread().worker_threads(2), run.run())
+        }
+        Command::Replay(replay) => {
+            program::run("netguard", &mut Builder::new_current_thread(), async { replay.print() })
         }
         Command::Init(init) => program::run("netguard", &mut Builder::new_current_thread(), init.run()),
         Command::Join(join) => program::run("netguard", &mut Builder::new_current_thread(), join.run()),

@@ -96,10 +96,6 @@ impl Options {
     }
 
     fn check(&self) -> anyhow::Result<()> {
-        anyhow::ensure!(
-            !self.sensor.interfaces.is_empty(),
-            "no interface to watch, since none has an address: use --interface NAME, or set `interfaces:` in the configuration file"
-        );
         self.coordinator.raft.timing()?;
         self.sensor.check()?;
         self.responder.check()?;
@@ -154,7 +150,8 @@ fn sensor(settings: StandaloneConfig, data_dir: PathBuf) -> SensorConfig {
     let named = Some(settings.interfaces).filter(|names| !names.is_empty());
     SensorConfig {
         data_dir,
-        interfaces: named.unwrap_or_else(netguard_sensor::interfaces::default_selection),
+        interfaces: named
+            .unwrap_or_else(|| vec![netguard_sensor::capture::InterfaceSelection::AUTO.to_owned()]),
         metrics: settings.listen.sensor_metrics,
         logs: sensor_logs(settings.logs, &settings.geoip),
         memory_limit: settings.memory_limit,

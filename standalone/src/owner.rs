@@ -19,7 +19,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 ///
 /// Errors: the directory cannot be written, or contains another identity.
 pub(crate) fn issue(coordinator_dir: &Path, admin_dir: &Path) -> Result<(), SetupError> {
-    setup::issue_admin(coordinator_dir, Role::AdminOwner, NAME, admin_dir).map(drop)
+    let issue = || setup::issue_admin(coordinator_dir, Role::AdminOwner, NAME, admin_dir).map(drop);
+    issue().or_else(|_| netguard_daemon::ownership::with_spare_space(admin_dir, issue))
 }
 
 /// Renews the certificate after half of its lifetime, so that commands work however rarely they are used. Never returns.

@@ -15,7 +15,7 @@ use netguard_daemon::{
 };
 use netguard_decoy::config::Listener;
 use netguard_responder::config::BackendKind;
-use netguard_sensor::config::Switch;
+use netguard_sensor::{capture::InterfaceSelection, config::Switch, interfaces::default_selection};
 use std::{net::SocketAddr, path::PathBuf};
 
 /// The default log filter. Decisions are printed anyway, so the log contains only problems.
@@ -117,7 +117,11 @@ impl Run {
         restrictions.log();
         let drain = Drain::new();
         drain.on_signals().context("cannot listen for signals")?;
-        let interfaces = options.sensor.interfaces.join(", ");
+        let names = |entry: &String| match entry.as_str() {
+            InterfaceSelection::AUTO => default_selection(),
+            _ => vec![entry.clone()],
+        };
+        let interfaces = options.sensor.interfaces.iter().flat_map(names).collect::<Vec<_>>().join(", ");
         metrics::wait_for_ports();
         let running = app::run(options, drain.clone()).await?;
         // Now all roles run, and the coordinator has a leader.

@@ -35,6 +35,14 @@ pub enum ContentCommand {
         #[arg(long, value_name = "DIRECTORY")]
         data: Option<PathBuf>,
     },
+    /// Declare a path a login: a client that posts to it more than 15 times in a row loses the websites
+    #[command(
+        after_help = "Example:\n  netguard-admin content add-login /portal/enter\n\nThis adds a pack, which `content remove` takes back. One post is forgotten every 10 seconds."
+    )]
+    AddLogin {
+        /// The path, without host and query
+        path: String,
+    },
     /// List all packs with their versions in use
     List,
     /// Show the versions of a pack, and which sensors use which

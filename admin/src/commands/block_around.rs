@@ -23,7 +23,7 @@ pub(super) async fn block(
     let whole = request.prefix.parse::<Prefix>().map_err(|error| Failure::usage(error.to_string()))?;
     let entries = allowlist::fetch(cluster).await?.entries;
     let allowed: Vec<Prefix> = entries.iter().filter_map(|entry| entry.prefix.parse().ok()).collect();
-    let mut rest = without(whole, &allowed);
+    let mut rest = whole.without(&allowed);
     let count = rest.len();
     if count == 0 {
         return Err(Failure::Refused(format!("all of {whole} is on the allowlist")));
@@ -53,18 +53,4 @@ pub(super) async fn block(
     all.outcome =
         format!("{whole} without its allowed addresses; `netguard-admin unblock {whole}` lifts all of these");
     if output.is_preview { Ok(()) } else { output.show(&WriteResult::from(all)) }
-}
-
-/// Returns the fewest prefixes that cover `whole` except for `holes`.
-fn without(whole: Prefix, holes: &[Prefix]) -> Vec<Prefix> {
-    let holes: Vec<Prefix> = holes.iter().copied().filter(|hole| hole.overlaps(&whole)).collect();
-    if holes.is_empty() {
-        return vec![whole];
-    }
-    if holes.iter().any(|hole| hole.prefix_len() <= whole.prefix_len()) {
-        return Vec::new();
-    }
-    let halves =
-        [whole.address(), whole.last_address()].map(|end| Prefix::containing(end, whole.prefix_len() + 1));
-    halves.into_iter().flat_map(|half| without(half, &holes)).collect()
 }

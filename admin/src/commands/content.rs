@@ -12,7 +12,7 @@ use crate::{
     output::Output,
 };
 use netguard_client::progress::Progress;
-use netguard_core::content::ContentDigest;
+use netguard_core::content::{Bundle, ContentDigest};
 use netguard_proto::{
     json::{ContentDetails, ContentList, WriteResult},
     v1::{
@@ -41,20 +41,11 @@ pub(super) async fn execute(
             };
             let bundle = source::read(&source, &name, data.as_deref())?;
             let content_type = content_type.unwrap_or_else(|| source::type_of(&bundle).to_owned());
-            let bytes: Arc<[u8]> = bundle.to_bytes().into();
-            let sha256 = ContentDigest::of(&bytes).0.to_vec();
-            let header = ContentHeader { name, content_type, sha256, size: bytes.len() as u64 };
-            // The same bytes again are no new version.
-            let upload = async |mut client: crate::cluster::Client| {
-                client.add_content(tokio_stream::iter(messages(header.clone(), bytes.clone()))).await
-            };
-            output.show(&WriteResult::from(
-                Progress::during(
-                    "uploading and checking",
-                    cluster.call_within(UPLOAD_TIMEOUT, Retry::Safe, upload),
-                )
-                .await?,
-            ))
+            add(name, content_type, &bundle, cluster, output).await
+        }
+        ContentCommand::AddLogin { path } => {
+            let (name, bundle) = source::login(&path)?;
+            add(name, source::type_of(&bundle).to_owned(), &bundle, cluster, output).await
         }
         ContentCommand::List => {
             let request = ListContentsRequest::default();
@@ -89,6 +80,26 @@ pub(super) async fn execute(
             change::make(Retry::Safe, Change::RemoveContent(request), cluster, output).await
         }
     }
+}
+
+async fn add(
+    name: String,
+    content_type: String,
+    bundle: &Bundle,
+    cluster: &mut Cluster,
+    output: &mut Output<'_>,
+) -> Result<(), Failure> {
+    let bytes: Arc<[u8]> = bundle.to_bytes().into();
+    let sha256 = ContentDigest::of(&bytes).0.to_vec();
+    let header = ContentHeader { name, content_type, sha256, size: bytes.len() as u64 };
+    // The same bytes again are no new version.
+    let upload = async |mut client: crate::cluster::Client| {
+        client.add_content(tokio_stream::iter(messages(header.clone(), bytes.clone()))).await
+    };
+    output.show(&WriteResult::from(
+        Progress::during("uploading and checking", cluster.call_within(UPLOAD_TIMEOUT, Retry::Safe, upload))
+            .await?,
+    ))
 }
 
 /// Returns the messages of an upload: the header, and the bytes in parts.

@@ -27,7 +27,7 @@ fn state(decision: &Decision) -> &'static str {
 
 fn row(decision: &Decision, state: &str, now: u64) -> [String; 8] {
     [
-        decision.target.clone(),
+        decision.target_text(),
         decision.verb.to_owned(),
         state.to_owned(),
         time_left(decision.expires_at_us, now),
@@ -62,7 +62,7 @@ pub(super) fn past_table(decisions: &[Decision], now: u64) -> String {
         let location = decision.location.clone().unwrap_or_default();
         [
             at.map(|(second, _)| format!("{second}Z")).unwrap_or_default(),
-            decision.target.clone(),
+            decision.target_text(),
             decision.verb.to_owned(),
             format!("{}{end}", state(decision)),
             decision.kinds.join(","),

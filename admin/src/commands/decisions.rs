@@ -13,7 +13,7 @@ use crate::{
     output::{Output, View, limit_or_all},
 };
 use netguard_client::progress::Progress;
-use netguard_core::kind::Category;
+use netguard_core::{decision::Ports, kind::Category};
 use netguard_proto::{
     json::{Blocklist, WriteResult, format_prefix},
     v1::{
@@ -36,6 +36,7 @@ pub(super) struct BlockOptions {
     pub(super) throttle: bool,
     pub(super) canary: bool,
     pub(super) except_allowed: bool,
+    pub(super) ports: Option<Ports>,
 }
 
 pub(super) async fn block(
@@ -52,6 +53,7 @@ pub(super) async fn block(
         traceparent: String::new(),
         request_id: new_request_id()?,
         canary: options.canary,
+        ports: options.ports.map(|it| it.to_string()).unwrap_or_default(),
     };
     if options.except_allowed {
         return block_around::block(request, cluster, output).await;

@@ -47,7 +47,7 @@ fn facts(explained: &ExplainedDecision, now: u64) -> String {
     let sessions = format!("netguard-admin decoys sessions --source {}", decision.target);
     pairs(&[
         ("decision", decision.id.clone()),
-        ("action", format!("{} {}", decision.verb, decision.target)),
+        ("action", format!("{} {}", decision.verb, decision.target_text())),
         ("state", state.to_owned()),
         ("because", explained.because.clone()),
         ("reason", decision.reason.clone()),

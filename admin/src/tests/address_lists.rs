@@ -116,7 +116,9 @@ async fn an_export_contains_every_block_if_the_clock_of_this_host_is_ahead() {
     let (code, list, err) = run(&[&fake.address], &["export", "--format", "ipset"]).await;
     assert_eq!(code, 0, "{err}");
     // The blocks last for another 14,400 seconds, less the time that the test takes.
-    let blocks = list.lines().filter(|line| line.starts_with("add netguard-list4-new 203.0.113.7 timeout 1"));
+    let blocks = list
+        .lines()
+        .filter(|line| line.starts_with("add netguard-list4-new 203.") && line.contains(" timeout 1"));
     assert_eq!(blocks.count(), 2_500);
 }
 

@@ -95,6 +95,7 @@ pub(super) const WORDS: &[&str] = &[
     "sensor.quota",
     "ssh.sessions_unseen",
     "evidence.invalid",
+    "block.ineffective",
     "uplink.shedding",
     "uplink.spool_failed",
     "version.old",

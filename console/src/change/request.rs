@@ -20,7 +20,7 @@ impl Change {
             Request::Block(block) => {
                 let act = if block.verb() == Verb::Throttle { Act::Throttle } else { Act::Block };
                 let ttl = format!("{}s", block.ttl_seconds);
-                Self { ttl, reason: block.reason, ..Self::new(act, block.prefix) }
+                Self { ttl, reason: block.reason, choice: block.ports, ..Self::new(act, block.prefix) }
             }
             Request::Unblock(request) => Self::new(Act::Unblock, request.what),
             Request::AddAllowlist(entry) => {
@@ -56,6 +56,7 @@ mod tests {
         let changes = [
             Change { ttl: "90s".into(), reason: "mail".into(), ..Change::new(Act::Throttle, "192.0.2.7") },
             Change::new(Act::Unblock, "192.0.2.7"),
+            Change { ttl: "90s".into(), choice: "web".into(), ..Change::new(Act::Block, "192.0.2.7") },
             Change { ttl: "60s".into(), ..Change::new(Act::Allow, "192.0.2.7") },
             Change::new(Act::Disallow, "192.0.2.7"),
             Change { choice: "admin:viewer".into(), ..Change::new(Act::SetRole, "alice") },

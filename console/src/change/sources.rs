@@ -23,18 +23,35 @@ const BLOCK_DURATIONS: Choices = &[
     ("7d", "7 days"),
     ("30d", "30 days"),
 ];
+const PORTS: Choices = &[
+    ("", "a block of all ports"),
+    ("web", "a block of websites"),
+    ("mail", "a block of mail"),
+    ("ssh", "a block of SSH"),
+];
 const ALLOW_DURATIONS: Choices =
     &[("", "until somebody removes it"), ("1d", "1 day"), ("7d", "7 days"), ("30d", "30 days")];
 
 pub(super) const BLOCK: Action = Action {
     place: Place::Decisions,
-    form: Form { durations: BLOCK_DURATIONS, ..Form::REASON },
+    form: Form { durations: BLOCK_DURATIONS, choices: PORTS, ..Form::REASON },
     title: |name, _| html! { "Block " (name) },
     request: |input| Ok(block_request(input, Verb::Block)),
-    preview: |trial| block(trial, "Nothing from it arrives any more").ready(),
+    preview: |trial| {
+        block(
+            trial,
+            if trial.change.choice.is_empty() {
+                "Nothing from it arrives any more"
+            } else {
+                "It loses only this service"
+            },
+        )
+        .ready()
+    },
 };
 
 pub(super) const THROTTLE: Action = Action {
+    form: Form { choices: &[], ..BLOCK.form },
     title: |name, _| html! { "Throttle " (name) },
     request: |input| Ok(block_request(input, Verb::Throttle)),
     preview: |trial| block(trial, "New connections are limited").ready(),
@@ -75,8 +92,16 @@ pub(super) const DISALLOW: Action = Action {
 };
 
 fn block_request(input: Input<'_>, verb: Verb) -> Request {
-    let Input { what: prefix, reason, seconds: ttl_seconds, .. } = input;
-    Request::Block(BlockRequest { prefix, ttl_seconds, reason, verb: verb.into(), ..BlockRequest::default() })
+    let Input { what: prefix, reason, seconds: ttl_seconds, change, .. } = input;
+    let ports = change.choice.clone();
+    Request::Block(BlockRequest {
+        prefix,
+        ttl_seconds,
+        reason,
+        verb: verb.into(),
+        ports,
+        ..BlockRequest::default()
+    })
 }
 
 /// A block or a throttle. `stopped` says what it does to traffic.

@@ -17,7 +17,9 @@ impl Change {
             } @else if !self.ttl.is_empty() {
                 " for " (self.ttl_in_words())
             }
-            @if !choice.is_empty() && self.act != Act::SetRole { " as " (text(&choice)) }
+            @if !choice.is_empty() && self.act != Act::SetRole {
+                (if self.act == Act::Block { ", only " } else { " as " }) (text(&choice))
+            }
             @if self.act == Act::Resolve && !self.technique.is_empty() { ", technique " (text(&self.technique)) }
         }
     }
@@ -57,7 +59,7 @@ impl Change {
         if self.act.action().form.needs_subject && self.what.trim().is_empty() {
             return Some("Say what this is about.");
         }
-        if !self.choices().is_empty() && self.choice.is_empty() {
+        if self.choices().first().is_some_and(|(value, _)| !value.is_empty()) && self.choice.is_empty() {
             return Some("Choose one of these.");
         }
         let is_silence = self.act == Act::Silence;

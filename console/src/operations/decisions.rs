@@ -240,10 +240,13 @@ pub(super) struct Block {
     /// Begin with a few hosts, even if the change is small.
     #[serde(default)]
     canary: bool,
+    /// Close only `web`, `mail`, `ssh`, or the port with this number. Empty: all ports.
+    #[serde(default)]
+    ports: String,
 }
 
 pub(super) fn block(_: &Context, request: Block) -> Change {
-    let Block { prefix, ttl_seconds, reason, throttle, canary } = request;
+    let Block { prefix, ttl_seconds, reason, throttle, canary, ports } = request;
     let verb = if throttle { v1::Verb::Throttle } else { v1::Verb::Block };
     Change::Block(BlockRequest {
         prefix,
@@ -251,6 +254,7 @@ pub(super) fn block(_: &Context, request: Block) -> Change {
         reason,
         verb: verb.into(),
         canary,
+        ports,
         ..BlockRequest::default()
     })
 }

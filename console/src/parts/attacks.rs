@@ -253,7 +253,7 @@ pub(crate) fn latest_attacks(
     ];
     let attacks = decisions.iter().map(|decision| {
         let row = html! {
-            th scope="row" { a href=(explain_link(&decision.id)) { (text(&decision.target)) } " " (location(decision.location.as_ref())) }
+            th scope="row" { a href=(explain_link(&decision.id)) { (text(&decision.target_text())) } " " (location(decision.location.as_ref())) }
             td { (state_badge(decision)) }
             td.grows { (attack(decision)) }
             td.wide.short { (attacked_hosts(decision)) }

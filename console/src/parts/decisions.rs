@@ -52,7 +52,7 @@ fn row(decision: &Decision, enforcement: &Enforcement, now: Moment) -> Markup {
     let (holds, hosts) = enforcement.at(decision.revision);
     html! {
         tr {
-            th scope="row" { a href=(explain_link(&decision.id)) { (text(&decision.target)) } }
+            th scope="row" { a href=(explain_link(&decision.id)) { (text(&decision.target_text())) } }
             td { (state_badge(decision)) }
             td.grows {
                 (attack(decision))

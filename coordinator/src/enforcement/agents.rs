@@ -12,6 +12,7 @@ mod evidence_sums;
 mod fan_out;
 mod fleet;
 mod history;
+mod host_view;
 mod report;
 mod reputation;
 mod state;

@@ -65,7 +65,9 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
     let event = match command {
         Command::Detect(detection) => Event::Detection(detection.as_ref().into()),
         Command::Propose { decision } => return decisions::proposed(decision, outcome),
-        Command::AdminBlock { .. } => return decisions::blocked(outcome, changes),
+        Command::AdminBlock { .. } | Command::AdminBlockAt { .. } => {
+            return decisions::blocked(outcome, changes);
+        }
         Command::UnblockPrefix { reason, .. }
         | Command::UnblockDecision { reason, .. }
         | Command::UnblockDecisions { reason, .. } => return decisions::lifted(outcome, reason),

@@ -25,7 +25,9 @@ impl DecisionService for DecisionLookup {
             return Err(Status::not_found(format!("no decision has the id {id}, or it ended long ago")));
         };
         match decision.target {
-            Target::Source(source) => Ok(Response::new(FindSourceResponse { source: Some(source.into()) })),
+            Target::Source(source) | Target::SourceAt(_, source) => {
+                Ok(Response::new(FindSourceResponse { source: Some(source.into()) }))
+            }
             Target::Service(_) | Target::Flood(_) => {
                 Err(Status::not_found(format!("decision {id} is about a service, not about a source")))
             }

@@ -84,12 +84,13 @@ impl SensorIngest {
         stop: CancellationToken,
     ) -> Self {
         let cluster = consensus.cluster();
-        let (networks, pace) = (AcceptedNetworks::new(consensus), ExcessThrottle::default());
+        let (networks, pace) = (AcceptedNetworks::new(consensus.clone()), ExcessThrottle::default());
         let history_share = events.history().capacity().map(|(bytes, keep)| {
             let per_second = bytes as f64 * DECOY_SHARE / keep.as_secs_f64().max(1.0);
             Mutex::new(Bucket::full(Rate { burst: bytes as f64 * DECOY_BURST, per_second }, Instant::now()))
         });
         let shared = IngestState {
+            consensus,
             cluster,
             router,
             ownership,

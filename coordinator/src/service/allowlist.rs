@@ -11,7 +11,7 @@ use super::{
     writer::{ChangeContext, Written},
 };
 use netguard_core::{
-    decision::{Decision, Target, Verb},
+    decision::{Decision, Verb},
     net::Prefix,
 };
 use netguard_ledger::{Allow, AllowEntry, Command, Outcome};
@@ -52,7 +52,7 @@ impl AllowRequest {
 
 /// Returns how to block the rest of a network again, if its block was lifted for an entry within it.
 fn name_lifted_network(lifted: &Decision, allowed: Prefix) -> Option<String> {
-    let Target::Source(network) = lifted.target else { return None };
+    let network = lifted.target.source()?;
     (network.prefix_len() < allowed.prefix_len() && lifted.verb == Verb::Block && !lifted.is_simulated()).then(|| {
         format!(
             "that ends the block of all of {network}: `netguard-admin block {network} --except-allowed` blocks the rest again"
@@ -90,6 +90,16 @@ impl Service {
         written
             .notes
             .extend(written.decisions.iter().filter_map(|lifted| name_lifted_network(lifted, prefix)));
+        let ledger = self.ledger();
+        let around =
+            ledger.decisions_overlapping(prefix).filter(|it| it.verb == Verb::Block && !it.is_simulated());
+        let around =
+            around.filter(|it| it.target.source().is_some_and(|it| it.prefix_len() < prefix.prefix_len()));
+        written.notes.extend(
+            around
+                .filter(|_| ledger.version() >= 6)
+                .map(|it| format!("the rest of {} stays blocked", it.target)),
+        );
         Ok(written)
     }
 

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::caller::Caller;
 use netguard_core::{
-    decision::{Decision, DecisionId, Origin, Target, Verb},
+    decision::{Decision, DecisionId, Origin, Ports, Target, Verb},
     net::Prefix,
 };
 use netguard_ledger::{Command, Ledger, Outcome};
@@ -23,6 +23,8 @@ const MAX_NAMED_HOSTS: usize = 5;
 pub(crate) struct Block {
     pub(crate) prefix: Prefix,
     pub(crate) verb: Verb,
+    /// `None`: all ports.
+    pub(crate) ports: Option<Ports>,
     /// `None`: for as long as the policy says.
     pub(crate) ttl_seconds: Option<u64>,
     pub(crate) reason: String,
@@ -45,12 +47,20 @@ pub(crate) enum UnblockTarget {
 impl Service {
     pub(crate) async fn block(&self, by: ChangeContext, block: Block) -> Result<Written, ServiceError> {
         let writer = self.writer("block", by);
-        let Block { prefix, verb, ttl_seconds, reason, canary } = block;
+        let Block { prefix, ports, verb, ttl_seconds, reason, canary } = block;
         refuse_own_address(&prefix, &writer.caller)?;
         let ttl_seconds = ttl_seconds.unwrap_or_else(|| self.ledger().policy().default_ttl_seconds);
         let id = writer.decision_id();
         let reason = convert::text("reason", reason)?;
-        let command = Command::AdminBlock { id, verb, prefix, ttl_seconds, reason, canary };
+        let command = match ports {
+            None => Command::AdminBlock { id, verb, prefix, ttl_seconds, reason, canary },
+            Some(ports) if verb == Verb::Block => {
+                Command::AdminBlockAt { id, ports, prefix, ttl_seconds, reason, canary }
+            }
+            Some(_) => {
+                return Err(ServiceError::invalid("a throttle applies to all ports: leave out the ports"));
+            }
+        };
         let mut written = writer
             .commit_and_describe(command, |outcome| match outcome {
                 Outcome::Decisions(decisions) => match decisions.as_slice() {
@@ -113,7 +123,9 @@ impl Service {
                     .to_owned(),
             );
         }
-        if let [Decision { target: Target::Source(source), .. }] = written.decisions.as_slice() {
+        if let [Decision { target: Target::Source(source) | Target::SourceAt(_, source), .. }] =
+            written.decisions.as_slice()
+        {
             written.notes.extend(not_found::describe_covering_decision(&self.ledger(), *source));
         }
         if !written.decisions.is_empty() {

@@ -183,6 +183,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         | Command::UnblockDecisions { .. }
         | Command::Release { .. } => &[Topic::Decisions],
         Command::AdminBlock { .. }
+        | Command::AdminBlockAt { .. }
         | Command::RolloutStage { .. }
         | Command::RolloutPromote { .. }
         | Command::RolloutRevert { .. }

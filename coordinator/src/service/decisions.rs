@@ -84,6 +84,8 @@ pub(crate) enum PageEnd {
 /// A decision with what the ledger knows besides.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ListedDecision {
+    /// The allowed prefixes inside its network.
+    pub(crate) holes: Vec<netguard_core::net::Prefix>,
     /// The sensor to whose quota it is charged.
     pub(crate) witness: Option<String>,
     pub(crate) decision: Decision,
@@ -213,6 +215,7 @@ impl ListedDecision {
         Self {
             decision: decision.clone(),
             witness: ledger.witness_of(decision.id).map(str::to_owned),
+            holes: ledger.holes_in(decision),
             held_by: pending.map(|rollout| rollout.id),
             // A single claim repeats what the decision itself says.
             claims: if claims.len() > 1 { claims } else { Vec::new() },
@@ -221,7 +224,13 @@ impl ListedDecision {
 
     /// Returns a decision that has ended, so that it has no claims any more.
     pub(super) fn ended(decision: &Decision) -> Self {
-        Self { decision: decision.clone(), held_by: None, witness: None, claims: Vec::new() }
+        Self {
+            decision: decision.clone(),
+            held_by: None,
+            holes: Vec::new(),
+            witness: None,
+            claims: Vec::new(),
+        }
     }
 
     /// Estimates from above how many bytes the decision takes in a message.

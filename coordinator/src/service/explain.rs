@@ -75,6 +75,10 @@ pub(crate) struct ExplainedDecision {
 }
 
 impl ExplainTarget {
+    fn is_in_hole(&self, ledger: &Ledger, decision: &Decision) -> bool {
+        matches!(self, Self::Source(prefix) if prefix.without(&ledger.holes_in(decision)).is_empty())
+    }
+
     /// Parses an address or prefix, a service, an account, a host by its name, or the id of a decision.
     pub(crate) fn parse(what: &str) -> Result<Self, ServiceError> {
         if let Ok(id) = what.parse() {
@@ -101,7 +105,9 @@ impl ExplainTarget {
     fn matches(&self, decision: &Decision) -> bool {
         match (self, &decision.target) {
             (Self::Decision(id), _) => decision.id == *id,
-            (Self::Source(prefix), Target::Source(source)) => source.overlaps(prefix),
+            (Self::Source(prefix), Target::Source(source) | Target::SourceAt(_, source)) => {
+                source.overlaps(prefix)
+            }
             (Self::Source(prefix), target) => {
                 prefix.is_host() && target.service().is_some_and(|service| prefix.contains(service.address))
             }
@@ -126,7 +132,9 @@ impl ExplainTarget {
     /// Returns the subject that judges have evidence about.
     fn subject(&self, ledger: &Ledger) -> Option<Subject> {
         let of_target = |target: &Target| match target {
-            Target::Source(prefix) => prefix.is_host().then(|| Subject::Source(prefix.address())),
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => {
+                prefix.is_host().then(|| Subject::Source(prefix.address()))
+            }
             target => target.service().map(Subject::Service),
         };
         match self {
@@ -162,12 +170,14 @@ impl Service {
         let (ledger, rules) = (self.ledger(), self.shared.pipeline.rules());
         let mut live: Vec<Decision> = ledger
             .decisions()
-            .filter(|decision| target.matches(decision))
+            .filter(|decision| target.matches(decision) && !target.is_in_hole(&ledger, decision))
             .take(MAX_LIVE + 1)
             .cloned()
             .collect();
         // The decision that stops the most comes first.
-        live.sort_by_key(|decision| (decision.is_simulated(), decision.verb != Verb::Block));
+        live.sort_by_key(|decision| {
+            (decision.is_simulated(), decision.verb != Verb::Block, decision.target.ports())
+        });
         let mut ended: Vec<&EndedDecision> =
             ledger.ended_decisions().filter(|ended| target.matches(&ended.decision)).collect();
         ended.reverse();
@@ -223,7 +233,9 @@ impl Service {
         }
         let source = match (&target, decisions.first().map(|first| first.decision.decision.target)) {
             (&ExplainTarget::Source(prefix), _)
-            | (&ExplainTarget::Decision(_), Some(Target::Source(prefix))) => Some(prefix),
+            | (&ExplainTarget::Decision(_), Some(Target::Source(prefix) | Target::SourceAt(_, prefix))) => {
+                Some(prefix)
+            }
             _ => None,
         };
         let location = source.map(|prefix| self.shared.locations.lookup_prefix(prefix)).unwrap_or_default();
@@ -326,7 +338,11 @@ fn reasons_for_inaction(ledger: &Ledger, target: &ExplainTarget, live: &[Decisio
     }
     if let Some((prefix, entry)) = never_block {
         let overlap = (entry.prefix != *prefix).then(|| format!(": it overlaps {}", entry.prefix));
-        notes.push(format!("{prefix} is never blocked{} ({})", overlap.unwrap_or_default(), entry.why));
+        notes.push(format!(
+            "{prefix} is never blocked{} ({})",
+            overlap.unwrap_or_default(),
+            entry.why.trim_end_matches(": ")
+        ));
     } else if live.is_empty() && !matches!(target, ExplainTarget::Decision(_)) {
         notes.push(reason::effect_of_mode(ledger.policy().mode).to_owned());
     }

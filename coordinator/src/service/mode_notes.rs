@@ -16,7 +16,10 @@ const MAX_NAMED: usize = 40;
 /// Returns the kinds that only report even in the mode `enforce`, and that a mode of their own would enforce.
 pub(super) fn reporting_kinds(policy: &Policy, rules: &RuleSet) -> Vec<Kind> {
     let enforcing = Policy { mode: Mode::Enforce, ..policy.clone() };
-    let rows = KINDS.iter().chain(rules.rows()).filter(|row| !row.measure.is_report_only());
+    let rows = KINDS
+        .iter()
+        .chain(rules.rows())
+        .filter(|row| !row.measure.is_report_only() && !row.measure.is_strict());
     let applied = rows.filter_map(|row| enforcing.apply_settings(row, None));
     let mut seen = BTreeSet::new();
     let reporting = applied.filter(|rule| rule.mode != Mode::Enforce).map(|rule| rule.row.kind);

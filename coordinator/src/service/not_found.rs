@@ -22,8 +22,9 @@ pub(super) fn describe_covering_decision(ledger: &Ledger, source: Prefix) -> Opt
         .into_iter()
         .flat_map(|verb| ledger.decisions_covering(source.address(), verb))
         .find(|decision| !decision.is_simulated())?;
+    let network = target.source()?;
     Some(format!(
-        "{source} is {} with {target}: `netguard-admin unblock {target}` lifts that, and so does \
+        "{source} is {} with {target}: `netguard-admin unblock {network}` lifts that, and so does \
          `netguard-admin allowlist add {source}`, which also protects {source} from later decisions",
         participle(*verb)
     ))

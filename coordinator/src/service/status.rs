@@ -14,7 +14,7 @@ use netguard_cluster::{
     raft::{ClockDifferences, ClusterView},
     wall_clock,
 };
-use netguard_core::{identity::Role, shard::NodeId, time::Timestamp};
+use netguard_core::{identity::Role, policy::Mode, shard::NodeId, time::Timestamp};
 use netguard_ledger::Ledger;
 use netguard_proto::{
     convert::{AgentStatus, Condition},
@@ -60,6 +60,8 @@ pub(crate) struct ClusterStatus {
     pub(crate) conditions: Vec<HostCondition>,
     /// Whether no channel for alerts is set up.
     pub(crate) no_alert_channel: bool,
+    /// The cluster was upgraded, and nobody has chosen a mode for the strict thresholds since.
+    pub(crate) simulates_strict_thresholds: bool,
     /// The configuration file of `netguard run`, or empty.
     pub(crate) settings_file: String,
     /// Packs for sensors with disabled parsers or rules.
@@ -148,6 +150,8 @@ impl Service {
                 .chain(derived)
                 .collect(),
             no_alert_channel: !(may_have_relay && has_channels(&ledger, wall_clock::now())),
+            simulates_strict_thresholds: ledger.policy().strict_thresholds.is_none()
+                && ledger.policy().strict_mode() == Mode::Simulate,
             settings_file: shared.pipeline.agents().components().settings_file().unwrap_or_default(),
             incomplete_packs: incomplete_packs(&ledger, shared.pipeline.content()),
             services,

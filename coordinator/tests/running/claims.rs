@@ -129,7 +129,7 @@ async fn lifting_an_address_says_what_becomes_of_the_block_of_its_network() {
     assert!(notes[0].starts_with("198.51.100.7 is blocked with 198.51.100.0/24"), "{notes:?}");
     let innocent = AllowlistEntry { prefix: "198.51.100.7".into(), ..Default::default() };
     let notes = owner.add_allowlist(innocent).await.unwrap().into_inner().notes;
-    assert!(notes[0].contains("`netguard-admin block 198.51.100.0/24 --except-allowed`"), "{notes:?}");
+    assert!(notes[0].contains("the rest of 198.51.100.0/24 stays blocked"), "{notes:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -9,7 +9,7 @@ use netguard_cluster::wall_clock::now;
 use netguard_coordinator::{app::Running, testing};
 use netguard_core::{
     alert::Alert,
-    decision::{Decision, Origin, Proof, Target, Verb},
+    decision::{Decision, Origin, Proof, Verb},
     event::{EventRecord, Severity},
     evidence::{EvidenceRecord, Fact},
     honeytoken::{HoneytokenKind, HoneytokenUse},
@@ -77,9 +77,9 @@ fn session(user: &str) -> v1::AgentEvent {
 }
 
 async fn decision(cluster: &Cluster, verb: Verb, source: &str) -> Decision {
-    let target = Target::Source(source.parse().unwrap());
+    let source = source.parse().unwrap();
     until("there is a decision", async || {
-        cluster.running.consensus.ledger().decision_on(target, verb).cloned()
+        cluster.running.consensus.ledger().decisions_about(source, verb).next().cloned()
     })
     .await
 }

@@ -3,8 +3,10 @@
 //! otherwise.
 
 mod root_paths;
+mod spare_space;
 
 pub use root_paths::{check_links_below, check_only_root_writes, pinned};
+pub use spare_space::{keep_spare_space, with_spare_space};
 
 use root_paths::check_links;
 use rustix::{

@@ -2,7 +2,7 @@
 //!
 //! Invariants:
 //!
-//! * Nothing is acknowledged before it is on the disk.
+//! * Nothing is acknowledged before it is on the disk, except by a single host whose disk is full.
 //! * The storage libraries are used only inside this module.
 //! * After a failed write or sync nothing more is acknowledged, and the node stops.
 //! * Data that was written with one library or for one node is never opened as that of another.
@@ -17,6 +17,7 @@ mod marker;
 mod redb;
 mod sled;
 mod snapshots;
+mod spilling_file;
 #[cfg(test)]
 pub(crate) mod steps;
 mod sync_times;

@@ -4,6 +4,7 @@ mod behaviour;
 mod budget;
 mod claim;
 mod detection;
+mod ports;
 mod reason_text;
 mod simulation;
 
@@ -11,6 +12,7 @@ pub use behaviour::{Behaviour, MAX_TRAITS, Trait};
 pub use budget::Budget;
 pub use claim::{Claim, MAX_CLAIMS, MERGED_CLAIMS};
 pub use detection::{Detection, MAX_DETECTION_SOURCES};
+pub use ports::{BadPorts, Ports, only_at};
 pub use reason_text::split_reason_text;
 pub use simulation::SimulationCause;
 
@@ -88,14 +90,53 @@ pub enum Target {
     Service(Service),
     /// Only the packets that match the flood's signature. Other traffic of the service passes.
     Flood(Flood),
+    /// A source at one service, which a scoped block closes. The ports come first, so that the sources of each service are
+    /// adjacent in the order.
+    SourceAt(Ports, Prefix),
 }
 
 impl Target {
+    /// Returns the same source or service, without the ports of a scoped block.
+    #[must_use]
+    pub fn without_ports(self) -> Self {
+        self.source().map_or(self, Self::Source)
+    }
+
+    /// Returns a source at some ports, or with `None` at all.
+    #[must_use]
+    pub const fn of_source(prefix: Prefix, ports: Option<Ports>) -> Self {
+        match ports {
+            Some(ports) => Self::SourceAt(ports, prefix),
+            None => Self::Source(prefix),
+        }
+    }
+
+    /// Returns the last of all sources at these ports, in the order of targets.
+    #[must_use]
+    pub fn last_source(ports: Option<Ports>) -> Self {
+        Self::of_source(Prefix::host([u16::MAX; 8].into()), ports)
+    }
+
+    /// Returns the source, whatever its ports.
+    #[must_use]
+    pub const fn source(&self) -> Option<Prefix> {
+        match self {
+            Self::Source(prefix) | Self::SourceAt(_, prefix) => Some(*prefix),
+            Self::Service(_) | Self::Flood(_) => None,
+        }
+    }
+
+    /// Returns the ports of a scoped block.
+    #[must_use]
+    pub const fn ports(&self) -> Option<Ports> {
+        if let Self::SourceAt(ports, _) = self { Some(*ports) } else { None }
+    }
+
     /// Returns the service that a shield protects.
     #[must_use]
     pub const fn service(&self) -> Option<Service> {
         match self {
-            Self::Source(_) => None,
+            Self::Source(_) | Self::SourceAt(..) => None,
             Self::Service(service) => Some(*service),
             Self::Flood(flood) => Some(flood.service),
         }
@@ -112,6 +153,7 @@ impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Source(prefix) => prefix.fmt(f),
+            Self::SourceAt(ports, prefix) => write!(f, "{prefix}{}", only_at(Some(ports))),
             Self::Service(service) => service.fmt(f),
             Self::Flood(flood) => flood.fmt(f),
         }

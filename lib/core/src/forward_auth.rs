@@ -16,7 +16,7 @@ pub use forwarded::{ClientAddressError, MAX_HOPS, client_address, is_trusted};
 pub use rate::admit;
 
 use crate::{
-    decision::{DecisionId, Target, Verb},
+    decision::{DecisionId, Ports, Target, Verb},
     net::{Prefix, canonical},
     plan::{Element, Layout},
     time::Timestamp,
@@ -46,10 +46,11 @@ impl SourceDecision {
 
 /// All blocked and throttled sources, each with its decision.
 #[derive(Debug, Clone, Default)]
-pub struct DecidedSources {
-    blocked: FamilyTries,
-    throttled: FamilyTries,
-}
+pub struct DecidedSources([FamilyTries; LISTS.len()]);
+
+/// The decisions that apply to requests, in the order of their precedence.
+const LISTS: [(Verb, Option<Ports>); 3] =
+    [(Verb::Block, None), (Verb::Block, Some(Ports::Web)), (Verb::Throttle, None)];
 
 #[derive(Debug, Clone, Default)]
 struct FamilyTries {
@@ -58,25 +59,17 @@ struct FamilyTries {
 }
 
 impl DecidedSources {
-    fn tries(&self, verb: Verb) -> Option<&FamilyTries> {
-        match verb {
-            Verb::Block => Some(&self.blocked),
-            Verb::Throttle => Some(&self.throttled),
-            Verb::Shield => None,
-        }
+    fn tries(&self, element: &Element) -> Option<&FamilyTries> {
+        self.0.get(list_of(element)?)
     }
 
-    fn tries_mut(&mut self, verb: Verb) -> Option<&mut FamilyTries> {
-        match verb {
-            Verb::Block => Some(&mut self.blocked),
-            Verb::Throttle => Some(&mut self.throttled),
-            Verb::Shield => None,
-        }
+    fn tries_mut(&mut self, element: &Element) -> Option<&mut FamilyTries> {
+        self.0.get_mut(list_of(element)?)
     }
 
     /// Sets the decision of an element, replacing the one before. Elements without a source are ignored.
     pub fn insert(&mut self, element: &Element, decision: SourceDecision) {
-        let Some((prefix, families)) = source(element).zip(self.tries_mut(element.verb)) else { return };
+        let Some((prefix, families)) = element.target.source().zip(self.tries_mut(element)) else { return };
         match prefix.address() {
             IpAddr::V4(address) => families.v4.insert(address.to_bits(), prefix.prefix_len(), decision),
             IpAddr::V6(address) => families.v6.insert(address.to_bits(), prefix.prefix_len(), decision),
@@ -84,7 +77,7 @@ impl DecidedSources {
     }
 
     pub fn remove(&mut self, element: &Element) {
-        let Some((prefix, families)) = source(element).zip(self.tries_mut(element.verb)) else { return };
+        let Some((prefix, families)) = element.target.source().zip(self.tries_mut(element)) else { return };
         match prefix.address() {
             IpAddr::V4(address) => families.v4.remove(address.to_bits(), prefix.prefix_len()),
             IpAddr::V6(address) => families.v6.remove(address.to_bits(), prefix.prefix_len()),
@@ -94,7 +87,7 @@ impl DecidedSources {
     /// Returns the decision of exactly this element.
     #[must_use]
     pub fn get(&self, element: &Element) -> Option<SourceDecision> {
-        let (prefix, families) = source(element).zip(self.tries(element.verb))?;
+        let (prefix, families) = element.target.source().zip(self.tries(element))?;
         match prefix.address() {
             IpAddr::V4(address) => families.v4.get(address.to_bits(), prefix.prefix_len()),
             IpAddr::V6(address) => families.v6.get(address.to_bits(), prefix.prefix_len()),
@@ -103,7 +96,7 @@ impl DecidedSources {
 
     #[must_use]
     pub fn len(&self) -> usize {
-        [&self.blocked, &self.throttled].map(|families| families.v4.len() + families.v6.len()).iter().sum()
+        self.0.each_ref().map(|families| families.v4.len() + families.v6.len()).iter().sum()
     }
 
     #[must_use]
@@ -114,16 +107,13 @@ impl DecidedSources {
     /// Returns the memory in use, in bytes.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
-        [&self.blocked, &self.throttled]
-            .map(|families| families.v4.memory_bytes() + families.v6.memory_bytes())
-            .iter()
-            .sum()
+        self.0.each_ref().map(|families| families.v4.memory_bytes() + families.v6.memory_bytes()).iter().sum()
     }
 
     /// Returns the decision that applies to `address` at `now`, if there is one.
     #[must_use]
     pub fn find(&self, address: IpAddr, now: Timestamp) -> Option<(Verb, SourceDecision)> {
-        [Verb::Block, Verb::Throttle].into_iter().find_map(|verb| {
+        LISTS.into_iter().zip(&self.0).find_map(|((verb, _), families)| {
             let mut longest: Option<SourceDecision> = None;
             let mut keep_longest = |decision: &SourceDecision| {
                 if decision.expires_at > now
@@ -132,7 +122,7 @@ impl DecidedSources {
                     longest = Some(*decision);
                 }
             };
-            let families = self.tries(verb)?;
+
             match canonical(address) {
                 IpAddr::V4(address) => families.v4.for_each_containing(address.to_bits(), &mut keep_longest),
                 IpAddr::V6(address) => families.v6.for_each_containing(address.to_bits(), &mut keep_longest),
@@ -145,10 +135,10 @@ impl DecidedSources {
     #[must_use]
     pub fn stale_elements(&self, layout: &Layout) -> Vec<Element> {
         let mut stale = Vec::new();
-        let everything = [Verb::Block, Verb::Throttle].into_iter().flat_map(|verb| {
-            ["0.0.0.0/0", "::/0"]
-                .into_iter()
-                .filter_map(move |all| Some(Element { verb, target: Target::Source(all.parse().ok()?) }))
+        let everything = LISTS.into_iter().flat_map(|(verb, ports)| {
+            ["0.0.0.0/0", "::/0"].into_iter().filter_map(move |all| {
+                Some(Element { verb, target: Target::of_source(all.parse().ok()?, ports) })
+            })
         });
         match layout.regions() {
             None => everything.for_each(|region| self.collect_stale(layout, &region, &mut stale)),
@@ -158,9 +148,9 @@ impl DecidedSources {
     }
 
     fn collect_stale(&self, layout: &Layout, region: &Element, stale: &mut Vec<Element>) {
-        let Some((prefix, families)) = source(region).zip(self.tries(region.verb)) else { return };
+        let Some((prefix, families)) = region.target.source().zip(self.tries(region)) else { return };
         let mut check = |address: IpAddr, len: u8| {
-            let target = Target::Source(Prefix::containing(address, len));
+            let target = Target::of_source(Prefix::containing(address, len), region.target.ports());
             let element = Element { verb: region.verb, target };
             if !layout.elements().contains_key(&element) {
                 stale.push(element);
@@ -181,11 +171,8 @@ impl DecidedSources {
     }
 }
 
-fn source(element: &Element) -> Option<Prefix> {
-    match element.target {
-        Target::Source(prefix) => Some(prefix),
-        Target::Service(_) | Target::Flood(_) => None,
-    }
+fn list_of(element: &Element) -> Option<usize> {
+    LISTS.iter().position(|list| *list == (element.verb, element.target.ports()))
 }
 
 #[cfg(test)]

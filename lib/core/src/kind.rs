@@ -68,7 +68,7 @@ kinds! {
     Beacon = "beacon", DnsTunnel = "dns_tunnel", IcmpTunnel = "icmp_tunnel", Exfiltration = "exfiltration",
     ArpSpoof = "arp_spoof",
     Anomaly = "anomaly", Intel = "intel", Decoy = "decoy", DecoyContact = "decoy_contact", Honeytoken = "honeytoken",
-    Model = "model",
+    Model = "model", GuessedLogin = "guessed_login", MemberAttack = "member_attack", UnknownLogin = "unknown_login",
 }
 
 impl Kind {

@@ -51,6 +51,7 @@ pub mod rollout;
 pub mod rules;
 pub mod shard;
 pub mod signature;
+pub mod standing;
 pub mod subject;
 pub mod time;
 pub mod trace;

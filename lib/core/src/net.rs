@@ -8,6 +8,7 @@ mod prefix;
 mod prefix_map;
 mod protocol;
 mod public;
+mod published;
 mod service_names;
 
 pub use never_block::{NeverBlock, NeverBlockEntry, builtin_never_block};
@@ -19,6 +20,7 @@ pub use prefix_map::PrefixLengths;
 pub use prefix_map::PrefixMap;
 pub use protocol::{Protocol, UnknownProtocol};
 pub use public::is_public;
+pub use published::{CDN_RANGES, Publisher};
 pub use service_names::{ServicePort, is_service_name, service_name, service_ports, service_title};
 
 /// Labels below a country's domain under which names are registered: the usual ones of the Public Suffix

@@ -75,6 +75,7 @@ impl Element {
             (self.verb, self.target),
             (Verb::Shield, Target::Service(_) | Target::Flood(_))
                 | (Verb::Block | Verb::Throttle, Target::Source(_))
+                | (Verb::Block, Target::SourceAt(..))
         )
     }
 
@@ -87,21 +88,17 @@ impl Element {
     /// Returns the source prefix if it is wider than one address.
     #[must_use]
     pub fn wide_prefix(&self) -> Option<Prefix> {
-        match self.target {
-            Target::Source(prefix) if !prefix.is_host() => Some(prefix),
-            Target::Source(_) | Target::Service(_) | Target::Flood(_) => None,
-        }
+        self.target.source().filter(|prefix| !prefix.is_host())
     }
 
-    /// Returns whether both have the same verb, and the other target lies within this one or is the same.
+    /// Returns whether both have the same verb and ports, and the other target lies within this one or is the same.
     #[must_use]
     pub fn contains(&self, other: &Self) -> bool {
         self.verb == other.verb
-            && match (&self.target, &other.target) {
-                (Target::Source(a), Target::Source(b)) => {
-                    a.prefix_len() <= b.prefix_len() && a.contains(b.address())
-                }
-                (a, b) => a == b,
+            && self.target.ports() == other.target.ports()
+            && match (self.target.source(), other.target.source()) {
+                (Some(a), Some(b)) => a.prefix_len() <= b.prefix_len() && a.contains(b.address()),
+                _ => self.target == other.target,
             }
     }
 
@@ -109,20 +106,22 @@ impl Element {
     /// itself.
     pub(crate) fn last_within(&self) -> Self {
         match self.target {
-            Target::Source(prefix) => {
-                Self { verb: self.verb, target: Target::Source(Prefix::host(prefix.last_address())) }
-            }
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => Self {
+                verb: self.verb,
+                target: Target::of_source(Prefix::host(prefix.last_address()), self.target.ports()),
+            },
             Target::Service(_) | Target::Flood(_) => *self,
         }
     }
 
-    /// Returns whether both have the same verb and their targets have an address or service in common.
+    /// Returns whether both have the same verb and ports and their targets have an address or service in common.
     #[must_use]
     pub fn overlaps(&self, other: &Self) -> bool {
         self.verb == other.verb
-            && match (&self.target, &other.target) {
-                (Target::Source(a), Target::Source(b)) => a.overlaps(b),
-                (a, b) => a == b,
+            && self.target.ports() == other.target.ports()
+            && match (self.target.source(), other.target.source()) {
+                (Some(a), Some(b)) => a.overlaps(&b),
+                _ => self.target == other.target,
             }
     }
 }

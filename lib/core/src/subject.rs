@@ -47,7 +47,7 @@ impl From<Prefix> for Subject {
 impl From<&Target> for Subject {
     fn from(target: &Target) -> Self {
         match target {
-            Target::Source(prefix) => Self::from(*prefix),
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => Self::from(*prefix),
             Target::Service(service) => Self::Service(*service),
             Target::Flood(flood) => Self::Service(flood.service),
         }

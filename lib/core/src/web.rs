@@ -99,3 +99,11 @@ impl BodyFormat {
         }
     }
 }
+
+/// Whether a path is short, and means nothing else to a shell or in YAML.
+#[must_use]
+pub fn is_plain_path(path: &[u8]) -> bool {
+    path.starts_with(b"/")
+        && path.len() <= 120
+        && path.iter().all(|it| it.is_ascii_alphanumeric() || b"/._-".contains(it))
+}

@@ -10,6 +10,7 @@
 //! * [`baseline`]: the usual traffic of our own hosts, and deviations from it
 //! * [`evidence`]: flows → mergeable evidence for each subject
 //! * [`logs`]: lines of known programs → logins and requests
+//! * [`standing`]: logins and requests → what each address did well
 //! * [`honeytokens`]: transactions and lines → uses of planted secrets
 
 pub mod application;
@@ -26,4 +27,5 @@ pub mod logs;
 pub mod memory;
 pub mod outbound;
 pub mod packet;
+pub mod standing;
 pub mod web;

@@ -16,8 +16,8 @@ mod proxies;
 mod reader;
 mod services;
 mod sshd;
-mod standing;
 mod syslog;
+mod trust;
 
 pub use access_format::{AccessFormat, FormatError};
 pub use containers::{ContainerLines, MAX_RECORD_BYTES, Skipped, Unwrapped, is_wrapped};
@@ -27,5 +27,5 @@ use netguard_core::logs::{KnownLine, LoggedRequest, Login, LoginMessage, LoginMe
 pub use proxies::format_remedy;
 pub use reader::{LogReader, read_line};
 pub use services::service_log_time;
-pub use standing::Standing;
 pub use syslog::{LocalClock, SyslogMessage};
+pub use trust::Trust;

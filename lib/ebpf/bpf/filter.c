@@ -12,22 +12,18 @@
 
 char licence[] SEC("license") = "Apache-2.0";
 
-// Returns the narrowest live element of a verb for an address, or NULL. Sets `is_listed` if any prefix covers it.
-INLINE struct element *find_element(struct key *key, enum verb verb, bool *is_listed)
+// Returns the narrowest live element of a verb for an address, or NULL.
+INLINE struct element *find_element(struct key *key, enum verb verb)
 {
     struct source *source = bpf_map_lookup_elem(&hosts, (__u32 *)key + 1);
-    if (source) {
-        *is_listed = true;
-        if (source->elements[verb].until > bpf_ktime_get_coarse_ns())
-            return &source->elements[verb];
-    }
+    if (source && source->elements[verb].until > bpf_ktime_get_coarse_ns())
+        return &source->elements[verb];
     set_number(key, 32 + 128);
 #pragma unroll
     for (int depth = 0; depth < MAX_NESTED_PREFIXES; depth++) {
         source = bpf_map_lookup_elem(&prefixes, key);
         if (!source)
             break;
-        *is_listed = true;
         if (source->elements[verb].until > bpf_ktime_get_coarse_ns())
             return &source->elements[verb];
         set_number(key, source->bits - 1);
@@ -58,6 +54,41 @@ INLINE bool is_exempt(struct __sk_buff *skb, __u32 start, struct key *peer, cons
     return bpf_map_lookup_elem(&decoys, &local);
 }
 
+// Returns the action for a packet that an element stops, and counts it.
+INLINE int stop(struct __sk_buff *skb, enum verb verb, struct element *element, __u64 bytes) {
+    __u64 index = 0;
+    struct settings *configured = bpf_map_lookup_elem(&settings, &index);
+    if (!configured)
+        return TC_ACT_SHOT;
+    if (verb == BLOCK && configured->blocked_action == TC_ACT_OK)
+        return TC_ACT_OK;
+    __u64 *totals = bpf_map_lookup_elem(&dropped, &index);
+    if (totals && skb->ifindex != TEST_RUN_INTERFACE) {
+        totals[BLOCK] += verb == BLOCK;
+        totals[THROTTLE] += verb == THROTTLE;
+        __sync_fetch_and_add(&element->packets, 1);
+        __sync_fetch_and_add(&element->bytes, bytes);
+    }
+    return TC_ACT_SHOT;
+}
+
+// Returns the action of the blocks with the key that these numbers make.
+VERIFIED_ONCE int enforce_scope(struct __sk_buff *skb, __u64 head, __u64 first, __u64 second, __u64 bytes) {
+    struct key key = {head, {first, second}};
+    struct element *element = find_element(&key, BLOCK);
+    return element ? stop(skb, BLOCK, element, bytes) : TC_ACT_UNSPEC;
+}
+
+// Returns the action of the blocks at a packet's port, and at the group of that port.
+INLINE int enforce_scopes(struct __sk_buff *skb, const struct key *key, const struct transport *header) {
+    __u64 port = bpf_ntohs(header->ports[DESTINATION]);
+    int action = enforce_scope(skb, key->head | port << 40, key->address[0], key->address[1], header->ip_bytes);
+    __u64 *group = bpf_map_lookup_elem(&groups, &port);
+    if (action != TC_ACT_UNSPEC || !group)
+        return action;
+    return enforce_scope(skb, key->head | *group << 32, key->address[0], key->address[1], header->ip_bytes);
+}
+
 // Returns the action for a packet. Inlined, it would take registers from innocent packets.
 static __noinline int enforce(struct __sk_buff *skb, struct key *key)
 {
@@ -71,39 +102,21 @@ static __noinline int enforce(struct __sk_buff *skb, struct key *key)
         if (!version || !read_address(skb, start, version, SOURCE, key))
             return TC_ACT_UNSPEC;
     }
-    bool is_listed = false;
-    enum verb verb = BLOCK;
-    struct element *element = find_element(key, BLOCK, &is_listed);
-    if (!element && is_listed) {
-        verb = THROTTLE;
-        element = find_element(key, THROTTLE, &is_listed);
-    }
-    if (!element)
-        return TC_ACT_UNSPEC;
-
     struct transport header = {};
     __u32 offset = start, protocol = skip_ip_headers(skb, version_of(key), &offset, &header);
-    if (protocol == IPPROTO_TCP || verb == THROTTLE)
-        protocol = read_transport(skb, offset, protocol, &header);
+    protocol = read_transport(skb, offset, protocol, &header);
     if (protocol == IPPROTO_TCP && is_exempt(skb, start, key, &header))
         return TC_ACT_UNSPEC;
-    if (verb == THROTTLE && throttle_admits(key, protocol, &header))
-        return TC_ACT_UNSPEC;
 
-    __u64 index = 0;
-    struct settings *configured = bpf_map_lookup_elem(&settings, &index);
-    if (!configured)
-        return TC_ACT_SHOT;
-    if (verb == BLOCK && configured->blocked_action == TC_ACT_OK)
-        return TC_ACT_OK;
-    __u64 *totals = bpf_map_lookup_elem(&dropped, &index);
-    if (totals && skb->ifindex != TEST_RUN_INTERFACE) {
-        totals[BLOCK] += verb == BLOCK;
-        totals[THROTTLE] += verb == THROTTLE;
-        __sync_fetch_and_add(&element->packets, 1);
-        __sync_fetch_and_add(&element->bytes, header.ip_bytes);
-    }
-    return TC_ACT_SHOT;
+    int action = enforce_scope(skb, key->head, key->address[0], key->address[1], header.ip_bytes);
+    if (action == TC_ACT_UNSPEC && (protocol == IPPROTO_TCP || protocol == IPPROTO_UDP))
+        action = enforce_scopes(skb, key, &header);
+    if (action != TC_ACT_UNSPEC)
+        return action;
+    struct element *element = find_element(key, THROTTLE);
+    if (!element || throttle_admits(key, protocol, &header))
+        return TC_ACT_UNSPEC;
+    return stop(skb, THROTTLE, element, header.ip_bytes);
 }
 
 SEC("classifier")
@@ -137,7 +150,6 @@ int netguard_out(struct __sk_buff *skb)
     if (!version)
         return TC_ACT_UNSPEC;
     struct key key;
-    bool is_listed;
     struct transport header = {};
     __u32 protocol = skip_ip_headers(skb, version, &offset, &header);
     if (protocol == IPPROTO_TCP) {
@@ -147,7 +159,7 @@ int netguard_out(struct __sk_buff *skb)
     key.address[0] = 0;
     bool is_examined = version == 4 ? is_candidate(skb, 4, DESTINATION, &key) : is_candidate(skb, 6, DESTINATION, &key);
     if (is_examined && read_address(skb, 0, version, DESTINATION, &key) &&
-        find_element(&key, THROTTLE, &is_listed) && read_transport(skb, offset, protocol, &header) < LATER_FRAGMENT) {
+        find_element(&key, THROTTLE) && read_transport(skb, offset, protocol, &header) < LATER_FRAGMENT) {
         struct record sent = flow_record(SENT, &key, DESTINATION, protocol, &header);
         record_until(&outgoing, &sent, bpf_ktime_get_coarse_ns() + SENT_LIFETIME);
     }

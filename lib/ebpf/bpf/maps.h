@@ -30,6 +30,9 @@ MAP(hosts, HASH, __u32[3], struct source, 1 << 18, BPF_F_NO_PREALLOC);
 // All other prefixes, and those for which `hosts` was full. It is slower, but takes no memory in advance.
 // The number of a key is its length in bits, with the 32 of the version.
 MAP(prefixes, LPM_TRIE, struct key, struct source, 1 << 22, BPF_F_NO_PREALLOC);
+// Both also hold scoped blocks. Bits 8 to 23 of their version are a port, and bit 24 is set if it stands for its group.
+// This map has these bits for each port of a group.
+MAP(groups, HASH, __u32, __u64, 64, 0);
 MAP(dropped, PERCPU_ARRAY, __u32, __u64[VERBS], 1, 0);
 
 // The remote endpoints of connections that stay open, and the local endpoints that every source reaches.

@@ -130,6 +130,11 @@ impl Filter {
         self.sources.set(verb, prefix, remaining)
     }
 
+    /// Defines a [`Scope::Group`](crate::Scope::Group). A port can be in one group.
+    pub fn add_group(&mut self, ports: &[u16]) -> io::Result<()> {
+        self.sources.add_group(ports)
+    }
+
     /// Removes an entry, if it exists.
     pub fn remove(&mut self, verb: Verb, prefix: IpNet) -> io::Result<()> {
         self.sources.set(verb, prefix, Duration::ZERO)
@@ -169,8 +174,8 @@ impl Filter {
 
     pub fn counters(&self) -> io::Result<Counters> {
         let processors = self.dropped.get(&0, 0).map_err(io_error)?;
-        let total = |verb: Verb| processors.iter().map(|totals| totals[verb as usize]).sum();
-        Ok(Counters { blocked: total(Verb::Block), throttled: total(Verb::Throttle) })
+        let total = |verb: usize| processors.iter().map(|totals| totals[verb]).sum();
+        Ok(Counters { blocked: total(0), throttled: total(1) })
     }
 
     /// Runs the program on a packet from `source` that only a block drops. The packet is not counted.

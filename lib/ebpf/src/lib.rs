@@ -19,7 +19,7 @@ mod unmarked;
 pub use attachment::{Position, attached, detach, other_programs, remove_all};
 pub use filter::{Blocked, Counters, Filter, Rate, Rates};
 pub use ipnet::IpNet;
-pub use sources::{Entry, Verb};
+pub use sources::{Entry, Scope, Verb};
 pub use unmarked::follow_marks;
 
 /// The index of `lo` in every network namespace.

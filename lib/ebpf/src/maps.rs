@@ -55,7 +55,7 @@ pub(crate) fn encode(address: IpAddr) -> Address {
 pub(crate) fn decode([version, words @ ..]: Address) -> IpAddr {
     let mut octets = [0_u8; 16];
     octets.copy_from_slice(words.as_flattened());
-    if u32::from_ne_bytes(version) == 4 { words[0].into() } else { octets.into() }
+    if u32::from_ne_bytes(version) & 0xff == 4 { words[0].into() } else { octets.into() }
 }
 
 /// A set of `struct key`, whose numbers are ports.

@@ -45,8 +45,12 @@ fn ends(network: Prefix) -> (u128, u128) {
 impl Checks {
     pub(crate) fn new(allow_reserved: bool, ours: &[Prefix]) -> Self {
         let private = if allow_reserved { "" } else { ranges::PRIVATE };
-        let lists =
-            [(ranges::RESERVED, RESERVED), (private, PRIVATE), (ranges::CDN, CDN), (ranges::DNS, RESOLVER)];
+        let lists = [
+            (ranges::RESERVED, RESERVED),
+            (private, PRIVATE),
+            (netguard_core::net::CDN_RANGES, CDN),
+            (ranges::DNS, RESOLVER),
+        ];
         let built_in = lists.into_iter().flat_map(|(list, refusal)| {
             list.split_whitespace().filter_map(move |network| Some((network.parse().ok()?, refusal)))
         });

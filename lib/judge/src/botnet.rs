@@ -11,14 +11,17 @@ use super::{
     suspects::{Charge, FULL_POINTS, Offence},
 };
 use netguard_core::{
-    decision::{MAX_SENSORS, Proof, Score, ScorePart, SimulationCause, Target, Verb},
+    decision::{MAX_SENSORS, Ports, Proof, Score, ScorePart, SimulationCause, Target, Verb},
     evidence::Fact,
-    net::{Prefix, is_public},
+    net::{Prefix, Publisher, is_public},
     policy::{Mode, Policy},
     signature::Signature,
     time::Timestamp,
 };
-use std::{collections::BTreeMap, net::IpAddr};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+};
 
 /// One ordinary client outweighs this number of attacking addresses, since sensors report only the few clients that
 /// also failed.
@@ -26,9 +29,10 @@ const ATTACKERS_PER_CLIENT: usize = 4;
 /// Number of addresses that a reason names.
 const EXAMPLES: usize = 3;
 
-/// Returns the /24 of a public IPv4 address.
+/// Returns the /24 of a public IPv4 address that is not shared.
 fn network_of(address: IpAddr) -> Option<Prefix> {
-    (address.is_ipv4() && is_public(address)).then(|| Prefix::containing(address, 24))
+    (address.is_ipv4() && is_public(address) && Publisher::of(address).is_none())
+        .then(|| Prefix::containing(address, 24))
 }
 
 /// The addresses of a network at one moment.
@@ -52,6 +56,8 @@ impl<'a> Census<'a> {
                 census.attackers.push((*address, charge, points));
             }
         }
+        let known = state.rare().suspects.values().map(|suspect| usize::from(suspect.known_neighbours));
+        census.clients = known.fold(census.clients, usize::max);
         (census.threshold > 0 && !census.attackers.is_empty()).then_some(census)
     }
 
@@ -61,6 +67,17 @@ impl<'a> Census<'a> {
 
     fn is_shared(&self) -> bool {
         self.clients * ATTACKERS_PER_CLIENT >= self.attackers.len()
+    }
+
+    /// Returns what a block of the network closes: all ports only for offences that are no accidents, and without any client.
+    /// `None` if it needs a service, and none was attacked.
+    #[allow(clippy::option_option, reason = "all ports are `None` everywhere")]
+    fn ports(&self) -> Option<Option<Ports>> {
+        if self.clients == 0 && self.points(|charge| !charge.is_scoped) / FULL_POINTS >= self.threshold {
+            return Some(None);
+        }
+        let attacked: BTreeSet<_> = self.attackers.iter().filter_map(|(_, charge, _)| charge.ports).collect();
+        attacked.into_iter().map(Some).max_by_key(|ports| self.points(|charge| charge.ports == *ports))
     }
 
     fn describe(&self) -> String {
@@ -83,6 +100,7 @@ impl<'a> Census<'a> {
             return None;
         }
         let is_enforced = self.points(|charge| charge.is_enforced) / FULL_POINTS >= threshold;
+        let ports = if case.policy.lacks_scopes { None } else { self.ports()? };
         let (mut by_sensor, mut by_kind) = (BTreeMap::new(), BTreeMap::new());
         for (_, charge, points) in self.attackers.iter().filter(|(_, it, _)| it.is_enforced || !is_enforced) {
             *by_sensor.entry(&charge.sensor).or_insert(0) += points;
@@ -94,7 +112,7 @@ impl<'a> Census<'a> {
         let part = ScorePart { kind, measured, threshold, weight, sensors, points_milli };
         Some(Proposal {
             verb: Verb::Block,
-            target: Target::Source(network),
+            target: Target::of_source(network, ports),
             kinds: vec![kind],
             score: Score { total_milli: points_milli, parts: vec![part] },
             proof: Proof::Handshake,
@@ -158,7 +176,7 @@ impl Judge {
         let points =
             census.as_ref().map_or(0, |it| it.points(|_| true) * 80_000 / FULL_POINTS / it.threshold);
         let proposal = census.filter(|_| is_charged).and_then(|census| census.propose(network, case));
-        let block = (Verb::Block, Signature::default());
+        let block = (Verb::Block, Signature::default(), proposal.as_ref().and_then(|it| it.target.ports()));
         let proposal =
             proposal.filter(|it| !state.is_already_proposed(block, false, |_| !it.is_simulated(), now));
         if let Some(proposal) = &proposal {
@@ -195,12 +213,25 @@ impl Judge {
         if let Some(own) = own.filter(|own| own.verb == Verb::Block) {
             let (kind, sensor) = (*own.kinds.first()?, own.witness.clone()?);
             let (offence, is_enforced) = (Offence::Blocked, !own.is_simulated());
-            return Some(Charge { offence, at, kind, sensor, is_enforced, ttl: own.ttl });
+            let ports = own.target.ports().or(own.service.map(|it| Ports::around(it.port)));
+            return Some(Charge {
+                offence,
+                ports,
+                is_scoped: own.target.ports().is_some(),
+                at,
+                kind,
+                sensor,
+                is_enforced,
+                ttl: own.ttl,
+            });
         }
         let (offence, kind) = Offence::of(case.record)?;
         let rule = self.rulebook.rules(case.scope, source).iter().find(|rule| rule.row.kind == kind)?;
         let blocks = rule.mode > Mode::Observe && rule.weight > 0 && rule.verb(true) == Some(Verb::Block);
         let (sensor, is_enforced) = (case.arrival.sensor.to_owned(), rule.mode == Mode::Enforce);
-        blocks.then_some(Charge { offence, at, kind, sensor, is_enforced, ttl: rule.ttl })
+        let port = case.record.attacked.map(|it| it.port).or(case.record.shapes.first().map(|it| it.port));
+        let is_scoped = offence == Offence::Attacked;
+        let ports = port.map(Ports::around).or(is_scoped.then_some(Ports::Web));
+        blocks.then_some(Charge { offence, ports, is_scoped, at, kind, sensor, is_enforced, ttl: rule.ttl })
     }
 }

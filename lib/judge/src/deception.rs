@@ -67,7 +67,8 @@ impl Finding {
         let (kind, threshold) = (rule.row.kind, rule.threshold.min(MAX_TOUCHES as u64 - 1));
         let is_beyond = measured.checked_sub(threshold)? > 0;
         let (blocks, needs_alert) = match (kind, touches.is_inside) {
-            (Kind::DecoyContact, false) => (is_beyond, false),
+            // Any web page can make its readers connect to several ports.
+            (Kind::DecoyContact, false) => (false, false),
             (Kind::DecoyContact, true) => (false, is_beyond),
             (Kind::Decoy, true) => (is_beyond, true),
             _ => (true, false),
@@ -96,6 +97,7 @@ impl Finding {
         let kind = self.rule.row.kind;
         (past.kind == kind || past.kind == Kind::Honeytoken || (kind == Kind::DecoyContact && !past.alert))
             && past.verb >= verb
+            && past.ports.is_none()
             && now < past.repeat_after()
             && !(past.simulated && self.rule.mode == Mode::Enforce)
     }

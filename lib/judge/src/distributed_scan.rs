@@ -56,7 +56,7 @@ impl Judge {
         state.update_weight(&mut self.weight);
         let signature = Signature::default();
         // Further attempts on known ports add nothing.
-        if !is_new || state.is_already_proposed((Verb::Shield, signature), true, |_| false, now) {
+        if !is_new || state.is_already_proposed((Verb::Shield, signature, None), true, |_| false, now) {
             return JudgeOutput::default();
         }
         let measurements = measure_all(&key, state, rules, &KindSet::EMPTY, now, case.fleet, false);

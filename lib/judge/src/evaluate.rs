@@ -15,12 +15,14 @@ use super::{
     traits::traits_of,
     window::SubjectWindows,
 };
+use crate::reach;
 use netguard_core::{
     decision::{Behaviour, Proof, SimulationCause, Target, Verb},
     kind::{Kind, KindSet},
-    policy::{Mode, Rule, RuleTraits},
+    policy::{Measure, Mode, Rule, RuleTraits},
     rules::RuleSet,
     signature::Signature,
+    standing::Standing,
     subject::Subject,
     time::Timestamp,
 };
@@ -57,7 +59,7 @@ pub(super) fn evaluate(
     };
     // What a web scanner tries next is still reported.
     let is_web_scanner = state.rare().proposed.iter().any(|proposed| proposed.kind == Kind::WebScan);
-    if !is_web_scanner && state.is_already_proposed((severest, signature), false, is_enforced, now) {
+    if !is_web_scanner && state.is_already_proposed((severest, signature, None), false, is_enforced, now) {
         return JudgeOutput::default();
     }
     let ignored_kinds = rulebook.ignored_kinds(key).union(case.ignored_kinds.clone());
@@ -71,17 +73,17 @@ pub(super) fn evaluate(
         &ignored_kinds,
         (oldest_match, now),
     ));
+    let standing = rulebook.users.standing(key, state, case.policy);
+    reach::narrow(&mut measurements, state, standing, case.policy);
+    // Strict counters outlast a block. Only the next failure leads to another one.
+    measurements.retain(
+        |it| !matches!(it.rule.row.measure, Measure::Strict(fact) if case.record.counters.get(fact) == 0),
+    );
     if measurements.is_empty() {
         return JudgeOutput::default();
     }
     let faded = score::decayed_points(&state.carried, now);
-    let of = |wanted: fn(&Rule) -> bool| {
-        measurements.iter().filter(|measurement| wanted(&measurement.rule)).collect::<Vec<_>>()
-    };
-    // Rules that only report are evaluated separately: they neither support a block nor are enforced because of other
-    // evidence.
-    let actions = of(|rule| rule.mode > Mode::Observe && !rule.row.report_only_by_default);
-    let alerts = of(|rule| rule.mode > Mode::Observe && rule.row.report_only_by_default);
+    let [actions, strict, alerts] = by_effect(&measurements);
     score::store_points(&mut state.carried, &actions, now);
     let act_milli = u64::from(case.policy.act_score) * 1000;
     // An active shield needs fewer points than it takes to raise one, so that it does not come and go while a flood
@@ -89,11 +91,18 @@ pub(super) fn evaluate(
     let is_active = severest == Verb::Shield && state.shield(&signature, now).is_some();
     let act_milli = if is_active { act_milli / SHIELD_HYSTERESIS } else { act_milli };
     let supports = rulebook.supporters.of(key, rules, &ignored_kinds, now);
-    let groups = [(false, &actions, faded, supports.as_slice()), (true, &alerts, Default::default(), &[])];
+    let groups = [
+        (false, &actions, faded, supports.as_slice()),
+        (false, &strict, Default::default(), &[]),
+        (true, &alerts, Default::default(), &[]),
+    ];
     let proposed = groups.iter().find_map(|(alert, measurements, faded, supports)| {
-        let assessment = score::assess(measurements, faded, supports, act_milli)?;
-        (!state.is_already_proposed((assessment.verb, signature), *alert, is_enforced, now))
-            .then_some((*alert, assessment))
+        let is_new = |it: &score::Assessment<'_>| {
+            // Strict thresholds have a mode of their own.
+            let is_enforced = |kind| if it.is_strict() { it.is_enforced() } else { is_enforced(kind) };
+            !state.is_already_proposed((it.verb, signature, it.ports), *alert, is_enforced, now)
+        };
+        Some((*alert, reach::assess(measurements, faded, supports, act_milli).into_iter().find(is_new)?))
     });
     let Some((alert, assessment)) = proposed else {
         let warning = warn(key, state, case, sensors, &measurements, &faded);
@@ -110,19 +119,38 @@ pub(super) fn evaluate(
         let detection = describe(key, state, case, sensors, &assessment, since);
         return JudgeOutput { detection: Some(detection), ..JudgeOutput::default() };
     }
-    let proposal = if has_single_member(key, state, &assessment, now) {
+    let mut proposal = if has_single_member(key, state, &assessment, now) {
         None
     } else {
         propose(key, state, case, sensors, &assessment, signature)
     };
-    if let Some(proposal) = &proposal {
+    if let Some(proposal) = &mut proposal {
+        if standing == Standing::User && !case.policy.lacks_scopes {
+            proposal.behaviour.get_or_insert_default().is_user = true;
+        }
         let mut proposed = PastProposal::of(proposal, signature, alert, now);
         // Rules that only report are never enforced, whatever the mode.
-        proposed.simulated &=
-            !assessment.measurements.first().is_some_and(|first| first.rule.row.measure.is_report_only());
+        proposed.simulated &= !assessment
+            .measurements
+            .first()
+            .is_some_and(|first| first.is_spared || first.rule.row.measure.is_report_only());
         state.remember_proposal(proposed);
     }
     JudgeOutput { proposal, ..JudgeOutput::default() }
+}
+
+/// Returns the measurements that can lead to decisions: by normal thresholds, by strict ones, and by rules that only
+/// report. Each group is evaluated by itself, so that none is enforced because of another.
+pub(super) fn by_effect(measurements: &[Measurement]) -> [Vec<&Measurement>; 3] {
+    let [mut actions, mut strict, mut alerts] = [const { Vec::new() }; 3];
+    for measurement in measurements.iter().filter(|it| it.rule.mode > Mode::Observe) {
+        match measurement.rule.row {
+            row if row.measure.is_strict() => strict.push(measurement),
+            row if row.report_only_by_default => alerts.push(measurement),
+            _ => actions.push(measurement),
+        }
+    }
+    [actions, strict, alerts]
 }
 
 /// Proposes a throttle that needs the support of the model, unless there is a decision already. It has no proof and no traits,
@@ -219,7 +247,7 @@ pub(super) fn propose(
     signature: Signature,
 ) -> Option<Proposal> {
     let leading = assessment.measurements.first()?;
-    let target = key.target_with(signature)?;
+    let target = assessment.narrow(key.target_with(signature)?);
     let is_enforceable = assessment.is_enforced() && !target.is_whole_host();
     // A throttle is proven too if nobody can cause any of its evidence in another's name.
     let is_proven = match assessment.verb {
@@ -230,7 +258,7 @@ pub(super) fn propose(
         Verb::Shield => false,
     };
     let traits = if is_proven { traits_of(state) } else { Vec::new() };
-    let behaviour = Behaviour { traits, techniques: Vec::new(), workloads: state.rare().logs.workloads() };
+    let behaviour = Behaviour { traits, workloads: state.rare().logs.workloads(), ..Behaviour::default() };
     Some(Proposal {
         verb: assessment.verb,
         target,
@@ -299,7 +327,10 @@ pub(super) fn measure_all(
         // If the fast rule of a kind has matched, its rule for slow scans is skipped.
         let is_found =
             |known: &Measurement| known.rule.row.kind == rule.row.kind && known.value >= known.threshold;
-        if !rule.row.measure.is_long_term() || !measurements.iter().any(is_found) {
+        if !rule.row.measure.is_long_term()
+            || rule.row.measure.is_strict()
+            || !measurements.iter().any(is_found)
+        {
             measurements.extend(measure::measure(rule, &view, &mut windows, fleet, thorough));
         }
     }

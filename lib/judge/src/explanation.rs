@@ -16,6 +16,7 @@ use netguard_core::{
     net::Prefix,
     policy::{KindSettings, Measure, Mode, Policy, Rule, Suppression},
     rules::{RuleKey, describe_leak},
+    standing::Standing,
     subject::Subject,
     time::Timestamp,
 };
@@ -25,6 +26,10 @@ use std::{collections::BTreeMap, fmt, net::IpAddr, sync::Arc, time::Duration};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Explanation {
     Evidence(ExplainedEvidence),
+    Standing {
+        address: IpAddr,
+        standing: Standing,
+    },
     /// From how many points on a decision is proposed, and how many sensors reported evidence.
     ActScore {
         subject: Subject,
@@ -209,7 +214,11 @@ pub(super) fn explain(
     let proposed = state.rare().proposed.iter().map(|proposed| {
         let (ago, repeat_in) = (now.since(proposed.at), proposed.repeat_after().since(now));
         match key.target_with(proposed.signature) {
-            Some(target) => Explanation::Proposed { target, verb: proposed.verb, ago, repeat_in },
+            Some(target) => {
+                let target =
+                    target.source().map_or(target, |source| Target::of_source(source, proposed.ports));
+                Explanation::Proposed { target, verb: proposed.verb, ago, repeat_in }
+            }
             None => Explanation::Reported { subject: subject.clone(), ago, repeat_in },
         }
     });
@@ -297,6 +306,7 @@ impl fmt::Display for Explanation {
                 points_milli / 1000
             ),
             Self::Botnet { network, addresses } => write!(f, "{network}: {addresses}"),
+            Self::Standing { address, standing } => write!(f, "{address} {}", standing.describe()),
             Self::Logged(lines) => lines.fmt(f),
             Self::Contact { host, ago, contact } => write!(f, "{} ago, {host} {contact}", rounded(*ago)),
             Self::Trusted { address, list } => {

@@ -2,6 +2,7 @@
 //!
 //! Invariant: a finding is kept apart from the evidence about its address and network, so rules decide the same with and without it.
 
+use crate::standing::is_about_standing;
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
     time::Timestamp,
@@ -55,7 +56,7 @@ impl Findings {
 
 /// Returns whether a record has more than a finding. Sensors merge the records about an address.
 pub(super) fn has_other_evidence(record: &EvidenceRecord) -> bool {
-    record.counters.iter().any(|(fact, _)| fact != Fact::UnusualHour)
+    record.counters.iter().any(|(fact, _)| fact != Fact::UnusualHour && !is_about_standing(fact))
         || !record.rules.is_empty()
         || !record.shapes.is_empty()
         || !record.logs.is_empty()

@@ -28,7 +28,7 @@ pub(super) fn signature_to_shield(
     now: Timestamp,
 ) -> Signature {
     let is_new = |signature: &&Signature| {
-        !state.is_already_proposed((Verb::Shield, **signature), false, is_enforced, now)
+        !state.is_already_proposed((Verb::Shield, **signature, None), false, is_enforced, now)
     };
     let Some(signature) = observed.iter().find(is_new).or(observed.first()) else {
         return Signature::default();

@@ -35,6 +35,7 @@ mod measure;
 mod policy_preview;
 mod prevalence;
 mod proposal;
+mod reach;
 mod reason;
 mod reporters;
 mod rings;
@@ -45,6 +46,7 @@ mod score;
 mod sensors;
 mod sessions;
 mod silent_sensors;
+mod standing;
 mod sub_window;
 mod subject;
 mod subject_entry;
@@ -80,6 +82,7 @@ use netguard_core::{
     net::Protocol,
     policy::Policy,
     rules::RuleSet,
+    standing::Standing,
     subject::{Service, Subject},
     time::Timestamp,
     trace::TraceParent,
@@ -230,7 +233,7 @@ impl Judge {
         }
         let scope = self.rulebook.scope(record);
         let key = SubjectKey::of(&record.subject);
-        if self.lifts.outdates(&key, record) {
+        if self.rulebook.users.add(&key, record, arrival.now) || self.lifts.outdates(&key, record) {
             return Vec::new();
         }
         let is_load = matches!(record.subject, Subject::Service(Service { protocol: Protocol::ANY, .. }));
@@ -283,6 +286,7 @@ impl Judge {
         let is_judged_alone =
             (output.proposal.is_some() && !output.rests_on_model) || state.is_decided(arrival.now);
         state.update_weight(&mut self.weight);
+        self.report_intrusions(&key, output.proposal.as_ref(), &case);
         let botnet = self.observe_botnet(key, output.proposal.as_ref(), &case);
         proposals.extend(self.take_output(output));
         proposals.extend(botnet);
@@ -476,6 +480,7 @@ impl Judge {
         self.subjects.age(AGED_PER_TICK, |entry| entry.age(now, reach, bytes));
         self.sensors.forget_silent(now, reach.everything);
         self.contacts.age(now);
+        self.rulebook.users.age(now);
         self.rulebook.supporters.findings.age(now);
         self.lifts.age(now.saturating_sub(reach.everything.max(lifts::MIN_KEPT_FOR)));
         self.evict_if_full(now);
@@ -518,6 +523,15 @@ impl Judge {
             })
             .collect();
         if let SubjectKey::Source(host) = key {
+            let states =
+                self.rulebook.scopes().map(|scope| self.subjects.get(&(scope, key)).unwrap_or_default());
+            let standing = states
+                .chain([Default::default()])
+                .map(|state| self.rulebook.users.standing(&key, &state, policy))
+                .max();
+            // Without evidence, nobody has told the judge whether an address is a visitor.
+            let standing = standing.filter(|it| *it >= Standing::Visitor || !explanations.is_empty());
+            explanations.extend(standing.map(|standing| Explanation::Standing { address: host, standing }));
             explanations.extend(self.explain_botnet(host, policy, now));
             let supporters = &self.rulebook.supporters;
             if let Some((ago, why)) = supporters.findings.of(host, now) {

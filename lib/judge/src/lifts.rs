@@ -38,7 +38,8 @@ pub(super) struct Lifts {
 
 impl Lifts {
     fn insert(&mut self, target: Target, at: Timestamp) {
-        let target = target.service().map_or(target, Target::Service);
+        let target =
+            target.service().map(Target::Service).or(target.source().map(Target::Source)).unwrap_or(target);
         let before = self.by_target.get(&target).copied();
         if let Some(before) = before {
             self.by_time.remove(&(before, target));

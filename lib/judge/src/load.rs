@@ -58,7 +58,8 @@ impl Judge {
         let shielded = self.subjects.get(&(case.scope, target)).unwrap_or_default();
         let signature = floods::signature_to_shield(&observed, &shielded, is_enforced, now);
         let is_over = strongest.value >= strongest.threshold || shielded.shield(&signature, now).is_some();
-        if !is_over || shielded.is_already_proposed((Verb::Shield, signature), alert, is_enforced, now) {
+        if !is_over || shielded.is_already_proposed((Verb::Shield, signature, None), alert, is_enforced, now)
+        {
             return JudgeOutput::default();
         }
         let Some(mut proposal) = propose(&target, &state, case, &self.sensors, &assessment, signature) else {

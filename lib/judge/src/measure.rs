@@ -14,6 +14,7 @@ use super::{
     window::{FailureCounts, SubjectWindow, SubjectWindows},
 };
 use netguard_core::{
+    decision::Ports,
     policy::{Measure, Rule},
     time::Timestamp,
 };
@@ -67,6 +68,10 @@ pub(super) struct Measurement {
     /// Number of completed handshakes that are part of the evidence.
     pub(super) handshakes: u64,
     pub(super) is_proven: bool,
+    /// What a block for it closes. `None`: all ports.
+    pub(super) ports_to_close: Option<Ports>,
+    /// Whether it is only reported, since its source carries the requests of others.
+    pub(super) is_spared: bool,
     pub(super) ports: u64,
     pub(super) hosts: u64,
     /// For a pack's rule: all matches, including those that have leaked from its bucket.
@@ -88,6 +93,8 @@ impl Measurement {
             sensors: ReporterSummary::NONE,
             handshakes: 0,
             is_proven: false,
+            ports_to_close: None,
+            is_spared: false,
             ports: 0,
             hosts: 0,
             matches: 0,
@@ -128,7 +135,7 @@ pub(super) fn measure(
     if !thorough && are_failures_negligible(rule, view, windows.all.counts.failed) {
         return None;
     }
-    if let Measure::DailyLogins(fact) = rule.row.measure {
+    if let Measure::DailyLogins(fact) | Measure::Strict(fact) = rule.row.measure {
         return daily_logins::measure(rule, fact, view, windows);
     }
     if rule.row.measure.is_long_term() {
@@ -281,6 +288,7 @@ fn measure_window(
         Measure::DailyFailedPorts
         | Measure::DailyFailedHosts
         | Measure::DailyLogins(_)
+        | Measure::Strict(_)
         | Measure::RuleMatches(_)
         | Measure::RuleValues(_) => {}
         Measure::FactCount(fact) => {
@@ -312,7 +320,9 @@ pub(super) fn has_evidence(measure: Measure, found: &SubjectWindow<'_>) -> bool 
         Measure::UnansweredPings | Measure::ArpRequestedHosts | Measure::DhcpClients => {
             found.has(ValueSet::SearchedHosts)
         }
-        Measure::FactCount(fact) | Measure::DailyLogins(fact) => found.count_of(fact) > 0,
+        Measure::FactCount(fact) | Measure::DailyLogins(fact) | Measure::Strict(fact) => {
+            found.count_of(fact) > 0
+        }
         _ => !found.is_empty(),
     }
 }

@@ -1,8 +1,8 @@
 //! Shows which decisions another policy would lead to, for the current evidence or for a recording.
 
 use super::{
-    Arrival, Fleet, Judge, Proposal, SubjectKey, compact_time::CompactTime, deception,
-    measure::measure_rule_matches, measure_all, reason_of, rulebook::Rulebook, score,
+    Arrival, Fleet, Judge, Proposal, SubjectKey, compact_time::CompactTime, deception, evaluate::by_effect,
+    measure::measure_rule_matches, measure_all, reach, reason_of, rulebook::Rulebook,
     subject_entry::SubjectEntry, subject_table,
 };
 use netguard_core::{
@@ -239,23 +239,17 @@ fn previewed_decisions(
     let ignored_kinds = rulebook.ignored_kinds(key);
     let mut measurements = measure_all(key, &state, rules, &ignored_kinds, now, fleet, false);
     measurements.extend(measure_rule_matches(key, &state, *scope, rulebook, &ignored_kinds, (now, now)));
-    let of = |alert: bool| -> Vec<_> {
-        let decides = |measurement: &&super::Measurement| measurement.rule.mode > Mode::Observe;
-        measurements
-            .iter()
-            .filter(decides)
-            .filter(|measurement| measurement.rule.row.report_only_by_default == alert)
-            .collect()
-    };
+    reach::narrow(&mut measurements, &state, rulebook.users.standing(key, &state, policy), policy);
+    let [actions, strict, alerts] = by_effect(&measurements);
     let act_milli = u64::from(policy.act_score) * 1000;
     let supports = rulebook.supporters.of(key, rules, &ignored_kinds, now);
-    let assessments = [(of(false), supports.as_slice()), (of(true), &[])];
-    let assessments = assessments
-        .iter()
-        .filter_map(|(of, supports)| score::assess(of, &Default::default(), supports, act_milli));
+    let assessments = [(actions, supports.as_slice()), (strict, &[]), (alerts, &[])];
+    let assessments = assessments.iter().filter_map(|(of, supports)| {
+        reach::assess(of, &Default::default(), supports, act_milli).into_iter().next()
+    });
     let decisions = assessments.map(|assessment| PreviewedDecision {
         verb: assessment.verb,
-        target,
+        target: assessment.narrow(target),
         simulated: !assessment.is_enforced(),
         kinds: assessment.kinds(),
         score_milli: assessment.score.total_milli,

@@ -121,7 +121,7 @@ fn describe_evidence(measurement: &Measurement, names: ReasonContext<'_>) -> Str
             let service = service.map(|service| format!(" at {service}")).unwrap_or_default();
             format!("{} {}{service}", measurement.value, unit(measurement.rule.row.measure))
         }
-        Measure::FactCount(_) | Measure::DailyLogins(_) => {
+        Measure::FactCount(_) | Measure::DailyLogins(_) | Measure::Strict(_) => {
             describe_matches(measurement.value, unit(measurement.rule.row.measure), 0)
         }
         Measure::RuleMatches(_) | Measure::RuleValues(_) => {
@@ -161,7 +161,10 @@ fn describe_proof(measurement: &Measurement) -> String {
         Measure::FactCount(Fact::Guess) | Measure::DailyLogins(_) if measurement.is_proven => {
             ", proven by handshakes or nonces".to_owned()
         }
-        Measure::FactCount(_) if measurement.is_proven => ", proven by completed handshakes".to_owned(),
+        _ if measurement.is_spared => ", only reported: the address belongs to a CDN or a crawler".to_owned(),
+        Measure::FactCount(_) | Measure::Strict(_) if measurement.is_proven => {
+            ", proven by completed handshakes".to_owned()
+        }
         Measure::ShortLoginSessions if measurement.is_proven => ", proven by completed handshakes".to_owned(),
         _ if measurement.is_proven => {
             format!(", proven by {}", count(measurement.handshakes, "completed handshake"))
@@ -178,7 +181,9 @@ pub(super) fn unit(measure: Measure) -> &'static str {
         Measure::DailyFailedHosts => "hosts with failed connections, minus successful connections,",
         Measure::DistributedScanPorts => "ports with failed connections, each from another source,",
         Measure::ShortLoginSessions => "refused logins",
-        Measure::FactCount(Fact::Guess | Fact::UnprovenGuess) | Measure::DailyLogins(_) => measure.name(),
+        Measure::FactCount(Fact::Guess | Fact::UnprovenGuess)
+        | Measure::DailyLogins(_)
+        | Measure::Strict(_) => measure.name(),
         Measure::EmptySessions => "connections per endpoint without sending data",
         Measure::UnansweredSyns => "SYNs without a handshake",
         Measure::UnansweredUdpFlows => "unanswered UDP flows",

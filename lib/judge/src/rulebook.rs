@@ -6,6 +6,7 @@
 //! evidence is copied to it.
 
 use super::{rings::Retention, subject::SubjectKey, support::Supporters};
+use crate::standing::Users;
 use foldhash::quality::FixedState;
 use netguard_core::{
     evidence::EvidenceRecord,
@@ -61,6 +62,7 @@ pub(super) struct Rulebook {
     /// The rules of all packs. Their settings are applied when one matches.
     packs: RuleSet,
     pub(super) supporters: Supporters,
+    pub(super) users: Users,
 }
 
 impl Rulebook {
@@ -126,8 +128,12 @@ impl Rulebook {
 
     /// Returns a rulebook with the same scopes under another policy.
     pub(super) fn with_policy(&self, policy: &Policy) -> Self {
-        let mut other =
-            Self { packs: self.packs.clone(), supporters: self.supporters.clone(), ..Self::default() };
+        let mut other = Self {
+            packs: self.packs.clone(),
+            supporters: self.supporters.clone(),
+            users: self.users.clone(),
+            ..Self::default()
+        };
         other.set_policy(policy, Timestamp::default());
         for (settings, scope) in &self.scopes_by_settings {
             other.scopes.insert(*scope, RulesBySubject::new(policy, settings));

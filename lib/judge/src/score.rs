@@ -21,7 +21,7 @@ use super::{
     support::{self, Support},
 };
 use netguard_core::{
-    decision::{Score, ScorePart, Verb},
+    decision::{Ports, Score, ScorePart, Target, Verb},
     kind::Kind,
     policy::{Family, Measure, Mode},
     time::Timestamp,
@@ -72,6 +72,8 @@ fn decayed(carried: CarriedPoints, now: Timestamp) -> u64 {
 #[derive(Debug)]
 pub(super) struct Assessment<'a> {
     pub(super) verb: Verb,
+    /// What a scoped block closes.
+    pub(super) ports: Option<Ports>,
     pub(super) score: Score,
     /// The measurements that count, the strongest first.
     pub(super) measurements: Vec<&'a Measurement>,
@@ -88,6 +90,15 @@ impl Assessment<'_> {
     /// Returns whether the policy enforces decisions of the strongest kind.
     pub(super) fn is_enforced(&self) -> bool {
         self.measurements.first().is_some_and(|strongest| strongest.rule.mode == Mode::Enforce)
+    }
+
+    pub(super) fn is_strict(&self) -> bool {
+        self.measurements.first().is_some_and(|strongest| strongest.rule.row.measure.is_strict())
+    }
+
+    /// Returns a subject's target at the ports of the decision.
+    pub(super) fn narrow(&self, target: Target) -> Target {
+        target.source().map_or(target, |source| Target::of_source(source, self.ports))
     }
 
     /// Returns the time of the first packet of all evidence.
@@ -200,7 +211,7 @@ pub(super) fn add_up<'a>(
         let support = silent.map(|(points, _)| (*points).min(FULL_MILLI) / 2);
         score.total_milli = support.fold(score.total_milli, u64::saturating_add).min(FULL_MILLI);
     }
-    Assessment { verb, score, measurements: counting, supported_by: Vec::new() }
+    Assessment { verb, ports: None, score, measurements: counting, supported_by: Vec::new() }
 }
 
 /// Stores the points of each family, unless its decayed points are higher.

@@ -16,13 +16,14 @@ use super::{
     touches::Touches,
 };
 use netguard_core::{
-    decision::{Target, Verb},
+    decision::{Ports, Target, Verb},
     evidence::EvidenceRecord,
     kind::Kind,
     net::{Prefix, Protocol, ServicePort},
     policy::Rule,
     rules::RuleSubject,
     signature::{Flood, Signature},
+    standing::Standing,
     subject::{Service, Subject, SubjectName},
     time::Timestamp,
 };
@@ -73,8 +74,10 @@ impl SubjectKey {
 
     pub(super) fn of_target(target: &Target) -> Self {
         match target {
-            Target::Source(prefix) if prefix.is_host() => Self::Source(prefix.address()),
-            Target::Source(prefix) => Self::Neighbourhood(*prefix),
+            Target::Source(prefix) | Target::SourceAt(_, prefix) if prefix.is_host() => {
+                Self::Source(prefix.address())
+            }
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => Self::Neighbourhood(*prefix),
             Target::Service(service) | Target::Flood(Flood { service, .. }) => Self::Service(*service),
         }
     }
@@ -174,6 +177,8 @@ pub(super) struct PastProposal {
     pub(super) verb: Verb,
     /// The signature of a shielded flood.
     pub(super) signature: Signature,
+    /// What a scoped block closes.
+    pub(super) ports: Option<Ports>,
     /// The strongest kind, and whether the policy only simulated it at that time.
     pub(super) kind: Kind,
     pub(super) simulated: bool,
@@ -189,14 +194,23 @@ impl PastProposal {
         let simulated = proposal.is_simulated();
         let kind = proposal.kinds.first().copied().unwrap_or(Kind::Anomaly);
         let ttl_seconds = u32::try_from(ttl.as_secs()).unwrap_or(u32::MAX);
-        Self { verb, signature, kind, simulated, alert, at, ttl_seconds }
+        Self { verb, signature, ports: proposal.target.ports(), kind, simulated, alert, at, ttl_seconds }
     }
 
     /// Remembers a detection about a subject that no firewall can act on.
     pub(super) fn of_detection(verb: Verb, leading: &Rule, at: Timestamp) -> Self {
         let ttl_seconds = u32::try_from(leading.ttl.as_secs()).unwrap_or(u32::MAX);
         let (kind, alert) = (leading.row.kind, leading.row.report_only_by_default);
-        Self { verb, signature: Signature::default(), kind, simulated: false, alert, at, ttl_seconds }
+        Self {
+            verb,
+            signature: Signature::default(),
+            ports: None,
+            kind,
+            simulated: false,
+            alert,
+            at,
+            ttl_seconds,
+        }
     }
 
     /// Whether other evidence is judged as if it had not been made. A touch at a decoy must not buy a milder decision.
@@ -269,6 +283,8 @@ pub(super) struct RareState {
     pub(super) last_warning: CompactTime,
     /// The port of the last login service, for the text of a reason.
     pub(super) login_port: u16,
+    /// The best standing that a record has given the source.
+    pub(super) standing: Standing,
     /// The last service at which requests were attacks or matched rules.
     pub(super) attacked: Option<ServicePort>,
     /// The SSH banner or JA4 fingerprint of a source. Of several, the highest.
@@ -291,6 +307,7 @@ static EMPTY_RARE_STATE: RareState = RareState {
     logs: LogNotes::NONE,
     last_warning: CompactTime::NEVER,
     login_port: 0,
+    standing: Standing::Stranger,
     attacked: None,
     client: None,
     touches: None,
@@ -318,6 +335,9 @@ impl SubjectState {
             && shape.short_sessions > 0
         {
             self.rare_mut().login_port = shape.port;
+        }
+        if Standing::of(record) > self.rare().standing {
+            self.rare_mut().standing = Standing::of(record);
         }
         if record.attacked.is_some() {
             self.rare_mut().attacked = record.attacked;
@@ -400,13 +420,14 @@ impl SubjectState {
     /// only simulated and would be enforced now. Alerts and decisions never suppress each other.
     pub(super) fn is_already_proposed(
         &self,
-        (verb, signature): (Verb, Signature),
+        (verb, signature, ports): (Verb, Signature, Option<Ports>),
         alert: bool,
         is_enforced: impl Fn(Kind) -> bool,
         now: Timestamp,
     ) -> bool {
         self.rare().proposed.iter().any(|p| {
             p.verb >= verb
+                && [None, ports].contains(&p.ports)
                 && p.signature.covers(&signature)
                 && p.alert == alert
                 && !p.is_beside_others()
@@ -420,6 +441,7 @@ impl SubjectState {
         let known = &mut self.rare_mut().proposed;
         known.retain(|known| {
             known.verb != proposed.verb
+                || known.ports != proposed.ports
                 || known.alert != proposed.alert
                 || (known.kind != proposed.kind && (is_apart(known.kind) || is_apart(proposed.kind)))
                 || !proposed.signature.covers(&known.signature)

@@ -1,7 +1,7 @@
 //! What each address of one IPv4 /24 did within the last hour.
 
 use netguard_core::{
-    decision::Proof,
+    decision::{Ports, Proof},
     evidence::{EvidenceRecord, Fact},
     kind::Kind,
     time::Timestamp,
@@ -63,6 +63,9 @@ pub(super) struct Charge {
     pub(super) is_enforced: bool,
     /// Duration of a first decision of this kind.
     pub(super) ttl: Duration,
+    /// The attacked service, and whether the offence may close only that.
+    pub(super) ports: Option<Ports>,
+    pub(super) is_scoped: bool,
 }
 
 /// One address. Adding a record again changes nothing.
@@ -73,6 +76,8 @@ pub(super) struct Suspect {
     endpoints: Vec<u64>,
     /// The time of its last login or working session.
     worked_at: Option<Timestamp>,
+    /// The most visitors and users that a sensor knows in its network.
+    pub(super) known_neighbours: u8,
 }
 
 impl Suspect {
@@ -94,6 +99,8 @@ impl Suspect {
                 self.endpoints.push(endpoint);
             }
         }
+        let known = u8::try_from(record.counters.get(Fact::KnownNeighbours)).unwrap_or(u8::MAX);
+        self.known_neighbours = self.known_neighbours.max(known);
         self.charge = self.charge.take().max(charge);
         self.worked_at = self.worked_at.max(worked_at);
     }

@@ -94,7 +94,10 @@ impl Ledger {
         };
         self.allowlist.insert(prefix, entry);
         self.update_never_block(context, [prefix]);
-        Ok(Some(self.protected_ids([&prefix])))
+        let mut lifted = self.protected_ids([&prefix]);
+        let source = |id: &DecisionId| self.decision(*id)?.target.source();
+        lifted.retain(|id| source(id).is_some_and(|source| self.forbidding_entry(&source).is_some()));
+        Ok(Some(lifted))
     }
 
     pub(super) fn allowlist_remove(
@@ -197,6 +200,23 @@ impl Ledger {
     ///
     /// Errors: [`Refusal::NeverBlock`] or [`Refusal::Allowlisted`].
     pub fn check_never_block(&self, prefix: &Prefix) -> Result<(), Refusal> {
+        self.refuse_protected(prefix, self.forbidding_entry(prefix))
+    }
+
+    /// Returns the entry of the allowlist that forbids a decision about `prefix`, instead of making a hole in it.
+    fn forbidding_entry(&self, prefix: &Prefix) -> Option<&AllowlistEntry> {
+        if self.version() >= 6 {
+            self.allowlist.find_around(prefix)
+        } else {
+            self.allowlist.find_overlap(prefix)
+        }
+    }
+
+    pub(super) fn refuse_protected(
+        &self,
+        prefix: &Prefix,
+        allowed: Option<&AllowlistEntry>,
+    ) -> Result<(), Refusal> {
         if let Some(entry) = self.derived.computed.find_overlap(prefix) {
             return Err(Refusal::NeverBlock {
                 prefix: *prefix,
@@ -204,7 +224,7 @@ impl Ledger {
                 why: entry.why.clone(),
             });
         }
-        if let Some(entry) = self.allowlist.find_overlap(prefix) {
+        if let Some(entry) = allowed {
             let why = entry.reason.clone();
             return Err(Refusal::Allowlisted { prefix: *prefix, entry: entry.prefix, why });
         }

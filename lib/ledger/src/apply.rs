@@ -1,13 +1,13 @@
 //! Applies the commands of the log to the ledger.
 
 use super::{
-    Actor, AllowEntry, Applied, Change, Command, EndReason, Ledger, Outcome, Refusal, Request, TokenState,
-    allowlist::check_never_block, audit::outcome_text, state::Expiry,
+    Actor, AllowEntry, AllowlistEntry, Applied, Change, Command, EndReason, Ledger, Outcome, Refusal,
+    Request, TokenState, allowlist::check_never_block, audit::outcome_text, state::Expiry,
 };
 use netguard_core::{
-    decision::Origin,
+    decision::{Origin, Verb},
     identity::{NAME_FORM, is_name},
-    net::{NeverBlockEntry, Prefix},
+    net::{NeverBlockEntry, Prefix, PrefixMap},
     time::Timestamp,
     trace::TraceParent,
 };
@@ -29,6 +29,7 @@ pub(super) struct Context<'a> {
     pub(super) changes: Vec<Change>,
     /// Text of the audit entry in addition to the outcome.
     pub(super) audit_note: Option<String>,
+    pub(super) earlier_allowlist: PrefixMap<AllowlistEntry>,
 }
 
 impl Context<'_> {
@@ -69,8 +70,12 @@ impl Ledger {
             revision: self.revision + 1,
             changes: Vec::new(),
             audit_note: None,
+            earlier_allowlist: self.allowlist.clone(),
         };
         let outcome = self.execute(&mut context, request);
+        if self.version() >= 6 {
+            self.publish_holes(&mut context);
+        }
         let Context { changes, audit_note: note, .. } = context;
         if !changes.is_empty() {
             self.revision += 1;
@@ -97,8 +102,17 @@ impl Ledger {
             }
             Command::Propose { decision } => self.propose(context, decision),
             Command::AdminBlock { id, verb, prefix, ttl_seconds, reason, canary } => {
-                self.admin_block(context, *id, *verb, *prefix, *ttl_seconds, reason, *canary)
+                self.admin_block(context, *id, *verb, (*prefix, None), *ttl_seconds, reason, *canary)
             }
+            Command::AdminBlockAt { id, ports, prefix, ttl_seconds, reason, canary } => self.admin_block(
+                context,
+                *id,
+                Verb::Block,
+                (*prefix, Some(*ports)),
+                *ttl_seconds,
+                reason,
+                *canary,
+            ),
             Command::UnblockPrefix { prefix, reason } => self.unblock_prefix(context, prefix, reason),
             Command::UnblockDecision { id, reason } => self.unblock_decision(context, *id, reason),
             Command::UnblockDecisions { ids, reason } => self.unblock_decisions(context, ids, reason),

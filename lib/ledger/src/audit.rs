@@ -161,7 +161,7 @@ impl Command {
             Self::Initialise { .. } => "initialise",
             Self::Propose { .. } => "propose",
             Self::Detect(_) => "detect",
-            Self::AdminBlock { .. } => "block",
+            Self::AdminBlock { .. } | Self::AdminBlockAt { .. } => "block",
             Self::UnblockPrefix { .. }
             | Self::UnblockDecision { .. }
             | Self::UnblockDecisions { .. }
@@ -241,6 +241,9 @@ impl Command {
             Self::Initialise { cluster, .. } => cluster.clone(),
             Self::Propose { decision } => format!("{} {}", decision.verb, decision.target),
             Self::Detect(detection) => detection.subject.to_string(),
+            Self::AdminBlockAt { ports, prefix, ttl_seconds, .. } => {
+                format!("block {prefix} at {ports} for {ttl_seconds} s")
+            }
             Self::AdminBlock { verb, prefix, ttl_seconds, .. } => {
                 format!("{verb} {prefix} for {ttl_seconds} s")
             }

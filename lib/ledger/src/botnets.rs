@@ -2,7 +2,7 @@
 
 use super::{Ledger, Refusal};
 use netguard_core::{
-    decision::{Decision, Origin, Target, Verb},
+    decision::{Decision, Origin, Verb},
     identity::Role,
     net::{Prefix, is_public},
 };
@@ -12,7 +12,7 @@ const PREFIX_LEN: u8 = 24;
 impl Ledger {
     /// Returns whether a proposal blocks a public /24, and the cluster allows that.
     pub(super) fn is_botnet(&self, proposed: &Decision) -> bool {
-        let Target::Source(network) = proposed.target else { return false };
+        let Some(network) = proposed.target.source() else { return false };
         self.version() >= 5
             && (proposed.verb, proposed.origin) == (Verb::Block, Origin::Detector)
             && network.is_ipv4()

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::people::SignedIn;
 use netguard_core::{
-    decision::{Decision, DecisionId, Target, Verb},
+    decision::{Decision, DecisionId, Ports, Target, Verb},
     identity::{Role, SpiffeId, TokenId},
     net::{NeverBlockEntry, Prefix},
     policy::Policy,
@@ -266,6 +266,15 @@ pub enum Command {
         role: Role,
         agent: String,
         left: bool,
+    },
+    /// An admin's block of some ports. Since version 6.
+    AdminBlockAt {
+        id: DecisionId,
+        ports: Ports,
+        prefix: Prefix,
+        ttl_seconds: u64,
+        reason: String,
+        canary: bool,
     },
 }
 

@@ -6,14 +6,14 @@ use super::{
     state::Expiry,
 };
 use netguard_core::{
-    decision::{Decision, DecisionId, Origin, Target, Verb},
+    decision::{Decision, DecisionId, Origin, Ports, Target, Verb},
     net::{Prefix, PrefixLengths, is_protected_by, regions_protected_by},
     rollout::RolloutId,
     time::Timestamp,
 };
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, ops::Bound, time::Duration};
 
 /// Maximum number of ended decisions that are kept for `explain`.
 pub const MAX_ENDED: usize = 1_000;
@@ -158,7 +158,7 @@ impl Decisions {
     }
 
     fn add_to_index(&mut self, target: Target, verb: Verb, id: DecisionId) {
-        if let Target::Source(source) = target
+        if let Some(source) = target.source()
             && !self.by_target.contains_key(&(target, verb))
         {
             self.lengths.add(&source);
@@ -168,7 +168,7 @@ impl Decisions {
 
     fn remove_from_index(&mut self, target: Target, verb: Verb) {
         if self.by_target.remove_mut(&(target, verb))
-            && let Target::Source(source) = target
+            && let Some(source) = target.source()
         {
             self.lengths.remove(&source);
         }
@@ -177,14 +177,25 @@ impl Decisions {
     /// Iterates over the live decisions about sources that overlap `region`.
     pub(super) fn overlapping(&self, region: Prefix) -> impl Iterator<Item = &Decision> {
         let last = Prefix::host(region.last_address());
-        let within = (Target::Source(region), Verb::Shield)..=(Target::Source(last), Verb::Block);
-        let within = self.by_target.range(within).filter_map(|(_, id)| self.live.get(id));
-        let around = self.lengths.wider_prefixes(region).flat_map(move |wider| {
-            [Verb::Throttle, Verb::Block]
-                .into_iter()
-                .filter_map(move |verb| self.find(Target::Source(wider), verb))
-        });
-        around.chain(within)
+        self.scopes().flat_map(move |ports| {
+            let at = move |prefix| Target::of_source(prefix, ports);
+            let within = self.by_target.range((at(region), Verb::Shield)..=(at(last), Verb::Block));
+            let around = self.lengths.wider_prefixes(region).flat_map(move |wider| {
+                [Verb::Throttle, Verb::Block].into_iter().filter_map(move |verb| self.find(at(wider), verb))
+            });
+            around.chain(within.filter_map(|(_, id)| self.live.get(id)))
+        })
+    }
+
+    /// Iterates over `None`, which stands for all ports, and the ports of the live scoped blocks.
+    pub(super) fn scopes(&self) -> impl Iterator<Item = Option<Ports>> {
+        std::iter::successors(Some(None), |ports| {
+            let later = (Bound::Excluded((Target::last_source(*ports), Verb::Block)), Bound::Unbounded);
+            self.by_target
+                .range::<(Target, Verb), _>(later)
+                .find_map(|((target, _), _)| target.ports())
+                .map(Some)
+        })
     }
 }
 
@@ -227,7 +238,7 @@ impl Ledger {
                 self.decisions.digest.remove(&entry);
                 self.derived.share.remove(&before);
                 if before.origin != decision.origin && self.version() >= 4 {
-                    self.removals.note_removed(context.revision, &before);
+                    self.removals.note_removed(context.revision, &before, &context.earlier_parts(&before));
                 }
             }
             self.derived.expiries.remove_mut(&(before.expires_at, Expiry::Decision(before.id)));
@@ -272,9 +283,13 @@ impl Ledger {
                 self.derived.share.remove(&decision);
                 context.changes.push(Change::Remove { verb: decision.verb, target: decision.target });
                 if self.version() >= 4 {
-                    self.removals.note_ended(context.revision, &decision);
+                    self.removals.note_ended(context.revision, &decision, &context.earlier_parts(&decision));
                 } else {
-                    self.removals.note_removed(context.revision, &decision);
+                    self.removals.note_removed(
+                        context.revision,
+                        &decision,
+                        &context.earlier_parts(&decision),
+                    );
                 }
             }
             self.forget_offence(&decision, why);
@@ -327,7 +342,7 @@ impl Ledger {
             {
                 let is_alert = decision.is_simulated() && is_report_only(decision);
                 if !is_alert
-                    && matches!(&decision.target, Target::Source(source) if is_protected_by(source, protected))
+                    && decision.target.source().is_some_and(|source| is_protected_by(&source, protected))
                 {
                     ids.insert(decision.id);
                 }
@@ -346,7 +361,7 @@ impl Ledger {
         context: &mut Context<'_>,
         id: DecisionId,
         verb: Verb,
-        prefix: Prefix,
+        (prefix, ports): (Prefix, Option<Ports>),
         ttl_seconds: u64,
         reason: &str,
         canary: bool,
@@ -356,6 +371,7 @@ impl Ledger {
             origin: Origin::Admin,
             verb,
             prefix,
+            ports,
             kind: None,
             ttl_seconds,
             reason,
@@ -363,7 +379,7 @@ impl Ledger {
         };
         self.check_requested(context, &requested)?;
         let expires_at = context.now.saturating_add(Duration::from_secs(ttl_seconds));
-        let decision = match self.decisions.find(Target::Source(prefix), verb).cloned() {
+        let decision = match self.decisions.find(Target::of_source(prefix, ports), verb).cloned() {
             Some(live) if !live.is_simulated() => {
                 let (origin, reason) = (Origin::Admin, reason.to_owned());
                 let decision = if self.version() >= 4 {
@@ -389,7 +405,7 @@ impl Ledger {
             |source: &Prefix| source.prefix_len() >= prefix.prefix_len() && prefix.contains(source.address());
         let mut ids: Vec<DecisionId> = self
             .decisions_overlapping(*prefix)
-            .filter(|decision| matches!(&decision.target, Target::Source(source) if within(source)))
+            .filter(|decision| decision.target.source().as_ref().is_some_and(within))
             .map(|decision| decision.id)
             .collect();
         ids.sort_unstable();

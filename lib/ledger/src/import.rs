@@ -2,7 +2,7 @@
 
 use super::{Claim, EndReason, Ledger, Outcome, Refusal, apply::Context, room::Rank};
 use netguard_core::{
-    decision::{Decision, DecisionId, Origin, Proof, Score, Target, Verb},
+    decision::{Decision, DecisionId, Origin, Ports, Proof, Score, Target, Verb},
     kind::Kind,
     net::Prefix,
 };
@@ -49,6 +49,7 @@ pub(super) struct RequestedDecision<'a> {
     pub(super) origin: Origin,
     pub(super) verb: Verb,
     pub(super) prefix: Prefix,
+    pub(super) ports: Option<Ports>,
     pub(super) kind: Option<Kind>,
     pub(super) ttl_seconds: u64,
     pub(super) reason: &'a str,
@@ -79,6 +80,7 @@ impl Ledger {
                 origin,
                 verb: import.verb,
                 prefix: entry.prefix,
+                ports: None,
                 kind: import.kind,
                 ttl_seconds: entry.ttl_seconds,
                 reason: entry.reason.as_deref().unwrap_or(&import.reason),
@@ -175,7 +177,7 @@ impl Ledger {
         let decision = Decision {
             id: requested.id,
             verb: requested.verb,
-            target: Target::Source(requested.prefix),
+            target: Target::of_source(requested.prefix, requested.ports),
             origin: requested.origin,
             kinds: requested.kind.into_iter().collect(),
             score: Score::default(),

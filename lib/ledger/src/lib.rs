@@ -32,6 +32,7 @@ mod decoys;
 mod departures;
 mod detections;
 mod feeds;
+mod holes;
 mod import;
 mod joining;
 mod models;

@@ -6,7 +6,7 @@
 
 use super::{Ledger, clock::ClockStep, decisions::EndReason};
 use netguard_core::{
-    decision::{Decision, Target, Verb},
+    decision::{Decision, Verb},
     net::Prefix,
     time::Timestamp,
 };
@@ -87,9 +87,8 @@ impl Ledger {
         let source = self.offender(proposed)?;
         let count = self.offences.count(&source, now.saturating_sub(self.policy().forgotten_after()));
         let is_in_force = [Verb::Throttle, Verb::Block].into_iter().any(|verb| {
-            self.decisions.find(proposed.target, verb).is_some_and(|live| {
-                !live.is_simulated() && !live.rests_on_contacts() && !live.rests_on_model()
-            })
+            self.decisions_about(source, verb)
+                .any(|live| !live.is_simulated() && !live.rests_on_contacts() && !live.rests_on_model())
         });
         let before = if is_in_force { count.saturating_sub(1) } else { count };
         let ttl = self.policy().ladder_ttl(&proposed.kinds, usize::try_from(before).unwrap_or(usize::MAX))?;
@@ -120,9 +119,6 @@ impl Ledger {
             && self.is_judged(decision)
             && !decision.rests_on_contacts()
             && !decision.rests_on_model();
-        match decision.target {
-            Target::Source(source) if counts => Some(source),
-            _ => None,
-        }
+        decision.target.source().filter(|_| counts)
     }
 }

@@ -47,7 +47,12 @@ impl Ledger {
     /// Returns a policy as it would be in force here: with the defaults that depend on when the installation began.
     #[must_use]
     pub fn complete_policy(&self, policy: Policy) -> Policy {
-        Policy { reports_web_scanners: self.first_version.is_none(), ..policy }
+        Policy {
+            reports_web_scanners: self.first_version.is_none(),
+            lacks_scopes: self.version() < 6,
+            simulates_strictness: self.first_version < Some(6),
+            ..policy
+        }
     }
 
     pub(super) fn derive_policy(&mut self) {
@@ -74,8 +79,13 @@ impl Ledger {
         let version = current + 1;
         let applied = PolicyVersion {
             version,
-            // The log does not carry this field, so it may differ between replicas.
-            policy: Policy { reports_web_scanners: false, ..policy.clone() },
+            // The log does not carry these fields, so they may differ between replicas.
+            policy: Policy {
+                reports_web_scanners: false,
+                lacks_scopes: false,
+                simulates_strictness: false,
+                ..policy.clone()
+            },
             applied_by: context.actor.to_string(),
             applied_at: context.now,
         };

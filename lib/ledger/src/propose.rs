@@ -24,6 +24,8 @@ const MAX_SCORE_PARTS: usize = 29;
 /// least one part in this number of its TTL, so that a long attack does not become a stream of revisions.
 const PROLONG_FRACTION: u32 = 10;
 const RATE_WINDOW_SECONDS: u64 = 60;
+/// Longest decision about an address from which somebody has logged in.
+const MAX_USER_TTL: Duration = Duration::from_secs(3_600);
 
 impl Ledger {
     /// Makes an automatic decision. Everything is checked again, because the proposer may have had an older
@@ -61,7 +63,8 @@ impl Ledger {
         }
         decision.simulated_because = lasting;
         self.truncate_reason(&mut decision);
-        let (before, ttl) = self.extend_for_offences(&mut decision, ttl, context.now);
+        let (before, ttl) =
+            self.extend_for_offences(&mut decision, ttl, self.longest_ttl(proposed), context.now);
 
         match live {
             Some(live) if !live.is_simulated() && decision.is_simulated() => Ok(Outcome::Unchanged),
@@ -103,6 +106,11 @@ impl Ledger {
         decision.origin == Origin::Detector || (decision.origin == Origin::Decoy && self.version() >= 5)
     }
 
+    fn longest_ttl(&self, proposed: &Decision) -> Duration {
+        let is_user = proposed.behaviour.as_ref().is_some_and(|it| it.is_user);
+        self.policy().max_ttl().min(if is_user { MAX_USER_TTL } else { Duration::MAX })
+    }
+
     /// Checks a proposal by itself. Returns the duration of its decision.
     fn check_proposal(&self, proposed: &Decision) -> Result<Duration, Refusal> {
         let Decision { verb, target, .. } = *proposed;
@@ -114,7 +122,8 @@ impl Ledger {
         }
         match (verb, &target) {
             (Verb::Shield, Target::Service(_) | Target::Flood(_)) => {}
-            (Verb::Block | Verb::Throttle, Target::Source(prefix)) => {
+            (Verb::Block | Verb::Throttle, Target::Source(prefix))
+            | (Verb::Block, Target::SourceAt(_, prefix)) => {
                 if self.is_botnet(proposed) {
                     self.check_foreign(*prefix)?;
                 } else {
@@ -122,7 +131,12 @@ impl Ledger {
                 }
                 self.check_target(proposed)?;
             }
-            _ => return Err(Refusal::VerbTarget { verb, target }),
+            _ => {
+                return Err(Refusal::VerbTarget {
+                    verb,
+                    target: target.source().map_or(target, Target::Source),
+                });
+            }
         }
         if verb == Verb::Block && self.is_judged(proposed) && proposed.proof < Proof::Handshake {
             return Err(Refusal::Unproven { proof: proposed.proof.name().to_owned() });
@@ -136,7 +150,7 @@ impl Ledger {
                 takes: "other evidence than that of a model".to_owned(),
             });
         }
-        let ttl = proposed.expires_at.since(proposed.created_at).min(self.policy().max_ttl());
+        let ttl = proposed.expires_at.since(proposed.created_at).min(self.longest_ttl(proposed));
         if ttl < Duration::from_secs(1) {
             return Err(Refusal::Ttl { seconds: 0, max: self.policy().max_ttl_seconds });
         }
@@ -149,10 +163,11 @@ impl Ledger {
     /// Errors: those of [`Self::check_never_block`].
     pub fn check_target(&self, proposed: &Decision) -> Result<(), Refusal> {
         match &proposed.target {
-            Target::Source(prefix)
+            Target::Source(prefix) | Target::SourceAt(_, prefix)
                 if self.cause_before_limits(proposed).is_none() || !is_report_only(proposed) =>
             {
-                self.check_never_block(prefix)
+                // The allowed address may have caused the evidence about its network.
+                self.refuse_protected(prefix, self.allowlist.find_overlap(prefix))
             }
             _ => Ok(()),
         }
@@ -205,8 +220,14 @@ impl Ledger {
 
     /// Extends a decision about a source that was blocked or throttled before. Returns the number of earlier
     /// decisions, and the duration of this one.
-    fn extend_for_offences(&self, decision: &mut Decision, ttl: Duration, now: Timestamp) -> (u32, Duration) {
-        match self.repeat_offence(decision, now) {
+    fn extend_for_offences(
+        &self,
+        decision: &mut Decision,
+        ttl: Duration,
+        longest: Duration,
+        now: Timestamp,
+    ) -> (u32, Duration) {
+        match self.repeat_offence(decision, now).map(|(before, longer)| (before, longer.min(longest))) {
             Some((before, longer)) if longer > ttl => {
                 decision.expires_at = now.saturating_add(longer);
                 // All replicas write the same text, also those of NetGuard 0.1.0.

@@ -6,7 +6,7 @@
 
 use super::{Ledger, apply::Context};
 use netguard_core::{
-    decision::{Budget, Decision, DecisionId, Origin, SimulationCause, Target},
+    decision::{Budget, Decision, DecisionId, Origin, SimulationCause},
     identity::Role,
     rollout::{MAX_PENDING_ROLLOUTS, Rollout, RolloutId},
 };
@@ -108,7 +108,7 @@ impl Ledger {
 
     /// `live` is the enforced decision with the same verb and target.
     pub(super) fn reach_of(&self, proposed: &Decision, live: Option<DecisionId>) -> Reach {
-        let is_network = matches!(proposed.target, Target::Source(it) if it.is_ipv4() && !it.is_host());
+        let is_network = proposed.target.source().is_some_and(|it| it.is_ipv4() && !it.is_host());
         let quota = match Budget::of(proposed.verb, proposed.proof) {
             Budget::Proven if is_network => Quota::Networks,
             Budget::Proven => Quota::Proven,

@@ -1,7 +1,7 @@
 //! Sources that are no longer blocked, for bouncers that poll for changes.
 
 use netguard_core::{
-    decision::{Decision, DecisionId, Origin, Target, Verb},
+    decision::{Decision, DecisionId, Origin, Verb},
     net::Prefix,
 };
 use rpds::RedBlackTreeMapSync;
@@ -38,17 +38,18 @@ pub(crate) struct Removals {
 }
 
 impl Removals {
-    /// Notes that a source is no longer enforced under the origin of this decision.
-    pub(super) fn note_removed(&mut self, revision: u64, gone: &Decision) {
-        let Target::Source(source) = gone.target else { return };
+    /// Notes that these parts of a source are no longer enforced under the origin of this decision.
+    pub(super) fn note_removed(&mut self, revision: u64, gone: &Decision, parts: &[Prefix]) {
         let Decision { id: decision, origin, verb, .. } = *gone;
-        self.push(Removal { revision, decision, origin, verb, source });
+        for &source in parts {
+            self.push(Removal { revision, decision, origin, verb, source });
+        }
     }
 
     /// Notes a removal as [`Self::note_removed`] does, and for every other origin under which a bouncer may still
     /// have the source.
-    pub(super) fn note_ended(&mut self, revision: u64, gone: &Decision) {
-        if let Target::Source(source) = gone.target {
+    pub(super) fn note_ended(&mut self, revision: u64, gone: &Decision, parts: &[Prefix]) {
+        for &source in parts {
             let Decision { id: decision, verb, .. } = *gone;
             for origin in Origin::ALL {
                 if origin != gone.origin && self.newest.contains_key(&(source, verb, origin)) {
@@ -56,7 +57,7 @@ impl Removals {
                 }
             }
         }
-        self.note_removed(revision, gone);
+        self.note_removed(revision, gone, parts);
     }
 
     fn push(&mut self, removal: Removal) {

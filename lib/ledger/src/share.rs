@@ -1,10 +1,7 @@
 //! Measures which share of all addresses is blocked.
 
 use super::{Ledger, Refusal};
-use netguard_core::{
-    decision::{Decision, Target},
-    net::Prefix,
-};
+use netguard_core::{decision::Decision, net::Prefix};
 
 /// The number of IPv4 addresses.
 const IPV4: u128 = 1 << 32;
@@ -34,14 +31,14 @@ impl AddressShare {
     }
 
     pub(super) fn insert(&mut self, decision: &Decision) {
-        if let Target::Source(prefix) = decision.target {
+        if let Some(prefix) = decision.target.source() {
             let total = self.total_for(&prefix);
             *total = total.saturating_add(address_count(&prefix));
         }
     }
 
     pub(super) fn remove(&mut self, decision: &Decision) {
-        if let Target::Source(prefix) = decision.target {
+        if let Some(prefix) = decision.target.source() {
             let total = self.total_for(&prefix);
             *total = total.saturating_sub(address_count(&prefix));
         }

@@ -130,7 +130,12 @@ impl Default for Derived {
     fn default() -> Self {
         let builtin = Arc::new(NeverBlock::with_builtin([]));
         Self {
-            policy: Arc::new(Policy { reports_web_scanners: true, ..Policy::default() }),
+            policy: Arc::new(Policy {
+                reports_web_scanners: true,
+                lacks_scopes: true,
+                simulates_strictness: true,
+                ..Policy::default()
+            }),
             never_block: builtin.entries().iter().cloned().collect(),
             computed: builtin,
             expiries: RedBlackTreeSetSync::new_sync(),
@@ -246,10 +251,18 @@ impl Ledger {
     /// Iterates over the live decisions with this verb about sources that contain `address`, narrowest first.
     /// Takes one lookup for each prefix length, regardless of the number of decisions.
     pub fn decisions_covering(&self, address: IpAddr, verb: Verb) -> impl Iterator<Item = &Decision> {
-        let longest = Prefix::host(address).prefix_len();
-        (0..=longest).rev().filter_map(move |len| {
-            self.decisions.find(Target::Source(Prefix::containing(address, len)), verb)
-        })
+        let host = Prefix::host(address);
+        let is_hole = self.allowlist.overlapping(&host).next().is_some();
+        let prefixes: Vec<_> =
+            self.decisions.lengths.wider_prefixes(host).filter(|_| !is_hole).chain([host]).collect();
+        prefixes.into_iter().rev().flat_map(move |prefix| self.decisions_about(prefix, verb))
+    }
+
+    /// Iterates over the live decisions with this verb about exactly this source, beginning with that for all ports.
+    pub fn decisions_about(&self, source: Prefix, verb: Verb) -> impl Iterator<Item = &Decision> {
+        self.decisions
+            .scopes()
+            .filter_map(move |ports| self.decisions.find(Target::of_source(source, ports), verb))
     }
 
     /// Iterates over the sources that are no longer enforced, latest first. Their number is bounded, see

@@ -50,9 +50,9 @@ impl Ledger {
         if to >= 5 && self.version.0 == OLDEST_VERSION && self.audit_last() <= 1 {
             self.first_version = Some(to);
             self.first_id.clone_from(&self.id);
-            self.derive_policy();
         }
         self.version = Version(to);
+        self.derive_policy();
         if self.decisions().next().is_none() && self.tokens().next().is_none() {
             // No expiry exists yet that an older program could have set wrongly.
             self.clock.set_at = self.log_index;

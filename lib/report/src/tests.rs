@@ -67,6 +67,7 @@ impl Made {
             traits: Vec::new(),
             workloads: Vec::new(),
             own_until: None,
+            has_holes: false,
         };
         EventDecision {
             id: Some(DecisionId(self.id.into())),

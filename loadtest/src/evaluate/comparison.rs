@@ -87,7 +87,7 @@ impl Truth {
     pub(super) fn exonerates(&self, found: &JudgeDecision) -> bool {
         match &self.sources {
             Sources::Listed(attackers) => {
-                found.is_about_source() && !attackers.contains(&found.target.to_string())
+                found.is_about_source() && !attackers.contains(&found.target.without_ports().to_string())
             }
             Sources::None => found.is_about_source(),
             Sources::Unattributable => found.verb == Verb::Block,
@@ -214,7 +214,9 @@ fn missing_decisions(sources: &Sources, expected: &[Kind], decisions: &[JudgeDec
     if correct_decisions.iter().any(|found| !found.is_about_source()) {
         return Vec::new();
     }
-    let named = |source: &&String| correct_decisions.iter().any(|found| found.target.to_string() == **source);
+    let named = |source: &&String| {
+        correct_decisions.iter().any(|found| found.target.without_ports().to_string() == **source)
+    };
     let unnamed = attackers.iter().filter(|source| !named(source));
     unnamed.map(|source| format!("{source} was not named for {kinds}")).collect()
 }

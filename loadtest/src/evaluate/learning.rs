@@ -88,7 +88,10 @@ impl Observed {
         let findings = read.sent.extract_if(.., |(_, record)| record.counters.get(Fact::UnusualHour) > 0);
         let findings = first_findings(findings.map(|(_, record)| record).collect());
         let decisions = read.judge(&Policy { mode: Mode::Enforce, ..Policy::default() }).decisions;
-        let decided = decisions.iter().flat_map(|decision| decision.target.to_string().parse()).collect();
+        let decided = decisions
+            .iter()
+            .flat_map(|decision| decision.target.without_ports().to_string().parse())
+            .collect();
         Ok(Self {
             name: truth.path.clone(),
             by_sensor: vec![read.samples],

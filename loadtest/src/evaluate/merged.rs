@@ -111,7 +111,9 @@ fn decide(captures: &[(&Truth, CaptureEvidence)], policy: &Policy) -> Vec<Decisi
         let shifted_record = shift_record(record, subject, begins_at);
         let found = timeline.arrive(&format!("capture-{capture}"), sequence, at, &shifted_record);
         let original_subject = |target: &Target| match target {
-            Target::Source(prefix) => original_subjects.get(&Subject::Source(prefix.address())),
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => {
+                original_subjects.get(&Subject::Source(prefix.address()))
+            }
             target => target.service().and_then(|service| original_subjects.get(&Subject::Service(service))),
         };
         let found = found
@@ -149,7 +151,9 @@ fn shift_record(record: &EvidenceRecord, subject: Subject, begins_at: Timestamp)
 
 fn is_about(target: &Target, subject: &Subject) -> bool {
     match (target, subject) {
-        (Target::Source(prefix), Subject::Source(address)) => prefix.contains(*address),
+        (Target::Source(prefix) | Target::SourceAt(_, prefix), Subject::Source(address)) => {
+            prefix.contains(*address)
+        }
         (target, Subject::Service(service)) => target.service() == Some(*service),
         _ => false,
     }
@@ -159,8 +163,8 @@ fn is_about(target: &Target, subject: &Subject) -> bool {
 /// the evidence.
 fn restore_address(target: Target, subject: Subject) -> Target {
     match (target, subject) {
-        (Target::Source(prefix), Subject::Source(address)) => {
-            Target::Source(Prefix::containing(address, prefix.prefix_len()))
+        (Target::Source(prefix) | Target::SourceAt(_, prefix), Subject::Source(address)) => {
+            Target::of_source(Prefix::containing(address, prefix.prefix_len()), target.ports())
         }
         (Target::Flood(flood), Subject::Service(service)) => Target::Flood(Flood { service, ..flood }),
         (_, Subject::Service(service)) => Target::Service(service),

@@ -76,7 +76,7 @@ impl<'a> HostSensors<'a> {
     /// Whether a decision, a warning or an alert names an address.
     pub(super) fn has_named(&self, address: IpAddr) -> bool {
         let address = address.to_string();
-        self.found.iter().any(|decision| decision.target.to_string() == address)
+        self.found.iter().any(|decision| decision.target.without_ports().to_string() == address)
             || self.judge.warnings.iter().any(|warning| warning.subject.to_string() == address)
             || self.judge.alerts.iter().any(|(subject, _)| *subject == address)
     }

@@ -53,7 +53,7 @@ impl JudgeDecision {
     /// Returns whether the target is a source, not only a service to be shielded.
     #[must_use]
     pub fn is_about_source(&self) -> bool {
-        matches!(self.target, Target::Source(_))
+        self.target.source().is_some()
     }
 }
 
@@ -136,7 +136,7 @@ impl<'a> TimedJudge<'a> {
 
     fn attack_start(&self, proposal: &Proposal, now: Timestamp) -> Timestamp {
         let subject = match proposal.target {
-            Target::Source(prefix) => Subject::Source(prefix.address()),
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => Subject::Source(prefix.address()),
             Target::Service(service) => Subject::Service(service),
             Target::Flood(flood) => Subject::Service(flood.service),
         };

@@ -63,7 +63,7 @@ pub(super) async fn measure(fleet: &mut Fleet, kills: u32) -> anyhow::Result<Fai
         .into_iter()
         .filter_map(|decision| match decision.target?.of? {
             v1::target::Of::Source(prefix) => Prefix::try_from(prefix).ok(),
-            v1::target::Of::Service(_) => None,
+            _ => None,
         })
         .collect();
     let writes = lock(&writes).clone();

@@ -9,6 +9,7 @@ use crate::{
     world::{namespace::Namespace, process::Process},
 };
 use anyhow::{Context, bail, ensure};
+use netguard_core::time::parse_iso_time;
 use serde::Deserialize;
 use std::{
     collections::BTreeSet,
@@ -23,6 +24,8 @@ pub(super) const DIRECTORY: &str = "target/tools/crowdsec";
 
 /// Time limit for reading a log. CrowdSec reads some hundred lines per second.
 const DEADLINE: Duration = Duration::from_secs(1_200);
+/// Time in which it ends after it has read a log.
+const ENDS_WITHIN: Duration = Duration::from_secs(30);
 /// Interval at which its processor time and memory are read.
 const INTERVAL: Duration = Duration::from_millis(20);
 
@@ -140,6 +143,21 @@ impl<'a> CrowdSec<'a> {
         self.read(log, kind, &[]).await
     }
 
+    /// Lets CrowdSec read a log as one of this type. Returns the second and the source of each alert.
+    pub(super) async fn alert_times(&self, log: &Path, kind: &str) -> anyhow::Result<Vec<(u64, IpAddr)>> {
+        self.read(log, kind, &[]).await?;
+        let alert = |line: &str| {
+            let source = line.split_once("Ip ")?.1.split(' ').next()?.parse().ok()?;
+            let mut words = line.rsplit_once(" at ")?.1.split(' ');
+            let at =
+                parse_iso_time(format!("{}T{}{}", words.next()?, words.next()?, words.next()?).as_bytes())?;
+            Some((at.as_secs(), source))
+        };
+        let messages = fs::read_to_string(self.directory.join("crowdsec.log"))?;
+        let alerts = messages.lines().filter(|line| line.contains(" performed '"));
+        alerts.map(|line| alert(line).with_context(|| format!("CrowdSec printed {line:?}"))).collect()
+    }
+
     async fn read(&self, log: &Path, kind: &str, options: &[&str]) -> anyhow::Result<Usage> {
         // CrowdSec starts in another directory.
         let log = format!("file://{}", path_to_string(&std::path::absolute(log)?)?);
@@ -148,9 +166,18 @@ impl<'a> CrowdSec<'a> {
         let mut process = Process::start(self.namespace, &self.directory, "crowdsec", "env", &command)?;
         let deadline = Instant::now() + DEADLINE;
         let mut usage = Usage::default();
+        let mut check_at = Instant::now() + ENDS_WITHIN;
+        let mut has_finished = false;
         let status = loop {
             if let Some(status) = process.exit_status() {
                 break status;
+            }
+            if Instant::now() >= check_at {
+                // CrowdSec 1.4.6 hangs if a bucket overflows while it shuts down.
+                if std::mem::replace(&mut has_finished, process.output().contains("Bucket routine exiting")) {
+                    return Ok(usage);
+                }
+                check_at += ENDS_WITHIN;
             }
             if Instant::now() >= deadline {
                 bail!("CrowdSec is still reading {log} after {DEADLINE:?}");

@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 pub(crate) fn source_of(decision: &v1::Decision) -> Option<Prefix> {
     match decision.target.clone()?.of? {
         v1::target::Of::Source(prefix) => Prefix::try_from(prefix).ok(),
-        v1::target::Of::Service(_) => None,
+        _ => None,
     }
 }
 

@@ -79,6 +79,35 @@ impl RuleSet {
         Ok(rules)
     }
 
+    /// Copies the rules of Debian's package that `cscli collections install` would enable.
+    pub(super) fn of_collections(
+        package: &Path,
+        directory: PathBuf,
+        collections: &[&str],
+    ) -> anyhow::Result<Self> {
+        #[derive(Default, serde::Deserialize)]
+        #[serde(default)]
+        struct Collection {
+            parsers: Vec<String>,
+            scenarios: Vec<String>,
+            collections: Vec<String>,
+        }
+        let (mut waiting, mut wanted) =
+            (collections.iter().map(ToString::to_string).collect::<Vec<_>>(), BTreeSet::new());
+        while let Some(name) = waiting.pop() {
+            let text =
+                fs::read_to_string(package.join(format!("usr/share/crowdsec/hub/collections/{name}.yaml")))?;
+            let Collection { parsers, scenarios, collections } = serde_norway::from_str(&text)?;
+            wanted.extend(parsers.iter().chain(&scenarios).map(|rule| rule.replace('/', "-")));
+            waiting.extend(collections);
+        }
+        let mut rules = Self::debian(package, directory)?;
+        rules.retain(|file, _| {
+            file.file_stem().and_then(|stem| stem.to_str()).is_some_and(|stem| wanted.contains(stem))
+        })?;
+        Ok(rules)
+    }
+
     #[must_use]
     pub(super) fn directory(&self) -> &Path {
         &self.directory

@@ -135,7 +135,9 @@ mod tests {
         let networks: BTreeSet<_> = prefixes
             .iter()
             .map(|entry| match entry.target {
-                Target::Source(source) => Prefix::containing(source.address(), 24),
+                Target::Source(source) | Target::SourceAt(_, source) => {
+                    Prefix::containing(source.address(), 24)
+                }
                 Target::Service(_) | Target::Flood(_) => unreachable!(),
             })
             .collect();

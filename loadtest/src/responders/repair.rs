@@ -34,6 +34,7 @@ pub(super) async fn measure(
     host.start().await?;
     host.wait_until_ready().await?;
     let request = v1::BlockRequest {
+        ports: String::new(),
         prefix: source.to_string(),
         ttl_seconds: 3600,
         reason: "repair".into(),

@@ -162,6 +162,7 @@ impl SchedulePlayer<'_, '_> {
 
     async fn block(&mut self, source: IpAddr, ttl: Duration) -> anyhow::Result<v1::Decision> {
         let request = v1::BlockRequest {
+            ports: String::new(),
             prefix: source.to_string(),
             ttl_seconds: ttl.as_secs(),
             reason: "schedule".into(),

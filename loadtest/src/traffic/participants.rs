@@ -24,7 +24,7 @@ impl Participants {
     /// Returns the scenarios in which the target of a decision participated.
     pub(crate) fn scenarios_of(&self, target: &Target) -> Vec<&'static str> {
         let scenarios: Scenarios = match target {
-            Target::Source(prefix) => {
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => {
                 let matching = self.by_client.iter().filter(|(address, _)| prefix.contains(**address));
                 matching.flat_map(|(_, scenarios)| scenarios).copied().collect()
             }

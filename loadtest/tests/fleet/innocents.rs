@@ -48,6 +48,17 @@ async fn ssh_clients_get_no_decision_from_packets() {
 }
 
 #[tokio::test]
+async fn a_bot_without_passwords_is_blocked_and_owners_of_wrong_keys_are_not() {
+    let script = concat!(include_str!("innocents/ssh.sh"), "attack() { try_names; }");
+    assert_no_decision(
+        Family { script, ..SSH },
+        Watch::Log("journal"),
+        &["git_with_the_wrong_key", "ssh_copy_id"],
+    )
+    .await;
+}
+
+#[tokio::test]
 async fn web_clients_and_proxies_get_no_decision_from_the_access_log() {
     assert_no_decision(WEB, ACCESS_LOG, WEB_CLIENTS).await;
 }

@@ -169,7 +169,7 @@ async fn decided_sources(fleet: &Fleet) -> anyhow::Result<Vec<(String, v1::Decis
             v1::target::Of::Source(prefix) => {
                 Some((Prefix::try_from(prefix).ok()?.address().to_string(), decision))
             }
-            v1::target::Of::Service(_) => None,
+            _ => None,
         })
         .collect())
 }

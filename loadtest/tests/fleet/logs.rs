@@ -4,7 +4,7 @@ use crate::lab;
 use anyhow::{Context as _, ensure};
 use netguard_core::{decision::Decision, policy::Mode, time::eve_time};
 use netguard_lab::{
-    fleet::{Fleet, POLL_INTERVAL},
+    fleet::{Fleet, POLL_INTERVAL, admin_program::AdminProgram},
     world::{in_world, namespace::Namespace, tap},
 };
 use netguard_testkit::requirements::has_root;
@@ -87,6 +87,49 @@ async fn refused_logins_in_a_file_block_their_source_on_all_hosts_and_no_other_n
         let customer = fleet.admin.explain(&world.innocent.address().to_string()).await?;
         let mut decisions = customer.decisions.iter().filter_map(|explained| explained.decision.as_ref());
         ensure!(decisions.all(|decision| decision.simulated), "{customer:?}");
+        fleet.check()
+    })
+    .await
+    .unwrap();
+}
+
+#[tokio::test]
+async fn a_host_that_guesses_a_password_of_another_loses_only_ssh_and_raises_two_alerts() {
+    if !has_root() {
+        return;
+    }
+    in_world(async |world| {
+        let binaries = lab::binaries()?;
+        let mut fleet = Fleet::start(world, &binaries, "info,openraft=error").await?;
+        fleet.admin.change_policy(|policy| policy.mode = Mode::Enforce).await?;
+        let [host, member, ..] = fleet.hosts.as_slice() else { anyhow::bail!("too few hosts") };
+        let [login, website] = [22, 80].map(|port| SocketAddr::from((host.namespace.address(), port)));
+        let _listeners = host
+            .namespace
+            .within(|| Ok::<_, io::Error>([TcpListener::bind(login)?, TcpListener::bind(website)?]))??;
+        let (guesses, mut lines) = (connect(&member.namespace, login)?, String::new());
+        for guess in &guesses {
+            lines += &refused("root", guess.local_addr()?);
+        }
+        File::options().create(true).append(true).open(host.files.path(LOG))?.write_all(lines.as_bytes())?;
+
+        let (admin, source) = (AdminProgram::new(world, &binaries)?, member.namespace.address().to_string());
+        // The member does not block its own address.
+        let (decision, _) =
+            fleet.admin.wait_until_effective(&source, fleet.hosts.len() - 1, DEADLINE).await?;
+        ensure!(decision.ports == "ssh", "{decision:?}");
+        connect(&member.namespace, website)?;
+        let hit = refused("root", guesses[0].local_addr()?).replace("Failed", "Accepted");
+        File::options().append(true).open(host.files.path(LOG))?.write_all(hit.as_bytes())?;
+        let deadline = Instant::now() + DEADLINE;
+        loop {
+            let alerts = admin.run(&["alerts"])?.to_string();
+            if ["guessed_login", "member_attack"].iter().all(|kind| alerts.contains(kind)) {
+                break;
+            }
+            ensure!(Instant::now() < deadline, "{alerts}");
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
         fleet.check()
     })
     .await

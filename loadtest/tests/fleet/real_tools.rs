@@ -114,7 +114,7 @@ impl Link {
         let decisions = &evaluation.cases[0].judged.decisions;
         let found = decisions
             .iter()
-            .find(|found| found.kinds.contains(&kind) && found.target.to_string() == target)
+            .find(|found| found.kinds.contains(&kind) && found.target.without_ports().to_string() == target)
             .unwrap_or_else(|| panic!("no decision for {kind} about {target}: {decisions:?}"));
         found.reason.clone()
     }

@@ -84,6 +84,18 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         "netguard-relay",
         &["netguard-core", "netguard-intel", "netguard-proto", "netguard-client", "netguard-daemon"],
     ),
+    (
+        "netguard-replay",
+        &[
+            "netguard-client",
+            "netguard-core",
+            "netguard-detect",
+            "netguard-judge",
+            "netguard-ledger",
+            "netguard-proto",
+            "netguard-sensor",
+        ],
+    ),
     ("netguard-report", &["netguard-core"]),
     ("netguard-rules", &["netguard-core"]),
     ("netguard-admin", &["netguard-core", "netguard-intel", "netguard-proto", "netguard-client"]),

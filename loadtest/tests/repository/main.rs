@@ -10,6 +10,7 @@ mod guarantees;
 mod links;
 mod long;
 mod packaging;
+mod real_logs;
 mod reference;
 mod scripts;
 mod self_test;

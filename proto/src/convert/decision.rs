@@ -73,7 +73,8 @@ pub(super) fn kind(name: &str) -> Result<Kind, ConvertError> {
 pub(super) fn verb_fits(verb: Verb, target: &Target) -> Result<(), ConvertError> {
     match (verb, target) {
         (Verb::Shield, Target::Service(_) | Target::Flood(_))
-        | (Verb::Block | Verb::Throttle, Target::Source(_)) => Ok(()),
+        | (Verb::Block | Verb::Throttle, Target::Source(_))
+        | (Verb::Block, Target::SourceAt(..)) => Ok(()),
         _ => Err(ConvertError::VerbTarget),
     }
 }
@@ -129,7 +130,12 @@ impl TryFrom<v1::Decision> for Decision {
         at_most("decision.kinds", wire.kinds.len(), MAX_KINDS)?;
         at_most("decision.sensors", wire.sensors.len(), MAX_SENSORS)?;
         let verb = verb(wire.verb)?;
-        let target = Target::try_from(required("decision.target", wire.target)?)?;
+        let target = match Target::try_from(required("decision.target", wire.target)?)? {
+            Target::Source(source) if !wire.ports.is_empty() => {
+                Target::SourceAt(super::net::ports(&wire.ports)?, source)
+            }
+            target => target,
+        };
         verb_fits(verb, &target)?;
         let created_at = known_time("decision.created_at", wire.created_at)?;
         let expires_at = known_time("decision.expires_at", wire.expires_at)?;
@@ -190,7 +196,8 @@ impl From<Decision> for v1::Decision {
         Self {
             id: decision.id.0.to_be_bytes().to_vec(),
             verb: v1::Verb::from(decision.verb).into(),
-            target: Some(decision.target.into()),
+            target: Some(decision.target.source().map_or(decision.target, Target::Source).into()),
+            ports: decision.target.ports().map(|it| it.to_string()).unwrap_or_default(),
             origin: v1::Origin::from(decision.origin).into(),
             kinds: decision.kinds.iter().map(|kind| kind.name().to_owned()).collect(),
             score: Some(decision.score.into()),
@@ -206,6 +213,7 @@ impl From<Decision> for v1::Decision {
             first_packet_at: wire_time(decision.first_packet_at),
             threshold_at: wire_time(decision.threshold_at),
             held_by_rollout: 0,
+            holes: Vec::new(),
             witness: String::new(),
             claims: Vec::new(),
             service,

@@ -4,7 +4,7 @@ use super::{ConvertError, decision::packets, required};
 use crate::v1;
 use ipnet::IpNet;
 use netguard_core::{
-    decision::Target,
+    decision::{Ports, Target},
     location::Location,
     net::{Prefix, Protocol, canonical},
     signature::{Flood, LengthRange, Signature},
@@ -149,6 +149,9 @@ impl TryFrom<v1::Target> for Target {
     fn try_from(wire: v1::Target) -> Result<Self, ConvertError> {
         Ok(match (required("target", wire.of)?, wire.signature) {
             (v1::target::Of::Source(prefix), _) => Self::Source(prefix.try_into()?),
+            (v1::target::Of::SourceAt(v1::SourceAt { source, ports }), _) => {
+                Self::SourceAt(self::ports(&ports)?, required("target.source", source)?.try_into()?)
+            }
             (v1::target::Of::Service(service), None) => Self::Service(service.try_into()?),
             (v1::target::Of::Service(service), Some(signature)) => {
                 Self::Flood(Flood { service: service.try_into()?, signature: signature.try_into()? })
@@ -157,10 +160,18 @@ impl TryFrom<v1::Target> for Target {
     }
 }
 
+pub(super) fn ports(text: &str) -> Result<Ports, ConvertError> {
+    text.parse().map_err(|_| ConvertError::Character { field: "ports" })
+}
+
 impl From<Target> for v1::Target {
     fn from(target: Target) -> Self {
         let (of, signature) = match target {
             Target::Source(prefix) => (v1::target::Of::Source(prefix.into()), None),
+            Target::SourceAt(ports, prefix) => {
+                let (source, ports) = (Some(prefix.into()), ports.to_string());
+                (v1::target::Of::SourceAt(v1::SourceAt { source, ports }), None)
+            }
             Target::Service(service) => (v1::target::Of::Service(service.into()), None),
             Target::Flood(flood) => {
                 (v1::target::Of::Service(flood.service.into()), Some(flood.signature.into()))

@@ -5,7 +5,7 @@ use crate::{
     convert,
     v1::{self, Origin, Proof, Verb, target},
 };
-use netguard_core::{net::Prefix, subject::Service};
+use netguard_core::{decision::only_at, net::Prefix, subject::Service};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::HashMap;
@@ -16,6 +16,12 @@ pub struct Decision {
     pub id: String,
     pub verb: &'static str,
     pub target: String,
+    /// What a scoped block closes: `web`, `mail`, `ssh` or a number. Without it, a decision is about all ports.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ports: Option<String>,
+    /// The allowed prefixes inside its network, which it does not stop.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub holes: Vec<String>,
     pub simulated: bool,
     /// The rollout that restricts it to its canaries for now; 0 if there is none.
     pub held_by_rollout: u64,
@@ -110,6 +116,17 @@ pub struct WriteResult {
 }
 
 impl Decision {
+    /// Returns the target for people, with its holes and the ports of a scoped block.
+    #[must_use]
+    pub fn target_text(&self) -> String {
+        let holes = match self.holes.as_slice() {
+            [] => String::new(),
+            [hole] => format!(" except {hole}"),
+            [hole, others @ ..] => format!(" except {hole} and {} more", others.len()),
+        };
+        format!("{}{holes}{}", self.target, only_at(self.ports.as_ref()))
+    }
+
     /// Returns whether an import with this reason is one of the reasons for the decision.
     #[must_use]
     pub fn is_imported_for(&self, reason: &str) -> bool {
@@ -128,6 +145,8 @@ impl From<v1::Decision> for Decision {
             id: hex(&decision.id),
             verb: verb_name(verb),
             target: format_target(decision.target.as_ref()),
+            ports: (!decision.ports.is_empty()).then_some(decision.ports),
+            holes: decision.holes,
             simulated: decision.simulated,
             held_by_rollout: decision.held_by_rollout,
             witness: (!decision.witness.is_empty()).then(|| decision.witness.clone()),
@@ -286,6 +305,9 @@ pub fn format_prefix(prefix: &v1::Prefix) -> String {
 pub fn format_target(target: Option<&v1::Target>) -> String {
     let name = match target.and_then(|target| target.of.as_ref()) {
         Some(target::Of::Source(source)) => format_prefix(source),
+        Some(target::Of::SourceAt(at)) => {
+            at.source.as_ref().map(format_prefix).unwrap_or_default() + &only_at(Some(&at.ports))
+        }
         Some(target::Of::Service(service)) => {
             Service::try_from(service.clone()).map_or_else(|_| "?".to_owned(), |service| service.to_string())
         }

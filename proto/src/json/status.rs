@@ -181,7 +181,10 @@ fn find_notices(status: &v1::Status) -> Vec<String> {
             "{more} more logs and services are not listed: `netguard-admin hosts` finds them with --log and --service"
         )
     };
-    status.no_alert_channel.then(notice).into_iter().chain((more > 0).then(cut)).collect()
+    let strict = status.simulates_strict_thresholds.then(|| {
+"since the upgrade, the strict thresholds for strangers are only simulated: check `netguard-admin blocklist`, \
+         then run `netguard-admin policy set strict_thresholds=enforce`".to_owned() });
+    status.no_alert_channel.then(notice).into_iter().chain(strict).chain((more > 0).then(cut)).collect()
 }
 
 /// Returns the kinds of the alerts that are about the problems of [`find_other_problems`].

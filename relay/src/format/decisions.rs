@@ -21,6 +21,8 @@ impl<'a> DecisionChange<'a> {
         let begins = match fields.event_type() {
             "decision" if !inner.simulated => true,
             "unblock" if !inner.simulated => false,
+            // A longer block of all ports may have the same key, which otherwise ends by its own time.
+            "expire" if inner.ports.is_some() => return Ok(None),
             // Simulated decisions are only counted when they expire.
             "expire" if inner.verb.is_some() => false,
             _ => return Ok(None),

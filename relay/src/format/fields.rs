@@ -6,6 +6,7 @@
 use super::Unsendable;
 use crate::event::RelayEvent;
 use netguard_core::{
+    decision::only_at,
     escape,
     event::{Event, EventContext, EventRecord},
     net::Prefix,
@@ -92,6 +93,8 @@ pub(crate) struct InnerFields<'a> {
     pub(crate) verb: Option<Text<'a>>,
     #[serde(borrow)]
     pub(crate) target: Option<Text<'a>>,
+    #[serde(borrow)]
+    pub(crate) ports: Option<Text<'a>>,
     /// The id of a decision.
     #[serde(borrow)]
     pub(crate) id: Option<Text<'a>>,
@@ -274,14 +277,14 @@ impl<'a> EventFields<'a> {
             _ => format!(" ({})", inner.kinds.iter().map(Deref::deref).collect::<Vec<_>>().join(",")),
         };
         let origin = inner.origin.as_deref().unwrap_or("unknown");
-        Some(format!("{state}{verb} {target}{reason} by {origin}"))
+        Some(format!("{state}{verb} {target}{}{reason} by {origin}", only_at(inner.ports.as_deref())))
     }
 
     fn describe_end(&self) -> Option<String> {
         let (verb, target) = (self.inner.verb.as_deref()?, self.inner.target.as_deref()?);
         let actor = self.inner.actor.as_deref().filter(|actor| !actor.is_empty());
         let actor = actor.map(|actor| format!(" by {actor}")).unwrap_or_default();
-        Some(format!("{verb} {target} has ended{actor}"))
+        Some(format!("{verb} {target}{} has ended{actor}", only_at(self.inner.ports.as_deref())))
     }
 }
 

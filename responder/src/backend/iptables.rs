@@ -113,6 +113,7 @@ impl Iptables {
                 throttle_per_minute: Policy::default().throttle_per_minute,
                 synproxy: false,
                 floods: BTreeSet::new(),
+                scoped: BTreeSet::new(),
                 treatment,
             },
             shielded: BTreeSet::new(),
@@ -215,6 +216,14 @@ fn flood_set(element: &Element) -> Option<Set> {
     Some(Set::of(element)).filter(Set::is_for_floods)
 }
 
+fn on_demand_set(element: &Element) -> Option<Set> {
+    Some(Set::of(element)).filter(Set::is_on_demand)
+}
+
+fn scoped_set(element: &Element) -> Option<Set> {
+    Some(Set::of(element)).filter(|set| set.ports.is_some())
+}
+
 /// Returns why iptables cannot hold off a flood that the nftables backend can.
 fn unsupported_flood_reason(element: &Element) -> Option<String> {
     let Target::Flood(flood) = element.target else { return None };
@@ -241,6 +250,7 @@ pub mod hostile {
             throttle_per_minute: 20,
             synproxy: true,
             floods: std::collections::BTreeSet::new(),
+            scoped: std::collections::BTreeSet::new(),
             treatment: Treatment::default(),
         };
         let saved = SavedTable::parse(text, Table::Filter);
@@ -292,7 +302,10 @@ impl Backend for Iptables {
                 self.config.throttle_per_minute = rate;
             }
             if attempt == 1 {
-                self.config.floods = listings.iter().flat_map(|listing| listing.saved.flood_sets()).collect();
+                (self.config.floods, self.config.scoped) = listings
+                    .iter()
+                    .flat_map(|listing| listing.saved.on_demand_sets())
+                    .partition(Set::is_for_floods);
             }
             let faults = self.faults(&listings);
             if faults.is_empty() {
@@ -312,14 +325,16 @@ impl Backend for Iptables {
             self.write_rules(tables).await?;
             repaired.extend(faults);
         }
-        if self.config.floods != floods {
+        let scoped = elements.keys().filter_map(scoped_set).collect();
+        if self.config.floods != floods || self.config.scoped != scoped {
             // The rules for a flood that has ended only cost time.
             self.config.floods = floods;
+            self.config.scoped = scoped;
             self.write_rules(tables).await?;
             self.generation = self.generation(tables)?;
         }
-        let held = elements.keys().filter_map(flood_set).collect();
-        prerequisites::destroy_unused_flood_sets(&held, self.contents()?).await?;
+        let held = elements.keys().filter_map(on_demand_set).collect();
+        prerequisites::destroy_unused_sets(&held, self.contents()?).await?;
         let throttle_per_minute = Some(self.config.throttle_per_minute);
         Ok(Survey { actual: Actual { elements, throttle_per_minute }, repaired })
     }
@@ -331,7 +346,7 @@ impl Backend for Iptables {
         let before = self.config.clone();
         let other_rules = config != before;
         // Rules and elements can only use sets that exist.
-        prerequisites::create_flood_sets(actions, self.contents()?)?;
+        prerequisites::create_on_demand_sets(actions, self.contents()?)?;
         if other_rules {
             self.replace_rules(tables, config).await?;
         }
@@ -368,7 +383,7 @@ impl Backend for Iptables {
                     Some((*element, flood_limit_reason()))
                 }
                 Target::Service(service) => Some((*element, self.ineffective_shield_reason(service)?)),
-                Target::Source(_) | Target::Flood(_) => None,
+                Target::Source(_) | Target::SourceAt(..) | Target::Flood(_) => None,
             })
             .collect()
     }
@@ -412,6 +427,7 @@ impl Backend for Iptables {
         let released = prerequisites::destroy_all(self.contents()?, matches!(removed, Ok(true))).await;
         self.config.synproxy = false;
         self.config.floods.clear();
+        self.config.scoped.clear();
         self.shielded.clear();
         self.generation = None;
         self.contents = None;

@@ -209,6 +209,7 @@ fn format_action(action: &Action) -> Option<String> {
 fn format_target(target: Target) -> String {
     match target {
         Target::Source(prefix) => prefix.to_string(),
+        Target::SourceAt(ports, prefix) => format!("{prefix},{ports}"),
         Target::Service(service) => format!("{},{}:{}", service.address, service.protocol.0, service.port),
         Target::Flood(Flood { service, signature }) => {
             let Service { address, protocol, port } = service;
@@ -267,6 +268,9 @@ fn apply_line(line: &str, held: &mut BTreeMap<Element, Timestamp>) -> Option<()>
 
 fn parse_element(verb: &str, member: &str) -> Option<Element> {
     let verb = [Verb::Block, Verb::Throttle, Verb::Shield].into_iter().find(|known| known.name() == verb)?;
+    if let (Verb::Block, Some((prefix, ports))) = (verb, member.split_once(',')) {
+        return Some(Element { verb, target: Target::SourceAt(ports.parse().ok()?, prefix.parse().ok()?) });
+    }
     if verb != Verb::Shield {
         let prefix: Prefix = member.parse().ok()?;
         return Some(Element { verb, target: Target::Source(prefix) });

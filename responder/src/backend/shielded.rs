@@ -39,6 +39,6 @@ pub(super) fn written_elements(actions: &[Action]) -> impl Iterator<Item = &Elem
 fn shielded_service(element: &Element) -> Option<Service> {
     match element.target {
         Target::Service(service) => Some(service),
-        Target::Source(_) | Target::Flood(_) => None,
+        Target::Source(_) | Target::SourceAt(..) | Target::Flood(_) => None,
     }
 }

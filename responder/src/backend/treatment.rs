@@ -13,7 +13,7 @@ pub struct Treatment {
     pub action: Refusal,
     /// Kernel log lines about blocked packets; none unless given, `{}` for the defaults below.
     pub log: Option<Log>,
-    /// The endpoints of this host that blocked and throttled sources still reach, from the setting `decoys`.
+    /// The endpoints of this host that blocked and throttled sources still reach: decoys, and a coordinator's port.
     #[serde(skip)]
     pub decoys: BTreeSet<DecoyEndpoint>,
 }

@@ -1,6 +1,6 @@
 //! Tests with packets over loopback, where our rules only apply to the responder's own probe source.
 
-use super::{apply_desired, now, seconds_from_now};
+use super::{apply_desired, block_at, now, seconds_from_now};
 use crate::{
     backend::Backend,
     enforcer::{ProbeResult, send_probes},
@@ -65,6 +65,21 @@ pub(super) async fn keeps_management_connections_open(backend: &mut impl Backend
         "it is no management connection any more"
     );
     backend.apply(&[Action::Remove { element }], now()).await.unwrap();
+}
+
+/// Checks that a scoped block closes its port, leaves others open, and ends.
+pub(super) async fn closes_only_the_ports_of_a_scoped_block(backend: &mut impl Backend) {
+    if backend.probes_stopped().await.unwrap().is_none() {
+        return;
+    }
+    let closed = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+    let open = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+    let element = block_at(&SOURCE4.to_string(), &closed.local_addr().unwrap().port().to_string());
+    backend.apply(&[Action::Add { element, expires_at: seconds_from_now(100) }], now()).await.unwrap();
+    assert!(connect(&closed, NO_PACKET_AFTER).await.is_none(), "its port is closed");
+    assert!(connect(&open, RETRANSMISSION_TIME).await.is_some(), "other ports are open");
+    backend.apply(&[Action::Remove { element }], now()).await.unwrap();
+    assert!(connect(&closed, RETRANSMISSION_TIME).await.is_some(), "the block has ended");
 }
 
 /// Returns a connection from the probe source, or `None` if none was made within `patience`.

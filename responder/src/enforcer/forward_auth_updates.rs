@@ -24,8 +24,8 @@ impl<B: Backend> Enforcer<B> {
         Self { forward_auth: Some(ForwardAuthUpdates { forward_auth, updates_all: true }), ..self }
     }
 
-    pub(crate) const fn serves_proxies(&self) -> bool {
-        self.forward_auth.is_some()
+    pub(crate) fn serves_proxies(&self) -> bool {
+        self.forward_auth.as_ref().is_some_and(|it| it.forward_auth.was_asked())
     }
 
     pub(super) fn update_forward_auth_fully(&mut self) {
@@ -57,7 +57,7 @@ impl<B: Backend> Enforcer<B> {
         };
         let layout = Layout::for_firewall(desired, now, scope, |element| self.exclusion_reason(element));
         updates.forward_auth.update(&layout, desired.throttle_per_minute(), |element| {
-            desired.entry(element).map(|entry| entry.decision)
+            desired.entry_behind(element).map(|entry| entry.decision)
         });
         if let Some(updates) = &mut self.forward_auth {
             updates.updates_all = false;

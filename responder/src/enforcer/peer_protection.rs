@@ -83,14 +83,18 @@ impl<B: Backend> Enforcer<B> {
         });
         blocked_by_rollout.retain(|rollout, _| own_rollouts.contains(rollout));
 
+        let is_enforced = |element: Element| {
+            [element]
+                .into_iter()
+                .chain(desired.parts_of(element))
+                .any(|part| self.actual.elements.contains_key(&part))
+        };
         let new_block = |element: &Element| {
             let entry = desired.entry(element)?;
             let source = source_of(element).filter(|_| element.verb == Verb::Block)?;
             let is_held = desired.holds().is_held_back(&entry)
-                || self.actual.elements.contains_key(element)
-                || desired
-                    .containing(element)
-                    .any(|wider| self.actual.elements.contains_key(&Element::from_entry(&wider)));
+                || is_enforced(*element)
+                || desired.containing(element).any(|wider| is_enforced(Element::from_entry(&wider)));
             (!is_held && entry.expires_at > now).then_some(NewElement {
                 element: *element,
                 source,
@@ -146,8 +150,5 @@ impl<B: Backend> Enforcer<B> {
 }
 
 fn source_of(element: &Element) -> Option<Prefix> {
-    match element.target {
-        Target::Source(source) => Some(source),
-        Target::Service(_) | Target::Flood(_) => None,
-    }
+    element.target.source()
 }

@@ -23,7 +23,7 @@ impl<B: Backend> Enforcer<B> {
     pub(super) fn exclusion_reason(&self, element: &Element) -> Option<String> {
         let rolled_back = || {
             let (revision, why) = self.rolled_back.0.get(element)?;
-            let entry = self.mirror.desired().entry(element)?;
+            let entry = self.mirror.desired().entry_behind(element)?;
             (entry.revision == *revision).then(|| why.clone())
         };
         self.peer_protection.breaker.withheld_reason(element).map(str::to_owned).or_else(rolled_back)
@@ -52,12 +52,12 @@ impl<B: Backend> Enforcer<B> {
     /// decision about them.
     pub fn roll_back(&mut self, elements: impl IntoIterator<Item = Element>, why: &str) {
         let desired = self.mirror.desired();
-        let rolled_back = elements
-            .into_iter()
-            .filter_map(|element| Some((element, (desired.entry(&element)?.revision, why.to_owned()))));
+        let rolled_back = elements.into_iter().filter_map(|element| {
+            Some((element, (desired.entry_behind(&element)?.revision, why.to_owned())))
+        });
         self.rolled_back.0.extend(rolled_back);
         self.rolled_back.0.retain(|element, (revision, _)| {
-            desired.entry(element).is_some_and(|entry| entry.revision == *revision)
+            desired.entry_behind(element).is_some_and(|entry| entry.revision == *revision)
         });
         self.mark_all_changed();
     }

@@ -17,7 +17,7 @@ use netguard_core::plan::Element;
 use netguard_responder::{
     backend::{Backend, Ebpf, Iptables, Nftables, PathCheck, Refusal, Treatment},
     config::EbpfMode,
-    conformance::{self, apply_desired, block, desired, now, seconds_from_now, shield, throttle},
+    conformance::{self, apply_desired, block, block_at, desired, now, seconds_from_now, shield, throttle},
 };
 use netguard_testkit::{packets, waiting::TIMEOUT};
 use std::{
@@ -232,5 +232,19 @@ fn the_layer_passes_the_conformance_suite_around_nftables_and_iptables() {
     std::thread::scope(|threads| {
         threads.spawn(|| Node::test(async |_| conforms(Nftables::default()).await));
         Node::test(async |_| conforms(Iptables::default()).await);
+    });
+}
+
+#[test]
+fn a_scoped_block_closes_only_its_ports_where_netfilter_is_bypassed() {
+    Node::test(async |node| {
+        let mut layer = enforcing(Treatment::default(), &[]).await;
+        for (closing, other) in [("web", "mail"), ("8080", "80")] {
+            let elements = [ATTACKER.map(|it| block_at(it, closing)), INNOCENT.map(|it| block_at(it, other))];
+            enforce(&mut layer, elements.as_flattened()).await;
+            assert!(node.stops_only_the_attacker(), "{closing}");
+        }
+        enforce(&mut layer, &[]).await;
+        assert!(node.serves(ATTACKER));
     });
 }

@@ -7,7 +7,7 @@ use crate::namespaces::{Client, Namespaces, SERVICES, async_inside, echo, has_to
 use netguard_core::plan::Element;
 use netguard_responder::{
     backend::{Backend, Log, Nftables, Refusal, Stopped, Treatment},
-    conformance::{apply_desired, block, desired, now, seconds_from_now},
+    conformance::{apply_desired, block, block_at, desired, now, seconds_from_now},
 };
 use std::{
     io::ErrorKind,
@@ -77,7 +77,10 @@ fn rejected_packets_are_answered_and_counted_by_element() {
         // Other settings only change the rules: elements and their counters stay.
         let mut other = Nftables::default();
         let survey = other.survey(now()).await.unwrap();
-        assert_eq!(survey.repaired, ["the rules of chain stop were altered"]);
+        assert_eq!(
+            survey.repaired,
+            ["the rules of chain stop were altered", "the rules of chain stop_scoped were altered"]
+        );
         assert_eq!(survey.actual.elements.len(), 3);
         apply_desired(&mut other, &wanted(60)).await;
         (before, other.top_stopped(10).await.unwrap())
@@ -124,6 +127,16 @@ fn address_translation_and_other_tables_do_not_bypass_a_block() {
     assert!(published().is_none(), "the published port is still reached");
     assert!(open.is_cut(), "the open connection to the published port still works");
     assert_eq!(all(), [false; 4]);
+
+    // A scoped block closes the port that the client has named.
+    for (ports, is_published, is_web_open) in [("9090", false, true), ("web", true, false)] {
+        async_inside(&namespaces.host, move || async move {
+            let wanted =
+                ["10.77.1.0/30", "fd77:1::2"].map(|source| (block_at(source, ports), seconds_from_now(60)));
+            apply_desired(&mut Nftables::default(), &desired(&wanted)).await;
+        });
+        assert_eq!((published().is_some(), all()), (is_published, [is_web_open; 4]), "{ports}");
+    }
     async_inside(&namespaces.host, || async {
         apply_desired(&mut Nftables::default(), &desired(&[])).await;
     });

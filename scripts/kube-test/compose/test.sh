@@ -52,7 +52,7 @@ check "decisions are enforced from now on" admin policy apply --mode enforce
 for item in {a..f}; do
     request "$attacker" "/item/$item?id=1%27%20UNION%20SELECT%20password%20FROM%20users--" &>/dev/null || break
 done
-eventually "injections over HTTPS lead to a block" prints "$attacker.*web_attack" admin blocklist
+eventually "injections over HTTPS lead to a block" prints "$attacker.*enforced.*web_sqli" admin blocklist
 eventually "only the attacker gets no answer" is_blocked
 eventually "doctor checks the firewall, and finds no fault" prints "this host's firewall" admin doctor
 

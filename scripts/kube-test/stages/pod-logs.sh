@@ -33,16 +33,16 @@ hidden=$(new_client)
 inject "$hidden" "$balanced" {a..j}
 eventually "behind a Service that hides clients, status names the setting" prints "externalTrafficPolicy: Local" admin status
 
-# The fifth injection reaches the threshold of web_attack.
+# The third injection reaches the threshold for strangers.
 attacker=$(new_client)
-inject "$attacker" "$direct" {a..d}
+inject "$attacker" "$direct" {a..b}
 sent_us=$(date +%s%6N)
-request "$attacker" "$direct" "$(injection e)" &>/dev/null || true
+request "$attacker" "$direct" "$(injection c)" &>/dev/null || true
 eventually "injections over HTTPS lead to a block on both nodes" effective_block "$attacker"
 effective_us=$(effective_block "$attacker" | jq '[.hosts[].effective_at_us] | max')
-say "it was effective on both $(((effective_us - sent_us) / 1000)) ms after the start of the fifth request"
+say "it was effective on both $(((effective_us - sent_us) / 1000)) ms after the start of the third request"
 check "the attacker gets no answer at node-2" gets_no_answer "$attacker" "$direct"
-check "nor at node-1" gets_no_answer "$attacker" "$balanced"
+check "the block closes no other Service" request "$attacker" "$balanced"
 eventually "the event names namespace and workload" \
     query 'select(.netguard.workloads == ["shop/storefront"])' events "$attacker" --type decision
 

@@ -5,7 +5,7 @@
 
 mod clock;
 mod following;
-mod input;
+pub(crate) mod input;
 mod pcap;
 mod pcapng;
 mod snoop;

@@ -25,9 +25,13 @@ pub struct InterfaceSelection {
     names: Vec<String>,
     patterns: Vec<String>,
     excluded: Vec<String>,
+    is_automatic: bool,
 }
 
 impl InterfaceSelection {
+    /// Stands for the interfaces at which others reach this host at the time.
+    pub const AUTO: &str = "auto";
+
     /// Parses names, patterns with `*` and `?`, and exclusions, which are either of these with a leading `!`.
     ///
     /// Errors: [`SelectionError`].
@@ -45,6 +49,10 @@ impl InterfaceSelection {
             if !fits || name.contains(char::is_whitespace) || name.contains(char::is_control) {
                 return Err(SelectionError::Name(entry.clone()));
             }
+            if entry == Self::AUTO {
+                selection.is_automatic = true;
+                continue;
+            }
             let list = match (excluded, name.contains(['*', '?'])) {
                 (true, _) => &mut selection.excluded,
                 (false, true) => &mut selection.patterns,
@@ -52,7 +60,7 @@ impl InterfaceSelection {
             };
             list.push(name.to_owned());
         }
-        if selection.names.is_empty() && selection.patterns.is_empty() && !entries.is_empty() {
+        if selection.names.is_empty() && !selection.has_patterns() && !entries.is_empty() {
             return Err(SelectionError::Nothing);
         }
         Ok(selection)
@@ -65,7 +73,17 @@ impl InterfaceSelection {
 
     #[must_use]
     pub fn has_patterns(&self) -> bool {
-        !self.patterns.is_empty()
+        !self.patterns.is_empty() || self.is_automatic
+    }
+
+    /// Returns the selection for a host with these interfaces.
+    #[must_use]
+    pub fn among(&self, present: &[pnet_datalink::NetworkInterface]) -> Self {
+        let mut selection = self.clone();
+        if self.is_automatic {
+            selection.patterns.extend(crate::interfaces::reachable(present));
+        }
+        selection
     }
 
     /// Whether an interface is to be captured while it is up.

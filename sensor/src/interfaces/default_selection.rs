@@ -26,10 +26,10 @@ const INTERNAL: [&str; 14] = [
 /// bridge or bond, not its ports. Internal interfaces count only if there are no others.
 #[must_use]
 pub fn default_selection() -> Vec<String> {
-    select(&pnet_datalink::interfaces())
+    reachable(&pnet_datalink::interfaces())
 }
 
-fn select(interfaces: &[NetworkInterface]) -> Vec<String> {
+pub(crate) fn reachable(interfaces: &[NetworkInterface]) -> Vec<String> {
     let is_link_local = |address| match address {
         IpAddr::V4(address) => address.is_link_local(),
         IpAddr::V6(address) => address.is_unicast_link_local(),
@@ -73,8 +73,8 @@ mod tests {
             interface("wlp2s0", IFF_UP, "2001:db8::1/64"),
             interface("docker0", IFF_UP, "172.17.0.1/16"),
         ];
-        assert_eq!(select(&host), ["bond0", "wlp2s0"]);
-        assert_eq!(select(&host[..3]), [""; 0]);
-        assert_eq!(select(&[interface("veth1", IFF_UP, "10.0.0.2/24")]), ["veth1"]);
+        assert_eq!(reachable(&host), ["bond0", "wlp2s0"]);
+        assert_eq!(reachable(&host[..3]), [""; 0]);
+        assert_eq!(reachable(&[interface("veth1", IFF_UP, "10.0.0.2/24")]), ["veth1"]);
     }
 }

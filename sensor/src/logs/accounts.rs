@@ -3,23 +3,19 @@
 //! Invariants: a login counts once, whether packets, a log or two logs show it; a source that repeats an account at
 //! which it has succeeded is spared; refusals never displace successes; the lock is not held while a file is written.
 
-mod successes;
 mod tally;
 
-pub(super) use successes::Familiarity;
+pub(super) use netguard_detect::standing::Familiarity;
 pub(super) use tally::Tally;
 
-use netguard_core::{
-    logs::AccountService,
-    net::{Prefix, canonical},
-    time::Timestamp,
-};
+use netguard_core::{evidence::EvidenceRecord, logs::AccountService, standing::holder, time::Timestamp};
 use netguard_daemon::replace;
 use netguard_detect::{
     application::Login,
     evidence::{AccountSession, LoginOutcome, account_service},
     lanes::LaneTable,
     packet::FiveTuple,
+    standing::{Standings, StoredStandings},
 };
 use std::{
     fs, io,
@@ -27,23 +23,24 @@ use std::{
     path::Path,
     sync::{Mutex, MutexGuard, PoisonError},
 };
-use successes::Successes;
 
 /// The name of the file in the data directory.
-const FILE_NAME: &str = "accepted-logins.json";
+const FILE_NAME: &str = "standing.json";
+/// That of 0.3.0, which is read until the other one exists.
+const FORMER_FILE_NAME: &str = "accepted-logins.json";
 /// Most pairs of source and service whose refusals are remembered, at some 200 bytes each.
 const MAX_TALLIES: usize = 8_192;
 
 /// The successes and recent refusals of each source.
 #[derive(Debug)]
 pub(crate) struct Accounts {
-    successes: Mutex<Successes>,
+    standings: Mutex<Standings>,
     tallies: Mutex<LaneTable<(IpAddr, AccountService), Tally, 1>>,
 }
 
 impl Accounts {
     pub(super) fn new(seed: u64) -> Self {
-        Self { successes: Mutex::new(Successes::new(seed)), tallies: Mutex::new(LaneTable::new(seed)) }
+        Self { standings: Mutex::new(Standings::new(seed)), tallies: Mutex::new(LaneTable::new(seed)) }
     }
 
     /// Records a login that packets show without encryption. Returns whether it is a refusal that is spared.
@@ -58,7 +55,7 @@ impl Accounts {
     /// Records an accepted login. The user is empty if it is not known.
     pub(super) fn on_accepted(&self, source: IpAddr, service: AccountService, user: &[u8], at: Timestamp) {
         let is_guessing = self.with_tally(source, service, at, |tally| tally.is_guessing());
-        self.successes().add(network(source), service, user, is_guessing, at);
+        self.standings().add_login(source, service.into(), user, is_guessing, at);
     }
 
     /// Records the user of a refused login that counts when packets show the end of its session. Returns whether it
@@ -99,7 +96,7 @@ impl Accounts {
         user: &[u8],
         at: Timestamp,
     ) -> Familiarity {
-        self.successes().familiarity(network(source), service, user, at)
+        self.standings().familiarity(source, service.into(), user, at)
     }
 
     pub(super) fn with_tally<T: Default>(
@@ -110,26 +107,32 @@ impl Accounts {
         change: impl FnOnce(&mut Tally) -> T,
     ) -> T {
         let mut tallies = self.tallies.lock().unwrap_or_else(PoisonError::into_inner);
-        let tally = tallies.renew((network(source), service), MAX_TALLIES, Tally::default);
+        let tally = tallies.renew((holder(source), service), MAX_TALLIES, Tally::default);
         tally.map(|tally| change(tally.renewed(at))).unwrap_or_default()
     }
 
     /// Reads the successes in a data directory. An error is logged.
     pub(super) fn load(&self, data_dir: &Path) {
-        let file = data_dir.join(FILE_NAME);
-        match fs::read(&file).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
-            Ok(stored) => self.successes().restore(stored),
+        let file = Some(data_dir.join(FILE_NAME))
+            .filter(|file| file.exists())
+            .unwrap_or(data_dir.join(FORMER_FILE_NAME));
+        match fs::read(&file).and_then(|bytes| Ok(StoredStandings::read(&bytes)?)) {
+            Ok(stored) => self.standings().restore(stored, netguard_evidence::now()),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => tracing::warn!(
                 file = %file.display(), %error,
-                "cannot read earlier logins: clients with an old password may be taken for guessers"
+                "cannot read the standing of users and visitors: they count as strangers until it is learnt again"
             ),
         }
     }
 
     /// Writes the successes if they have changed and that is due at `now`, or at once without a time.
     pub(super) fn store(&self, data_dir: &Path, now: Option<Timestamp>) {
-        let Some(stored) = self.successes().take_changed(now) else { return };
+        let Some(stored) =
+            self.standings().take_changed(now.unwrap_or_else(netguard_evidence::now), now.is_none())
+        else {
+            return;
+        };
         let file = data_dir.join(FILE_NAME);
         let encoded = serde_json::to_vec(&stored).map_err(io::Error::from);
         if let Err(error) = encoded.and_then(|bytes| replace::file(&file, &bytes, 0o600)) {
@@ -140,13 +143,31 @@ impl Accounts {
         }
     }
 
-    fn successes(&self) -> MutexGuard<'_, Successes> {
-        self.successes.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Adds the standing of their sources to records.
+    pub(crate) fn stamp(&self, records: &mut [EvidenceRecord]) {
+        if !records.is_empty() {
+            let mut standings = self.standings();
+            records.iter_mut().for_each(|record| standings.stamp(record));
+        }
+    }
+
+    pub(super) fn standings(&self) -> MutexGuard<'_, Standings> {
+        self.standings.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Returns an IPv4 address, or the /64 within which a device changes its IPv6 address.
-fn network(source: IpAddr) -> IpAddr {
-    let source = canonical(source);
-    if source.is_ipv4() { source } else { Prefix::containing(source, 64).address() }
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_successes_of_0_3_0_are_read_and_stored_again() {
+        let text = include_str!("../../tests/fixtures/0.3.0/accepted-logins.json");
+        let stored = serde_json::to_string(&StoredStandings::read(text.as_bytes()).unwrap()).unwrap();
+        assert_eq!(stored, format!(r#"{{"first_day":null,"logins":{text},"visitors":[]}}"#));
+        assert_eq!(
+            serde_json::to_string(&StoredStandings::read(stored.as_bytes()).unwrap()).unwrap(),
+            stored
+        );
+    }
 }

@@ -1,6 +1,6 @@
 //! `netguard-sensor logs`: looks up the lines behind a decision, and shows how the lines of a file are read.
 
-mod explain;
+pub(super) mod explain;
 mod show;
 
 use crate::config::SensorConfig;

@@ -118,7 +118,14 @@ impl Coverage {
         in_journal
             .extend(SERVICES.iter().filter(|service| self.logs.clients.in_journal_at(service).is_some()));
         let (logs, is_early) = (self.logs.contents(), self.started_at.elapsed() < SILENCE);
-        if !self.logs.unlogged.are_many() {
+        let is_forwarded = !host.ports().any(|(port, _)| super::unlogged::TLS_PORTS.contains(&port));
+        // Health checks are left out of some logs, which cannot be the reason if no web server's log is read.
+        let has_web_log = logs
+            .iter()
+            .flat_map(|log| log.programs())
+            .any(|program| SERVICES.iter().any(|it| it.is_web() && it.writes(program)));
+        let is_forwarded = is_forwarded && !has_web_log;
+        if self.logs.unlogged.is_empty() || !(is_forwarded || self.logs.unlogged.are_many()) {
             self.logged_at = Instant::now();
         }
         let are_requests_missing = self.logged_at.elapsed() >= BUFFERED_FOR;
@@ -130,6 +137,7 @@ impl Coverage {
             rules,
             is_early,
             are_requests_missing,
+            is_forwarded,
         };
         let found = if self.config.reads_logs() { comparison.gaps() } else { Vec::new() };
         let states: Vec<LogStatus> =

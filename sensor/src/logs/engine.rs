@@ -13,12 +13,14 @@ mod first_requests;
 mod line_judge;
 mod line_time;
 mod named_source;
+mod replay;
 #[cfg(test)]
 mod tests;
 mod waiting;
 mod zeek;
 
 pub use addresses::addresses_in;
+pub use replay::ReplaySensor;
 pub use zeek::ZeekSettings;
 
 use super::{LineBatch, Logs, PositionMark, Positions, Witness};

@@ -17,13 +17,19 @@ pub(super) use listed::{add_file, read_listed};
 
 use super::{Log, LogId, Witness, registry::HiddenClients};
 use history::sample_requests;
-use netguard_core::{logs::LoggedRequest, net::canonical, time::Timestamp};
+use netguard_core::{
+    logs::LoggedRequest,
+    net::{Publisher, canonical},
+    time::Timestamp,
+};
 use netguard_detect::web::{AttackDetector, HttpRequest, NamedClient};
 use std::{collections::BTreeMap, net::IpAddr, path::Path, sync::Arc};
 use unconnected::UnconnectedSources;
 
 /// Most access logs whose earlier requests are read. The websites of a host usually have the same proxies.
 const MAX_SAMPLED_LOGS: usize = 16;
+/// The lead of edges over other visitors from which a website is behind a CDN.
+const MANY_EDGES: u8 = 16;
 
 /// The sender of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,6 +57,8 @@ struct AccessLog {
     /// Whether a line has shown a user agent. HAProxy and Traefik log none by default.
     has_agents: bool,
     unconnected: UnconnectedSources,
+    /// By how many the latest visitors that were edges of a CDN outnumber the others, and the last of all.
+    edges: (u8, Option<IpAddr>),
 }
 
 impl Proxies {
@@ -93,6 +101,10 @@ impl Proxies {
             {
                 let client = self.named_client(log, request);
                 self.add_ordinary(log, request, client, at);
+                // A path is reported once, so earlier posts must not use that up.
+                if *request.method != *b"POST" {
+                    self.witness.accounts.standings().on_request(request, None, at);
+                }
             }
         });
     }
@@ -131,7 +143,7 @@ impl Proxies {
 
     /// Counts a request without an attack for its source, if it was successful.
     pub(super) fn add_ordinary(
-        &self,
+        &mut self,
         log: &Log,
         request: &LoggedRequest<'_>,
         client: NamedClient,
@@ -141,12 +153,29 @@ impl Proxies {
         if !matches!(request.status, 0 | 200..=299 | 304) {
             return;
         }
+        self.count_edge(log, request.source);
         if client == NamedClient::Unknown {
             // Pages stand in for user agents. A regular visitor has many too, so only an attack gets the source named.
             let page = request.target.split(|byte| *byte == b'?').next().unwrap_or_default();
             self.witness.proxies().add_ordinary(request.source, client, page, at);
         } else if self.witness.proxies().add_ordinary(request.source, client, &request.agent, at) {
             log.set_proxy(HiddenClients::Behind(request.source));
+        }
+    }
+
+    /// Reports a log in which most visitors are edges of a CDN. A few are not enough, since VPNs use the same ranges.
+    fn count_edge(&mut self, log: &Log, source: IpAddr) {
+        let Some(AccessLog { edges: (lead, last), .. }) = self.logs.get_mut(&log.id()) else { return };
+        if last.replace(source) == Some(source) {
+            return;
+        }
+        *lead = if Publisher::of(source) == Some(Publisher::Cdn) {
+            (*lead + 1).min(MANY_EDGES)
+        } else {
+            lead.saturating_sub(1)
+        };
+        if *lead == MANY_EDGES {
+            log.set_proxy(HiddenClients::Behind(source));
         }
     }
 

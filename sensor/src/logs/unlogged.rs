@@ -21,6 +21,10 @@ impl UnloggedClients {
         self.0.store(0, Ordering::Relaxed);
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.load(Ordering::Relaxed) == 0
+    }
+
     pub(super) fn are_many(&self) -> bool {
         self.0.load(Ordering::Relaxed).count_ones() >= MANY_CLIENTS
     }

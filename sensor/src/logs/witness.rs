@@ -24,7 +24,10 @@ use crate::capture::PacketSockets;
 use container_clients::ContainerClients;
 use foldhash::quality::RandomState;
 use netguard_core::{
+    decision::Proof,
+    evidence::EvidenceRecord,
     net::{Protocol, canonical},
+    subject::Subject,
     time::Timestamp,
 };
 use netguard_detect::{
@@ -299,6 +302,22 @@ impl Witness {
     pub fn connection(&self, source: IpAddr, port: u16, now: Timestamp) -> Option<Connection> {
         let (_, word) = self.find(source, port)?;
         Some(self.describe(Entry::unpack(word), now))
+    }
+
+    /// Adds to records the standing of their sources, and when the attacked ports last accepted their connections.
+    pub(crate) fn stamp(&self, records: &mut [EvidenceRecord]) {
+        self.accounts.stamp(records);
+        for record in records.iter_mut().filter(|record| record.proof == Proof::Handshake) {
+            let Subject::Source(source) = record.subject else { continue };
+            let is_attacked = |port| {
+                record.attacked.is_some_and(|it| it.port == port)
+                    || record.shapes.iter().any(|it| it.port == port)
+            };
+            let attacking = self.connections(source, record.end).filter(|it| is_attacked(it.port));
+            if let Some(latest) = attacking.min_by_key(|it| it.age) {
+                record.add_answer(latest.port, latest.age);
+            }
+        }
     }
 
     /// Returns the latest connections of a source, at most 64.

@@ -233,16 +233,16 @@ impl AttackDetectors {
             return;
         }
         if !matches.is_empty()
-            && !self.is_logged(http, |witness, page| {
-                witness.count_rules(flow.source, page, Observer::Packets, at)
+            && !self.is_logged(http, |witness, request| {
+                witness.count_rules(flow.source, AttackDetector::path_hash(request), Observer::Packets, at)
             })
         {
             matches.into_iter().for_each(|found| evidence.add_rule_match(flow, found, at));
         }
         if is_proven
             && !attacks.is_empty()
-            && !self.is_logged(http, |witness, page| {
-                witness.count_attack(flow.source, page, Observer::Packets, at)
+            && !self.is_logged(http, |witness, request| {
+                witness.count_attack(flow.source, AttackDetector::page_hash(request), Observer::Packets, at)
             })
         {
             facts(attacks, http).for_each(|sign| add_sign(evidence, flow, sign, at));
@@ -261,9 +261,8 @@ impl AttackDetectors {
     }
 
     /// Whether an access log of this host has shown a request already. `count` counts it by the digest of its page.
-    fn is_logged(&self, http: &Http, count: impl FnOnce(&Witness, u64) -> bool) -> bool {
-        let page = || AttackDetector::path_hash(&web_request(http));
-        self.witness.as_ref().is_some_and(|witness| !count(witness, page()))
+    fn is_logged(&self, http: &Http, count: impl FnOnce(&Witness, &HttpRequest<'_>) -> bool) -> bool {
+        self.witness.as_ref().is_some_and(|witness| !count(witness, &web_request(http)))
     }
 
     /// Adds what a request attempts that a proxy on this host forwards to the evidence about the client that the proxy
@@ -332,7 +331,7 @@ fn facts(attacks: AttackSet, http: &Http) -> impl Iterator<Item = (Fact, Option<
         Attack::Xss => (Fact::WebXss, None),
         Attack::PathTraversal => (Fact::WebPathTraversal, None),
         Attack::Rce => (Fact::WebRce, None),
-        Attack::Scan => (Fact::WebScan, Some(AttackDetector::path_hash(&web_request(http)))),
+        Attack::Scan => (Fact::WebScan, Some(AttackDetector::page_hash(&web_request(http)))),
     })
 }
 

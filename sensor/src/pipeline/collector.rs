@@ -75,6 +75,11 @@ impl Collector {
         self.pending_findings.retain(|finding| !self.evidence.add_outbound(finding));
         let mut records = self.evidence.flush(now);
         records.append(&mut self.meter.flush(now));
+        self.with_standing(records)
+    }
+
+    pub(super) fn with_standing(&self, mut records: Vec<EvidenceRecord>) -> Vec<EvidenceRecord> {
+        self.witness.iter().for_each(|witness| witness.stamp(&mut records));
         records
     }
 }

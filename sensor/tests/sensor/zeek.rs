@@ -26,7 +26,8 @@ fn decisions(path: &Path) -> BTreeSet<(Verb, Kind, String)> {
             &policy,
             Fleet::with_one_judge(1),
         );
-        decided.extend(proposals.iter().map(|it| (it.verb, it.kinds[0], it.target.to_string())));
+        decided
+            .extend(proposals.iter().map(|it| (it.verb, it.kinds[0], it.target.without_ports().to_string())));
     };
     let input = Input::open(path, Filter::default()).unwrap();
     input.replay(&mut Pipeline::new(PipelineSettings::replay()), &mut observe).unwrap();

@@ -131,7 +131,8 @@ impl<'a> Setup<'a> {
 
     /// Selects the interfaces with an address, unless the settings select one that is up.
     async fn select_interfaces(&mut self, file: &Path) -> anyhow::Result<()> {
-        let selection = InterfaceSelection::new(&settings_file::load::<SensorConfig>(file)?.interfaces)?;
+        let selection = InterfaceSelection::new(&settings_file::load::<SensorConfig>(file)?.interfaces)?
+            .among(&pnet_datalink::interfaces());
         let mut present = pnet_datalink::interfaces().into_iter().filter(|found| found.is_running());
         if !present.any(|found| selection.selects(&found.name, found.is_loopback())) {
             let found = default_selection();

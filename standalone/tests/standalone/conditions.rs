@@ -255,10 +255,10 @@ fn a_channel_whose_hosts_select_nobody_is_a_problem() -> anyhow::Result<()> {
 }
 
 #[test]
-fn people_are_notified_of_a_short_disk_and_before_a_full_one_ends_the_process() -> anyhow::Result<()> {
+fn people_are_notified_of_a_short_disk_and_a_full_one_does_not_end_the_protection() -> anyhow::Result<()> {
     as_root(async |world| {
         let receiver = Receiver::start(world)?;
-        let mut host = Host::start(world, &format!("logs: {{discover: off}}\nalerts: [{CHANNEL}]\n")).await?;
+        let host = Host::start(world, &format!("logs: {{discover: off}}\nalerts: [{CHANNEL}]\n")).await?;
         let filling = host.on_disk("filling");
         fs::write(&filling, vec![0_u8; 28 << 20])?;
         host.wait_for_problems(&["disk.short"]).await?;
@@ -271,17 +271,27 @@ fn people_are_notified_of_a_short_disk_and_before_a_full_one_ends_the_process() 
         fs::write(&list, addresses.collect::<String>())?;
         let filled = io::copy(&mut io::repeat(0), &mut File::create(&filling)?);
         assert_eq!(filled.unwrap_err().kind(), io::ErrorKind::StorageFull);
-        host.wait_until("the last message", || {
-            // This fails as soon as the log cannot grow any more.
-            host.admin(&["import", &list]);
-            receiver.has("store_failed")
+        host.admin(&["import", &list]);
+        host.wait_until("the log is in memory", || {
+            host.process.output().contains("changes are kept in memory")
         })
         .await?;
-        let ended = host.process.wait(Instant::now() + DEADLINE).await;
-        let output = host.process.output();
-        assert_eq!(ended.and_then(|status| status.code()), Some(1), "{output}");
-        let reason = output.lines().find(|line| line.starts_with("netguard: stopped because")).unwrap();
-        assert_eq!(reason.matches("Is it full").count(), 1, "{reason}");
+        host.admin(&["block", "203.0.113.7", "--reason", "on a full disk"]);
+        host.wait_until("the block", || {
+            host.read(&["explain", "203.0.113.7"]).contains("effective on 1 of 1")
+        })
+        .await?;
+        let is_stored = || {
+            let found = std::process::Command::new("grep")
+                .args(["-rq", "--include=log.redb", "on a full disk"])
+                .arg(host.on_disk(""))
+                .status();
+            found.unwrap().success()
+        };
+
+        fs::remove_file(&filling)?;
+        host.admin(&["block", "203.0.113.8"]);
+        assert!(is_stored());
         Ok(())
     })
 }

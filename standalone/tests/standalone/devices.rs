@@ -68,7 +68,7 @@ async fn retry_and_guess(world: &World) -> anyhow::Result<()> {
             number += 1;
             let user = if variant.starts_with("mqtt") { "ann".to_owned() } else { number.to_string() };
             log_in(guesser, host, variant, &user, &format!("guess{number}"));
-            let rules = host.run("nft", &["list", "set", "inet", "netguard", "block4"]).ok()?;
+            let rules = crate::outcomes::blocking_sets(host)?;
             rules.contains(&guesser.address().to_string()).then_some(())
         })
         .await?;

@@ -8,6 +8,7 @@ mod feeds;
 mod first_block;
 mod first_day;
 mod one_host;
+mod outcomes;
 mod services;
 mod trace;
 mod unprotected;

@@ -11,8 +11,8 @@ use netguard_lab::world::{
 };
 use netguard_testkit::requirements::has_root;
 use std::{
-    fs::{self, File},
-    io::{self, Read as _, Write as _},
+    fs,
+    io::{Read as _, Write as _},
     net::{TcpListener, TcpStream},
     path::PathBuf,
     process::{Command, Stdio},
@@ -339,62 +339,39 @@ pub(crate) fn run_admin(world: &World, host: &Namespace, args: &[&str]) -> anyho
 
 /// A process that cannot decide any more must not go on running: nothing would start it again when there is space.
 #[test]
-fn a_full_disk_ends_the_process_with_the_reason() -> anyhow::Result<()> {
+fn a_single_host_starts_and_decides_on_a_full_disk() -> anyhow::Result<()> {
     if !has_root() {
         return Ok(());
     }
     let scratch = tempfile::tempdir()?;
-    let path = |name: &str| scratch.path().join(name);
-    let (disk, log, admin, list) = (path("disk"), path("log"), path("netguard-admin"), path("list.txt"));
-    fs::create_dir(&disk)?;
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_netguard"), &admin)?;
-    let addresses = (0..20_000).map(|number| format!("100.64.{}.{}\n", number / 256, number % 256));
-    fs::write(&list, addresses.collect::<String>())?;
-
-    let run = "ip link set lo up && mount -t tmpfs -o size=8m netguard-test \"$1\" &&
-        exec \"$0\" run --interface lo --backend memory --data-dir \"$1/data\"";
-    let output = File::create(&log)?;
-    let mut netguard = Command::new("setpriv")
-        .args(["--pdeathsig", "KILL", "unshare", "--mount", "--net", "sh", "-c", run])
-        .arg(env!("CARGO_BIN_EXE_netguard"))
-        .arg(&disk)
-        .stdout(output.try_clone()?)
-        .stderr(output)
-        .spawn()?;
-    let log_text = || fs::read_to_string(&log).unwrap_or_default();
-    let deadline = Instant::now() + DEADLINE;
-    while !log_text().contains("only shows its decisions") {
-        anyhow::ensure!(
-            netguard.try_wait()?.is_none() && Instant::now() < deadline,
-            "no start: {}",
-            log_text()
-        );
-        std::thread::yield_now();
-    }
-
-    // The disk is mounted for this process only.
-    let process = netguard.id().to_string();
-    let inside = format!("/proc/{process}/root{}", disk.join("filling").display());
-    let filled = io::copy(&mut io::repeat(0), &mut File::create(inside)?);
-    assert_eq!(filled.unwrap_err().kind(), io::ErrorKind::StorageFull);
-    let deadline = Instant::now() + DEADLINE;
-    let status = loop {
-        if let Some(status) = netguard.try_wait()? {
-            break status;
+    let script = r#"ip link set lo up; mount -t tmpfs -o size=64m netguard-test "$1"; cd "$1"
+        admin() { "$0" admin --identity data/admin "$@"; }
+        start() {
+            "$0" run --interface lo --backend memory --data-dir "$PWD/data" >/dev/null &
+            until admin status 2>&1 | grep -q 'sensors *1 of 1'; do kill -0 $!; sleep 0.1; done
         }
-        anyhow::ensure!(Instant::now() < deadline, "it still runs: {}", log_text());
-        // This fails as soon as the log cannot grow any more.
-        Command::new("nsenter")
-            .args(["--target", &process, "--mount", "--net", "--"])
-            .arg(&admin)
-            .arg("--identity")
-            .arg(disk.join("data/admin"))
-            .arg("import")
-            .arg(&list)
-            .output()?;
-    };
-    assert_eq!(status.code(), Some(1), "{}", log_text());
-    assert!(log_text().contains("netguard: stopped because the store failed"), "{}", log_text());
+        start; cat /dev/zero >filling || kill -9 $!; wait $! || start
+        cat /dev/zero >>filling || printf '%s\n' 100.64.{0..19}.{1..250} | admin import -
+        rm filling; kill $!; wait $!; start
+        admin blocklist --count"#;
+    let output = Command::new("timeout")
+        .args([
+            "-s",
+            "KILL",
+            "300",
+            "unshare",
+            "--mount-proc",
+            "--net",
+            "--pid",
+            "--kill-child",
+            "bash",
+            "-ec",
+            script,
+        ])
+        .arg(env!("CARGO_BIN_EXE_netguard"))
+        .arg(scratch.path())
+        .output()?;
+    assert!(output.stdout.ends_with(b"\n5000\n"), "{output:?}");
     Ok(())
 }
 

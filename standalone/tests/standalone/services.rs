@@ -56,8 +56,7 @@ mod long {
 
     /// Logs in until the sensor has stored a success of each source.
     async fn become_known(world: &World, clients: &[(String, &str)]) -> anyhow::Result<()> {
-        let (file, deadline) =
-            (world.scratch().join("data/sensor/accepted-logins.json"), Instant::now() + DEADLINE);
+        let (file, deadline) = (world.scratch().join("data/sensor/standing.json"), Instant::now() + DEADLINE);
         loop {
             let stored = fs::read_to_string(&file).unwrap_or_default();
             let unknown: Vec<_> = clients.iter().filter(|(source, _)| !stored.contains(source)).collect();

@@ -54,9 +54,11 @@ impl<'a> Host<'a> {
         fs::create_dir_all(scratch.join("log"))?;
         fs::write(scratch.join("standalone.yaml"), settings)?;
         let run = "mount --bind \"$1/log\" /var/log &&
-            exec \"$0\" run --enforce --interface \"$2\" --data-dir \"$1/data\" --config \"$1/standalone.yaml\"";
+            exec \"$0\" run --enforce $2 --data-dir \"$1/data\" --config \"$1/standalone.yaml\"";
+        let interface =
+            if settings.contains("interfaces:") { String::new() } else { format!("--interface {INTERFACE}") };
         let directory = scratch.display().to_string();
-        let args = ["--mount", "sh", "-c", run, PROGRAM, directory.as_str(), INTERFACE];
+        let args = ["--mount", "sh", "-c", run, PROGRAM, directory.as_str(), interface.as_str()];
         let netguard = Process::start(namespace, &scratch, "netguard", "unshare", &args)?;
         let host = Self { namespace, scratch, netguard };
         host.wait_for(&["status"], "1 of 1 connected\nresponders    1 of 1 connected", true).await?;
@@ -119,7 +121,7 @@ impl<'a> Host<'a> {
         self.admin(&["content", "add", &pack.display().to_string()])
     }
 
-    fn shell(&self, commands: &str) -> anyhow::Result<String> {
+    pub(crate) fn shell(&self, commands: &str) -> anyhow::Result<String> {
         self.namespace.run("sh", &["-ec", commands])
     }
 }
@@ -214,7 +216,7 @@ async fn blocks_stay_effective_when_a_plugin_with_ebpf_appears() -> anyhow::Resu
 }
 
 /// Starts nginx with its format `combined` and these further settings.
-async fn website(host: &Host<'_>, settings: &str) -> anyhow::Result<Process> {
+pub(crate) async fn website(host: &Host<'_>, settings: &str) -> anyhow::Result<Process> {
     fs::create_dir_all(host.scratch.join("log/nginx/shop"))?;
     let settings =
         NGINX.replace("listen 8081;", &format!("listen 8081; {settings} location = / {{ return 200; }}"));
@@ -264,13 +266,10 @@ async fn a_listed_proxy_is_named_unless_it_enforces_the_blocks_of_its_clients() 
     if !has_root() {
         return Ok(());
     }
-    for enforces in [false, true] {
+    for (setting, enforces) in [("", false), ("forward_auth: {}", false), ("forward_auth: {}", true)] {
         in_world(async |world| {
             let proxy = world.innocent.address();
-            let (setting, check) = match enforces {
-                true => ("forward_auth: {}", "auth_request /netguard;"),
-                false => ("", ""),
-            };
+            let check = if enforces { "auth_request /netguard;" } else { "" };
             let host = Host::start(world, &format!("logs: {{proxies: [{proxy}]}}\n{setting}")).await?;
             let site = format!(
                 "set_real_ip_from {proxy}; real_ip_header X-Forwarded-For; {check} location = /netguard {{ internal;

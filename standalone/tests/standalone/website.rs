@@ -90,7 +90,7 @@ async fn visit_and_attack(world: &World, scheme: &str) -> anyhow::Result<()> {
     }
 
     let rules = eventually("the attackers are blocked", &process, || {
-        let rules = host.run("nft", &["list", "set", "inet", "netguard", "block4"]).ok()?;
+        let rules = crate::outcomes::blocking_sets(host)?;
         [imitator, guesser]
             .iter()
             .all(|attacker| rules.contains(&attacker.address().to_string()))

@@ -43,7 +43,13 @@ pub(super) fn status() -> Status {
 }
 
 pub(super) fn decision() -> Decision {
-    let source = Prefix { address: vec![203, 0, 113, 7], length: 32 };
+    decision_about(0)
+}
+
+/// Returns the same decision about one of many addresses.
+pub(super) fn decision_about(number: usize) -> Decision {
+    let [.., high, low] = number.to_be_bytes();
+    let source = Prefix { address: vec![203, high, 113 ^ low, 7], length: 32 };
     Decision {
         id: (0..16).collect(),
         verb: Verb::Block.into(),

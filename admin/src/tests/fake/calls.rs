@@ -153,7 +153,9 @@ fn list_decisions(request: ListDecisionsRequest) -> Answer<ListDecisionsResponse
     let until = (from + request.limit as usize).min(DECISIONS);
     let next_page = if until < DECISIONS { until.to_string() } else { String::new() };
     Ok(ListDecisionsResponse {
-        decisions: vec![answers::decision(); until - from],
+        decisions: (from..until)
+            .map(|number| answers::decision_about(if request.without_simulated { number } else { 0 }))
+            .collect(),
         revision: 5,
         next_page,
         stopped: vec![Stopped { decision_id: answers::decision().id, packets: 17, bytes: 1_020 }],

@@ -47,7 +47,7 @@ fn row(decision: &Decision, enforcement: &Enforcement, now: Moment) -> Markup {
             td { (now.minute(decision.created_at_us)) }
             th scope="row" {
                 // The cluster forgets the ids of decisions that ended long ago.
-                a href=(explain_link(if has_ended { subject(decision) } else { decision.id.as_str() })) { (text(&decision.target)) }
+                a href=(explain_link(if has_ended { subject(decision) } else { decision.id.as_str() })) { (text(&decision.target_text())) }
                 " " (location(decision.location.as_ref()))
             }
             td { (state_badge(decision)) }

@@ -92,7 +92,7 @@ fn facts(explained: &ExplainedDecision, now: Moment) -> Markup {
     let decision = &explained.decision;
     html! {
         dl {
-            dt { "About" } dd { (text(&decision.target)) }
+            dt { "About" } dd { (text(&decision.target_text())) }
             dt { "Decided" } dd { (now.minute(decision.created_at_us)) ", " (now.since(decision.created_at_us)) }
             @if explained.active { dt { "Ends" } dd { (now.until(decision.expires_at_us)) } }
             @if !explained.because.is_empty() {

@@ -10,6 +10,7 @@ use crate::{
 };
 use maud::{Markup, html};
 use netguard_core::{
+    decision::only_at,
     net::{Prefix, is_public},
     subject::Subject,
 };
@@ -143,7 +144,7 @@ fn describe(explained: &ExplainedDecision, now: Moment) -> Markup {
         @if decision.simulated {
             "Nothing is stopped: the " (decision.verb) " is simulated"
         } @else {
-            (done)
+            (done) (text(&only_at(decision.ports.as_ref())))
             @if explained.hosts.is_empty() { ", although no host enforces decisions yet," }
             @else { " on " (crate::parts::count(effective)) " of " (counted(all, "host")) }
             @if decision.held_by_rollout > 0 { ", its canaries," }

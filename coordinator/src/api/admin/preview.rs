@@ -109,7 +109,8 @@ impl From<Undo> for Change {
             Undo::Unblock(id) => {
                 Self::Unblock(v1::UnblockRequest { what: id.to_string(), ..v1::UnblockRequest::default() })
             }
-            Undo::Block { prefix, verb, ttl_seconds, reason } => Self::Block(v1::BlockRequest {
+            Undo::Block { prefix, ports, verb, ttl_seconds, reason } => Self::Block(v1::BlockRequest {
+                ports: ports.map(|it| it.to_string()).unwrap_or_default(),
                 prefix: prefix.to_string(),
                 ttl_seconds,
                 reason,

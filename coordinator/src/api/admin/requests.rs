@@ -23,7 +23,7 @@ use netguard_cluster::wall_clock::now;
 use netguard_core::{
     alert::SilenceMatch,
     content::WantedContent,
-    decision::{DecisionId, Verb},
+    decision::{DecisionId, Ports, Verb},
     identity::{Role, is_name},
     kind::Kind,
     net::Prefix,
@@ -123,7 +123,9 @@ impl TryFrom<v1::BlockRequest> for Block {
     type Error = ServiceError;
 
     fn try_from(request: v1::BlockRequest) -> Result<Self, ServiceError> {
+        let ports = (!request.ports.is_empty()).then(|| request.ports.parse::<Ports>());
         Ok(Self {
+            ports: ports.transpose().map_err(|error| ServiceError::invalid(error.to_string()))?,
             prefix: parse_prefix(&request.prefix)?,
             verb: block_verb(request.verb)?,
             ttl_seconds: seconds(request.ttl_seconds),

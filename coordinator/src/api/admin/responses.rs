@@ -53,6 +53,7 @@ impl From<ListedDecision> for v1::Decision {
         Self {
             held_by_rollout: listed.held_by.map_or(0, |rollout| rollout.0),
             witness: listed.witness.unwrap_or_default(),
+            holes: listed.holes.iter().map(ToString::to_string).collect(),
             claims: listed.claims.into_iter().map(Into::into).collect(),
             ..listed.decision.into()
         }
@@ -452,6 +453,7 @@ impl From<ClusterStatus> for v1::Status {
             clocks_differ: status.clocks_differ,
             conditions: status.conditions.into_iter().map(Into::into).collect(),
             no_alert_channel: status.no_alert_channel,
+            simulates_strict_thresholds: status.simulates_strict_thresholds,
             settings_file: status.settings_file,
             incomplete_packs: status.incomplete_packs.into_iter().map(Into::into).collect(),
             services: status.services,
@@ -500,7 +502,8 @@ mod tests {
             service: None,
             behaviour: None,
         };
-        let listed = ListedDecision { decision, held_by: None, witness: None, claims: Vec::new() };
+        let listed =
+            ListedDecision { holes: Vec::new(), decision, held_by: None, witness: None, claims: Vec::new() };
         let estimated = listed.message_bytes();
         let page = DecisionPage { decisions: vec![listed], ..DecisionPage::default() };
         let response = v1::ListDecisionsResponse::from(page);

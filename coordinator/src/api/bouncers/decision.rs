@@ -1,11 +1,12 @@
 //! Converts decisions to the format of CrowdSec's local API.
 
+use super::query::BouncerQuery;
 use netguard_core::{
-    decision::{Decision, DecisionId, Origin, Target, Verb},
+    decision::{Decision, DecisionId, Origin, Verb},
     net::Prefix,
     time::Timestamp,
 };
-use netguard_ledger::Removal;
+use netguard_ledger::{Ledger, Removal};
 use serde::Serialize;
 use std::time::Duration;
 
@@ -25,10 +26,23 @@ pub(super) struct CrowdsecDecision {
 }
 
 impl CrowdsecDecision {
+    /// Returns the parts of a decision in force that a query selects.
+    pub(super) fn selected(
+        ledger: &Ledger,
+        query: &BouncerQuery,
+        decision: &Decision,
+        now: Timestamp,
+    ) -> Vec<Self> {
+        let parts = ledger
+            .parts_of(decision)
+            .into_iter()
+            .filter(|part| query.matches(decision, *part) && !ledger.is_confined(decision.id));
+        parts.filter_map(|part| Self::from_decision(decision, part, now)).collect()
+    }
+
     /// Returns `None` for a decision that bouncers cannot enforce, or that has expired at `now`.
-    pub(super) fn from_decision(decision: &Decision, now: Timestamp) -> Option<Self> {
-        let (Target::Source(source), false) = (decision.target, decision.is_simulated()) else { return None };
-        if decision.expires_at <= now {
+    fn from_decision(decision: &Decision, source: Prefix, now: Timestamp) -> Option<Self> {
+        if decision.is_simulated() || decision.expires_at <= now {
             return None;
         }
         Some(Self {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use http_body::{Body, Frame};
 use netguard_cluster::raft::Consensus;
 use netguard_core::{
-    decision::{DecisionId, Target, Verb},
+    decision::{DecisionId, Verb},
     net::Prefix,
     time::Timestamp,
 };
@@ -142,10 +142,7 @@ impl DecisionStream {
         let Self { ledger, query, now, new, is_first_entry: first, .. } = self;
         let mut examined = 0;
         let mut encode = |decision: &netguard_core::decision::Decision| {
-            if query.matches(decision)
-                && !ledger.is_confined(decision.id)
-                && let Some(decision) = CrowdsecDecision::from_decision(decision, *now)
-            {
+            for decision in CrowdsecDecision::selected(ledger, query, decision, *now) {
                 push_entry(text, first, &decision);
             }
         };
@@ -183,11 +180,10 @@ fn removals_after(ledger: &Ledger, query: &BouncerQuery, revision: u64) -> Vec<R
     let verb = query.verb().unwrap_or(Verb::Block);
     let mut listed: HashSet<(Prefix, &'static str)> = HashSet::new();
     let enforced = |removal: &Removal| {
-        let live = ledger.decision_on(Target::Source(removal.source), verb);
-        live.is_some_and(|live| {
+        ledger.decisions_with_part(removal.source, verb).any(|live| {
             !live.is_simulated()
                 && !ledger.is_confined(live.id)
-                && (live.id == removal.decision || query.matches(live))
+                && (live.id == removal.decision || query.matches(live, removal.source))
         })
     };
     ledger

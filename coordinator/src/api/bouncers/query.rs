@@ -2,7 +2,7 @@
 
 use super::decision::{origin, remediation, scenario, scope};
 use netguard_core::{
-    decision::{Decision, Origin, Target, Verb},
+    decision::{Decision, Origin, Verb},
     net::{Prefix, parse_address},
 };
 
@@ -91,9 +91,8 @@ impl BouncerQuery {
         }
     }
 
-    /// Whether the query matches an active decision. Does not check whether the decision is simulated.
-    pub(super) fn matches(&self, decision: &Decision) -> bool {
-        let Target::Source(source) = decision.target else { return false };
+    /// Whether the query matches a part of an active decision. Does not check whether the decision is simulated.
+    pub(super) fn matches(&self, decision: &Decision, source: Prefix) -> bool {
         let contains = |wide: &Prefix, narrow: &Prefix| {
             wide.prefix_len() <= narrow.prefix_len() && wide.contains(narrow.address())
         };

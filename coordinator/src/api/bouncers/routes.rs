@@ -193,19 +193,12 @@ impl BouncerApi {
 fn matching_decisions(ledger: &Ledger, query: &BouncerQuery, now: Timestamp) -> Vec<CrowdsecDecision> {
     let Some(verb) = query.verb() else { return Vec::new() };
     let limit = query.limit.map_or(MAX_LISTED_DECISIONS, |limit| limit.min(MAX_LISTED_DECISIONS));
-    let encode = |decision: &Decision| {
-        (query.matches(decision) && !ledger.is_confined(decision.id))
-            .then(|| CrowdsecDecision::from_decision(decision, now))
-            .flatten()
-    };
+    let encode = |decision: &Decision| CrowdsecDecision::selected(ledger, query, decision, now);
     match query.covered_address() {
-        Some(address) => ledger
-            .decisions_covering(address, verb)
-            .filter_map(encode)
-            .skip(query.offset)
-            .take(limit)
-            .collect(),
-        None => ledger.decisions().filter_map(encode).skip(query.offset).take(limit).collect(),
+        Some(address) => {
+            ledger.decisions_covering(address, verb).flat_map(encode).skip(query.offset).take(limit).collect()
+        }
+        None => ledger.decisions().flat_map(encode).skip(query.offset).take(limit).collect(),
     }
 }
 

@@ -122,14 +122,19 @@ impl Connection {
 
     /// Records how the clock of a sensor's host is wrong, such as "15m behind", or that it is correct.
     pub fn record_clock(&self, offset: Option<String>) {
-        let condition = offset.map(|offset| Condition {
-            name: CLOCK_OFF.to_owned(),
-            what: format!(
+        let what = offset.map(|offset| { format!(
                 "the host's clock is {offset}; the times of its evidence are corrected: check the host's time \
                  synchronisation, `timedatectl set-ntp true`"
-            ),
+            ) });
+        self.explain(CLOCK_OFF, what);
+    }
+
+    /// Sets or removes the text of a sensor's condition that the coordinator has found.
+    pub(crate) fn explain(&self, name: &str, what: Option<String>) {
+        self.update(|agent| {
+            agent.explained.retain(|it| it.name != name);
+            agent.explained.extend(what.map(|what| Condition { name: name.to_owned(), what }));
         });
-        self.update(|agent| agent.explained = condition.into_iter().collect());
     }
 
     /// Records the invalid records of a batch. Returns whether the sensor is quarantined, and whether that has changed.

@@ -83,7 +83,13 @@ pub(super) fn removed(changes: &[Change]) -> impl Iterator<Item = EventDecision>
 pub(super) fn evicted(command: &Command, changes: &[Change]) -> Vec<Event> {
     let is_of_feed = matches!(command, Command::Feed(feed) if matches!(**feed, FeedCommand::Block { .. }));
     if !is_of_feed
-        && !matches!(command, Command::Propose { .. } | Command::AdminBlock { .. } | Command::Import(_))
+        && !matches!(
+            command,
+            Command::Propose { .. }
+                | Command::AdminBlock { .. }
+                | Command::AdminBlockAt { .. }
+                | Command::Import(_)
+        )
     {
         return Vec::new();
     }
@@ -168,6 +174,7 @@ fn action_name(command: &Command) -> String {
     let name = match command {
         Command::AgentRevoke { .. } => "revoke",
         Command::NetworksAccept { .. } => "accept_networks",
+        Command::AdminBlockAt { .. } => "block",
         Command::RaiseVersion { .. } => "raise_version",
         Command::SetClock { .. } => "set_clock",
         command => command.action(),

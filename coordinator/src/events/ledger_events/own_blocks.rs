@@ -17,14 +17,19 @@ pub(super) fn complete(events: &mut Vec<Event>, entry: &AppliedEvent) {
         if let Event::Decision(DecisionEvent { decision, .. }) | Event::Unblock(UnblockEvent { decision, .. }) =
             event
             && let (Verb::Block, EventTarget::Source(source)) = (decision.verb, &decision.target)
-            && let Some(block) = blocks.remove(&Target::Source(*source))
+            && let Some(block) = blocks
+                .remove(&Target::of_source(*source, decision.ports.as_ref().and_then(|it| it.parse().ok())))
         {
             *decision = describe(block);
         }
     }
-    events.extend(blocks.into_values().filter(|block| block.is_lifted).map(|block| {
+    events.extend(blocks.into_values().filter(|block| block.is_lifted || block.has_holes).map(|block| {
         let decision = describe(block);
-        Event::Unblock(UnblockEvent { decision, lifted_because: None, location: Location::default() })
+        if block.is_lifted {
+            Event::Unblock(UnblockEvent { decision, lifted_because: None, location: Location::default() })
+        } else {
+            Event::Decision(DecisionEvent { decision, extended: Some(true), location: Location::default() })
+        }
     }));
 }
 
@@ -32,6 +37,7 @@ fn describe(block: &OwnBlock) -> EventDecision {
     let mut decision = EventDecision::from(&block.decision);
     if let Some(details) = &mut decision.details {
         details.own_until = block.until;
+        details.has_holes = block.has_holes;
     }
     decision
 }

@@ -35,6 +35,7 @@ const PATIENCE: Duration = Duration::from_secs(180);
 
 fn event(event_type: &str, target: &str) -> WatchedEvent {
     let decision = EventDecision {
+        ports: None,
         id: Some(DecisionId(0xabc)),
         verb: Verb::Block,
         target: target.to_owned().into(),

@@ -90,7 +90,12 @@ pub(super) fn decision(id: u128, source: &str, proof: Proof) -> Decision {
         service: None,
         behaviour: (proof == Proof::Handshake).then(|| {
             let traits = vec![Trait { kind: "ports".into(), text: "23 445 2323 5555".into() }];
-            Box::new(Behaviour { traits, techniques: Vec::new(), workloads: vec!["shop/web".into()] })
+            Box::new(Behaviour {
+                traits,
+                is_user: false,
+                techniques: Vec::new(),
+                workloads: vec!["shop/web".into()],
+            })
         }),
     }
 }
@@ -200,7 +205,7 @@ fn commands_of_a_day() -> Vec<Command> {
     day.extend([3, 4].map(|token| enrol(token, Role::Sensor, "web-2")[0].clone()));
     day.extend([Command::TokenRevoke { id: TokenId(3) }, Command::RaiseVersion { to: NEWEST_VERSION }]);
     let partner =
-        AllowEntry { prefix: "192.0.2.128/25".parse().unwrap(), reason: "partner".into(), expires_at: None };
+        AllowEntry { prefix: "192.0.2.0/24".parse().unwrap(), reason: "partner".into(), expires_at: None };
     let lifted = block(0x31, "192.0.2.200", false);
     day.extend([lifted, Command::Allow(Box::new(Allow { entries: vec![partner], wide: false }))]);
     day.extend(enrol(5, Role::Sensor, "web-3"));
@@ -370,6 +375,7 @@ pub(super) async fn hub(directory: &tempfile::TempDir) -> EventHub {
     let identity =
         Identity::from_pem(&issued.issued.pem, &issued.key_pem, authorities.peers.certificate_pem()).unwrap();
     let settings = RaftSettings {
+        is_alone: false,
         node_id: 1,
         cluster: "prod".into(),
         data_dir: directory.path().to_owned(),

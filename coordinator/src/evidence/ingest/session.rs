@@ -6,6 +6,7 @@ mod deception;
 mod hello;
 mod instructions;
 mod losses;
+mod outcomes;
 mod window;
 
 use super::{
@@ -37,7 +38,10 @@ use deception::EventLimits;
 use hello::open_session;
 use instructions::send;
 use losses::UnreportedLosses;
-use netguard_cluster::{raft::ClusterView, wall_clock::now};
+use netguard_cluster::{
+    raft::{ClusterView, Consensus},
+    wall_clock::now,
+};
 use netguard_core::{
     event::{AgentConnection, AgentEvent},
     identity::Role,
@@ -63,6 +67,7 @@ use window::PendingWindow;
 /// What all sessions share.
 #[derive(Debug)]
 pub(super) struct IngestState {
+    pub(super) consensus: Consensus,
     pub(super) cluster: watch::Receiver<ClusterView>,
     pub(super) router: Router,
     pub(super) ownership: Ownership,
@@ -120,6 +125,7 @@ struct SensorSession {
     event_limits: EventLimits,
     capture: Option<Arc<CaptureLink>>,
     content: Option<Announcer>,
+    leak: Option<outcomes::Leak>,
     /// When a record could last not be read.
     invalid_at: Option<netguard_core::time::Timestamp>,
 }

@@ -34,7 +34,7 @@ impl SingleSensorLimit {
         now: Timestamp,
     ) -> Option<SimulationCause> {
         let only = proposal.sensors.first().filter(|_| proposal.sensors.len() == 1);
-        let (Some(sensor), Target::Source(_), false) =
+        let (Some(sensor), Target::Source(_) | Target::SourceAt(_, _), false) =
             (proposal.witness.as_ref().or(only), proposal.target, proposal.is_simulated())
         else {
             return None;

@@ -48,8 +48,7 @@ impl TryFrom<v1::Selection> for Only {
 impl Only {
     pub(super) fn matches(&self, decision: &Decision, locations: &Locations) -> bool {
         let category = || decision.kinds.first().map_or(Category::Manual, |kind| kind.category());
-        let is_within =
-            |prefix: Prefix| matches!(&decision.target, Target::Source(source) if source.overlaps(&prefix));
+        let is_within = |prefix: Prefix| matches!(&decision.target, Target::Source(source) | Target::SourceAt(_, source) if source.overlaps(&prefix));
         self.simulated.is_none_or(|simulated| simulated == decision.is_simulated())
             && self.source.is_none_or(is_within)
             && self.kind.as_ref().is_none_or(|kind| decision.kinds.iter().any(|known| known.name() == kind))
@@ -71,7 +70,7 @@ impl Only {
 /// Returns where the source of a decision is. A shield has none.
 pub(super) fn locate(decision: &Decision, locations: &Locations) -> Location {
     match &decision.target {
-        Target::Source(source) => locations.lookup_prefix(*source),
+        Target::Source(source) | Target::SourceAt(_, source) => locations.lookup_prefix(*source),
         Target::Service(_) | Target::Flood(_) => Location::default(),
     }
 }

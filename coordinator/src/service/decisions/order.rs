@@ -19,7 +19,9 @@ pub(super) fn position(order: Order, decision: &Decision, packets: &HashMap<Deci
     let rank = match order {
         Order::Time => [0, 0],
         Order::Target => match &decision.target {
-            Target::Source(source) => [address_to_number(source.address()), source.prefix_len().into()],
+            Target::Source(source) | Target::SourceAt(_, source) => {
+                [address_to_number(source.address()), source.prefix_len().into()]
+            }
             target => target.service().map_or([0, 0], |it| [address_to_number(it.address), it.port.into()]),
         },
         Order::Kind => {

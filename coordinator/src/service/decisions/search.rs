@@ -78,7 +78,7 @@ impl Search {
     /// Writes what people see of a decision, in lower case.
     fn write_text(&self, ledger: &Ledger, decision: &Decision, text: &mut String) {
         text.push_str(decision.verb.name());
-        if self.has_address || !matches!(decision.target, Target::Source(_)) {
+        if self.has_address || !matches!(decision.target, Target::Source(_) | Target::SourceAt(_, _)) {
             // Writing to a text does not fail.
             let _ = write!(text, " {}", decision.target);
         }
@@ -135,7 +135,7 @@ impl Word {
 /// Returns whether a target is within a prefix, or the other way round.
 pub(super) fn overlaps(target: &Target, prefix: &Prefix) -> bool {
     match target {
-        Target::Source(source) => source.overlaps(prefix),
+        Target::Source(source) | Target::SourceAt(_, source) => source.overlaps(prefix),
         target => target.service().is_some_and(|service| prefix.contains(service.address)),
     }
 }

@@ -69,10 +69,10 @@ fn why_simulated_by_policy(ledger: &Ledger, decision: &Decision, kind: Kind) -> 
     let mode = policy.mode_of(kind, decision.verb);
     let is_report_only = policy.needs_enforcing_by_name(kind, decision.verb);
     match (mode, &decision.target) {
-        (_, Target::Source(source)) if ledger.never_block().find_overlap(source).is_some() => {
+        (_, Target::Source(source) | Target::SourceAt(_, source)) if ledger.never_block().find_overlap(source).is_some() => {
             format!("{source} is never blocked, so this is simulated")
         }
-        (Mode::Enforce, Target::Source(_)) if decision.proof == Proof::None && may_be_unproven(kind) => {
+        (Mode::Enforce, Target::Source(_) | Target::SourceAt(_, _)) if decision.proof == Proof::None && may_be_unproven(kind) => {
             "anybody may have caused the evidence in the name of this source, so this is simulated; or the policy did not \
              enforce such decisions when this one was made"
                 .to_owned()

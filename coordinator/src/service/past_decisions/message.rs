@@ -16,6 +16,7 @@ pub(super) fn write_decision(listed: &Listed, event: EventDecision) -> Option<v1
         id: listed.position.id.to_be_bytes().to_vec(),
         verb: v1::Verb::from(event.verb).into(),
         target: Some(target(&event.target)?.into()),
+        ports: event.ports.unwrap_or_default(),
         origin: v1::Origin::from(origin.unwrap_or(Origin::Detector)).into(),
         score: Some(v1::Score::default()),
         proof: v1::Proof::from(Proof::None).into(),

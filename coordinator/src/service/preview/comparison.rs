@@ -6,7 +6,7 @@ use crate::service::{
     ledger_copy::{Trial, TriedCommand},
 };
 use netguard_core::{
-    decision::{Decision, DecisionId, Origin, Target},
+    decision::{Decision, DecisionId, Origin, Target, Verb},
     net::Prefix,
     rollout::Rollout,
     time::Timestamp,
@@ -103,6 +103,7 @@ fn made_or_extended(trial: &Trial) -> Vec<&Decision> {
 fn source_of(command: &Command) -> Option<Prefix> {
     match command {
         Command::AdminBlock { prefix, .. }
+        | Command::AdminBlockAt { prefix, .. }
         | Command::UnblockPrefix { prefix, .. }
         | Command::AllowlistAdd { prefix, .. }
         | Command::AllowlistRemove { prefix } => Some(*prefix),
@@ -113,15 +114,24 @@ fn source_of(command: &Command) -> Option<Prefix> {
 /// Returns the source of a decision that ended alone.
 fn sole_source(ended: &[&EndedDecision]) -> Option<Prefix> {
     match ended {
-        [EndedDecision { decision: Decision { target: Target::Source(source), .. }, .. }] => Some(*source),
+        [
+            EndedDecision {
+                decision: Decision { target: Target::Source(source) | Target::SourceAt(_, source), .. },
+                ..
+            },
+        ] => Some(*source),
         _ => None,
     }
 }
 
 /// Returns the source that a command stops, unless a decision about exactly this source does so already.
 fn newly_stopped(tried: &TriedCommand, before: &Ledger) -> Option<Prefix> {
-    let Command::AdminBlock { prefix, verb, .. } = tried.command else { return None };
-    let known = before.decision_on(Target::Source(prefix), verb);
+    let (prefix, ports, verb) = match tried.command {
+        Command::AdminBlock { prefix, verb, .. } => (prefix, None, verb),
+        Command::AdminBlockAt { prefix, ports, .. } => (prefix, Some(ports), Verb::Block),
+        _ => return None,
+    };
+    let known = before.decision_on(Target::of_source(prefix, ports), verb);
     known.is_none_or(Decision::is_simulated).then_some(prefix)
 }
 

@@ -2,7 +2,7 @@
 
 use crate::service::{ledger_copy::TriedCommand, policy::write_policy};
 use netguard_core::{
-    decision::{Decision, DecisionId, Target, Verb},
+    decision::{Decision, DecisionId, Ports, Verb},
     identity::Role,
     net::Prefix,
 };
@@ -14,6 +14,7 @@ pub(crate) enum Undo {
     Unblock(DecisionId),
     Block {
         prefix: Prefix,
+        ports: Option<Ports>,
         verb: Verb,
         ttl_seconds: u64,
         reason: String,
@@ -39,7 +40,7 @@ pub(super) fn undo_of(tried: &TriedCommand, before: &Ledger, after: &Ledger) -> 
     let outcome = tried.applied.outcome.as_ref().ok().filter(|outcome| **outcome != Outcome::Unchanged)?;
     match (&tried.command, outcome) {
         // A decision with another id existed before, and lasts longer now.
-        (Command::AdminBlock { id, .. }, Outcome::Decisions(made)) => {
+        (Command::AdminBlock { id, .. } | Command::AdminBlockAt { id, .. }, Outcome::Decisions(made)) => {
             made.iter().any(|decision| decision.id == *id).then_some(Undo::Unblock(*id))
         }
         (Command::UnblockPrefix { .. } | Command::UnblockDecision { .. }, Outcome::Decisions(lifted)) => {
@@ -66,10 +67,16 @@ pub(super) fn undo_of(tried: &TriedCommand, before: &Ledger, after: &Ledger) -> 
 
 /// Returns a block for the remaining time of a lifted decision.
 fn block_again(lifted: &Decision, after: &Ledger) -> Option<Undo> {
-    let Target::Source(prefix) = lifted.target else { return None };
+    let prefix = lifted.target.source()?;
     let ttl_seconds = lifted.expires_at.since(after.now()).as_secs();
     let (verb, reason) = (lifted.verb, lifted.reason.clone());
-    (ttl_seconds > 0 && !lifted.is_simulated()).then_some(Undo::Block { prefix, verb, ttl_seconds, reason })
+    (ttl_seconds > 0 && !lifted.is_simulated()).then_some(Undo::Block {
+        prefix,
+        ports: lifted.target.ports(),
+        verb,
+        ttl_seconds,
+        reason,
+    })
 }
 
 fn allow_again(entry: &AllowlistEntry) -> Undo {

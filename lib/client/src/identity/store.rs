@@ -151,7 +151,13 @@ impl IdentityDir {
     pub fn store(&self, identity: &Identity) -> Result<(), IdentityError> {
         ownership::create_private_dir(&self.directory).map_err(io_error(&self.directory))?;
         let _lock = self.lock();
-        self.pinned(|directory| directory.replace(identity))
+        let replace = || self.pinned(|directory| directory.replace(identity));
+        match replace() {
+            Err(IdentityError::Io { source, .. }) if source.kind() == io::ErrorKind::StorageFull => {
+                ownership::with_spare_space(&self.directory, replace)
+            }
+            result => result,
+        }
     }
 
     /// Waits until no other program reads or replaces the identity, and keeps them out until the result is dropped.

@@ -45,6 +45,7 @@ pub struct Consensus {
 }
 
 pub(super) struct Inner {
+    pub(super) spilling_log: Option<crate::store::Log>,
     pub(super) node_id: NodeId,
     pub(super) cluster: String,
     pub(super) raft: Raft<TypeConfig>,
@@ -327,6 +328,12 @@ impl Consensus {
                 tracing::warn!(%error, "Raft did not stop cleanly");
             }
             self.inner.tasks.wait().await;
+            // A single host may still have the log in memory, from a time when its disk was full.
+            if let Some(log) = &self.inner.spilling_log
+                && let Err(error) = log.sync().await
+            {
+                tracing::warn!(%error, "cannot store the latest changes");
+            }
         })
     }
 

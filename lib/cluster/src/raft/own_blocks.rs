@@ -15,6 +15,7 @@ pub struct OwnBlock {
     /// When the last of these claims ends, if the decision's origin and end do not show it.
     pub until: Option<Timestamp>,
     pub is_lifted: bool,
+    pub has_holes: bool,
 }
 
 impl OwnBlock {
@@ -27,11 +28,17 @@ impl OwnBlock {
         // The displayed claim can have ended a moment ago.
         let until = claims.map(|claim| claim.until).max().or(is_own(decision.origin).then(|| ledger.now()))?;
         let until = (!is_own(decision.origin) || until != decision.expires_at).then_some(until);
-        (is_lifted || until.is_some()).then(|| Self { decision: decision.clone(), until, is_lifted })
+        let has_holes = !ledger.holes_in(decision).is_empty();
+        (is_lifted || has_holes || until.is_some()).then(|| Self {
+            decision: decision.clone(),
+            until,
+            is_lifted,
+            has_holes,
+        })
     }
 }
 
-/// Applies a request as [`Ledger::apply`] does. Also returns the own blocks that it lifted, and those with other claims that it changed.
+/// Applies a request as [`Ledger::apply`] does. Also returns the own blocks that it lifted, and those with holes or other claims that it changed.
 pub fn apply_with_own_blocks(
     ledger: &mut Ledger,
     log_index: u64,
@@ -55,7 +62,13 @@ pub fn apply_with_own_blocks(
             Change::Remove { verb, target } => before.decision_on(*target, *verb),
             _ => None,
         });
-        lifted.filter_map(|decision| OwnBlock::of(&before, decision, true)).collect()
+        let opened = changes.iter().filter_map(|change| match change {
+            Change::Put(entry) => {
+                OwnBlock::of(ledger, ledger.decision(entry.decision)?, false).filter(|it| it.has_holes)
+            }
+            _ => None,
+        });
+        lifted.filter_map(|decision| OwnBlock::of(&before, decision, true)).chain(opened).collect()
     } else {
         let changed = match &applied.outcome {
             Ok(Outcome::Decisions(decisions)) => decisions.as_slice(),

@@ -44,11 +44,13 @@ impl Consensus {
     ///
     /// Errors: the store cannot be opened, or the settings are not valid. The text says what to check.
     pub async fn start(settings: RaftSettings) -> anyhow::Result<Self> {
-        let (kind, dir) = (settings.store, settings.data_dir.join("raft"));
+        let (is_alone, kind, dir) = (settings.is_alone, settings.store, settings.data_dir.join("raft"));
         let owner = format!("{}/{}", settings.cluster, settings.node_id);
         let opened = tokio::task::spawn_blocking(move || -> anyhow::Result<_> {
-            let log = Log::open(kind, &dir, &owner)?;
-            OpenStore::load(log, Snapshots::open(&dir.join("snapshots"))?)
+            let log = Log::open_for(is_alone, kind, &dir, &owner)?;
+            let mut snapshots = Snapshots::open(&dir.join("snapshots"))?;
+            snapshots.waits_for_space = is_alone;
+            OpenStore::load(log, snapshots)
         });
         let store = opened.await.context("opening the store")??;
         Self::start_with(settings, store).await
@@ -59,11 +61,12 @@ impl Consensus {
     /// Errors: the settings are not valid, or the store is older than what other members remember of this node.
     pub fn start_with(settings: RaftSettings, store: OpenStore) -> BoxFuture<'static, anyhow::Result<Self>> {
         Box::pin(async move {
-            let RaftSettings { node_id, cluster, peers, timing, clock, .. } = settings;
+            let RaftSettings { node_id, cluster, peers, timing, clock, is_alone, .. } = settings;
             let configuration = configuration(&cluster, timing)?;
             let OpenStore { store, mut log, mut machine } = store;
             log.share_syncs(node_id);
             let syncs = store.syncs().clone();
+            let spilling_log = is_alone.then(|| store.clone());
             let log_at_start = LogAtStart::read(&store, &mut log).await?;
             let published = machine.published();
             let peers = Arc::new(PeerChannels::new(peers));
@@ -113,6 +116,7 @@ impl Consensus {
             let stop = CancellationToken::new();
             let tasks = start_tasks(monitor, view.clone(), &stop);
             let inner = Inner {
+                spilling_log,
                 node_id,
                 cluster,
                 raft,

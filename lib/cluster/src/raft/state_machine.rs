@@ -81,8 +81,10 @@ async fn save_snapshot(
 ) -> Result<Vec<u8>, StorageError<u64>> {
     let (snapshots, at) = (Arc::clone(snapshots), index_of(meta.last_log_id));
     let meta = encode(meta, version).map_err(write_error)?;
+    let data = run_blocking(data).await.map_err(write_error)??;
+    snapshots.wait_for_space(data.len()).await;
     let written = run_blocking(move || {
-        let stored = StoredSnapshot { meta, data: data()? };
+        let stored = StoredSnapshot { meta, data };
         snapshots.save(at, &stored).map_err(write_error)?;
         Ok(stored.data)
     });

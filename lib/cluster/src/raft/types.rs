@@ -36,6 +36,8 @@ pub struct RaftSettings {
     /// The directory that contains the log and the snapshots, in `raft/`.
     pub data_dir: PathBuf,
     pub store: StoreKind,
+    /// Whether no other node can rely on what this one has acknowledged, so that it may continue on a full disk.
+    pub is_alone: bool,
     pub peers: Arc<dyn PeerDialer>,
     pub timing: Timing,
     pub clock: MachineClock,

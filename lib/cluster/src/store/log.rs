@@ -2,6 +2,7 @@
 
 use super::{
     StoreError, StoreKind, SyncTimes, convert, flush::Flusher, marker, redb::RedbLog, sled::SledLog,
+    spilling_file::SpillingFile,
 };
 use sha2::{Digest, Sha256};
 use std::{
@@ -66,6 +67,16 @@ impl Log {
     ///
     /// Errors: see [`StoreError`]. Every text says what to do.
     pub(crate) fn open(kind: StoreKind, dir: &Path, owner: &str) -> Result<Self, StoreError> {
+        Self::open_for(false, kind, dir, owner)
+    }
+
+    /// Does the same. If the node `is_alone`, a log of redb continues in memory while the disk is full.
+    pub(crate) fn open_for(
+        is_alone: bool,
+        kind: StoreKind,
+        dir: &Path,
+        owner: &str,
+    ) -> Result<Self, StoreError> {
         let path = path(dir, kind);
         let failed =
             |why: &dyn std::fmt::Display| StoreError::Open { path: path.clone(), why: why.to_string() };
@@ -78,11 +89,17 @@ impl Log {
             marker::check_never_used(dir, &path)?;
         }
         fs::create_dir_all(dir).map_err(|error| failed(&error))?;
-        let db = if path.exists() {
-            open(kind, &path)?
-        } else {
+        let is_new = !path.exists();
+        if is_new {
             create(kind, dir)?;
-            reopen(kind, &path)?
+        }
+        let db = match kind {
+            StoreKind::Redb if is_alone => catch_damage(&path, || {
+                let file = SpillingFile::open(&path).map_err(|error| failed(&error))?;
+                Ok(Arc::new(RedbLog::with_backend(file).map_err(|error| failed(&error))?))
+            })?,
+            _ if is_new => reopen(kind, &path)?,
+            _ => open(kind, &path)?,
         };
         let syncs = SyncTimes::default();
         let flusher = Flusher::start(Arc::clone(&db), syncs.clone()).map_err(|error| failed(&error))?;
@@ -103,7 +120,7 @@ impl Log {
         sync_delay: impl Fn() -> Duration + Send + 'static,
         owner: &str,
     ) -> Result<Self, StoreError> {
-        let (db, syncs) = (Arc::new(RedbLog::simulated(disk)?), SyncTimes::default());
+        let (db, syncs) = (Arc::new(RedbLog::with_backend(disk)?), SyncTimes::default());
         let flusher = Flusher::simulated(db.clone(), syncs.clone(), sync_delay);
         let log = Self { db, flusher, syncs };
         log.claim(Path::new("log"), owner)?;
@@ -229,14 +246,20 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 ///
 /// Errors: [`StoreError::Open`], also if another process has them open.
 pub(super) fn open(kind: StoreKind, path: &Path) -> Result<Arc<dyn LogDb>, StoreError> {
-    // With some kinds of damage, both libraries panic instead of returning an error.
-    let opened = catch_unwind(AssertUnwindSafe(|| -> Result<Arc<dyn LogDb>, StoreError> {
+    catch_damage(path, || {
         Ok(match kind {
             StoreKind::Sled => Arc::new(SledLog::open(path)?),
             StoreKind::Redb => Arc::new(RedbLog::open(path)?),
         })
-    }));
-    opened.map_err(|panic| StoreError::Open {
+    })
+}
+
+/// With some kinds of damage, both libraries panic instead of returning an error.
+fn catch_damage(
+    path: &Path,
+    open: impl FnOnce() -> Result<Arc<dyn LogDb>, StoreError>,
+) -> Result<Arc<dyn LogDb>, StoreError> {
+    catch_unwind(AssertUnwindSafe(open)).map_err(|panic| StoreError::Open {
         path: path.to_owned(),
         why: format!("damaged ({})", panic_text(&*panic)),
     })?

@@ -37,9 +37,8 @@ impl RedbLog {
         Ok(opened)
     }
 
-    /// Opens the log on a simulated disk, or creates it.
-    #[cfg(feature = "simulation")]
-    pub(super) fn simulated(disk: impl redb::StorageBackend) -> Result<Self, StoreError> {
+    /// Opens the log on a simulated disk, or in a file that outlasts a full disk.
+    pub(super) fn with_backend(disk: impl redb::StorageBackend) -> Result<Self, StoreError> {
         let db = Database::builder()
             .set_cache_size(CACHE_BYTES)
             .create_with_backend(disk)

@@ -9,6 +9,7 @@ use std::{io, path::Path};
 use tokio::sync::watch;
 
 const MAGIC: &[u8] = b"netguard snapshot 1\n";
+const CHECK_SPACE_EVERY: std::time::Duration = std::time::Duration::from_secs(5);
 const DIGEST_BYTES: usize = 32;
 const SUFFIX: &str = "snapshot";
 /// The last component of the name under which a snapshot is written.
@@ -29,6 +30,8 @@ pub struct Snapshots {
     dir: Box<dyn Directory>,
     /// The log index of the newest durable snapshot, or 0 if there is none.
     newest: watch::Sender<u64>,
+    /// Whether a snapshot is put off while the disk is full.
+    pub(crate) waits_for_space: bool,
 }
 
 impl Snapshots {
@@ -49,7 +52,7 @@ impl Snapshots {
         };
         remove_incomplete()
             .map_err(|error| StoreError::Open { path: dir.path().to_owned(), why: error.to_string() })?;
-        let snapshots = Self { dir, newest: watch::Sender::default() };
+        let snapshots = Self { dir, newest: watch::Sender::default(), waits_for_space: false };
         snapshots.newest.send_replace(snapshots.list()?.last().map_or(0, |(index, _)| *index));
         Ok(snapshots)
     }
@@ -58,6 +61,13 @@ impl Snapshots {
     /// The channel closes with the last handle to these snapshots.
     pub(crate) fn newest(&self) -> watch::Receiver<u64> {
         self.newest.subscribe()
+    }
+
+    /// Returns when the disk has space for a snapshot. The log grows meanwhile.
+    pub(crate) async fn wait_for_space(&self, bytes: usize) {
+        while self.waits_for_space && !super::spilling_file::has_space(self.dir.path(), bytes) {
+            tokio::time::sleep(CHECK_SPACE_EVERY).await;
+        }
     }
 
     /// Saves a snapshot durably. `index` is that of the last log entry in it. Nothing is written if there is a newer

@@ -33,6 +33,11 @@ impl Problem {
             remedy: "check its service and its network; `netguard-admin status` names all that are missing",
         },
         Self {
+            kind: "block.ineffective",
+            meaning: "a blocked attacker still gets answers on a host",
+            remedy: "`netguard-admin status` names the address, the port and what to check",
+        },
+        Self {
             kind: BREAKER,
             meaning: "automatic decisions would block known peers of hosts",
             remedy: "check `netguard-admin blocklist`; if the breaker is open, run `netguard-admin breaker reset`",
@@ -104,7 +109,7 @@ impl Problem {
         },
         Self {
             kind: "disk.short",
-            meaning: "the disk of a coordinator is nearly full; the coordinator stops when it is full",
+            meaning: "the disk of a coordinator is nearly full; when it is full, a coordinator of a fleet stops, and a single host keeps changes only in memory",
             remedy: "make space on the file system of its data directory",
         },
         Self {

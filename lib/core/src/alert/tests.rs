@@ -51,10 +51,12 @@ fn blocked(second: u64, source: u32, kind: &str, sensors: &[&str], extended: boo
         traits: Vec::new(),
         workloads: Vec::new(),
         own_until: None,
+        has_holes: false,
         decision_revision: 1,
         decision_trace_id: String::new(),
     };
     let decision = EventDecision {
+        ports: None,
         id: Some(DecisionId(source.into())),
         verb: Verb::Block,
         target: EventTarget::Source(Prefix::host(Ipv4Addr::from_bits(source).into())),

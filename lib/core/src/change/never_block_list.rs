@@ -36,6 +36,10 @@ impl NeverBlockList {
         self.entries.find_overlap(prefix)
     }
 
+    pub(crate) const fn prefixes(&self) -> &PrefixMap<NeverBlockEntry> {
+        &self.entries
+    }
+
     /// Iterates over the entries in the order of their prefixes.
     pub fn entries(&self) -> impl Iterator<Item = &NeverBlockEntry> {
         self.entries.values()

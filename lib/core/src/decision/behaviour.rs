@@ -24,6 +24,8 @@ pub struct Behaviour {
     pub traits: Vec<Trait>,
     /// The attacked pods and containers, as their logs name them. Only a proposal and its event have them.
     pub workloads: Vec<String>,
+    /// Whether the source is a user, whose decisions last an hour at most. Only a proposal has it.
+    pub is_user: bool,
 }
 
 impl Behaviour {

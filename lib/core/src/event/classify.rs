@@ -56,6 +56,9 @@ impl Event {
             Self::Detection(event) if event.is_match() || event.is_of_model() => {
                 (Warning, about(&event.target))
             }
+            Self::Detection(event) if event.kinds == [Kind::GuessedLogin.name()] => {
+                (Critical, about(&event.target))
+            }
             // Only clients from the fleet's own networks are detected at decoys.
             Self::Detection(event) if event.kinds == [Kind::Decoy.name()] => (Warning, about(&event.target)),
             Self::Detection(event) => (severity_of(&event.kinds), about(&event.target)),
@@ -149,8 +152,15 @@ impl Event {
 }
 
 /// What only a host of ours can do, or a neighbour on its link: it attacks others or sends data out.
-const OWN_HOST_KINDS: [Kind; 6] =
-    [Kind::ArpSpoof, Kind::Beacon, Kind::DnsTunnel, Kind::IcmpTunnel, Kind::Exfiltration, Kind::Anomaly];
+const OWN_HOST_KINDS: [Kind; 7] = [
+    Kind::MemberAttack,
+    Kind::ArpSpoof,
+    Kind::Beacon,
+    Kind::DnsTunnel,
+    Kind::IcmpTunnel,
+    Kind::Exfiltration,
+    Kind::Anomaly,
+];
 
 /// Returns the severity of a decision or detection: an attacker is dealt with, and a host of ours needs a person.
 fn severity_of(kinds: &[String]) -> Severity {

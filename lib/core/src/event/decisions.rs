@@ -20,6 +20,9 @@ pub struct EventDecision {
     pub id: Option<DecisionId>,
     pub verb: Verb,
     pub target: EventTarget,
+    /// What a scoped block closes: `web`, `mail`, `ssh` or a number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ports: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,
     #[serde(default, with = "as_text::optional", skip_serializing_if = "Option::is_none")]
@@ -63,6 +66,9 @@ pub struct DecisionDetails {
     /// Until when a detector, a decoy or an admin wants a block that a feed or an import claims too.
     #[serde(default, with = "as_text::optional", skip_serializing_if = "Option::is_none")]
     pub own_until: Option<Timestamp>,
+    /// Whether the allowlist exempts a part of a network that a detector or an admin has blocked.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_holes: bool,
 }
 
 /// A technique of MITRE ATT&CK. Name and tactic are empty if the coordinator does not know the id.
@@ -95,7 +101,15 @@ impl EventDecision {
     /// Returns a decision of which only the verb and the target are known.
     #[must_use]
     pub fn new(verb: Verb, target: &Target) -> Self {
-        Self { id: None, verb, target: target.into(), origin: None, expires_at: None, details: None }
+        Self {
+            id: None,
+            verb,
+            target: target.into(),
+            ports: target.ports().map(|it| it.to_string()),
+            origin: None,
+            expires_at: None,
+            details: None,
+        }
     }
 
     /// Returns whether the decision is only shown, not enforced.
@@ -126,6 +140,7 @@ impl From<&Decision> for EventDecision {
             traits: decision.behaviour.iter().flat_map(|behaviour| &behaviour.traits).cloned().collect(),
             workloads: decision.behaviour.iter().flat_map(|it| &it.workloads).cloned().collect(),
             own_until: None,
+            has_holes: false,
         };
         Self {
             id: Some(decision.id),

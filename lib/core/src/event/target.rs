@@ -38,7 +38,7 @@ impl EventTarget {
 impl From<&Target> for EventTarget {
     fn from(target: &Target) -> Self {
         match target {
-            Target::Source(prefix) => Self::Source(*prefix),
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => Self::Source(*prefix),
             Target::Service(service) => Self::Service(*service),
             Target::Flood(flood) => {
                 Self::Flood { service: flood.service, packets: flood.signature.to_string() }

@@ -7,7 +7,7 @@ use super::{
     LostEvent, MembershipEvent, OtherEvent, PersonEvent, ProbeEvent, RefusedEvent, RolloutAction,
     RolloutEvent, StoppedEvent, TokenEvent,
 };
-use crate::{escape, logs::LogState, time::eve_time};
+use crate::{decision::only_at, escape, logs::LogState, time::eve_time};
 use serde_json::Value;
 use std::fmt::{self, Display, Write as _};
 
@@ -153,7 +153,7 @@ impl Display for Because<'_> {
 
 impl Display for EventDecision {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.verb, self.target)
+        write!(f, "{} {}{}", self.verb, self.target, only_at(self.ports.as_ref()))
     }
 }
 

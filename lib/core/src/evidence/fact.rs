@@ -164,11 +164,35 @@ facts! {
     UnrelatedHandshake = "unrelated_handshake",
     /// The touched endpoints of the record were found by a scan, so they prove its source.
     ScanHandshake = "scan_handshake",
+    /// The source's standing at the sensor. A record with nothing but `User` announces a user.
+    Newcomer = "newcomer",
+    Visitor = "visitor",
+    User = "user",
+    /// The number of other visitors and users in the source's IPv4 /24.
+    KnownNeighbours = "known_neighbours",
+    /// The source is a host of the fleet. Only coordinators add it to a record.
+    Member = "member",
+    /// For the strict thresholds, counted by their objects: the names in refused logins, the minutes with a refused SSH
+    /// login, probes of websites, and scripts that a website does not have.
+    StrangerName = "stranger_name",
+    StrangerMinute = "stranger_minute",
+    StrangerProbe = "stranger_probe",
+    MissingScript = "missing_script",
+    /// A password was accepted after guesses.
+    GuessedLogin = "guessed_login",
+/// A stranger only posts to one path, which is not known as a login. The sample of its log names the path.
+UnknownLogin = "unknown_login",
+/// Its objects say when an attacked port last answered the source. Coordinators take them out before a record is judged.
+Answered = "answered",
 }
 
 impl Fact {
     /// Facts that are sufficient evidence of a detection kind by themselves.
-    pub const STANDALONE: [Self; 38] = [
+    pub const STANDALONE: [Self; 42] = [
+        Self::StrangerName,
+        Self::StrangerMinute,
+        Self::StrangerProbe,
+        Self::MissingScript,
         Self::WebSqli,
         Self::WebXss,
         Self::WebPathTraversal,
@@ -210,7 +234,11 @@ impl Fact {
     ];
 
     /// Facts that count different objects: repeating the same request across the fleet adds no evidence.
-    pub const COUNTED_BY_OBJECT: [Self; 11] = [
+    pub const COUNTED_BY_OBJECT: [Self; 15] = [
+        Self::StrangerName,
+        Self::StrangerMinute,
+        Self::StrangerProbe,
+        Self::MissingScript,
         Self::WebScan,
         Self::RefusedLogin,
         Self::RefusedUser,
@@ -224,12 +252,15 @@ impl Fact {
         Self::FirstFailedLogin,
     ];
 
-    /// Whether the fact is about logins, and is kept for a day.
+    /// Whether the fact is kept for a day.
     #[must_use]
     pub const fn is_daily(self) -> bool {
         matches!(
             self,
-            Self::Guess
+            Self::StrangerName
+                | Self::StrangerMinute
+                | Self::StrangerProbe
+                | Self::Guess
                 | Self::UnprovenGuess
                 | Self::FirstRefusal
                 | Self::FirstFailedLogin

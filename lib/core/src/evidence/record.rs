@@ -232,6 +232,33 @@ impl EvidenceRecord {
         self.attacked = self.attacked.max(ServicePort::new(protocol, port));
     }
 
+    /// Counts a fact once, with its object.
+    pub fn count_object(&mut self, fact: Fact, object: u64) {
+        self.counters.add(fact, 1);
+        self.objects_mut(fact).insert(object);
+    }
+
+    /// Records that an attacked port answered the source, this long before the record's end.
+    pub fn add_answer(&mut self, port: u16, age: std::time::Duration) {
+        self.objects_mut(Fact::Answered).insert(age.as_secs() << 16 | u64::from(port));
+    }
+
+    /// Removes the answers, and returns their ports and times.
+    pub fn take_answers(&mut self) -> Vec<(u16, Timestamp)> {
+        let end = self.end;
+        let answers = self
+            .objects
+            .extract_if(.., |(fact, _)| *fact == Fact::Answered)
+            .flat_map(|(_, it)| it.exact_values());
+        let read = |it: u64| {
+            Some((
+                u16::try_from(it & 0xffff).ok()?,
+                end.saturating_sub(std::time::Duration::from_secs(it >> 16)),
+            ))
+        };
+        answers.filter_map(read).collect()
+    }
+
     /// Returns the distinct objects of a fact.
     pub fn objects_mut(&mut self, fact: Fact) -> &mut Distinct {
         objects_of(&mut self.objects, fact)

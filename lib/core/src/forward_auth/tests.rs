@@ -24,7 +24,7 @@ fn scan(
     now: Timestamp,
 ) -> Option<(Verb, Timestamp)> {
     let around = all.iter().filter(|(element, decision)| {
-        decision.expires_at > now && source(element).is_some_and(|prefix| prefix.contains(address))
+        decision.expires_at > now && element.target.source().is_some_and(|prefix| prefix.contains(address))
     });
     around.map(|(element, decision)| (element.verb, decision.expires_at)).max()
 }
@@ -77,7 +77,7 @@ proptest! {
             prop_assert_eq!(sources.get(element), Some(*decision));
         }
         for queried in queried.iter().chain(all.keys().filter_map(|element| match &element.target {
-            Target::Source(prefix) => Some(prefix),
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => Some(prefix),
             Target::Service(_) | Target::Flood(_) => None,
         })) {
             for address in [queried.address(), queried.last_address()] {
@@ -85,14 +85,14 @@ proptest! {
                 prop_assert_eq!(answer, scan(&all, address, NOW), "{}", address);
             }
         }
-        for families in [&sources.blocked, &sources.throttled] {
+        for families in &sources.0 {
             prop_assert!(families.v4.nodes() <= (2 * families.v4.len()).saturating_sub(1));
             prop_assert!(families.v6.nodes() <= (2 * families.v6.len()).saturating_sub(1));
         }
         for element in all.keys() {
             sources.remove(element);
         }
-        prop_assert_eq!((sources.len(), sources.blocked.v4.nodes(), sources.throttled.v6.nodes()), (0, 0, 0));
+        prop_assert_eq!((sources.len(), sources.0[0].v4.nodes(), sources.0[2].v6.nodes()), (0, 0, 0));
     }
 
     /// Updating only the touched elements gives the same result as updating all, after any sequence of

@@ -100,6 +100,9 @@ impl Kind {
             Self::Decoy => (Other, "Decoy touched"),
             Self::DecoyContact => (Scans, "Decoy contacted"),
             Self::Honeytoken => (Other, "Honeytoken used"),
+            Self::GuessedLogin => (Other, "Password guessed"),
+            Self::MemberAttack => (Other, "Attack by your own host"),
+            Self::UnknownLogin => (Other, "Possible login page"),
             Self::Model => (Other, "Unusual for this fleet"),
             Self::Rule(rule) => (Other, rule.name()),
         }

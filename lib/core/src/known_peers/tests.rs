@@ -114,10 +114,7 @@ fn the_third_known_peer_within_a_minute_trips_the_breaker_and_all_three_are_plan
     breaker.check(at(760), &[new_element("198.51.4.7"), new_element("192.0.2.9")], &mut peers);
     assert_eq!(breaker.withheld().count(), 4, "while tripped, every known peer is withheld");
 
-    let source = |element: &Element| match element.target {
-        crate::decision::Target::Source(source) => Some(source),
-        crate::decision::Target::Service(_) | crate::decision::Target::Flood(_) => None,
-    };
+    let source = |element: &Element| element.target.source();
     assert_eq!(breaker.apply_resets(0, &mut peers, source), []);
     assert_eq!(breaker.apply_resets(1, &mut peers, source).len(), 4);
     assert_eq!((breaker.tripped(), breaker.resets(), peers.count()), (None, 1, 16));

@@ -69,6 +69,21 @@ impl Prefix {
     pub fn overlaps(&self, other: &Self) -> bool {
         self.0.contains(&other.0) || other.0.contains(&self.0)
     }
+
+    /// Returns the fewest prefixes that cover this one except for `holes`, in order.
+    #[must_use]
+    pub fn without(self, holes: &[Self]) -> Vec<Self> {
+        let holes: Vec<Self> = holes.iter().copied().filter(|hole| hole.overlaps(&self)).collect();
+        if holes.is_empty() {
+            return vec![self];
+        }
+        if holes.iter().any(|hole| hole.prefix_len() <= self.prefix_len()) {
+            return Vec::new();
+        }
+        let halves =
+            [self.address(), self.last_address()].map(|end| Self::containing(end, self.prefix_len() + 1));
+        halves.into_iter().flat_map(|half| half.without(&holes)).collect()
+    }
 }
 
 impl fmt::Display for Prefix {

@@ -75,6 +75,27 @@ impl<V> PrefixMap<V> {
         embedded.or_else(|| self.overlapping(prefix).next())
     }
 
+    /// Returns the value of a prefix that contains all of `prefix`, or overlaps the IPv4 addresses embedded in it.
+    #[must_use]
+    pub fn find_around(&self, prefix: &Prefix) -> Option<&V> {
+        let embedded = embedded_ipv4_prefix(prefix).and_then(|embedded| self.overlapping(&embedded).next());
+        embedded.or_else(|| {
+            self.lengths.wider_prefixes(*prefix).chain([*prefix]).find_map(|it| self.values.get(&it))
+        })
+    }
+
+    /// Iterates over the narrower prefixes within `prefix`, in order.
+    pub fn inside(&self, prefix: Prefix) -> impl Iterator<Item = Prefix> {
+        let within = self.values.range(prefix..=Prefix::host(prefix.last_address()));
+        within.map(|(inner, _)| *inner).filter(move |inner| *inner != prefix)
+    }
+
+    /// Returns the fewest prefixes that cover `prefix` without those inside it.
+    #[must_use]
+    pub fn rest_of(&self, prefix: Prefix) -> Vec<Prefix> {
+        prefix.without(&self.inside(prefix).collect::<Vec<_>>())
+    }
+
     /// Iterates over the values whose prefixes overlap `prefix`, in order.
     pub fn overlapping(&self, prefix: &Prefix) -> impl Iterator<Item = &V> {
         let around = self.lengths.wider_prefixes(*prefix).filter_map(|wider| self.values.get(&wider));

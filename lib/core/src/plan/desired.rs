@@ -3,14 +3,14 @@
 use super::{CanaryHolds, Element};
 use crate::{
     change::{Change, Entry, NeverBlockList, SetDigest},
-    decision::{DecisionId, Target, Verb},
+    decision::{DecisionId, Ports, Target, Verb},
     net::{NeverBlock, NeverBlockEntry, Prefix, is_protected_by, regions_protected_by},
     policy::Policy,
     rollout::{Hold, RolloutId},
     time::Timestamp,
     trace::TraceParent,
 };
-use std::{collections::BTreeMap, num::NonZeroU64};
+use std::{collections::BTreeMap, num::NonZeroU64, ops::Bound};
 
 /// What is stored of an entry besides its element. It is small, since a responder may store a million.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,7 +77,9 @@ type PrefixLengthKey = (Verb, bool, u8);
 
 fn prefix_length_key(element: &Element) -> Option<PrefixLengthKey> {
     match element.target {
-        Target::Source(prefix) => Some((element.verb, prefix.is_ipv4(), prefix.prefix_len())),
+        Target::Source(prefix) | Target::SourceAt(_, prefix) => {
+            Some((element.verb, prefix.is_ipv4(), prefix.prefix_len()))
+        }
         Target::Service(_) | Target::Flood(_) => None,
     }
 }
@@ -266,7 +268,37 @@ impl Desired {
     /// first, because its reasons say more to the host's operator.
     #[must_use]
     pub fn never_block_entry(&self, source: &Prefix) -> Option<&NeverBlockEntry> {
-        self.host_never_block.find_overlap(source).or_else(|| self.cluster_never_block.find_overlap(source))
+        self.host_never_block
+            .find_overlap(source)
+            .or_else(|| self.cluster_never_block.prefixes().find_around(source))
+    }
+
+    /// Returns whether the cluster allows a part of the element's network.
+    #[must_use]
+    pub fn has_holes(&self, element: &Element) -> bool {
+        let network = element.target.source().filter(|source| !source.is_host());
+        network.is_some_and(|network| self.cluster_never_block.prefixes().inside(network).next().is_some())
+    }
+
+    /// Iterates over the elements that enforce this one: itself, or the parts of its network around the holes.
+    pub fn parts_of(&self, element: Element) -> impl Iterator<Item = Element> + use<> {
+        let network = element.target.source().filter(|_| self.has_holes(&element));
+        let parts =
+            network.map(|network| self.cluster_never_block.prefixes().rest_of(network)).into_iter().flatten();
+        let parts = parts
+            .map(move |part| Element { target: Target::of_source(part, element.target.ports()), ..element });
+        parts.chain(network.is_none().then_some(element))
+    }
+
+    /// Iterates over the wider entries that have holes, narrowest first.
+    pub(super) fn split_around(&self, element: &Element) -> impl Iterator<Item = Entry> {
+        self.containing(element).filter(|wider| self.has_holes(&Element::from_entry(wider)))
+    }
+
+    /// Returns the entry for which an element is in the firewall: its own, or that of which it is a part.
+    #[must_use]
+    pub fn entry_behind(&self, element: &Element) -> Option<Entry> {
+        self.entry(element).or_else(|| self.split_around(element).next())
     }
 
     /// Returns the changes that add the cluster's holds, entries and never-block entries to an empty state.
@@ -281,18 +313,31 @@ impl Desired {
         self.cluster_never_block.digest()
     }
 
+    /// Returns the next ports that a scoped block closes.
+    fn ports_after(&self, ports: Option<Ports>) -> Option<Ports> {
+        let last = Element { verb: Verb::Block, target: Target::last_source(ports) };
+        self.entries
+            .range((Bound::Excluded(last), Bound::Unbounded))
+            .find_map(|(element, _)| element.target.ports())
+    }
+
     /// Returns the elements that a never-block entry for `protected` forbids.
     #[must_use]
     pub fn protected_by(&self, protected: &Prefix) -> Vec<Element> {
+        let scoped = std::iter::successors(self.ports_after(None), |ports| self.ports_after(Some(*ports)));
+        let scoped: Vec<Ports> = scoped.collect();
         let places = regions_protected_by(protected).flat_map(|place| {
-            [Verb::Throttle, Verb::Block].map(|verb| Element { verb, target: Target::Source(place) })
+            let at_ports = scoped
+                .iter()
+                .map(move |ports| Element { verb: Verb::Block, target: Target::SourceAt(*ports, place) });
+            [Element::throttle(place), Element::block(place)].into_iter().chain(at_ports)
         });
         let mut elements = Vec::new();
         for place in places {
             let candidates =
                 self.within(&place).chain(self.containing(&place)).map(|entry| Element::from_entry(&entry));
             elements.extend(candidates.filter(|element| {
-                matches!(&element.target, Target::Source(source) if is_protected_by(source, protected))
+                element.target.source().is_some_and(|source| is_protected_by(&source, protected))
             }));
         }
         elements
@@ -326,8 +371,10 @@ impl Desired {
     /// Iterates over the entries that an element enforces: its own, and those within it that it covers and
     /// that have no element of their own.
     pub fn entries_enforced_by(&self, element: &Element) -> impl Iterator<Item = Entry> {
-        let until = self.entry(element).map(|entry| entry.expires_at);
-        self.within(element).filter(move |entry| Some(entry.expires_at) <= until)
+        let behind = self.entry_behind(element);
+        let until = behind.as_ref().map(|entry| entry.expires_at);
+        let whole = behind.filter(|entry| entry.target != element.target);
+        whole.into_iter().chain(self.within(element).filter(move |entry| Some(entry.expires_at) <= until))
     }
 
     /// Iterates over the entries with the element's verb whose targets lie within its target, including
@@ -340,15 +387,12 @@ impl Desired {
     /// Iterates over the entries with the element's verb whose targets contain its target, except itself,
     /// narrowest first.
     pub fn containing(&self, element: &Element) -> impl Iterator<Item = Entry> {
-        let prefix = match element.target {
-            Target::Source(prefix) => Some((element.verb, prefix)),
-            Target::Service(_) | Target::Flood(_) => None,
-        };
-        prefix.into_iter().flat_map(move |(verb, prefix)| {
+        let Element { verb, target } = *element;
+        target.source().into_iter().flat_map(move |prefix| {
             let (from, to) = ((verb, prefix.is_ipv4(), 0), (verb, prefix.is_ipv4(), prefix.prefix_len()));
             self.lengths.range(from..to).rev().filter_map(move |(&(_, _, len), _)| {
                 let wider = Prefix::containing(prefix.address(), len);
-                self.entry(&Element { verb, target: Target::Source(wider) })
+                self.entry(&Element { verb, target: Target::of_source(wider, target.ports()) })
             })
         })
     }

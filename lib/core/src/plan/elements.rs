@@ -41,7 +41,8 @@ impl Elements {
 impl FromIterator<(Element, Timestamp)> for Elements {
     fn from_iter<I: IntoIterator<Item = (Element, Timestamp)>>(elements: I) -> Self {
         let mut elements: Vec<_> = elements.into_iter().collect();
-        elements.sort_unstable();
+        // A part of a network can have a decision of its own. The later expiry counts.
+        elements.sort_unstable_by_key(|(element, until)| (*element, std::cmp::Reverse(*until)));
         elements.dedup_by_key(|(element, _)| *element);
         elements.shrink_to_fit();
         Self(elements)

@@ -7,6 +7,8 @@
 //! decision ends, even if only the kernel is left to do it. When the wider element is removed or shortened,
 //! the same plan lays out what it covered.
 //!
+//! A network with allowed addresses in it becomes the fewest prefixes around these holes.
+//!
 //! Two halves of a prefix with the same expiry are *not* joined into it
 //! (`docs/adr/0006-one-set-per-length.md`).
 
@@ -70,7 +72,11 @@ impl Layout {
         let (elements, regions) = match scope {
             Scope::All => (admission.lay_out(desired.entries(), None, &mut not_effective).collect(), None),
             Scope::Touched(touched) => {
-                let regions = outermost(touched);
+                // A touched element may contain parts of a wider one.
+                let widened = |element: &Element| {
+                    desired.split_around(element).last().map_or(*element, |wider| Element::from_entry(&wider))
+                };
+                let regions = outermost(&touched.iter().map(widened).collect());
                 let mut elements = Vec::new();
                 for region in &regions {
                     let covered_until = admission.covered_until(region);
@@ -138,12 +144,16 @@ impl<'a, F: Fn(&Element) -> Option<String>> EnforcementCheck<'a, F> {
             return Some(format!("a {} cannot be put on {}", element.verb, element.target));
         }
         let never = match element.target {
-            Target::Source(prefix) => self.desired.never_block_entry(&prefix).map(|never| {
-                format!("{prefix} overlaps {}, which this host never blocks: {}", never.prefix, never.why)
-            }),
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => {
+                self.desired.never_block_entry(&prefix).map(|never| {
+                    format!("{prefix} overlaps {}, which this host never blocks: {}", never.prefix, never.why)
+                })
+            }
             Target::Service(_) | Target::Flood(_) => None,
         };
-        never.or_else(|| (self.unsupported_reason)(element))
+        let parts = self.desired.parts_of(*element).filter(|part| part != element);
+        never
+            .or_else(|| [*element].into_iter().chain(parts).find_map(|part| (self.unsupported_reason)(&part)))
     }
 
     /// Returns whether an entry is to be enforced now: it has not expired, and is not held back for canaries
@@ -174,7 +184,7 @@ impl<'a, F: Fn(&Element) -> Option<String>> EnforcementCheck<'a, F> {
         // The laid out elements that contain the current entry, widest first. Each expires later than those
         // around it.
         let mut around: Vec<(Element, Timestamp)> = Vec::new();
-        entries.filter_map(move |entry| {
+        let laid_out = entries.filter_map(move |entry| {
             let expires_at = self.desired.enforced_until(&entry);
             if !self.is_enforceable(&entry) {
                 return None;
@@ -192,8 +202,10 @@ impl<'a, F: Fn(&Element) -> Option<String>> EnforcementCheck<'a, F> {
                 return None;
             }
             around.push((element, expires_at));
-            Some((element, expires_at))
-        })
+
+            Some(self.desired.parts_of(element).map(move |part| (part, expires_at)))
+        });
+        laid_out.flatten()
     }
 }
 

@@ -380,3 +380,26 @@ fn late_expiries_of_a_slow_firewall_are_accepted_and_early_ones_are_not() {
         [Action::Extend { element: late, expires_at: at(100) }]
     );
 }
+
+proptest! {
+    #[test]
+    fn holes_pass_and_all_other_addresses_are_stopped_until_their_last_decision_ends(
+        entries in any_entries(),
+        holes in prop::collection::vec(any_prefix(), 1..4),
+        touched in any_element(),
+    ) {
+        let mut desired = desired(&entries);
+        for prefix in &holes {
+            desired.apply(Change::NeverBlockPut(NeverBlockEntry { prefix: *prefix, why: "allowed".into() }));
+        }
+        let all = Layout::new(&desired, NOW, Scope::All);
+        let actual = Actual { elements: all.elements().iter().map(|(it, until)| (*it, *until)).collect(), ..Actual::default() };
+        for (verb, address) in every_source() {
+            let wanted = wanted_until(&desired, verb, address).filter(|_| !holes.iter().any(|hole| hole.overlaps(&address)));
+            prop_assert_eq!(enforced_until(&actual, verb, address), wanted);
+        }
+        let part = Layout::new(&desired, NOW, Scope::Touched(&[touched].into()));
+        prop_assert!(part.elements().iter().eq(all.elements().iter().filter(|(it, _)| part.covers(it))));
+        prop_assert!(all.elements().keys().all(|it| desired.entry_behind(it).is_some()));
+    }
+}

@@ -123,6 +123,11 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
              like a service that answers, unless the peer's port is below 1024 and the host's is not."
         }
         Kind::Decoy => "Attackers that go straight to a real service, or come through a trusted proxy.",
+        Kind::GuessedLogin => {
+            "Logins to websites and databases, and a password that another address has guessed."
+        }
+        Kind::UnknownLogin => "Guessers that also load pages, and all but the first at a path.",
+        Kind::MemberAttack => "Attacks on hosts without a sensor.",
         Kind::DecoyContact => "Scans that complete no handshake, and UDP.",
         Kind::Honeytoken => "Secrets that are used outside the fleet, or encrypted and in no log.",
         Kind::Model => {

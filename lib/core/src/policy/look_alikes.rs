@@ -142,8 +142,11 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
             "A colleague who logs in at the wrong address, and your own scanner. The first password from the \
              fleet's networks only throttles, and `trusted.scanners` are exempt."
         }
+        Kind::GuessedLogin => "A person at a new address who remembers the password at the sixth connection.",
+        Kind::UnknownLogin => "A program that only delivers data. Paths with `hook` or `inbox` are left out.",
+        Kind::MemberAttack => "A job with an outdated password, or a scan that you started there.",
         Kind::DecoyContact => {
-            "A mistyped address, a browser, a search engine and monitoring. One decoy only throttles, and \
+            "A mistyped address, a browser, a search engine and monitoring. Contacts only throttle, and \
              `trusted.crawlers` and `trusted.monitoring` are exempt."
         }
         Kind::Honeytoken => {

@@ -33,7 +33,9 @@ pub fn detection_markdown() -> String {
     for row in KINDS {
         table_row(&mut page, row, &in_window(row), row.measure.name(), row.technique);
     }
-    for row in KINDS {
+    let mut rows: Vec<_> = KINDS.iter().collect();
+    rows.sort_by_key(|row| KINDS.iter().position(|first| first.kind == row.kind));
+    for row in rows {
         let first = super::first_row(row.kind).is_some_and(|first| first.measure == row.measure);
         if first {
             let _ = write!(page, "\n## {}\n", row.kind);

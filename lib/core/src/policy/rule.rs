@@ -80,7 +80,8 @@ impl Policy {
         let mode = self
             .mode_with(row.kind, is_report_only)
             .min(settings.mode.unwrap_or(Mode::Enforce))
-            .min(of_group);
+            .min(of_group)
+            .min(if row.measure.is_strict() { self.strict_mode() } else { Mode::Enforce });
         if mode == Mode::Off {
             return None;
         }
@@ -218,7 +219,9 @@ mod tests {
     #[test]
     fn only_a_new_installation_stops_web_scanners_without_naming_them() {
         let modes = |policy: &Policy| -> Vec<_> {
-            let rules = policy.rules(None).filter(|rule| rule.row.kind == Kind::WebScan);
+            let rules = policy
+                .rules(None)
+                .filter(|rule| rule.row.kind == Kind::WebScan && !rule.row.measure.is_strict());
             rules.map(|rule| (rule.mode, rule.row.report_only_by_default)).collect()
         };
         let unproven = (Mode::Simulate, true);

@@ -81,6 +81,10 @@ pub struct Policy {
     /// Addresses that stay below the thresholds count half or less. 0 turns this off.
     #[serde(skip_serializing_if = "is_default_botnet")]
     pub botnet_addresses: u32,
+    /// How far decisions by the strict thresholds for strangers go, at most as far as those of their kinds. By default
+    /// `enforce`, and `simulate` in installations that began before NetGuard 0.4.0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub strict_thresholds: Option<Mode>,
     /// Widest IPv4 prefix that an admin may block. Automatic decisions are about an address, an IPv6 /64, or the /24 of a
     /// botnet.
     pub widest_ipv4_prefix: u8,
@@ -113,6 +117,12 @@ pub struct Policy {
     /// NetGuard 0.1.0 or 0.2.0. This is no setting: the ledger fills it in, whatever policy is applied.
     #[serde(skip)]
     pub reports_web_scanners: bool,
+    /// Whether the cluster's version has no scoped blocks yet. The ledger fills it in.
+    #[serde(skip)]
+    pub lacks_scopes: bool,
+    /// Whether the installation began before NetGuard 0.4.0. The ledger fills it in.
+    #[serde(skip)]
+    pub simulates_strictness: bool,
 }
 
 /// Canary rollouts: large changes are enforced on a few hosts before they are enforced on all.
@@ -199,6 +209,9 @@ impl Default for Policy {
             suppressions: Vec::new(),
             models: ModelSettings::default(),
             reports_web_scanners: false,
+            strict_thresholds: None,
+            lacks_scopes: false,
+            simulates_strictness: false,
         }
     }
 }
@@ -216,6 +229,7 @@ impl Policy {
     pub fn validate_in_version(&self, version: u16) -> Result<(), PolicyError> {
         self.validate_names(&|name| match Kind::built_in(name) {
             Some(Kind::DecoyContact | Kind::Honeytoken | Kind::Model) => version >= 5,
+            Some(Kind::GuessedLogin | Kind::MemberAttack | Kind::UnknownLogin) => version >= 6,
             Some(_) => true,
             None => version >= 4 && Kind::is_name(name),
         })
@@ -287,6 +301,13 @@ impl Policy {
             suppression.validate(&format!("suppressions[{number}]"), is_kind)?;
         }
         Ok(())
+    }
+
+    /// Returns the most that the strict thresholds may do.
+    #[must_use]
+    pub fn strict_mode(&self) -> Mode {
+        let default = if self.simulates_strictness { Mode::Simulate } else { Mode::Enforce };
+        if self.lacks_scopes { Mode::Off } else { self.strict_thresholds.unwrap_or(default) }
     }
 
     /// Returns the most new automatic decisions a minute in a fleet with this number of sensors.

@@ -6,6 +6,7 @@ mod family;
 mod floods;
 mod own_hosts;
 mod recon;
+mod standing;
 mod web;
 
 pub use family::Family;
@@ -43,6 +44,8 @@ pub enum Measure {
     ShortLoginSessions,
     /// Distinct objects of a fact about logins within up to a day, see [`Fact::is_daily`].
     DailyLogins(Fact),
+    /// Distinct objects of a fact that counts only for strangers, within up to a day.
+    Strict(Fact),
     /// Connections that a source completed and left without sending data, per endpoint. Health checks do the
     /// same, but rarely.
     EmptySessions,
@@ -119,7 +122,14 @@ impl Measure {
             Self::UnansweredProtocols => "distinct IP protocols without an answer",
             Self::UnansweredPings => "distinct hosts that did not answer a ping",
             Self::ArpRequestedHosts => "distinct addresses requested by ARP",
-            Self::FactCount(fact) | Self::DailyLogins(fact) => match fact {
+            Self::FactCount(fact) | Self::DailyLogins(fact) | Self::Strict(fact) => match fact {
+                Fact::StrangerName => "account names in refused logins of a stranger",
+                Fact::StrangerMinute => "minutes with refused SSH logins of a stranger",
+                Fact::StrangerProbe => "web probes of a stranger",
+                Fact::MissingScript => "missing scripts requested by a stranger",
+                Fact::GuessedLogin => "accepted logins after guesses",
+                Fact::UnknownLogin => "runs of posts to one path",
+                Fact::Member => "attacks of a host of the fleet",
                 Fact::Guess => "guesses of credentials",
                 Fact::UnprovenGuess => "guesses of credentials from an address that is not verified",
                 Fact::FirstRefusal => "endpoints that refused all logins",
@@ -162,10 +172,19 @@ impl Measure {
         }
     }
 
+    /// Returns whether it counts only for strangers.
+    #[must_use]
+    pub const fn is_strict(self) -> bool {
+        matches!(self, Self::Strict(_))
+    }
+
     /// Returns whether it counts failures for up to a day, longer than other evidence is kept.
     #[must_use]
     pub const fn is_long_term(self) -> bool {
-        matches!(self, Self::DailyFailedPorts | Self::DailyFailedHosts | Self::DailyLogins(_))
+        matches!(
+            self,
+            Self::DailyFailedPorts | Self::DailyFailedHosts | Self::DailyLogins(_) | Self::Strict(_)
+        )
     }
 
     /// Returns whether decisions are only reported, whatever the operator's mode, because the source is not
@@ -173,7 +192,14 @@ impl Measure {
     #[must_use]
     pub const fn is_report_only(self) -> bool {
         match self {
-            Self::DistributedScanPorts | Self::FactCount(Fact::ListedContact | Fact::UnusualHour) => true,
+            Self::DistributedScanPorts
+            | Self::FactCount(
+                Fact::ListedContact
+                | Fact::UnusualHour
+                | Fact::GuessedLogin
+                | Fact::Member
+                | Fact::UnknownLogin,
+            ) => true,
             Self::FactCount(fact) => fact.is_unproven(),
             _ => false,
         }
@@ -258,8 +284,8 @@ pub struct KindRow {
 /// threshold and window replace those of the first row, and those of the others change by the same factor.
 pub static KINDS: &[KindRow] = &ALL;
 
-const TABLES: [&[KindRow]; 6] =
-    [recon::ROWS, access::ROWS, floods::ROWS, web::ROWS, own_hosts::ROWS, deception::ROWS];
+const TABLES: [&[KindRow]; 7] =
+    [recon::ROWS, access::ROWS, floods::ROWS, web::ROWS, own_hosts::ROWS, deception::ROWS, standing::ROWS];
 static ALL: [KindRow; count()] = concatenated();
 
 const fn count() -> usize {

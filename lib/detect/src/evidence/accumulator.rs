@@ -22,6 +22,7 @@ mod directions;
 mod flush;
 mod fragments;
 mod guesses;
+mod high_ports;
 mod hosts;
 mod link;
 mod load;
@@ -96,6 +97,7 @@ pub struct Accumulator {
     spare_connections: SpareConnections,
     used_services: UsedServices,
     remote_hosts: RemoteHosts,
+    high_ports: high_ports::HighPorts,
     services: Services,
     hosts: Hosts,
     portless: PortlessFlows,
@@ -132,6 +134,7 @@ impl Accumulator {
             spare_connections: SpareConnections::new(seed),
             used_services: UsedServices::new(seed),
             remote_hosts: RemoteHosts::new(seed),
+            high_ports: high_ports::HighPorts::new(seed),
             services: Services::new(seed),
             hosts: Hosts::new(seed),
             portless: PortlessFlows::new(seed),
@@ -248,7 +251,10 @@ impl Accumulator {
                 self.sample_flow_start(&FlowStart::from_observation(observation));
                 self.observe_host_packet(observation, PacketKind::Datagram);
             }
-            FlowEvent::Answered => self.observe_host_packet(observation, PacketKind::Answer),
+            FlowEvent::Answered => {
+                self.used_services.add_answered(flow, *at);
+                self.observe_host_packet(observation, PacketKind::Answer);
+            }
             FlowEvent::UnansweredDatagrams(packets) => {
                 self.record_multicast_query(&FlowStart::from_observation(observation));
                 self.observe_host_packet(observation, PacketKind::UnansweredDatagrams(packets));
@@ -337,6 +343,8 @@ impl Accumulator {
         if !self.is_evidence(&flow)
             || !matches!(flow.protocol, Protocol::TCP | Protocol::UDP)
             || is_traceroute(&flow)
+            || self.high_ports.is_further(&flow)
+            || self.used_services.is_of_call(&flow, observation.at)
             || is_stream(observation, fact)
             || matches!(fact, Fact::Refused | Fact::Silent)
                 && self.used_services.is_retry(&flow, observation.at)

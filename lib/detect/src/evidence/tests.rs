@@ -387,3 +387,25 @@ proptest! {
         prop_assert_eq!(nested.destinations, expected);
     }
 }
+
+#[test]
+fn the_control_ports_of_answered_calls_and_high_ports_are_no_scan() {
+    let failed_ports = |first: u16, is_answered: bool| {
+        let mut accumulator = accumulator(MonitoredNetworks::Any);
+        for port in (first..).step_by(2).take(20) {
+            for (port, event) in [(port, FlowEvent::Answered), (port + 1, FlowEvent::Refused)]
+                .into_iter()
+                .skip((!is_answered).into())
+            {
+                let mut datagram = observation(0, address(1), 2, port, event);
+                datagram.flow.protocol = Protocol::UDP;
+                accumulator.observe(&datagram);
+            }
+        }
+        accumulator.flush(ms(100)).iter().map(|record| record.failed_ports.count()).max().unwrap_or_default()
+    };
+    assert_eq!(
+        [failed_ports(10_000, true), failed_ports(10_000, false), failed_ports(44_444, false)],
+        [0, 20, 1]
+    );
+}

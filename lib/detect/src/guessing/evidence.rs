@@ -21,7 +21,7 @@ impl LoginEvidence {
     pub fn add_to(self, record: &mut EvidenceRecord, service: Service, is_proven: bool) {
         let endpoint = Distinct::value_of_endpoint(service.address, service.port);
         if let Self::Refused { guess: Some(guess), .. } = self {
-            count(record, if is_proven { Fact::Guess } else { Fact::UnprovenGuess }, guess);
+            record.count_object(if is_proven { Fact::Guess } else { Fact::UnprovenGuess }, guess);
             record.add_attacked(service.protocol, service.port);
         }
         match self {
@@ -29,17 +29,12 @@ impl LoginEvidence {
             Self::Refused { is_first, .. } => {
                 record.proof = record.proof.max(Proof::Handshake);
                 if is_first {
-                    count(record, Fact::FirstRefusal, endpoint);
-                    count(record, Fact::FirstFailedLogin, endpoint);
+                    record.count_object(Fact::FirstRefusal, endpoint);
+                    record.count_object(Fact::FirstFailedLogin, endpoint);
                 }
             }
-            Self::Abandoned => count(record, Fact::FirstFailedLogin, endpoint),
+            Self::Abandoned => record.count_object(Fact::FirstFailedLogin, endpoint),
             Self::Excused => record.counters.add(Fact::ExcusedEndpoint, 1),
         }
     }
-}
-
-fn count(record: &mut EvidenceRecord, fact: Fact, object: u64) {
-    record.counters.add(fact, 1);
-    record.objects_mut(fact).insert(object);
 }

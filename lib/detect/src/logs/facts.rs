@@ -13,8 +13,8 @@ mod web_clients;
 pub use log_fact::{LogFact, LogFinding};
 pub use login_pages::is_login_page;
 
-use super::{KnownLine, LoggedRequest, Login, LoginMethod, Standing};
-use crate::web::{AnsweredRequest, AttackDetector, FileOwners, HttpRequest, path_of};
+use super::{KnownLine, LoggedRequest, Login, LoginMethod, Trust};
+use crate::web::{AnsweredRequest, AttackDetector, FileOwners, HttpRequest};
 use account_logins::AccountLogins;
 use login_attempts::LoginAttempts;
 use netguard_core::{
@@ -73,7 +73,7 @@ impl LogFacts {
                 let as_logins = self.clients.on_error(login, context.at);
                 // Applications can write their own lines to error logs, so these lines prove nothing.
                 found.extend((as_logins > 0).then(|| LogFact {
-                    most: Standing::Limited,
+                    most: Trust::Limited,
                     ..LogFact::new(login.source, context.at, LogFinding::RefusedRequest { as_logins })
                 }));
             }
@@ -99,7 +99,7 @@ impl LogFacts {
         let user = (login.is_known_user && !login.user.is_empty()).then_some(login.user);
         let digest = AttackDetector::path_hash(&HttpRequest { target: login.user, ..HttpRequest::default() });
         Some(LogFact {
-            user: (finding != LogFinding::OnlyKeys && !login.user.is_empty()).then_some(digest & 0x3ff),
+            user: (!login.user.is_empty()).then_some(digest & 0x3ff),
             port: login.port,
             sample: user.map(|user| log_fact::sample(&[("user", user)])),
             ..LogFact::new(login.source, context.at, finding)
@@ -116,21 +116,15 @@ impl LogFacts {
         if attacks.is_empty() && refused.is_none() && rules.is_empty() {
             return;
         }
-        let status = request.status.to_string();
-        let fields =
-            [("path", path_of(&request.target)), ("status", status.as_bytes()), ("agent", &*request.agent)];
-        let fact = |finding| LogFact {
-            port: request.port,
-            sample: Some(log_fact::sample(&fields)),
-            ..LogFact::new(request.source, at, finding)
-        };
+        let fact = |finding| LogFact::of_request(request, at, finding);
         let page = AttackDetector::path_hash(&http_request(request));
         if !attacks.is_empty() {
-            let request = request_digest(attacking_text);
+            let (page, request) =
+                (AttackDetector::page_hash(&http_request(request)), request_digest(attacking_text));
             found.push(fact(LogFinding::Attacks { attacks, page, request }));
         }
         found.extend(rules.into_iter().map(|rule| fact(LogFinding::Rule { rule, page })));
-        let most = if login_answers::is_remote_call(request) { Standing::Shown } else { Standing::Proven };
+        let most = if login_answers::is_remote_call(request) { Trust::Shown } else { Trust::Proven };
         let refusal = |as_logins| LogFact { most, ..fact(LogFinding::RefusedRequest { as_logins }) };
         found.extend(refused.map(refusal));
     }

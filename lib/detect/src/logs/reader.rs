@@ -29,6 +29,7 @@ pub struct LogReader {
     /// Whether lines begin with the virtual host.
     has_hosts: bool,
     forgery: Forgery,
+    failures: services::NamedFailures,
     forgeable: Option<&'static str>,
 }
 
@@ -60,6 +61,7 @@ impl LogReader {
             lists: LatestLines(0),
             has_hosts: false,
             forgery: Forgery::NONE,
+            failures: services::NamedFailures::NONE,
             forgeable: None,
         }
     }
@@ -73,7 +75,9 @@ impl LogReader {
         let line = text.strip_suffix(b"\r").unwrap_or(text);
         let parsed = match self.program {
             Program::Sshd => return sshd::read(text),
-            program if program.service().is_some() => return services::read(program, text),
+            program if program.service().is_some() => {
+                return self.failures.filter(services::read(program, text));
+            }
             Program::Traefik if !self.format.is_configured() => traefik::read(line),
             Program::Haproxy if !self.format.is_configured() => haproxy::read(line),
             Program::Caddy if !self.format.is_configured() => caddy::read(line),

@@ -11,6 +11,8 @@ mod postfix;
 mod tests;
 mod vsftpd;
 
+pub(super) use postfix::NamedFailures;
+
 use super::{
     KnownLine, LocalClock, Login, LoginMessage, LoginMethod, Program, SyslogMessage,
     access_format::parse_address, error_log_time, sshd::repeated,

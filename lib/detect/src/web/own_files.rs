@@ -20,7 +20,7 @@ const FILE_METHODS: [&[u8]; 9] =
 /// What Git requests without knowing whether it exists (gitprotocol-http(5)).
 const GIT_PATHS: [&[u8]; 2] = [b"/.git/objects/", b"/.git/info/refs"];
 /// Ends of the names of files that a browser loads for a page, and that are often missing.
-const PAGE_PARTS: [&[u8]; 11] =
+pub(crate) const PAGE_PARTS: [&[u8]; 11] =
     [b".css", b".js", b".map", b".png", b".jpg", b".gif", b".svg", b".ico", b".woff", b".woff2", b".ttf"];
 
 /// The sender of a request, and the answer to it.

@@ -285,7 +285,7 @@ const RCE: &[PatternGroup] = &[
 ];
 
 #[rustfmt::skip]
-const SCAN: &[PatternGroup] = &[
+pub(super) const SCAN: &[PatternGroup] = &[
     // Vulnerability scanners that identify themselves, without crawlers that only index pages and respect
     // `robots.txt`.
     strong(&[
@@ -324,7 +324,7 @@ const SCAN: &[PatternGroup] = &[
         "/phpmyadmin", "/pma/", "/myadmin/", "/mysqladmin/", "/adminer", "/phpinfo", "/.git/", "/.svn/",
         "/.hg/", "/.htaccess", "/.bashrc", "/.profile", "/.config", "/.cvs", "/.ssh/", "/.aws/", "/cgi-bin/",
         "/hnap1", "/manager/html", "/solr/admin/", "/actuator/", "/server-status", "/jenkins/", "/_ignition/",
-        "/telescope/requests", "/setup.cgi", "/owa/auth/", "/ecp/", "/autodiscover/autodiscover.json",
+        "/telescope/requests", "/setup.cgi", "/owa/auth/", "/ecp/",
         "/remote/fgt_lang", "/remote/login", "/+cscoe+/", "/dana-na/", "/geoserver/web/", "/wp-config",
         "/backup.sql", "/dump.sql", "/backup.zip", "/fckeditor/", "/phpunit/", "/druid/", "/nacos/",
         "/hudson/", "/boaform/", "/gponform/", "/jmx-console/",

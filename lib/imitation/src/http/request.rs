@@ -78,14 +78,12 @@ impl Request {
         checks.into_iter().find_map(|(applies, page)| applies.then_some(page))
     }
 
-    /// Returns whether a browser or crawler sends this to any host, or a page of another site caused it.
+    /// Returns whether a crawler, a link or a page of another site can have caused this.
     pub(super) fn is_harmless(&self) -> bool {
-        let (host, path) = self.host_and_path();
-        let is_routine = matches!(path, "/" | "/robots.txt" | "/favicon.ico")
-            || path.strip_prefix("/apple-touch-icon").is_some_and(|rest| !rest.contains(['/', '%']));
+        let (host, _) = self.host_and_path();
         let own_host = self.header("host").unwrap_or_default();
         let mut pages = self.headers("referer").chain(self.headers("origin"));
-        is_routine && host.is_empty() && matches!(&*self.method, "GET" | "HEAD")
+        host.is_empty() && matches!(&*self.method, "GET" | "HEAD")
             // Word sends this before it loads a remote image.
             || self.method == "OPTIONS"
             || matches!(self.header("sec-fetch-site"), Some("cross-site" | "same-site"))

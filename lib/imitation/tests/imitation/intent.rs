@@ -41,13 +41,13 @@ async fn other_requests_and_credentials_are_acts_and_the_request_comes_first() {
         ("GET /.env", "Referer: http://nas/"),
         ("POST /", ""),
         ("GET /apple-touch-icon/../../etc/passwd", ""),
-        ("GET /admin", "Authorization: Basic YTpi"),
+        ("POST /admin", "Authorization: Basic YTpi"),
         ("GET /", "Origin: null\r\nAuthorization: bearer k1"),
         ("GET /", "X-API-Key: k2"),
     ];
     assert_eq!(
         acts_of_requests(&requests).await.join(", "),
-        "GET /.env, POST /, GET /apple-touch-icon/../../etc/passwd, GET /admin, login a:b, login :k1, login :k2"
+        "POST /, POST /admin, login a:b, login :k1, login :k2"
     );
 }
 

@@ -48,8 +48,7 @@ async fn a_storm_of_telnet_options_gets_no_answer() {
 
 #[tokio::test(start_paused = true)]
 async fn single_bytes_have_the_effect_of_whole_messages() {
-    let http =
-        "PUT /a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\nGET /b\r\n";
+    let http = "PUT /a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\nPUT /b HTTP/1.0\r\n\r\n";
     for (protocol, input, acts) in [
         (
             Protocol::Telnet,
@@ -61,7 +60,7 @@ async fn single_bytes_have_the_effect_of_whole_messages() {
             "USER a\r\nPASS honey\r\nPORT 192,0,2,9,0,9\r\n",
             ["login a:honey", "PORT 192,0,2,9,0,9"],
         ),
-        (Protocol::Http, http, ["PUT /a", "GET /b"]),
+        (Protocol::Http, http, ["PUT /a", "PUT /b"]),
     ] {
         for bytes in [1, 4096] {
             let decoy = Decoy::new();

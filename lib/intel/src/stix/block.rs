@@ -46,7 +46,10 @@ impl SharedBlock {
             _ => return None,
         };
         let (id, details) = (decision.id?, decision.details.as_ref()?);
-        let EventTarget::Source(source) = decision.target else { return None };
+        // A network with an allowed address is not malicious as a whole.
+        let is_revoked = is_revoked || details.has_holes;
+        // A scoped block may rest on an accident.
+        let (&EventTarget::Source(source), None) = (&decision.target, &decision.ports) else { return None };
         let own = [Origin::Detector, Origin::Decoy, Origin::Admin].map(Origin::name);
         let is_own = own.contains(&decision.origin.as_deref()?);
         let until = details.own_until.or(decision.expires_at.filter(|_| is_own))?;

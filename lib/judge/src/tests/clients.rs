@@ -18,6 +18,10 @@ fn about_objects(fact: Fact, objects: std::ops::Range<u64>) -> impl Fn(&mut Evid
     }
 }
 
+fn web_blocked(kind: Kind) -> Vec<(Verb, Kind, String)> {
+    vec![(Verb::Block, kind, format!("{SCANNER} (only web)"))]
+}
+
 #[test]
 fn a_missing_page_that_is_requested_regularly_is_no_scan() {
     let mut fixture = TestJudge::with_sensors(20);
@@ -29,7 +33,7 @@ fn a_missing_page_that_is_requested_regularly_is_no_scan() {
     }
     assert_eq!(
         verbs(&fixture.observe("web-1", about_objects(Fact::WebScan, 1..5), SCANNER)),
-        blocked(Kind::WebScan)
+        web_blocked(Kind::WebScan)
     );
 }
 
@@ -83,7 +87,7 @@ fn a_refused_https_login_on_each_of_twelve_hosts_is_a_spray_whenever_a_judge_fai
             }
             // An attack that continues prolongs its decision.
             proposals.truncate(1);
-            assert_eq!(verbs(&proposals), blocked(Kind::PasswordSpray), "{seconds:?}, {before}");
+            assert_eq!(verbs(&proposals), web_blocked(Kind::PasswordSpray), "{seconds:?}, {before}");
         }
     }
 }
@@ -104,7 +108,7 @@ fn too_many_requests_and_slow_connections_are_blocked() {
     assert_eq!(fixture.observe("a", counted(Fact::ExchangeFlood, 900), SCANNER), []);
     assert_eq!(
         verbs(&fixture.observe("a", counted(Fact::ExchangeFlood, 200), SCANNER)),
-        blocked(Kind::HttpFlood)
+        web_blocked(Kind::HttpFlood)
     );
     let mut fixture = TestJudge::with_sensors(1);
     assert_eq!(
@@ -114,7 +118,7 @@ fn too_many_requests_and_slow_connections_are_blocked() {
     );
     assert_eq!(
         verbs(&fixture.observe("a", counted(Fact::SlowConnection, 1), SCANNER)),
-        blocked(Kind::SlowHttp)
+        web_blocked(Kind::SlowHttp)
     );
     let mut fixture = TestJudge::with_sensors(1);
     assert_eq!(fixture.observe("a", about_objects(Fact::ServiceProbe, 0..3), SCANNER), []);

@@ -35,13 +35,13 @@ fn one_decoy_only_throttles_however_often_it_is_contacted() {
 }
 
 #[test]
-fn a_second_decoy_blocks_only_within_an_hour() {
-    for (minutes, expected) in [(59, blocked(Kind::DecoyContact)), (61, throttled(Kind::DecoyContact))] {
+fn a_second_decoy_only_throttles_since_a_web_page_can_cause_the_contacts() {
+    for minutes in [59, 61] {
         let mut test = TestJudge::with_sensors(1);
         test.touch(1, &[]);
         test.advance(minutes * MINUTE);
         test.judge.tick(test.now);
-        assert_eq!(test.touch(2, &[]), expected);
+        assert_eq!(test.touch(2, &[]), throttled(Kind::DecoyContact));
         assert_eq!(test.touch(2, ACT), blocked(Kind::Decoy), "an act is an offence of its own");
     }
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use netguard_core::logs::Program;
-use netguard_detect::logs::{AccessFormat, LineContext, LogFacts, LogReader, Standing};
+use netguard_detect::logs::{AccessFormat, LineContext, LogFacts, LogReader, Trust};
 
 /// Returns the evidence in a line about a request to host `number`.
 pub(super) fn logged(request: &str, status: u16, number: u32, at: Timestamp) -> EvidenceRecord {
@@ -13,7 +13,7 @@ pub(super) fn logged(request: &str, status: u16, number: u32, at: Timestamp) -> 
     let context = LineContext { log: 0, host: None, process: None, at };
     LogFacts::new(7).on_line(&reader.read(line.as_bytes()), context, &mut found);
     let mut record = about(Subject::Source(SCANNER.parse().unwrap()), at);
-    found.iter().for_each(|fact| fact.add_to(&mut record, (host(number), 443), 1, Standing::Proven));
+    found.iter().for_each(|fact| fact.add_to(&mut record, (host(number), 443), 1, Trust::Proven));
     record.add_destination(host(number));
     record
 }

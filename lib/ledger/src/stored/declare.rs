@@ -82,13 +82,13 @@ macro_rules! stored {
     (
         $(#[$attribute:meta])*
         $vis:vis enum $name:ident for $domain:ty {
-            $($variant:ident $({ $($field:ident: $type:ty),* $(,)? })? $(($inner:ident: $inner_type:ty))?),* $(,)?
+            $($variant:ident $({ $($field:ident: $type:ty),* $(,)? })? $(($($inner:ident: $inner_type:ty),+))?),* $(,)?
         }
         $(without { $($newer:ident),* $(,)? })?
     ) => {
         $(#[$attribute])*
         #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
-        $vis enum $name { $($variant $({ $($field: $type),* })? $(($inner_type))?),* }
+        $vis enum $name { $($variant $({ $($field: $type),* })? $(($($inner_type),+))?),* }
 
         impl TryFrom<&$domain> for $name {
             type Error = $crate::stored::NeedsUpgrade;
@@ -97,10 +97,10 @@ macro_rules! stored {
             fn try_from(domain: &$domain) -> Result<Self, $crate::stored::NeedsUpgrade> {
                 type Domain = $domain;
                 Ok(match domain {
-                    $(Domain::$variant $({ $($field),* })? $(($inner))? => {
+                    $(Domain::$variant $({ $($field),* })? $(($($inner),+))? => {
                         Self::$variant
                             $({ $($field: $crate::stored::Stored::store($field)?),* })?
-                            $(($crate::stored::Stored::store($inner)?))?
+                            $(($($crate::stored::Stored::store($inner)?),+))?
                     })*
                     $($(Domain::$newer { .. } => {
                         let what = concat!(stringify!($name), ".", stringify!($newer));
@@ -113,10 +113,10 @@ macro_rules! stored {
         impl From<$name> for $domain {
             fn from(stored: $name) -> Self {
                 match stored {
-                    $($name::$variant $({ $($field),* })? $(($inner))? => {
+                    $($name::$variant $({ $($field),* })? $(($($inner),+))? => {
                         Self::$variant
                             $({ $($field: $crate::stored::Stored::restore($field)),* })?
-                            $(($crate::stored::Stored::restore($inner)))?
+                            $(($($crate::stored::Stored::restore($inner)),+))?
                     })*
                 }
             }
@@ -131,12 +131,12 @@ macro_rules! stored {
                 $({
                     _numbers.name(&[stringify!($variant), $($(stringify!($field)),*)?]);
                     $($(let $field = <$type as $crate::stored::tests::Sample>::samples(_numbers);)*)?
-                    $(let $inner = <$inner_type as $crate::stored::tests::Sample>::samples(_numbers);)?
-                    let most = [1, $($($field.len(),)*)? $($inner.len(),)?].into_iter().max().unwrap_or_default();
+                    $($(let $inner = <$inner_type as $crate::stored::tests::Sample>::samples(_numbers);)+)?
+                    let most = [1, $($($field.len(),)*)? $($($inner.len(),)+)?].into_iter().max().unwrap_or_default();
                     samples.extend((0..most).map(|_n| {
                         Self::$variant
                             $({ $($field: $field[_n % $field.len()].clone()),* })?
-                            $(($inner[_n % $inner.len()].clone()))?
+                            $(($($inner[_n % $inner.len()].clone()),+))?
                     }));
                 })*
                 samples

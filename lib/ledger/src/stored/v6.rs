@@ -1,10 +1,13 @@
 //! Version 6: the types that differ from version 5.
 
+mod decision;
 mod ledger;
 mod people;
+mod policy;
 mod request;
 
-pub use super::v5::Applied;
+pub use decision::*;
 pub(crate) use ledger::*;
 pub use people::*;
+pub use policy::*;
 pub use request::*;

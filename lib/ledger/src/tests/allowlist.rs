@@ -206,3 +206,29 @@ fn each_coordinator_changes_only_its_own_never_block_entries() {
     let many: Vec<&str> = many.iter().map(String::as_str).collect();
     assert!(matches!(test.refused(never_block("3", &many)), Refusal::Full { .. }));
 }
+
+#[test]
+fn an_allowed_address_is_a_hole_in_its_network_until_its_entry_ends() {
+    let mut test = TestLedger::new();
+    let network = test.decided(block(1, "198.51.100.0/30", 3_600));
+    test.decided(block(2, "198.51.100.1", 3_600));
+    let removed = |test: &TestLedger| -> Vec<String> {
+        let last = test.ledger.removals().take_while(|it| it.revision == test.ledger.revision());
+        last.map(|it| it.source.to_string()).collect()
+    };
+    let is_blocked = |test: &TestLedger, last: u8| {
+        test.ledger.decisions_covering([198, 51, 100, last].into(), Verb::Block).next().is_some()
+    };
+    test.accepted(allow("198.51.100.1", Some(test.now + 60)));
+    assert_eq!([0, 1, 2].map(|last| is_blocked(&test, last)), [true, false, true]);
+    assert_eq!(test.ledger.parts_of(&network), ["198.51.100.0", "198.51.100.2/31"].map(prefix));
+    assert_eq!(removed(&test), ["198.51.100.0/30", "198.51.100.1"]);
+    let parts = ["198.51.100.0/30", "198.51.100.2/31", "198.51.100.2"];
+    assert_eq!(parts.map(|it| test.ledger.decisions_with_part(prefix(it), Verb::Block).count()), [0, 1, 0]);
+    assert!(matches!(test.refused(block(3, "198.51.100.1", 60)), Refusal::Allowlisted { .. }));
+
+    test.now += 61;
+    test.accepted(Command::Expire);
+    assert!(is_blocked(&test, 1));
+    assert_eq!(removed(&test), ["198.51.100.2/31", "198.51.100.0"]);
+}

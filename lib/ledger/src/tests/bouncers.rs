@@ -190,7 +190,7 @@ fn the_latest_removals_are_kept_and_missing_ones_are_known() {
     let gone = test.decided(block(1, "192.0.2.1", 60));
     let last = MAX_REMOVALS as u64 + 5;
     for revision in 1..=last {
-        test.ledger.removals.note_removed(revision, &gone);
+        test.ledger.removals.note_removed(revision, &gone, gone.target.source().as_slice());
     }
     assert_eq!(test.ledger.removals().count(), MAX_REMOVALS);
     assert_eq!(test.ledger.removals_complete_after(), 5);

@@ -267,9 +267,10 @@ proptest! {
             for decision in one.decisions() {
                 let Target::Source(source) = decision.target else { continue };
                 let is_alert = decision.is_simulated() && decision.kinds == [Kind::Beacon];
-                prop_assert!(is_alert || one.never_block().find_overlap(&source).is_none(), "{} is never blocked", source);
+                prop_assert!(is_alert || one.check_never_block(&source).is_ok(), "{} is never blocked", source);
                 prop_assert!(decision.expires_at.since(decision.created_at) >= Duration::from_secs(1));
                 prop_assert!(decision.expires_at.since(one.now()) <= one.policy().max_ttl());
+                prop_assert!(is_alert || one.parts_of(decision).iter().all(|it| one.never_block().find_overlap(it).is_none()));
                 let claims = one.claims_on(decision);
                 let longest = claims.iter().map(|claim| claim.until).max();
                 prop_assert!(longest.is_none_or(|until| until == decision.expires_at), "{:?}", claims);

@@ -7,7 +7,7 @@ use crate::{
 };
 use netguard_core::{evidence::EvidenceRecord, logs::Program, policy::Policy, subject::Subject};
 use netguard_detect::{
-    logs::{AccessFormat, LineContext, LogFacts, LogReader, Standing},
+    logs::{AccessFormat, LineContext, LogFacts, LogReader, Trust},
     packet::{Decoded, LinkType, Transport, decode},
 };
 use netguard_judge::Fleet;
@@ -28,7 +28,7 @@ pub(super) fn judge(traffic: &mut Traffic, policy: &Policy) -> JudgedCapture {
         facts.on_line(&reader.read(line.as_bytes()), context, &mut found);
         for fact in found.drain(..) {
             let mut record = EvidenceRecord::new(Subject::Source(fact.source), sent.at, sent.at);
-            fact.add_to(&mut record, server, 1, Standing::Proven);
+            fact.add_to(&mut record, server, 1, Trust::Proven);
             records += 1;
             decisions.extend(judge.arrive("log", records, sent.at, &record));
         }

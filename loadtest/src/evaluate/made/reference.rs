@@ -92,9 +92,13 @@ pub fn find_outdated_rows(page: &str) -> Vec<String> {
     let outdated = rows.filter(|row| !expected.iter().any(|cells| row.starts_with(cells.as_str())));
     let kinds =
         Kind::BUILT_IN.iter().filter(|kind| policy::first_row(**kind).is_some() && !kind.is_deception());
-    // These depend on feeds and models, not on rates: `netguard-lab intel` and `learn` try them.
-    let kinds = kinds
-        .filter(|kind| !matches!(kind, Kind::Intel | Kind::Model) && !is_on_page(&format!("| `{kind}` |")));
+    // These depend on feeds and models, not on rates: `netguard-lab intel` and `learn` try them. The last three have no threshold.
+    let kinds = kinds.filter(|kind| {
+        !matches!(
+            kind,
+            Kind::Intel | Kind::Model | Kind::GuessedLogin | Kind::MemberAttack | Kind::UnknownLogin
+        ) && !is_on_page(&format!("| `{kind}` |"))
+    });
     missing
         .chain(outdated.map(|row| format!("outdated: {row}")))
         .chain(kinds.map(|kind| format!("missing kind: {kind}")))

@@ -67,7 +67,7 @@ fn a_public_source_is_an_attacker_if_any_capture_names_it() {
         merged
             .innocent
             .into_iter()
-            .map(|unjustified| (unjustified.seen_in, unjustified.decision.target.to_string()))
+            .map(|unjustified| (unjustified.seen_in, unjustified.decision.target.without_ports().to_string()))
             .collect::<Vec<_>>()
     };
     assert_eq!(innocent(OUTSIDE), []);

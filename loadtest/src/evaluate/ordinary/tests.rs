@@ -6,7 +6,7 @@ use crate::traffic::{
     frame::Endpoint,
     logins::SshSession,
 };
-use netguard_core::{decision::Target, kind::Kind, net::Prefix};
+use netguard_core::{kind::Kind, net::Prefix};
 use std::{
     hash::{DefaultHasher, Hash, Hasher},
     net::{IpAddr, Ipv4Addr},
@@ -51,7 +51,7 @@ fn attacks_in_the_same_traffic_are_found() {
     });
     let is_found = |kind, source: IpAddr| {
         let hits = |alarm: &FalseAlarm| {
-            alarm.found.kinds.contains(&kind) && alarm.found.target == Target::Source(Prefix::host(source))
+            alarm.found.kinds.contains(&kind) && alarm.found.target.source() == Some(Prefix::host(source))
         };
         assert!(result.decisions.iter().any(hits), "{kind} of {source}: {:#?}", result.decisions);
     };

@@ -121,7 +121,7 @@ impl Scene<'_> {
         let mut attacker = self.start(&self.world.innocent, &format!("attacker-{number}"), &command)?;
         let source = address(number);
         let is_block = |decision: &Decision| {
-            decision.target.to_string() == source
+            without_ports(decision) == source
                 && decision.verb == Verb::Block
                 && decision.simulated_because.is_none()
         };
@@ -160,7 +160,7 @@ impl Scene<'_> {
     async fn check_decisions(&self) -> anyhow::Result<()> {
         let attackers = [address(FIRST_ATTACKER), address(LAST_ATTACKER), ATTACKER_BEHIND_PROXY.to_owned()];
         for decision in self.decisions().await? {
-            let target = decision.target.to_string();
+            let target = without_ports(&decision);
             // New installations enforce `web_scan`, whatever its row says for upgraded ones.
             let only_reports =
                 |kind: &Kind| *kind != Kind::WebScan && is_report_only_by_default(*kind, decision.verb);
@@ -174,6 +174,10 @@ impl Scene<'_> {
         }
         Ok(())
     }
+}
+
+fn without_ports(decision: &Decision) -> String {
+    decision.target.without_ports().to_string()
 }
 
 fn address(number: usize) -> String {

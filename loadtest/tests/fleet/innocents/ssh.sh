@@ -81,3 +81,8 @@ attack() {
     seq -f 'wrong-%g' 16 >passwords
     hydra -I -l ann -P passwords -t 8 "ssh://$HOST"
 }
+
+# A bot that tries one name after another, without any password.
+try_names() {
+    for name in root admin oracle git; do $(ssh_with other) -o ConnectTimeout=5 -l "$name" "$HOST" true || true; done
+}

@@ -52,13 +52,17 @@ kinds! {
 fn every_kind_travels_from_its_detector_through_the_encoding_to_the_judge() {
     let running = crate::guarantees::running_tests();
     for kind in Kind::BUILT_IN {
-        // These need a feed, a decoy or a model, and are tested with running programs.
+        // These need a feed, a decoy, a model or a fleet, and are tested with running programs.
         let test = match kind {
             Kind::Intel => "a_listed_url_is_an_alert_and_blocks_follow_their_feed",
             Kind::Decoy | Kind::DecoyContact => {
                 "a_password_blocks_a_browser_does_not_and_a_real_service_keeps_its_port"
             }
             Kind::Honeytoken => "a_planted_login_names_its_place_and_blocks_and_a_link_only_alerts",
+            Kind::GuessedLogin | Kind::MemberAttack => {
+                "a_host_that_guesses_a_password_of_another_loses_only_ssh_and_raises_two_alerts"
+            }
+            Kind::UnknownLogin => "an_unknown_login_is_reported_with_the_command_that_protects_it",
             Kind::Model => "a_first_week_ends_with_an_explained_alert_and_no_block",
             _ => {
                 assert!(

@@ -5,12 +5,12 @@ use crate::backend::{
     limits::{FIRST_ATTEMPT_DIVISOR, SERVED_BURST, SERVED_PER_MINUTE, THROTTLE_BURST},
 };
 use netguard_core::{
-    decision::{Target, Verb},
+    decision::{Ports, Target, Verb},
     net::Prefix,
     plan::{Action, Desired, EXPIRY_TOLERANCE, Element},
     time::Timestamp,
 };
-use netguard_ebpf::{self as ebpf, Blocked, Entry, Filter, Position, Rate, Rates};
+use netguard_ebpf::{self as ebpf, Blocked, Entry, Filter, Position, Rate, Rates, Scope};
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
@@ -54,7 +54,8 @@ impl Program {
         // Only the firewall can answer and log.
         let is_silent = treatment.action == Refusal::Drop && treatment.log.is_none();
         let blocked = if is_silent { Blocked::Drop } else { Blocked::ToFirewall };
-        let filter = Filter::load(rates(Desired::default().throttle_per_minute()), blocked)?;
+        let mut filter = Filter::load(rates(Desired::default().throttle_per_minute()), blocked)?;
+        Ports::GROUPS.iter().try_for_each(|group| filter.add_group(group.numbers()))?;
         Ok(Self { filter, interfaces: BTreeSet::new() })
     }
 
@@ -208,8 +209,18 @@ fn is_same(held: Duration, wanted: Duration) -> bool {
 fn key_of(element: &Element) -> Option<(ebpf::Verb, Prefix)> {
     match (element.verb, element.target) {
         (Verb::Block, Target::Source(prefix)) => Some((ebpf::Verb::Block, prefix)),
+        (Verb::Block, Target::SourceAt(ports, prefix)) => {
+            Some((ebpf::Verb::BlockAt(scope_of(ports)), prefix))
+        }
         (Verb::Throttle, Target::Source(prefix)) => Some((ebpf::Verb::Throttle, prefix)),
         _ => None,
+    }
+}
+
+fn scope_of(ports: Ports) -> Scope {
+    match ports {
+        Ports::One(port) => Scope::Port(port),
+        group => Scope::Group(group.numbers()[0]),
     }
 }
 
@@ -218,6 +229,13 @@ fn element_of(entry: &Entry) -> Element {
     match entry.verb {
         ebpf::Verb::Block => Element::block(prefix),
         ebpf::Verb::Throttle => Element::throttle(prefix),
+        ebpf::Verb::BlockAt(scope) => {
+            let ports = match scope {
+                Scope::Port(port) => Ports::One(port),
+                Scope::Group(first) => Ports::around(first),
+            };
+            Element { verb: Verb::Block, target: Target::SourceAt(ports, prefix) }
+        }
     }
 }
 

@@ -79,7 +79,7 @@ pub(crate) fn file_needing_our_sets(root: &Path) -> Option<PathBuf> {
 /// version, options that fit the rule that uses it.
 fn options_for(content: &SetContents, name: &str, named: &SetReference) -> SetOptions {
     let known = || {
-        let set = Set::all().find(|set| set.name() == name).or_else(|| Set::flood_set_from_name(name));
+        let set = Set::all().find(|set| set.name() == name).or_else(|| Set::on_demand_from_name(name));
         set.map(|set| content.set_options(set, 0)).or_else(|| {
             Family::ALL
                 .into_iter()

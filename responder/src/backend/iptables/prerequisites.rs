@@ -1,9 +1,8 @@
 //! Prepares what the rules depend on: complete sets, and chains in only one variant of iptables.
 
 use super::{
-    flood_set,
     ipset::{SetHeader, SetOptions, error},
-    netlink_error,
+    netlink_error, on_demand_set,
     rules::{DYNAMIC_SIZE, SEEN_ONCE_SIZE, SENT_SIZE},
     set_contents::SetContents,
     set_writes::replacement_name,
@@ -111,7 +110,7 @@ pub(super) async fn repair_sets(
     let mut missing = Vec::new();
     let names: BTreeSet<String> = content.ipset.names().map_err(netlink_error)?.into_iter().collect();
     // Sets of floods that another process of the responder was holding off.
-    let floods = names.iter().filter_map(|name| Set::flood_set_from_name(name));
+    let floods = names.iter().filter_map(|name| Set::on_demand_from_name(name));
     content.sets.extend(floods.filter(|set| !content.sets.contains(set)).collect::<Vec<_>>());
     for set in content.sets.clone() {
         // A process that was stopped while writing leaves this set behind.
@@ -154,11 +153,14 @@ pub(super) async fn repair_sets(
     Ok(faults)
 }
 
-/// Creates the missing sets for the floods that `actions` add.
-pub(super) fn create_flood_sets(actions: &[Action], content: &mut SetContents) -> Result<(), BackendError> {
+/// Creates the missing sets for the floods and scoped blocks that `actions` add.
+pub(super) fn create_on_demand_sets(
+    actions: &[Action],
+    content: &mut SetContents,
+) -> Result<(), BackendError> {
     for action in actions {
         if let Action::Add { element, .. } | Action::Extend { element, .. } = action
-            && let Some(set) = flood_set(element)
+            && let Some(set) = on_demand_set(element)
             && !content.sets.contains(&set)
         {
             let options = content.set_options(set, 0);
@@ -169,13 +171,13 @@ pub(super) fn create_flood_sets(actions: &[Action], content: &mut SetContents) -
     Ok(())
 }
 
-/// Removes all flood sets except these. No rule may use them any more.
-pub(super) async fn destroy_unused_flood_sets(
+/// Removes all on-demand sets except these. No rule may use them any more.
+pub(super) async fn destroy_unused_sets(
     floods: &BTreeSet<Set>,
     content: &mut SetContents,
 ) -> Result<(), BackendError> {
     let deadline = Instant::now() + RELEASE_TIMEOUT;
-    for set in content.sets.clone().into_iter().filter(|set| set.is_for_floods() && !floods.contains(set)) {
+    for set in content.sets.clone().into_iter().filter(|set| set.is_on_demand() && !floods.contains(set)) {
         destroy_when_unused(content, &set.name(), deadline).await?;
         content.sets.retain(|known| *known != set);
         content.expiry_counts.remove(&set);

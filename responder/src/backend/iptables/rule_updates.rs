@@ -3,6 +3,7 @@
 use super::{
     Iptables, flood_set,
     rules::RulesetConfig,
+    scoped_set,
     tables::{Listing, Tables},
 };
 use crate::backend::{
@@ -76,6 +77,7 @@ impl Iptables {
             }
         }
         add_flood_sets(&mut config.floods, written_elements(actions), flood_set);
+        config.scoped.extend(written_elements(actions).filter_map(scoped_set));
         let shielded = shielded_after(self.shielded.clone(), actions);
         if shielded != self.shielded {
             config.synproxy = self.needs_synproxy(&shielded);

@@ -16,7 +16,7 @@ mod rates;
 mod syn_proxy;
 
 use super::sets::{Family, Set};
-use crate::backend::Treatment;
+use crate::backend::{Refusal, Treatment};
 use std::collections::BTreeSet;
 
 /// Prefix of all our chains' names.
@@ -98,6 +98,12 @@ const SYNPROXY_CHAINS: &[Chain] = &[
     chain(Table::Raw, "NETGUARD-UNTRACK-OUT", Some("OUTPUT")),
 ];
 
+/// Chains that exist only while there are scoped blocks. They run before DNAT, where a packet still has the port that its
+/// client chose, and where nothing can be rejected.
+const SCOPED_CHAINS: &[Chain] = &[
+    chain(Table::Raw, "NETGUARD-SCOPED", Some("PREROUTING")),
+    chain(Table::Raw, "NETGUARD-STOP-SCOPED", None),
+];
 /// Skips the lookup of sources for packets to decoys. Exists only while these are open to blocked sources.
 const DECOYS: Chain = chain(Table::Filter, "NETGUARD-DECOYS", None);
 
@@ -158,13 +164,16 @@ pub(super) struct RulesetConfig {
     pub synproxy: bool,
     /// The flood sets that have rules.
     pub floods: BTreeSet<Set>,
+    /// The sets of scoped blocks.
+    pub scoped: BTreeSet<Set>,
     pub treatment: Treatment,
 }
 
 impl RulesetConfig {
     pub(super) fn chains(&self) -> impl Iterator<Item = &'static Chain> {
         let decoys = (!self.treatment.decoys.is_empty()).then_some(&DECOYS);
-        CHAINS.iter().chain(decoys).chain(if self.synproxy { SYNPROXY_CHAINS } else { &[] })
+        let scoped = if self.scoped.is_empty() { &[] } else { SCOPED_CHAINS };
+        CHAINS.iter().chain(decoys).chain(scoped).chain(if self.synproxy { SYNPROXY_CHAINS } else { &[] })
     }
 
     /// Returns the jump to one of our chains, which is the first rule of the kernel's base chain.
@@ -180,7 +189,9 @@ impl RulesetConfig {
             "NETGUARD-OUT" => self.output_rules(family),
             "NETGUARD-SOURCES" => hooks::source_rules(family),
             "NETGUARD-DECOYS" => self.decoy_rules(family),
-            "NETGUARD-STOP" => self.stop_rules(family),
+            "NETGUARD-STOP" => self.stop_rules(self.treatment.action, family),
+            "NETGUARD-STOP-SCOPED" => self.stop_rules(Refusal::Drop, family),
+            "NETGUARD-SCOPED" => self.scoped_rules(family),
             "NETGUARD-THROTTLE" => rates::throttle_rules(family),
             "NETGUARD-RATE" => rates::rate_rules(self.throttle_per_minute, family),
             "NETGUARD-RETRY" => rates::retry_rules(self.throttle_per_minute, family),

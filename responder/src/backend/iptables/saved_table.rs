@@ -86,10 +86,10 @@ impl SavedTable {
     }
 
     /// Returns the flood sets that rules look up.
-    pub(super) fn flood_sets(&self) -> impl Iterator<Item = Set> + '_ {
+    pub(super) fn on_demand_sets(&self) -> impl Iterator<Item = Set> + '_ {
         let names =
             self.chains.values().flatten().filter_map(|rule| name_of_comment(rule.comment.as_deref()?));
-        names.filter_map(|name| Set::flood_set_from_name(name.rsplit_once(' ')?.0))
+        names.filter_map(|name| Set::on_demand_from_name(name.rsplit_once(' ')?.0))
     }
 
     /// Returns the number of probes that our rules stopped.
@@ -167,8 +167,10 @@ impl SavedTable {
         let rules = self.chains.get(base).map(Vec::as_slice).unwrap_or_default();
         let jump = RulesetConfig::jump_to(chain).text();
         let places: Vec<_> = (0..).zip(rules).filter(|(_, rule)| rule.target == chain.name).collect();
+        // Two of our chains share `PREROUTING`, in any order.
+        let is_first = |place| rules.iter().take(place).all(|rule| rule.target.starts_with(CHAIN_PREFIX));
         let what = match places.as_slice() {
-            [(0, rule)] if rule.text == jump => return None,
+            [(place, rule)] if is_first(*place) && rule.text == jump => return None,
             [] => "was missing",
             [(0, _)] => "was altered",
             [_] => "was not the first rule",
@@ -307,6 +309,7 @@ mod tests {
             throttle_per_minute: 7,
             synproxy: false,
             floods: BTreeSet::new(),
+            scoped: BTreeSet::new(),
             treatment: Treatment::default(),
         }
     }

@@ -5,7 +5,7 @@ use crate::backend::{
     nfnetlink::message::{attribute, be16, be32, be64, put, put_nested, put_number},
 };
 use netguard_core::{
-    decision::{Target, Verb},
+    decision::{Ports, Target, Verb},
     net::{Prefix, Protocol},
     plan::Element,
     signature::{Flood, Packets, Signature},
@@ -80,6 +80,8 @@ pub(super) struct Set {
     pub signature: Signature,
     /// The protocol that whole hosts are shielded from; `None` for services.
     pub host_protocol: Option<Protocol>,
+    /// What its scoped blocks close.
+    pub ports: Option<Ports>,
 }
 
 impl Set {
@@ -97,6 +99,7 @@ impl Set {
             has_prefixes: net,
             signature: Signature::for_packets(Packets::Any),
             host_protocol: None,
+            ports: None,
         }
     }
 
@@ -105,8 +108,19 @@ impl Set {
         self.host_protocol.is_some() || !self.signature.is_any()
     }
 
-    /// Parses the name of a flood set.
-    pub(super) fn flood_set_from_name(name: &str) -> Option<Self> {
+    /// Whether the set and its rules exist only while it has elements.
+    pub(super) fn is_on_demand(&self) -> bool {
+        self.is_for_floods() || self.ports.is_some()
+    }
+
+    /// Parses the name of an on-demand set.
+    pub(super) fn on_demand_from_name(name: &str) -> Option<Self> {
+        if let Some(Ok(ports)) =
+            name.strip_prefix("netguard-at").and_then(|rest| rest.split('-').nth(1)).map(str::parse)
+        {
+            return Self::all().map(|set| Self { ports: Some(ports), ..set }).find(|set| set.name() == name);
+        }
+
         let (family, rest) = name.strip_prefix(FLOOD_PREFIX)?.split_once('-')?;
         let family = Family::ALL.into_iter().find(|known| known.digit().to_string() == family)?;
         let (protocol, code) = rest.split_once('-')?;
@@ -126,15 +140,23 @@ impl Set {
     /// Returns the set that an element belongs to.
     pub(super) fn of(element: &Element) -> Self {
         match element.target {
-            Target::Source(prefix) => {
-                Self::for_verb(element.verb, Family::of(prefix.is_ipv4()), !prefix.is_host())
-            }
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => Self {
+                ports: element.target.ports(),
+                ..Self::for_verb(element.verb, Family::of(prefix.is_ipv4()), !prefix.is_host())
+            },
             Target::Service(service) => Self::for_service(service, Signature::default()),
             Target::Flood(Flood { service, signature }) => Self::for_service(service, signature),
         }
     }
 
     pub(super) fn name(self) -> String {
+        if let Some(ports) = self.ports {
+            return format!(
+                "{PREFIX}at{}-{ports}{}",
+                self.family.digit(),
+                if self.has_prefixes { "-net" } else { "" }
+            );
+        }
         if self.is_for_floods() {
             let host = self.host_protocol.map_or(0, |protocol| protocol.0);
             return format!("{FLOOD_PREFIX}{}-{host}-{:08x}", self.family.digit(), self.signature.code());
@@ -182,7 +204,7 @@ pub(super) struct NewElement {
 /// Appends the attributes that identify `element`.
 pub(super) fn put_key(into: &mut Vec<u8>, element: &Element) {
     match element.target {
-        Target::Source(prefix) => {
+        Target::Source(prefix) | Target::SourceAt(_, prefix) => {
             put_address(into, prefix.address());
             if !prefix.is_host() {
                 put(into, CIDR, &[prefix.prefix_len()]);
@@ -256,7 +278,7 @@ pub(super) fn read_element(set: Set, block: &[u8]) -> Option<ReadElement> {
         }
         let prefix = Prefix::containing(address, len);
         foreign |= set.has_prefixes == prefix.is_host();
-        Target::Source(prefix)
+        Target::of_source(prefix, set.ports)
     };
     let flags = attribute(block, FLAGS).and_then(be32).unwrap_or(0);
     foreign |= flags & FLAG_NO_MATCH != 0;
@@ -304,7 +326,7 @@ mod tests {
             let set = Set::of(&element);
             let read = read_element(set, &block);
             assert!(set.name().len() + "-new".len() < 32);
-            assert_eq!(Set::flood_set_from_name(&set.name()), set.is_for_floods().then_some(set));
+            assert_eq!(Set::on_demand_from_name(&set.name()), set.is_for_floods().then_some(set));
             assert_eq!(read, Some(ReadElement { element, timeout: Some(60), stopped, is_foreign: false }));
         }
     }

@@ -38,7 +38,7 @@ pub(super) const TABLE: &str = "netguard";
 /// Name of the table that exists while enforcement is switched off on this host (`netguard-responder flush`).
 pub(super) const OFF_TABLE: &str = "netguard_off";
 /// Incremented with every change of the rules below. A table of another schema is replaced at the next start.
-const SCHEMA: u32 = 8;
+const SCHEMA: u32 = 9;
 
 /// A chain, with its hook if it is a base chain.
 #[derive(Debug, Clone)]
@@ -66,6 +66,11 @@ const PROBES: Chain = Chain::new("probes", None);
 const SOURCES: Chain = Chain::new("sources", None);
 /// Skips `sources` for packets to decoys. Exists only while these are open to blocked sources.
 const DECOY_CHAINS: &[Chain] = &[Chain::new("decoys", None)];
+/// Hooked in before DNAT (priority -100), where a packet still has the port that its client chose. Exists only while
+/// there are scoped blocks.
+const SCOPED_CHAINS: &[Chain] = &[Chain::new("scoped", Some(("prerouting", -160)))];
+/// Ends the packets of scoped blocks. Before Linux 5.11, nothing can be rejected at that hook.
+const STOP_SCOPED: Chain = Chain::new("stop_scoped", None);
 const THROTTLE: Chain = Chain::new("throttle", None);
 const RECORD_SENT: Chain = Chain::new("record_sent", None);
 /// Lets `synproxy` answer for shielded services behind this host. (`synproxy` itself is a reserved word of
@@ -110,6 +115,7 @@ const CALLED_CHAINS: &[Chain] = &[
     THROTTLE,
     PROBES,
     STOP,
+    STOP_SCOPED,
 ];
 const TOP_LEVEL_CHAINS: &[Chain] = &[SOURCES, LOOPBACK, INPUT, FORWARD, OUTPUT];
 
@@ -192,9 +198,10 @@ impl RulesetConfig {
     }
 
     /// Returns the chains that exist only when needed, and whether they are needed now.
-    fn optional_chains(&self) -> [(&'static [Chain], bool); 3] {
+    fn optional_chains(&self) -> [(&'static [Chain], bool); 4] {
         [
             (SYNPROXY_CHAINS, self.synproxy),
+            (SCOPED_CHAINS, self.on_demand_sets.iter().any(|set| set.ports.is_some())),
             (FRAGMENT_CHAINS, self.limits_fragments()),
             (DECOY_CHAINS, !self.treatment.decoys.is_empty()),
         ]

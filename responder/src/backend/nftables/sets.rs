@@ -1,7 +1,7 @@
 //! The sets for decisions, and the form of an element in each.
 
 use netguard_core::{
-    decision::{Target, Verb},
+    decision::{Ports, Target, Verb},
     net::{Prefix, Protocol},
     plan::Element,
     signature::{Flood, Packets, Signature},
@@ -26,6 +26,8 @@ pub(super) struct Set {
     prefix_len: u8,
     /// The signature of its floods.
     signature: Signature,
+    /// What its scoped blocks close.
+    pub(super) ports: Option<Ports>,
 }
 
 impl Set {
@@ -45,6 +47,7 @@ impl Set {
             ipv4,
             prefix_len: if ipv4 { 32 } else { 128 },
             signature: Signature::for_packets(Packets::Any),
+            ports: None,
         }
     }
 
@@ -52,9 +55,9 @@ impl Set {
     pub(super) fn for_element(element: &Element) -> Option<Self> {
         match element.target {
             _ if !element.is_coherent() => None,
-            Target::Source(prefix) => {
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => {
                 let whole = Self::always_present(element.verb, prefix.is_ipv4());
-                Some(Self { prefix_len: prefix.prefix_len(), ..whole })
+                Some(Self { prefix_len: prefix.prefix_len(), ports: element.target.ports(), ..whole })
             }
             Target::Service(service) => Some(Self::of_service(service, Signature::default())),
             Target::Flood(Flood { service, signature }) => Some(Self::of_service(service, signature)),
@@ -68,6 +71,10 @@ impl Set {
 
     /// Parses the name of a set.
     pub(super) fn from_name(name: &str) -> Option<Self> {
+        if let Some((rest, ports)) = name.rsplit_once("_at_") {
+            let set = Self { ports: Some(ports.parse().ok()?), ..Self::from_name(rest)? };
+            return (set.verb == Verb::Block && set.name() == name).then_some(set);
+        }
         let (whole, len) = match name.split_once('_') {
             Some((whole, len)) => (whole, Some(len)),
             None => (name, None),
@@ -97,7 +104,9 @@ impl Set {
 
     pub(super) fn name(self) -> String {
         let family = if self.ipv4 { 4 } else { 6 };
-        if !self.signature.is_any() {
+        if let Some(ports) = self.ports {
+            format!("{}_at_{ports}", Self { ports: None, ..self }.name())
+        } else if !self.signature.is_any() {
             format!("{}{family}_{}_{:08x}", self.verb, self.prefix_len, self.signature.code())
         } else if self.is_on_demand() {
             format!("{}{family}_{}", self.verb, self.prefix_len)
@@ -158,7 +167,7 @@ impl Set {
     /// Returns the nft expression for a packet's `saddr` or `daddr`, masked to this set's prefix length.
     pub(super) fn address_expression(self, address: &str) -> String {
         let family = if self.ipv4 { "ip" } else { "ip6" };
-        if !self.is_on_demand() {
+        if self.prefix_len == Self::always_present(self.verb, self.ipv4).prefix_len {
             return format!("{family} {address}");
         }
         let mask = if self.ipv4 {
@@ -174,7 +183,7 @@ impl Set {
     /// Returns the element as the kernel's key. A prefix is represented by its first address.
     pub(super) fn key(element: &Element) -> Vec<u8> {
         match element.target {
-            Target::Source(prefix) => address_bytes(prefix.address()),
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => address_bytes(prefix.address()),
             Target::Service(service) | Target::Flood(Flood { service, .. }) => {
                 // The kernel pads every field of a concatenation to 32 bits.
                 let mut key = address_bytes(service.address);
@@ -195,7 +204,8 @@ impl Set {
             let address = self.address(key)?;
             let prefix = Prefix::containing(address, self.prefix_len);
             let ours = prefix.address() == address && prefix.is_ipv4() == self.ipv4;
-            return ours.then_some(Element { verb: self.verb, target: Target::Source(prefix) });
+            return ours
+                .then_some(Element { verb: self.verb, target: Target::of_source(prefix, self.ports) });
         }
         let length = if self.ipv4 { 4 } else { 16 };
         let address = self.address(key.get(..length)?)?;
@@ -231,7 +241,7 @@ pub(super) struct NftKey<'a>(pub(super) &'a Element);
 impl fmt::Display for NftKey<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0.target {
-            Target::Source(prefix) => prefix.address().fmt(f),
+            Target::Source(prefix) | Target::SourceAt(_, prefix) => prefix.address().fmt(f),
             Target::Service(service) | Target::Flood(Flood { service, .. }) => {
                 write!(f, "{} . {}", service.address, service.protocol.0)?;
                 if service.port == 0 { Ok(()) } else { write!(f, " . {}", service.port) }

@@ -7,7 +7,7 @@ use crate::{
 use netguard_core::plan::Desired;
 use netguard_responder::{
     backend::{Backend as _, Iptables, Log, Refusal, Treatment},
-    conformance::{apply_desired, block, desired, now, seconds_from_now},
+    conformance::{apply_desired, block, block_at, desired, now, seconds_from_now},
 };
 use std::time::Duration;
 
@@ -34,6 +34,18 @@ fn a_block_stops_packets_to_and_through_the_host() {
         };
         let mut open: Vec<_> = SERVICES.iter().map(|to| client.tcp(to, PORT).expect(to)).collect();
         assert!(SERVICES.iter().all(|to| reached(to) && client.udp(to, PORT).works()));
+        // A scoped block closes the port that the client has named.
+        for (ports, closed, other) in [("9090", 9090, PORT), ("web", PORT, 9090)] {
+            let wanted =
+                ["10.77.1.0/30", "fd77:1::2"].map(|source| (block_at(source, ports), seconds_from_now(60)));
+            enforce(&namespaces, variant, desired(&wanted));
+            for to in &SERVICES[..2] {
+                assert!(
+                    client.tcp(to, closed).is_none() && client.tcp(to, other).is_some(),
+                    "{ports} of {to}"
+                );
+            }
+        }
         let elements = [
             [(block("10.77.1.2"), seconds_from_now(60)), (block("fd77:1::2"), seconds_from_now(60))],
             [(block("10.77.1.0/25"), seconds_from_now(60)), (block("fd77:1::/64"), seconds_from_now(60))],

@@ -69,7 +69,7 @@ const COMPRESSIONS: &[Compression] = &[
 /// Errors: it cannot be read, or it is compressed and the program to decompress it is not installed.
 pub(crate) fn open(path: &Path) -> Result<CaptureInput, FileError> {
     let failed = |error| FileError::Open { path: path.to_owned(), error };
-    let mut source: Box<dyn Read + Send> = if path == Path::new(STANDARD_INPUT) {
+    let source: Box<dyn Read + Send> = if path == Path::new(STANDARD_INPUT) {
         Box::new(io::stdin())
     } else {
         let file = File::open(path).map_err(failed)?;
@@ -86,6 +86,17 @@ pub(crate) fn open(path: &Path) -> Result<CaptureInput, FileError> {
         };
         Box::new(progress.reading(file, metadata.len()))
     };
+    Ok(buffered(unpacked(source, path)?))
+}
+
+/// Removes all layers of compression from the content of a file.
+///
+/// Errors: as [`open`].
+pub(crate) fn unpacked(
+    mut source: Box<dyn Read + Send>,
+    path: &Path,
+) -> Result<Box<dyn Read + Send>, FileError> {
+    let failed = |error| FileError::Open { path: path.to_owned(), error };
     for _ in 0..MAX_LAYERS {
         let mut start = vec![0; 6];
         let got = read_up_to(&mut source, &mut start).map_err(failed)?;
@@ -94,10 +105,10 @@ pub(crate) fn open(path: &Path) -> Result<CaptureInput, FileError> {
         let input = Cursor::new(start).chain(source);
         source = match compression {
             Some(compression) => Box::new(Decompressor::start(compression, input)?),
-            None => return Ok(buffered(input)),
+            None => return Ok(Box::new(input)),
         };
     }
-    Ok(buffered(source))
+    Ok(source)
 }
 
 fn buffered(source: impl Read + Send + 'static) -> CaptureInput {

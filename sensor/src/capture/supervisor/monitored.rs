@@ -14,7 +14,7 @@ use std::{collections::BTreeMap, path::Path};
 /// Errors: [`LiveError::NoInterface`] if a named interface does not exist, [`LiveError::Selection`].
 pub fn monitored_addresses(entries: &[&str]) -> Result<MonitoredAddresses, LiveError> {
     let entries: Vec<_> = entries.iter().map(|entry| (*entry).to_owned()).collect();
-    let selection = InterfaceSelection::new(&entries)?;
+    let selection = InterfaceSelection::new(&entries)?.among(&pnet_datalink::interfaces());
     for name in selection.names() {
         find_interface(name)?;
     }

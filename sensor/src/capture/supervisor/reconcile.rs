@@ -16,9 +16,10 @@ use std::collections::BTreeMap;
 impl Supervisor {
     /// Opens and closes interfaces until those that are captured are those that are selected and up.
     pub(super) fn reconcile(&mut self, present: Vec<NetworkInterface>) {
+        let selection = self.selection.among(&present);
         let wanted: BTreeMap<_, _> = present
             .iter()
-            .filter(|found| found.is_up() && self.selection.selects(&found.name, found.is_loopback()))
+            .filter(|found| found.is_up() && selection.selects(&found.name, found.is_loopback()))
             .map(|found| (found.name.clone(), found.index))
             .collect();
         let disappeared: Vec<_> = self

@@ -254,7 +254,7 @@ fn reason_for_no_finding(known: Option<&KnownLine<'_>>, has_packs: bool) -> Stri
 
 /// If a log is in a form that has to be converted first, returns the name of that form and the program that
 /// converts it.
-fn other_form(start: &[u8]) -> Option<(&'static str, &'static str)> {
+pub(in crate::logs) fn other_form(start: &[u8]) -> Option<(&'static str, &'static str)> {
     match start {
         // UTF-16: it has a byte order mark, or a zero beside each ASCII character.
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [1..=255, 0, 1..=255, 0, ..] | [0, 1..=255, 0, 1..=255, ..] => {
@@ -269,7 +269,7 @@ fn other_form(start: &[u8]) -> Option<(&'static str, &'static str)> {
 
 /// Reads a line without its end, and skips everything beyond [`MAX_RECORD_BYTES`]. Returns false at the end of the
 /// input.
-fn read_limited_line(from: &mut impl BufRead, line: &mut Vec<u8>) -> io::Result<bool> {
+pub(in crate::logs) fn read_limited_line(from: &mut impl BufRead, line: &mut Vec<u8>) -> io::Result<bool> {
     line.clear();
     let limit = MAX_RECORD_BYTES as u64;
     if from.by_ref().take(limit).read_until(b'\n', line)? == 0 {

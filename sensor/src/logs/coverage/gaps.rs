@@ -37,6 +37,8 @@ pub(super) struct Comparison<'a> {
     pub(super) is_early: bool,
     /// Whether many clients have sent requests over TLS since the last line of an access log.
     pub(super) are_requests_missing: bool,
+    /// Whether such requests can only go to a guest or a container whose log is not read.
+    pub(super) is_forwarded: bool,
 }
 
 impl Comparison<'_> {
@@ -44,7 +46,7 @@ impl Comparison<'_> {
     pub(super) fn gaps(&self) -> Vec<LogStatus> {
         let mut gaps: Vec<LogStatus> = self.logs.iter().filter_map(without_addresses).collect();
         if self.are_requests_missing && self.config.discover == Switch::On {
-            gaps.extend(self.silent_web_server());
+            gaps.extend(self.silent_web_server().or_else(|| self.forwarded_website()));
         }
         if !self.may_arrive() {
             let unread = self.unread_listeners();
@@ -57,6 +59,15 @@ impl Comparison<'_> {
         }
         gaps.truncate(MAX_GAPS);
         gaps
+    }
+
+    fn forwarded_website(&self) -> Option<LogStatus> {
+        let why =
+            "port 443 or 8443 is forwarded to a guest or a container, so attacks inside TLS are not seen"
+                .to_owned();
+        let how = "list its access log under `logs.files`, or send it to `logs.syslog`";
+        (self.is_forwarded && !self.is_accepted("https"))
+            .then(|| not_read("for https".to_owned(), why, how, "https"))
     }
 
     /// Returns a web server that has a port with TLS and a log that is open.

@@ -49,6 +49,7 @@ fn gaps(config: &LogsConfig, host: &HostView, logs: &[LogContents], rules: Optio
         rules,
         is_early: true,
         are_requests_missing: false,
+        is_forwarded: false,
     };
     comparison.gaps().into_iter().map(|gap| gap.log).collect()
 }
@@ -144,6 +145,7 @@ fn each_listening_service_is_described_with_what_protects_it() {
         rules: None,
         is_early: true,
         are_requests_missing: false,
+        is_forwarded: false,
     };
     let services = comparison.services(&host, &[closed], &Logs::default().clients);
     let shown: Vec<_> = services

@@ -1,8 +1,8 @@
 //! Finds the service that a line is about, since lines do not name it.
 
 use super::{attribution::Attribution, finding::Finding};
-use crate::logs::{Author, Witness};
-use netguard_core::time::Timestamp;
+use crate::logs::{Author, Connection, Witness};
+use netguard_core::{logs::AccountService, time::Timestamp};
 use netguard_evidence::WatchedInterfaces;
 use std::{net::IpAddr, sync::Arc};
 use tokio::sync::watch;
@@ -33,8 +33,11 @@ impl AttackedServices {
     ) -> Option<(IpAddr, u16)> {
         let (source, is_web) = (finding.source(), finding.is_web);
         let latest = || {
-            let connections = self.witness.connections(source, now).filter(|found| found.is_web() == is_web);
-            connections.min_by_key(|connection| connection.age)
+            let connections = self.witness.connections(source, now);
+            // A block closes this port, and servers also listen on unusual ones.
+            let fits = |found: &Connection| AccountService::at_port(found.port).is_none() && !found.is_ssh();
+            let connections = connections.filter(|found| if is_web { fits(found) } else { !found.is_web() });
+            connections.min_by_key(|connection| (connection.age, !connection.is_web()))
         };
         let connection = attribution.connection.or_else(latest);
         let port =

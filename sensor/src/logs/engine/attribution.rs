@@ -8,7 +8,7 @@
 
 use crate::logs::{Author, Connection, Witness};
 use netguard_core::time::Timestamp;
-use netguard_detect::logs::Standing;
+use netguard_detect::logs::Trust;
 use std::{net::IpAddr, time::Duration};
 
 /// Time that a client may take to log in. OpenSSH ends a login after two minutes.
@@ -17,12 +17,12 @@ const LOGIN_TIME: Duration = Duration::from_secs(150);
 /// What a line proves about its source, and the connection that it belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Attribution {
-    pub(super) standing: Standing,
+    pub(super) trust: Trust,
     pub(super) connection: Option<Connection>,
 }
 
 impl Attribution {
-    pub(super) const SHOWN: Self = Self { standing: Standing::Shown, connection: None };
+    pub(super) const SHOWN: Self = Self { trust: Trust::Shown, connection: None };
 
     /// Judges a line that `author` wrote and that names a source, with or without its port.
     pub(super) fn of(
@@ -35,9 +35,9 @@ impl Attribution {
         match author {
             Author::Service => match (port, named) {
                 (Some(_), None) => Self::SHOWN,
-                (Some(_), connection) => Self { standing: Standing::Proven, connection },
+                (Some(_), connection) => Self { trust: Trust::Proven, connection },
                 (None, _) if witness.has_connected(source, now) => {
-                    Self { standing: Standing::Proven, connection: None }
+                    Self { trust: Trust::Proven, connection: None }
                 }
                 (None, _) => Self::SHOWN,
             },
@@ -45,16 +45,16 @@ impl Attribution {
                 let is_login = |connection: &Connection| {
                     !connection.is_web() && !connection.is_accepted && connection.age <= LOGIN_TIME
                 };
-                let (standing, connection) = match port {
+                let (trust, connection) = match port {
                     // Only sshd writes the port. If it listens on an unusual port, the refused logins are still
                     // found in the packets.
-                    Some(_) => (Standing::Proven, named.filter(Connection::is_ssh).filter(is_login)),
-                    None => (Standing::Limited, witness.connections(source, now).find(is_login)),
+                    Some(_) => (Trust::Proven, named.filter(Connection::is_ssh).filter(is_login)),
+                    None => (Trust::Limited, witness.connections(source, now).find(is_login)),
                 };
-                if connection.is_some() { Self { standing, connection } } else { Self::SHOWN }
+                if connection.is_some() { Self { trust, connection } } else { Self::SHOWN }
             }
             // Connections to other hosts are not visible here.
-            Author::OtherHost { .. } => Self { standing: Standing::Limited, connection: None },
+            Author::OtherHost { .. } => Self { trust: Trust::Limited, connection: None },
             Author::Datagram => Self::SHOWN,
         }
     }
@@ -95,25 +95,25 @@ mod tests {
         witness
     }
 
-    fn standing(author: &Author, port: Option<u16>) -> Standing {
-        Attribution::of(author, (source(), port), &witness(), NOW).standing
+    fn trust(author: &Author, port: Option<u16>) -> Trust {
+        Attribution::of(author, (source(), port), &witness(), NOW).trust
     }
 
     #[test]
     fn the_service_itself_proves_the_connection_that_it_names() {
-        let of = |port| standing(&Author::Service, port);
-        assert_eq!([of(Some(LOGIN_PORT)), of(None)], [Standing::Proven; 2]);
-        assert_eq!(of(Some(50_000)), Standing::Shown, "no packet shows that connection");
+        let of = |port| trust(&Author::Service, port);
+        assert_eq!([of(Some(LOGIN_PORT)), of(None)], [Trust::Proven; 2]);
+        assert_eq!(of(Some(50_000)), Trust::Shown, "no packet shows that connection");
         let stranger = ([198, 51, 100, 1].into(), None);
         assert_eq!(Attribution::of(&Author::Service, stranger, &witness(), NOW), Attribution::SHOWN);
     }
 
     #[test]
     fn a_local_user_cannot_frame_a_customer_with_open_connections() {
-        let of = |port| standing(&Author::Anybody, port);
-        assert_eq!([WEB_PORT, ACCEPTED_PORT, MAIL_PORT].map(|port| of(Some(port))), [Standing::Shown; 3]);
-        assert_eq!(of(Some(LOGIN_PORT)), Standing::Proven, "a login that has not succeeded");
-        assert_eq!(of(None), Standing::Limited);
+        let of = |port| trust(&Author::Anybody, port);
+        assert_eq!([WEB_PORT, ACCEPTED_PORT, MAIL_PORT].map(|port| of(Some(port))), [Trust::Shown; 3]);
+        assert_eq!(of(Some(LOGIN_PORT)), Trust::Proven, "a login that has not succeeded");
+        assert_eq!(of(None), Trust::Limited);
         let later = NOW.saturating_add(LOGIN_TIME * 2);
         for port in [Some(LOGIN_PORT), None] {
             let late = Attribution::of(&Author::Anybody, (source(), port), &witness(), later);
@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn lines_of_other_hosts_limit_and_datagrams_are_only_shown() {
         let other = Author::OtherHost { name: "web-2".into(), address: [192, 0, 2, 2].into() };
-        assert_eq!(standing(&other, None), Standing::Limited);
-        assert_eq!(standing(&Author::Datagram, Some(LOGIN_PORT)), Standing::Shown);
+        assert_eq!(trust(&other, None), Trust::Limited);
+        assert_eq!(trust(&Author::Datagram, Some(LOGIN_PORT)), Trust::Shown);
     }
 }

@@ -12,7 +12,7 @@ use netguard_core::{
 };
 use netguard_detect::{
     honeytokens::Sighting,
-    logs::{LogFact, Standing},
+    logs::{LogFact, LogFinding, Trust},
 };
 use std::{
     net::{IpAddr, Ipv4Addr},
@@ -31,8 +31,10 @@ pub(super) struct Finding {
     pub(super) is_web: bool,
     /// Whether the source is a proxy, and the finding is about one of its many clients.
     pub(super) is_spared: bool,
-    /// Whether the line is already listed for the same scenario of another pack.
+    /// Whether the line is already listed for another finding.
     pub(super) is_listed: bool,
+    /// Whether it is about a request whose status is not that of a block.
+    pub(super) is_answered: bool,
 }
 
 /// What was found in a line.
@@ -71,6 +73,17 @@ impl Finding {
         }
     }
 
+    /// Whether it counts only for strangers.
+    pub(super) const fn is_strict(&self) -> bool {
+        matches!(
+            self.found,
+            Found::Fact(LogFact {
+                finding: LogFinding::Strict { .. } | LogFinding::OnlyKeys | LogFinding::UnknownLogin,
+                ..
+            })
+        )
+    }
+
     /// Returns the port of the client, if the line names it.
     pub(super) fn port(&self) -> Option<u16> {
         match &self.found {
@@ -104,22 +117,22 @@ impl Finding {
         record: &mut EvidenceRecord,
         service: (IpAddr, u16),
         count: u64,
-        standing: Standing,
+        trust: Trust,
         at: Timestamp,
     ) {
         match &self.found {
-            Found::Fact(fact) => fact.add_to(record, service, count, standing),
+            Found::Fact(fact) => fact.add_to(record, service, count, trust),
             Found::Honeytoken { .. } => {
                 record.counters.add(Fact::Honeytoken, 1);
                 record.add_attacked(Protocol::TCP, service.1);
                 record.proof = record.proof.max(Proof::Handshake);
             }
             // Without proof of the source, a rule leads to a throttle at most.
-            Found::Match { source: Some(_), .. } if standing == Standing::Shown => {}
+            Found::Match { source: Some(_), .. } if trust == Trust::Shown => {}
             Found::Match { rule, value, .. } => {
-                record.add_rule_match_at(rule.name(), standing == Standing::Proven, *value, at);
+                record.add_rule_match_at(rule.name(), trust == Trust::Proven, *value, at);
                 // Without a connection, the port of any other program is only a default.
-                if self.is_web || standing == Standing::Proven {
+                if self.is_web || trust == Trust::Proven {
                     record.add_attacked(Protocol::TCP, service.1);
                 }
             }

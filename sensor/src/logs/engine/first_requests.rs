@@ -12,7 +12,7 @@ use netguard_core::{
     logs::{LogState, LoggedRequest},
     time::Timestamp,
 };
-use netguard_detect::logs::Standing;
+use netguard_detect::logs::Trust;
 use std::{collections::HashSet, net::IpAddr, time::Duration};
 
 /// Greatest age of a connection that confirms a line.
@@ -56,7 +56,7 @@ pub(super) fn confirm(finding: &Finding, witness: &Witness, now: Timestamp) -> O
     }
     let connection = witness.connection(finding.source(), port, now)?;
     let is_confirmed = connection.is_web() && connection.age < MAX_AGE;
-    is_confirmed.then_some(Attribution { standing: Standing::Proven, connection: Some(connection) })
+    is_confirmed.then_some(Attribution { trust: Trust::Proven, connection: Some(connection) })
 }
 
 /// Whether these are the lines of HAProxy in a file of syslog.

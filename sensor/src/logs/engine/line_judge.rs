@@ -2,9 +2,12 @@
 
 mod accounts;
 mod containers;
+mod earlier_logins;
 mod guesses;
 mod honeytokens;
+mod outcomes;
 mod rows;
+mod standing;
 
 use super::{
     EngineSettings,
@@ -43,7 +46,7 @@ use netguard_core::{
 use netguard_daemon::metrics::DropCounters;
 use netguard_detect::guessing::LoginHistory;
 use netguard_detect::honeytokens::HoneytokenUses;
-use netguard_detect::logs::{LineContext, LogFact, LogFacts, LogFinding, Standing};
+use netguard_detect::logs::{LineContext, LogFact, LogFacts, LogFinding, Trust};
 use netguard_evidence::{MAX_LOG_HOSTS, WatchedInterfaces, now};
 use netguard_rules::logs::{LineInput, LogMatch, LogRuleEngine};
 use netguard_zeek::RowReader;
@@ -66,12 +69,18 @@ pub(super) struct LineJudge {
     watched: watch::Receiver<WatchedInterfaces>,
     /// Whether packets were captured at the last batch.
     has_packets: bool,
+    /// Number of the latest findings whose sources no packet has shown.
+    unseen_sources: u8,
     zeek: Option<ZeekJudge>,
     services: AttackedServices,
     proxies: Proxies,
     first_requests: FirstRequests,
     geoip: geoip::Databases,
-    kept: KeptLines,
+    /// `None` in a replay.
+    kept: Option<KeptLines>,
+    /// The time of a replay, in place of the clock.
+    replayed_at: Option<Timestamp>,
+    announcements: standing::Announcements,
     /// The states by log, and by the host that sent the lines if it is another one.
     states: BTreeMap<(LogId, Option<IpAddr>), LogState>,
     facts: LogFacts,
@@ -125,11 +134,14 @@ impl LineJudge {
             zeek: zeek.map(|settings| ZeekJudge::new(settings, watched.clone(), dropped.clone())),
             watched: watched.clone(),
             has_packets: true,
+            unseen_sources: 0,
             services: AttackedServices::new(witness.clone(), watched),
             proxies: Proxies::new(witness.clone()),
             witness,
             geoip: geoip::Databases::new(geoip),
-            kept: KeptLines::in_directory(&data_dir),
+            kept: Some(KeptLines::in_directory(&data_dir)),
+            replayed_at: None,
+            announcements: standing::Announcements::new(),
             first_requests: FirstRequests::default(),
             states: BTreeMap::new(),
             sampled_logs: BTreeSet::new(),
@@ -147,6 +159,15 @@ impl LineJudge {
             dropped,
             host,
         }
+    }
+
+    /// Takes the time from the caller from now on, and writes no file.
+    pub(super) fn replay_at(&mut self, at: Timestamp) {
+        (self.replayed_at, self.kept) = (Some(at), None);
+    }
+
+    fn now(&self) -> Timestamp {
+        self.replayed_at.unwrap_or_else(now)
     }
 
     /// Judges the lines of one batch. They are all from one log and one host.
@@ -247,6 +268,7 @@ impl LineJudge {
         let context =
             |at| LineContext { log: log.id().0, host: line.author.other_host(), process: line.process, at };
         if let Some(KnownLine::Request(request)) = &mut known {
+            request.at = self.replayed_at.or(request.at);
             self.first_requests.claim(request, line, log);
             self.logs.unlogged.on_line();
         }
@@ -266,8 +288,14 @@ impl LineJudge {
         if let (Some(KnownLine::AcceptedLogin(login)), false) = (&known, line.author == Author::Datagram) {
             self.note_accepted(login, &line.author, at.timestamp());
         }
+        if let Some(KnownLine::AcceptedLogin(login) | KnownLine::RefusedLogin(login)) = &known {
+            self.learn_earlier_logins(login, line, log);
+        }
+        if let Some(KnownLine::AcceptedLogin(login)) = &known {
+            self.note_user(login, line, at);
+        }
         let (mut facts, mut matches) = std::mem::take(&mut self.found);
-        let familiarity = known.as_ref().and_then(|known| self.note_account(line, known, log, at));
+        let familiarity = known.as_ref().and_then(|known| self.note_account(line, known, at));
         if let Some(known) = known.as_ref().filter(|_| familiarity != Some(Familiarity::Own)) {
             self.facts.on_line(known, context(at.timestamp()), &mut facts);
         }
@@ -295,7 +323,16 @@ impl LineJudge {
             is_web: named.is_web,
             is_spared: familiarity == Some(Familiarity::Shared),
             is_listed: false,
+            is_answered: matches!(&known, Some(KnownLine::Request(it)) if outcomes::is_answer(it.status)),
         };
+        let strict = match &known {
+            Some(KnownLine::Request(request)) => self.note_request(request, (line, log), &mut facts, at),
+            _ => None,
+        };
+        if let Some(fact) = strict {
+            let strict = Finding { is_listed: !facts.is_empty(), ..finding(Found::Fact(fact), at) };
+            self.attribute(self.with_sparing(strict, named), Some(batch));
+        }
         let used = known.as_ref().and_then(|known| self.find_honeytoken(line, known, named));
         for found in facts.drain(..).map(Found::Fact).chain(used) {
             self.attribute(self.with_sparing(finding(found, at), named), Some(batch));
@@ -350,7 +387,8 @@ impl LineJudge {
     /// Notes whether a finding is about one of the many clients of a proxy. Only earlier lines decide that.
     fn with_sparing(&self, finding: Finding, named: NamedSource) -> Finding {
         // Scenarios count ordinary requests too.
-        let is_attack = matches!(finding.found, Found::Fact(_)) && finding.author.is_known();
+        let is_attack =
+            matches!(finding.found, Found::Fact(_)) && !finding.is_strict() && finding.author.is_known();
         let sender = (finding.source(), named.client);
         let is_spared = named.is_web
             && named.origin != Origin::Proxy
@@ -363,11 +401,14 @@ impl LineJudge {
         if let (Some(zeek), Some(now)) = (&mut self.zeek, now) {
             zeek.flush_if_idle(now, &mut self.collected);
         }
+        if let Some(now) = now {
+            self.announce_users(now);
+        }
         while let Some(finding) = self.waiting.take_due(now) {
             self.attribute(finding, None);
         }
         while let Some((log, source)) = self.unconnected.take_due(now) {
-            if !self.proxies.is_connected(source, netguard_evidence::now()) {
+            if !self.proxies.is_connected(source, self.now()) {
                 log.set_proxy(HiddenClients::Unconnected);
             }
         }
@@ -376,7 +417,7 @@ impl LineJudge {
     /// Adds a finding to the evidence. If `batch` is given, the finding may wait until the packets of its source
     /// have been processed.
     fn attribute(&mut self, finding: Finding, batch: Option<u64>) {
-        let (source, now) = (finding.source(), now());
+        let (source, now) = (finding.source(), self.now());
         if let Found::Fact(LogFact { service: Some(service), .. }) = finding.found {
             let Some(batch) = batch else { return self.attribute_refusal(finding, service, now) };
             if let Some(oldest) = self.waiting.add(finding, batch, Instant::now()) {
@@ -392,16 +433,17 @@ impl LineJudge {
             // Its age is not known, so it must not make an old line look new.
             let age = now.since(Timestamp::default());
             let connection = Connection { address: None, port, age, is_accepted: false };
-            attribution = Attribution { standing: Standing::Proven, connection: Some(connection) };
+            attribution = Attribution { trust: Trust::Proven, connection: Some(connection) };
         } else if container.is_some() && self.untrusted(&finding.log).is_some() {
             return self.collect(&finding, Attribution::SHOWN, now);
         }
         if port.is_none() && self.is_named_by_proxy(&finding, now) {
-            attribution = Attribution { standing: Standing::Proven, connection: None };
-            if !matches!(finding.found, Found::Honeytoken { may_block: false, .. }) {
+            attribution = Attribution { trust: Trust::Proven, connection: None };
+            if !matches!(finding.found, Found::Honeytoken { may_block: false, .. }) && !finding.is_strict() {
                 self.witness.proxies().report_attacker(Some(&finding.log));
+                self.note_answer_behind_proxy(&finding);
             }
-        } else if (attribution.standing == Standing::Shown || self.may_be_repetition(&finding, now))
+        } else if (attribution.trust == Trust::Shown || self.may_be_repetition(&finding, now))
             && matches!(finding.author, Author::Service | Author::Anybody)
             && let Some(batch) = batch
         {
@@ -409,8 +451,8 @@ impl LineJudge {
                 self.attribute(oldest, None);
             }
             return;
-        } else if attribution.standing > Standing::Shown && self.is_doubtful(&finding, now) {
-            attribution.standing = Standing::Shown;
+        } else if attribution.trust > Trust::Shown && self.is_doubtful(&finding, now) {
+            attribution.trust = Trust::Shown;
         }
         self.collect(&finding, attribution, now);
     }
@@ -446,10 +488,14 @@ impl LineJudge {
 
     fn collect(&mut self, finding: &Finding, attribution: Attribution, now: Timestamp) {
         let Finding { log, text, .. } = finding;
-        if let Found::Fact(LogFact { finding: LogFinding::OnlyKeys, source, port, .. }) = finding.found {
-            if let Some(port) = port.filter(|_| attribution.standing == Standing::Proven) {
-                self.witness.on_only_keys(source, port);
-            }
+        let is_proven = attribution.trust == Trust::Proven;
+        if let Found::Fact(LogFact { finding: LogFinding::OnlyKeys, source, port: Some(port), .. }) =
+            finding.found
+            && is_proven
+        {
+            self.witness.on_only_keys(source, port);
+        }
+        if finding.is_strict() && (!is_proven || self.is_user(finding.source())) {
             return;
         }
         // The packets of the connection may have been processed only after the line.
@@ -457,7 +503,7 @@ impl LineJudge {
         let is_new = named.is_some_and(|connection| precedes(finding.at.timestamp(), &connection, now));
         let at = if is_new { LineTime::At(now) } else { finding.at };
         if let Found::Honeytoken { sighting, source, may_block, .. } = finding.found {
-            let is_proven = attribution.standing == Standing::Proven
+            let is_proven = attribution.trust == Trust::Proven
                 && finding.author == Author::Service
                 && matches!(at, LineTime::At(_));
             self.report_use(sighting, (source, is_proven), (log, &finding.author), at.timestamp());
@@ -478,14 +524,20 @@ impl LineJudge {
             LineTime::Old(_) => (now, true),
         };
         // A line that is not judged must leave its attempt to the packets.
-        let count = if is_old { 0 } else { self.uncounted(finding, attribution.standing, judged_at) };
+        let count = if is_old { 0 } else { self.uncounted(finding, attribution.trust, judged_at) };
         if !is_old {
-            self.count_guess(finding, attribution.standing, target, judged_at);
+            self.check_interfaces(finding, now);
+            self.count_guess(finding, attribution.trust, target, judged_at);
+            if is_proven {
+                self.count_strangers_login(finding, target.1, judged_at);
+            }
         }
         let record = self.collected.record(&subject, judged_at);
         record.add_destination(target.0);
         if !finding.is_listed {
-            self.kept.add(&KeptLine::new(at.timestamp(), source, log.name(), rule, text));
+            if let Some(kept) = &mut self.kept {
+                kept.add(&KeptLine::new(at.timestamp(), source, log.name(), rule, text));
+            }
             record.add_log(LogSummary {
                 log: shortened(log.name()).into(),
                 rule: rule.into(),
@@ -496,7 +548,7 @@ impl LineJudge {
             });
         }
         if !is_old {
-            finding.add_to(record, target, count, attribution.standing, judged_at);
+            finding.add_to(record, target, count, attribution.trust, judged_at);
         }
         if finding.origin == Origin::Proxy && record.proof == Proof::Handshake {
             record.proof = Proof::Application;
@@ -504,23 +556,24 @@ impl LineJudge {
     }
 
     /// Returns the number of refused logins or requests in a finding that packets have not shown.
-    fn uncounted(&self, finding: &Finding, standing: Standing, at: Timestamp) -> u64 {
+    fn uncounted(&self, finding: &Finding, trust: Trust, at: Timestamp) -> u64 {
         let Found::Fact(fact) = &finding.found else { return 1 };
         match (fact.finding, fact.port) {
-            (LogFinding::RefusedLogin { total, new, .. }, Some(port)) if standing == Standing::Proven => {
+            (LogFinding::RefusedLogin { total, new, .. }, Some(port)) if trust == Trust::Proven => {
                 self.witness.count_logged(fact.source, port, total).min(new).into()
             }
             (LogFinding::RefusedLogin { new, .. }, _) => new.into(),
             (LogFinding::OnlyKeys, _) => 0,
+            (LogFinding::Strict { .. } | LogFinding::UnknownLogin, _) => 1,
             // A line without proof must not take the place of packets that have one.
-            _ if standing < Standing::Proven => 1,
+            _ if trust < Trust::Proven => 1,
             (LogFinding::Attacks { page, .. }, _) => {
                 self.witness.count_attack(fact.source, page, Observer::Log, at).into()
             }
             (LogFinding::Rule { page, .. }, _) => {
                 self.witness.count_rules(fact.source, page, Observer::Log, at).into()
             }
-            (LogFinding::RefusedRequest { .. }, _) if fact.most < Standing::Proven => 1,
+            (LogFinding::RefusedRequest { .. }, _) if fact.most < Trust::Proven => 1,
             (LogFinding::RefusedRequest { .. }, _) => (!self.witness.take_repetition(fact.source, at)).into(),
         }
     }
@@ -537,7 +590,13 @@ impl LineJudge {
 
     pub(super) fn next_due(&self) -> Option<Instant> {
         let idle = self.zeek.as_ref().and_then(|zeek| zeek.idle_at);
-        self.waiting.next_due().into_iter().chain(self.unconnected.next_due()).chain(idle).min()
+        self.waiting
+            .next_due()
+            .into_iter()
+            .chain(self.unconnected.next_due())
+            .chain(idle)
+            .chain([self.announcements.due])
+            .min()
     }
 
     /// Returns the first batch with findings that still wait for packets.
@@ -556,7 +615,9 @@ impl LineJudge {
 
     /// Returns the evidence since the last call, see [`CollectedEvidence::take`].
     pub(super) fn take_evidence(&mut self) -> Vec<Vec<EvidenceRecord>> {
-        self.kept.flush();
-        self.collected.take()
+        self.kept.iter_mut().for_each(KeptLines::flush);
+        let mut groups = self.collected.take();
+        groups.iter_mut().for_each(|records| self.witness.stamp(records));
+        groups
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::logs::{Log, registry::HiddenClients};
 use netguard_core::{
-    net::{Prefix, address_to_number, canonical, parse_address},
+    net::{Prefix, Publisher, address_to_number, canonical, parse_address},
     time::Timestamp,
 };
 use netguard_detect::web::{Crowds, NamedClient};
@@ -103,10 +103,12 @@ impl KnownProxies {
         self.crowds().spares(source, client, is_attack, at)
     }
 
-    /// Whether a source is listed, or has carried the requests of many clients.
+    /// Whether a source is listed, belongs to a CDN, or has carried the requests of many clients.
     #[must_use]
     pub fn is_known(&self, source: IpAddr, at: Timestamp) -> bool {
-        self.is_listed(source) || self.spares(source, NamedClient::Unknown, false, at)
+        self.is_listed(source)
+            || Publisher::of(source) == Some(Publisher::Cdn)
+            || self.spares(source, NamedClient::Unknown, false, at)
     }
 
     /// Sets the log under which proxies are reported that only packets show.
@@ -137,11 +139,16 @@ impl KnownProxies {
 
     /// Reports that a listed proxy has named an attacker, in a log or else in packets.
     pub fn report_attacker(&self, log: Option<&Log>) {
-        if !self.is_accepted.load(Ordering::Relaxed)
+        if !self.is_accepted()
             && let Some(log) = log.or_else(|| self.open_packets())
         {
             log.set_proxy(HiddenClients::Named);
         }
+    }
+
+    /// Whether the operator accepts that proxies enforce no blocks.
+    pub(crate) fn is_accepted(&self) -> bool {
+        self.is_accepted.load(Ordering::Relaxed)
     }
 
     fn open_packets(&self) -> Option<&Log> {

@@ -163,8 +163,11 @@ impl Scene {
     /// Waits until every pending connection attempt has ended. Returns the decisions, each once.
     pub(crate) fn decisions(&mut self) -> Vec<(Verb, Kind, String)> {
         self.advance(Duration::from_secs(10));
-        let mut decided: Vec<_> =
-            self.proposals.iter().map(|p| (p.verb, p.kinds[0], p.target.to_string())).collect();
+        let mut decided: Vec<_> = self
+            .proposals
+            .iter()
+            .map(|p| (p.verb, p.kinds[0], p.target.without_ports().to_string()))
+            .collect();
         decided.sort();
         decided.dedup();
         decided

@@ -162,6 +162,7 @@ impl Cluster {
         let identity = self.identity(id);
         let data_dir = self.data_dir(id);
         let settings = RaftSettings {
+            is_alone: false,
             node_id: id,
             cluster: CLUSTER.into(),
             data_dir: data_dir.clone(),

@@ -101,6 +101,7 @@ impl SensorSession {
             tracing::warn!(sensor = %self.sensor, refused = batch.refused, %error, "cannot parse some records");
         }
         batch.conditions.extend(self.invalid_at.map(|_| "evidence.invalid".to_owned()));
+        batch.conditions.extend(self.check_outcomes(&mut filtered.records));
         if filtered.foreign > 0 {
             metrics.count_dropped("ingest", "not_on_sensors_networks", filtered.foreign);
         }

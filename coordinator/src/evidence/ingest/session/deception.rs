@@ -9,6 +9,7 @@ use netguard_core::{
     event::Event,
     evidence::{EvidenceRecord, Fact},
     identity::Role,
+    net::Prefix,
     subject::Subject,
 };
 use netguard_proto::convert::AgentEvent;
@@ -32,13 +33,19 @@ impl EventLimits {
 
 impl SensorSession {
     /// Removes the records that do not fit the agent's role, and returns their number. Marks the clients of a decoy that
-    /// are in the fleet's own networks.
+    /// are in the fleet's own networks, and sources that are other hosts of the fleet.
     pub(super) fn keep_to_role(&self, records: &mut Vec<EvidenceRecord>) -> u64 {
         let all = records.len();
         records.retain(|record| may_report(self.role, record));
         let refused = (all - records.len()) as u64;
         let own = (self.role == Role::Decoy).then(|| self.shared.decoys.own_networks());
+        let ledger = self.shared.consensus.ledger();
         for record in records {
+            if let Subject::Source(source) = record.subject
+                && ledger.hosts_within(Prefix::host(source)).any(|(_, host)| host != &*self.sensor)
+            {
+                record.counters.add(Fact::Member, 1);
+            }
             // This also keeps the kind out of a cluster whose older coordinators do not know it.
             if record.counters.get(Fact::Honeytoken) > 0 && !self.shared.honeytokens.has_credentials() {
                 let others = record.counters.iter().filter(|(fact, _)| *fact != Fact::Honeytoken);

@@ -161,6 +161,7 @@ pub(super) async fn open_session(
         log_changes: LogChanges::default(),
         event_limits: EventLimits::new(),
         invalid_at: None,
+        leak: None,
         capture,
         content,
     });

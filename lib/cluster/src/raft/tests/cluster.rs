@@ -159,6 +159,7 @@ impl Cluster {
     pub(super) fn settings(&self, id: u64) -> RaftSettings {
         let identity = Arc::new(ArcSwap::from_pointee(self.identity(id)));
         RaftSettings {
+            is_alone: false,
             node_id: id,
             cluster: CLUSTER.into(),
             data_dir: self.dir.join(id.to_string()),

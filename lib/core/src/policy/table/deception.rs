@@ -35,8 +35,8 @@ pub(super) const ROWS: &[KindRow] = &[
         confidence: 70,
         ttl_seconds: Some(600),
         technique: "T1595",
-        description: "A source only connects to a decoy. That leads to a throttle, however often it happens, and one \
-                      more decoy to a block; from the fleet's own networks, to an alert instead. These decisions raise \
+        description: "A source only connects to a decoy. That leads to a throttle, however often it happens. From the \
+                      fleet's own networks, one more decoy leads to an alert. These decisions raise \
                       no alert, count as no offence, and take at most a tenth of `max_new_decisions_per_minute`.",
         ..ACT
     },

@@ -39,7 +39,9 @@ impl Measure {
             | Self::DailyFailedPorts
             | Self::DailyFailedHosts
             | Self::DistributedScanPorts => Family::Scan,
-            Self::ShortLoginSessions | Self::DailyLogins(_) => Family::Login,
+            Self::ShortLoginSessions
+            | Self::DailyLogins(_)
+            | Self::Strict(Fact::StrangerName | Fact::StrangerMinute) => Family::Login,
             Self::EmptySessions
             | Self::UnansweredSyns
             | Self::UnansweredUdpFlows
@@ -74,7 +76,7 @@ impl Measure {
             ) => Family::Flood,
             Self::FactCount(fact) if fact.is_load() => Family::Flood,
             Self::FactCount(Fact::DecoyContact | Fact::DecoyAct | Fact::Honeytoken) => Family::Other,
-            Self::FactCount(_) => Family::Web,
+            Self::FactCount(_) | Self::Strict(_) => Family::Web,
             Self::RuleMatches(family) | Self::RuleValues(family) => family,
         }
     }

@@ -67,6 +67,9 @@ impl Accumulator {
         if empty {
             record.counters.add(Fact::EmptySession, u64::from(!is_spare));
             record.counters.add(Fact::UnrelatedHandshake, 1);
+            if proof == Proof::Handshake {
+                record.add_attacked(flow.protocol, flow.destination_port);
+            }
             record.touched.insert_endpoint(flow.destination, flow.destination_port);
         } else if session.source_bytes > 0 && session.service_bytes > 0 {
             record.counters.add(Fact::PayloadSession, 1);
@@ -78,6 +81,10 @@ impl Accumulator {
         if refused_logins > 0 {
             record.objects_mut(Fact::RefusedLogin).insert_endpoint(flow.destination, flow.destination_port);
             record.counters.add(Fact::RefusedLogin, refused_logins);
+            // The witness of logs knows only the connections to this host, and not those to its guests.
+            if !self.monitored.is_monitored(flow.destination) {
+                record.add_answer(flow.destination_port, session.duration);
+            }
         }
         if let Some(port) = login {
             let long = !short && session.source_bytes > 0 && session.service_bytes > 0;

@@ -9,6 +9,9 @@ use super::*;
 const MAX_PAIRS: usize = 16_384;
 /// Time after the last attempt for which a pair is remembered.
 const RETENTION: Duration = Duration::from_secs(3600);
+const FIRST_MEDIA_PORT: u16 = 4_000;
+/// Stands for the ports of all calls.
+const CALLS: u16 = 0;
 
 /// The time of the last attempt, by source, host and port.
 #[derive(Debug)]
@@ -24,6 +27,22 @@ impl UsedServices {
         if let Some(last) = self.0.renew(key(flow), MAX_PAIRS, || at) {
             *last = at;
         }
+    }
+
+    /// Notes an answered flow of datagrams that may be a call. RTP uses even ports, and RTCP the next one (RFC 3550).
+    pub(super) fn add_answered(&mut self, flow: &FiveTuple, at: Timestamp) {
+        if flow.destination_port >= FIRST_MEDIA_PORT && flow.destination_port.is_multiple_of(2) {
+            self.add(&FiveTuple { destination_port: CALLS, ..*flow }, at);
+        }
+    }
+
+    /// Whether a failed attempt may be the RTCP of a source whose calls this host answers.
+    pub(super) fn is_of_call(&self, flow: &FiveTuple, at: Timestamp) -> bool {
+        let last = || self.0.get(self.0.find(&(flow.source, flow.destination, CALLS))?);
+        flow.protocol == Protocol::UDP
+            && flow.destination_port > FIRST_MEDIA_PORT
+            && !flow.destination_port.is_multiple_of(2)
+            && last().is_some_and(|last| at.since(*last) < RETENTION)
     }
 
     /// Whether a failed attempt is one more at a service that the source has used. If so, the pair is kept, so that an

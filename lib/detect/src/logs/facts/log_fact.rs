@@ -1,12 +1,13 @@
 //! The evidence in a line.
 
-use super::{IpAddr, Standing, Timestamp};
+use super::{IpAddr, Timestamp, Trust};
+use crate::web::path_of;
 use netguard_core::{
     decision::Proof,
     escape,
     evidence::{EvidenceRecord, Fact, LogSummary, LoginShape},
     kind::RuleId,
-    logs::AccountService,
+    logs::{AccountService, LoggedRequest},
     net::Protocol,
     web::{Attack, AttackSet},
 };
@@ -19,8 +20,8 @@ pub struct LogFact {
     pub port: Option<u16>,
     pub at: Timestamp,
     pub finding: LogFinding,
-    /// The highest standing that the line can have, no matter which program wrote it.
-    pub most: Standing,
+    /// The highest trust that the line can have, no matter which program wrote it.
+    pub most: Trust,
     /// Named fields that describe the line for people, such as `path=/login status=401`. They contain neither
     /// queries nor user names that may be passwords.
     pub sample: Option<String>,
@@ -42,8 +43,8 @@ pub enum LogFinding {
         /// Whether a password was tried, and not only keys.
         has_password: bool,
     },
-    /// An SSH connection of an existing user ended without any password. Keys cannot be guessed, so it is no
-    /// evidence, whatever its packets look like.
+    /// An SSH connection of an existing user ended without any password. Keys cannot be guessed, so it counts only
+    /// for the strict thresholds, whatever its packets look like.
     OnlyKeys,
     /// A login to a website was refused. Logs do not show whether the credentials were different each time. So ten
     /// refusals count as six logins, and `as_logins` is the number of logins that this refusal completes.
@@ -52,20 +53,24 @@ pub enum LogFinding {
     Attacks { attacks: AttackSet, page: u64, request: u64 },
     /// A request that matches a rule of a pack.
     Rule { rule: RuleId, page: u64 },
+    /// A request of a stranger, with its objects of [`Fact::StrangerProbe`] and [`Fact::MissingScript`].
+    Strict { probe: Option<u64>, script: Option<u64> },
+    /// A stranger only posts to this path.
+    UnknownLogin,
 }
 
 impl LogFact {
     pub(super) const fn new(source: IpAddr, at: Timestamp, finding: LogFinding) -> Self {
-        Self {
-            source,
-            port: None,
-            at,
-            finding,
-            most: Standing::Proven,
-            sample: None,
-            user: None,
-            service: None,
-        }
+        Self { source, port: None, at, finding, most: Trust::Proven, sample: None, user: None, service: None }
+    }
+
+    /// Returns a finding in a request.
+    #[must_use]
+    pub fn of_request(request: &LoggedRequest<'_>, at: Timestamp, finding: LogFinding) -> Self {
+        let status = request.status.to_string();
+        let fields =
+            [("path", path_of(&request.target)), ("status", status.as_bytes()), ("agent", &*request.agent)];
+        Self { port: request.port, sample: Some(sample(&fields)), ..Self::new(request.source, at, finding) }
     }
 
     /// Returns the name of the finding.
@@ -74,27 +79,24 @@ impl LogFact {
         match self.finding {
             LogFinding::RefusedLogin { has_password: false, .. } if self.service.is_some() => "refused_relay",
             LogFinding::RefusedLogin { .. } => Fact::RefusedLogin.name(),
+            LogFinding::UnknownLogin => Fact::UnknownLogin.name(),
             LogFinding::OnlyKeys => "keys_without_password",
             LogFinding::RefusedRequest { .. } => Fact::RefusedRequest.name(),
             LogFinding::Attacks { attacks, .. } => {
                 attacks.iter().next().map_or("", |attack| fact_of(attack).name())
             }
             LogFinding::Rule { rule, .. } => rule.name(),
+            LogFinding::Strict { probe: None, .. } => Fact::MissingScript.name(),
+            LogFinding::Strict { .. } => Fact::StrangerProbe.name(),
         }
     }
 
     /// Adds the fact to the record about its source. `service` is the address and port of this host. `count` is the
     /// number of refused logins or requests that packets have not shown. [`Fact::LoggedAttack`] is only counted
     /// from logs, whatever packets have shown.
-    pub fn add_to(
-        &self,
-        record: &mut EvidenceRecord,
-        service: (IpAddr, u16),
-        count: u64,
-        standing: Standing,
-    ) {
+    pub fn add_to(&self, record: &mut EvidenceRecord, service: (IpAddr, u16), count: u64, trust: Trust) {
         // Packets may have shown the login already, but not its user.
-        if let Some(user) = self.user.filter(|_| standing == Standing::Proven) {
+        if let Some(user) = self.user.filter(|_| trust == Trust::Proven) {
             record.objects_mut(Fact::LoggedUser).insert(user);
         }
         if self.finding == LogFinding::OnlyKeys
@@ -102,27 +104,27 @@ impl LogFact {
         {
             return;
         }
-        let standing = standing.min(self.most);
-        if standing == Standing::Proven {
+        let trust = trust.min(self.most);
+        if trust == Trust::Proven {
             record.proof = record.proof.max(Proof::Handshake);
         }
         // Proven logins name their port in a shape.
-        if standing != Standing::Proven || !matches!(self.finding, LogFinding::RefusedLogin { .. }) {
+        if trust != Trust::Proven || !matches!(self.finding, LogFinding::RefusedLogin { .. }) {
             record.add_attacked(Protocol::TCP, service.1);
         }
         match self.finding {
-            LogFinding::RefusedLogin { has_password, .. } if standing == Standing::Proven => {
+            LogFinding::RefusedLogin { has_password, .. } if trust == Trust::Proven => {
                 add_refused_logins(record, service, count, has_password);
             }
-            LogFinding::RefusedRequest { .. } if standing == Standing::Proven => {
+            LogFinding::RefusedRequest { .. } if trust == Trust::Proven => {
                 record.counters.add(Fact::RefusedRequest, 1);
                 add_refusing_endpoint(record, service, 1);
             }
             LogFinding::Attacks { attacks, page, request } => {
                 let new = if count > 0 { attacks } else { AttackSet::default() };
-                add_attacks(record, new, page, standing == Standing::Proven);
+                add_attacks(record, new, page, trust == Trust::Proven);
                 // A supposed scan is often just a request for a page that does not exist here.
-                if standing == Standing::Proven && attacks.iter().any(|attack| attack != Attack::Scan) {
+                if trust == Trust::Proven && attacks.iter().any(|attack| attack != Attack::Scan) {
                     record.counters.add(Fact::LoggedAttack, 1);
                     record.objects_mut(Fact::LoggedAttack).insert(request);
                 }
@@ -130,14 +132,19 @@ impl LogFact {
             LogFinding::Rule { rule, page } => {
                 // Even without proof, a rule can lead to a throttle. So a match that may only be shown is not
                 // counted.
-                if standing > Standing::Shown {
-                    record.add_rule_match(rule.name(), standing == Standing::Proven, Some(page));
+                if trust > Trust::Shown {
+                    record.add_rule_match(rule.name(), trust == Trust::Proven, Some(page));
                 }
             }
             LogFinding::OnlyKeys => {}
-            LogFinding::RefusedLogin { .. } => add_logins_without_proof(record, count, standing),
+            LogFinding::UnknownLogin => record.counters.add(Fact::UnknownLogin, 1),
+            LogFinding::Strict { probe, script } => {
+                probe.into_iter().for_each(|it| record.count_object(Fact::StrangerProbe, it));
+                script.into_iter().for_each(|it| record.count_object(Fact::MissingScript, it));
+            }
+            LogFinding::RefusedLogin { .. } => add_logins_without_proof(record, count, trust),
             LogFinding::RefusedRequest { as_logins } => {
-                add_logins_without_proof(record, as_logins.into(), standing);
+                add_logins_without_proof(record, as_logins.into(), trust);
             }
         }
     }
@@ -163,8 +170,8 @@ fn add_refusing_endpoint(record: &mut EvidenceRecord, (address, port): (IpAddr, 
     record.objects_mut(Fact::RefusedLogin).insert_endpoint(address, port);
 }
 
-fn add_logins_without_proof(record: &mut EvidenceRecord, count: u64, standing: Standing) {
-    let fact = if standing == Standing::Limited { Fact::LoggedLogin } else { Fact::UnprovenLogin };
+fn add_logins_without_proof(record: &mut EvidenceRecord, count: u64, trust: Trust) {
+    let fact = if trust == Trust::Limited { Fact::LoggedLogin } else { Fact::UnprovenLogin };
     record.counters.add(fact, count);
 }
 

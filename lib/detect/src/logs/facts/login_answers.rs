@@ -5,6 +5,7 @@
 
 use super::{LoggedRequest, Timestamp, login_pages::is_login_page};
 use crate::{logs::proxies::POSSIBLE_USER, web::path_of};
+use memchr::memmem;
 use std::time::Duration;
 
 /// Refusals in a row that do not count: a typing error, and the prompt for a second factor.
@@ -12,6 +13,10 @@ const TOLERATED_REFUSALS: u8 = 2;
 /// Unclear answers that do not count: this number at once, and one more after each interval.
 const TOLERATED_UNCLEAR: u32 = 5;
 const UNCLEAR_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Ends of the paths of logins that no word names as such.
+const APPLICATIONS: [[&str; 2]; 3] =
+    [["api", "firstfactor"], ["access", "ticket"], ["openid-connect", "token"]];
 
 /// What the answer to a login means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,6 +42,20 @@ impl Answer {
             _ if names.ends_with(&["identity", "connect", "token"]) => Self::of_vault(request),
             // Vaultwarden's page for its admin token.
             401 | 429 if names == ["admin"] && request.user.is_empty() => Some(Self::Refused),
+            // Roundcube, Authelia, Proxmox and Keycloak.
+            401 if memmem::find(&request.target, b"_task=login").is_some()
+                || APPLICATIONS.iter().any(|end| names.ends_with(end)) =>
+            {
+                Some(Self::Refused)
+            }
+            // Nextcloud redirects after every password, and the forms of Mastodon, Keycloak and Proxmox answer with 200.
+            303 if names.ends_with(&["login"]) => Some(Self::Unclear),
+            200 if names.ends_with(&["auth", "sign_in"])
+                || names.ends_with(&["login-actions", "authenticate"])
+                || names.ends_with(&["extjs", "access", "ticket"]) =>
+            {
+                Some(Self::Unclear)
+            }
             200 if names.contains(&"wp-login.php") => Some(Self::Refused),
             200 if is_remote_call(request) => Some(Self::Unclear),
             _ if !is_login_page(path.as_bytes()) => None,

@@ -91,6 +91,10 @@ impl LoginAttempts {
             self.note_password(Some(login.source), context);
         }
         match login.message {
+            // Before OpenSSH 7.3, no later line names the user. Only the name counts, since packets show the connection too.
+            LoginMessage::Announcement if login.port.is_none() && !login.is_known_user => {
+                return Some(LogFinding::OnlyKeys);
+            }
             // The next module may accept a password that this one refuses.
             LoginMessage::PamModule | LoginMessage::Announcement => return None,
             // Clients offer all their keys first, and may then try a password. The end of the connection shows

@@ -38,7 +38,7 @@ impl Host {
     fn record<'a>(&mut self, lines: impl IntoIterator<Item = &'a str>) -> EvidenceRecord {
         let mut record = EvidenceRecord::new(Subject::Source(SOURCE.parse().unwrap()), NOW, NOW);
         for fact in lines.into_iter().flat_map(|line| self.read(line)) {
-            fact.add_to(&mut record, SERVICE, new_logins(&fact), Standing::Proven);
+            fact.add_to(&mut record, SERVICE, new_logins(&fact), Trust::Proven);
         }
         record
     }
@@ -235,7 +235,7 @@ fn different_attacks_are_different_requests() {
 fn an_attack_that_packets_have_shown_counts_only_among_those_of_logs() {
     let mut record = EvidenceRecord::new(Subject::Source(SOURCE.parse().unwrap()), NOW, NOW);
     for fact in Host::new(Program::Nginx).read(&request("GET", "/item?id=-1+union+select+1,2,3", 200)) {
-        fact.add_to(&mut record, SERVICE, 0, Standing::Proven);
+        fact.add_to(&mut record, SERVICE, 0, Trust::Proven);
     }
     assert_eq!((record.counters.get(Fact::WebSqli), attacking_requests(&record)), (0, 1));
 }
@@ -291,7 +291,7 @@ fn a_refused_login_in_the_access_log_and_the_error_log_counts_once() {
     let mut record = EvidenceRecord::new(Subject::Source(SOURCE.parse().unwrap()), NOW, NOW);
     for _ in 0..10 {
         for fact in [host.read(error), host.read(access)].concat() {
-            fact.add_to(&mut record, SERVICE, 1, Standing::Limited);
+            fact.add_to(&mut record, SERVICE, 1, Trust::Limited);
         }
     }
     assert_eq!(record.counters.get(Fact::LoggedLogin), 6, "ten refusals weigh as much as six logins");

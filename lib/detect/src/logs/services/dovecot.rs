@@ -5,6 +5,8 @@
 use super::{AccountService, KnownLine, Login, after, login, split, split_at_only, until};
 use crate::logs::access_format::number;
 
+/// How 2.3 and 2.4 refuse a password without TLS.
+const WITHOUT_TLS: [&str; 2] = ["(tried to use disallowed plaintext auth)", "(cleartext_auth_disabled)"];
 const ENDS: [&[u8]; 3] = [b"Disconnected", b"Aborted login", b"Login aborted"];
 
 pub(super) fn read(text: &[u8]) -> Option<KnownLine<'_>> {
@@ -19,7 +21,8 @@ pub(super) fn read(text: &[u8]) -> Option<KnownLine<'_>> {
     if matches!(result, b"Login" | b"Logged in") {
         return Some(KnownLine::AcceptedLogin(login));
     }
-    let attempts = number(until(after(result, "(auth failed, "), " "))?;
+    let lacks_tls = WITHOUT_TLS.iter().any(|words| split(result, words).is_some());
+    let attempts = if lacks_tls { 1 } else { number(until(after(result, "(auth failed, "), " "))? };
     let is_end = ENDS.iter().any(|start| result.starts_with(start));
     is_end.then_some(KnownLine::RefusedLogin(Login { attempts, ..login }))
 }

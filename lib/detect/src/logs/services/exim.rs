@@ -1,6 +1,6 @@
 //! The lines of Exim's main log.
 
-use super::{AccountService::Smtp, KnownLine, after, login, relay, split, until};
+use super::{AccountService::Smtp, KnownLine, after, login, relay, split, split_at_only, until};
 
 pub(super) fn read(mut text: &[u8]) -> Option<KnownLine<'_>> {
     // Date, time, zone and process are optional.
@@ -14,6 +14,13 @@ pub(super) fn read(mut text: &[u8]) -> Option<KnownLine<'_>> {
         let (recipient, reason) = split(after(rest, " rejected RCPT <"), ">: ")?;
         return relay(address, has_name, recipient)
             .filter(|_| reason.eq_ignore_ascii_case(b"relay not permitted"));
+    }
+    if text.starts_with(b"SMTP protocol error in \"")
+        && text.ends_with(b" AUTH command used when not advertised")
+    {
+        // The client chose the command in quotes, which may imitate their end.
+        let (_, address, _) = split_client(split_at_only(text, "\" H=")?.1)?;
+        return login(Smtp, address, &[]).map(KnownLine::RefusedLogin);
     }
     // The first word names an authenticator or a message.
     let message = after(text, " ");

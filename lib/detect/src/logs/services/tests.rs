@@ -57,7 +57,7 @@ const REFUSALS: [(Program, &str); 15] = [
 ];
 
 fn described(program: Program, line: &str) -> String {
-    let (result, login) = match read(program, line.as_bytes()) {
+    let (result, login) = match crate::logs::read_line(program, &Default::default(), line.as_bytes()) {
         KnownLine::RefusedLogin(login) => ("refused", login),
         KnownLine::AcceptedLogin(login) => ("accepted", login),
         _ => return String::new(),
@@ -168,5 +168,20 @@ fn own_files_have_local_times() {
             Some(at),
             "{line}"
         );
+    }
+}
+
+#[test]
+fn the_summary_of_postfix_counts_only_if_no_other_line_names_the_failure() {
+    let summary = "disconnect from unknown[203.0.113.7] ehlo=1 auth=0/1 rset=1 quit=1 commands=3/4";
+    let failed = "warning: unknown[203.0.113.7]: SASL LOGIN authentication failed:";
+    for (before, refusals) in [
+        ("connect from unknown[203.0.113.7]".to_owned(), [false, true]),
+        (format!("{failed} UGFzc3dvcmQ6"), [true, false]),
+        (format!("{failed} Connection lost to authentication server"), [false, false]),
+    ] {
+        let mut reader = crate::logs::LogReader::new(Program::Postfix, Default::default());
+        let is_refusal = |line: &str| matches!(reader.read(line.as_bytes()), KnownLine::RefusedLogin(_));
+        assert_eq!([before.as_str(), summary].map(is_refusal), refusals, "{before}");
     }
 }

@@ -114,10 +114,10 @@ fn the_stored_format_of_version_6_is_unchanged() {
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "502cc730060855259ad77ec7aff66caf05c9279511136ea7f808247e87d18091",
-        "29dd12fa4c3d0119b39970143cc218be50370a7dfdea8d005c90e9df5bc95b9b",
-        "ac12182e4b9dbce54013a9fe71fed7a37cbad2aa50e18bd07f8262962255a031",
-        "acf4f048ac0d4830a83153561b6eb49a76cd62088e325d4717ac315443047ec7",
+        "e3fdeb1bf059407f7cb91da2540b7ba69c5a9b996f23c00afc19beec71bd2b5c",
+        "5a079abe021fdc43bcb90b5b3010c97600230175888150ac37f42e13a45c06e0",
+        "64d0017f36b75498825df52ff57849d480a79c95dd67f28777cf0277e53d16f3",
+        "d29e953087328e27ca395ab3379122c0ebe1af98365f3d5b9e3157449e038a7f",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");

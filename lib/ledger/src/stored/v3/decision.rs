@@ -19,11 +19,12 @@ stored! {
         WebPathTraversal, WebRce, WebScan, Beacon, DnsTunnel, IcmpTunnel, Exfiltration, ArpSpoof, Anomaly, Intel,
         Decoy,
     }
-    without { Rule, WebAttack, DecoyContact, Honeytoken, Model }
+    without { Rule, WebAttack, DecoyContact, Honeytoken, Model, GuessedLogin, MemberAttack, UnknownLogin }
 }
 
 stored! {
     pub enum Target for decision::Target { Source(prefix: Prefix), Service(service: Service), Flood(flood: Flood) }
+    without { SourceAt }
 }
 
 stored! {

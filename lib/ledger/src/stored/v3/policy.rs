@@ -27,8 +27,8 @@ stored! {
         trusted: Trusted,
         suppressions: Vec<Suppression>,
     }
-    without { models = policy::ModelSettings::default(), max_decisions_per_sensor = None::<u32>, botnet_addresses = 8_u32 }
-    derived { reports_web_scanners }
+    without { models = policy::ModelSettings::default(), max_decisions_per_sensor = None::<u32>, botnet_addresses = 8_u32, strict_thresholds = None::<policy::Mode> }
+    derived { reports_web_scanners, lacks_scopes, simulates_strictness }
 }
 
 stored! {

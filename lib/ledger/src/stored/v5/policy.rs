@@ -48,7 +48,8 @@ stored! {
         max_decisions_per_sensor: Option<u32>,
         botnet_addresses: u32,
     }
-    derived { reports_web_scanners }
+    without { strict_thresholds = None::<policy::Mode> }
+    derived { reports_web_scanners, lacks_scopes, simulates_strictness }
 }
 
 stored! {

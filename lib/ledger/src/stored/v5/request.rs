@@ -99,6 +99,7 @@ stored! {
         Join(join: Box<Join>),
         AgentLeft { role: Role, agent: String, left: bool },
     }
+    without { AdminBlockAt }
 }
 
 stored! {

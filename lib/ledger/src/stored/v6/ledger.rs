@@ -1,15 +1,12 @@
 //! The ledger as version 6 stores it.
 
-use super::People;
+use super::{Decisions, People, Policies, RequestCache};
 use crate as ledger;
 use crate::stored::{
     ByPrefix, Map,
     v3::{AllowlistEntry, Bouncer, Breaker, NeverBlockEntry, Offences, Removals, Rollouts, Timestamp},
     v4::{Admins, AlertState, Audit, Claims, Clock, Contents, Relay},
-    v5::{
-        AuthorityState, Decisions, Decoys, Detections, Feeds, Models, Pauses, Policies, Quality, Quotas,
-        Registry, RequestCache,
-    },
+    v5::{AuthorityState, Decoys, Detections, Feeds, Models, Pauses, Quality, Quotas, Registry},
 };
 
 stored! {

@@ -1,6 +1,6 @@
 //! Requests as version 6 stores them.
 
-use super::PeopleCommand;
+use super::{Decision, PeopleCommand, Policy, Ports};
 use crate as ledger;
 use crate::stored::{
     v3::{
@@ -12,8 +12,8 @@ use crate::stored::{
         ReportedNetworks,
     },
     v5::{
-        Actor, CaptureCommand, CountedToken, Decision, DecoyCommand, Detection, FeedCommand, Join,
-        ModelCommand, Policy, QualityCommand, Role,
+        Actor, CaptureCommand, CountedToken, DecoyCommand, Detection, FeedCommand, Join, ModelCommand,
+        QualityCommand, Role,
     },
 };
 use std::{collections::BTreeSet, net::IpAddr};
@@ -98,5 +98,6 @@ stored! {
         CountedTokenCreate(token: Box<CountedToken>),
         Join(join: Box<Join>),
         AgentLeft { role: Role, agent: String, left: bool },
+        AdminBlockAt { id: DecisionId, ports: Ports, prefix: Prefix, ttl_seconds: u64, reason: String, canary: bool },
     }
 }

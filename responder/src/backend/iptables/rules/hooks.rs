@@ -5,6 +5,7 @@ use crate::{
     backend::{Refusal, iptables::sets::Family},
     probe::{SOURCE4, SOURCE6},
 };
+use netguard_core::decision::Ports;
 
 const OPEN_TCP: &str = "-p tcp -m tcp ! --tcp-flags SYN,ACK SYN";
 /// Data on an open connection. The kernel sends data only after a completed handshake.
@@ -13,20 +14,10 @@ const DATA: &str = "-p tcp -m tcp --tcp-flags SYN,RST,PSH,ACK PSH,ACK";
 impl RulesetConfig {
     pub(super) fn input_rules(&self, family: Family) -> Vec<Rule> {
         let f = family.digit();
-        // Only the responder's own probes are filtered on loopback.
-        let probe_source = match family {
-            Family::V4 => format!("{SOURCE4}/32"),
-            Family::V6 => format!("{SOURCE6}/128"),
-        };
-        let management = format!("{OPEN_TCP} {}", in_set(&format!("kept{f}"), "src,src"));
         let shielded = format!("{NEW_TCP} {}", in_set(&format!("shield{f}"), "dst,dst"));
         let sources = if self.treatment.decoys.is_empty() { "SOURCES" } else { "DECOYS" };
-        let mut rules = vec![
-            Rule::new("own traffic", &format!("-i lo ! -s {probe_source}"), "-j RETURN"),
-            // Comes before any rule that can drop. It matches open connections only, never new ones.
-            Rule::new("management", &management, "-j RETURN"),
-            Rule::new("sources", "", &format!("-j NETGUARD-{sources}")),
-        ];
+        let mut rules = exempt_rules(family);
+        rules.push(Rule::new("sources", "", &format!("-j NETGUARD-{sources}")));
         rules.extend(self.flood_rules(family));
         rules.extend([Rule::new("shield", &shielded, ""), datagram_rule(family)]);
         rules
@@ -34,16 +25,33 @@ impl RulesetConfig {
 
     /// Returns the rules that exempt packets to decoys from blocks and throttles. Shields still apply to them.
     pub(super) fn decoy_rules(&self, family: Family) -> Vec<Rule> {
-        let exempt = self.treatment.decoys.iter().filter_map(|decoy| {
+        self.open_endpoints(family, "").chain([Rule::new("sources", "", "-j NETGUARD-SOURCES")]).collect()
+    }
+
+    fn open_endpoints(&self, family: Family, condition: &'static str) -> impl Iterator<Item = Rule> {
+        self.treatment.decoys.iter().filter_map(move |decoy| {
             let address = match decoy.address {
                 Some(address) if Family::of(address.is_ipv4()) != family => return None,
                 Some(address) => format!("-d {address} "),
                 None => String::new(),
             };
-            let matches = format!("{address}-p tcp -m tcp --dport {}", decoy.port);
+            let matches = format!("{address}-p tcp -m tcp --dport {}{condition}", decoy.port);
             Some(Rule::new(&format!("decoy {decoy}"), &matches, "-j RETURN"))
-        });
-        exempt.chain([Rule::new("sources", "", "-j NETGUARD-SOURCES")]).collect()
+        })
+    }
+
+    pub(super) fn scoped_rules(&self, family: Family) -> Vec<Rule> {
+        let mut rules = exempt_rules(family);
+        rules.extend(self.open_endpoints(family, " -m addrtype --dst-type LOCAL"));
+        for set in self.scoped.iter().filter(|set| set.family == family) {
+            let (name, ports) = (set.name(), set.ports.map(Ports::list).unwrap_or_default());
+            rules.extend(["tcp", "udp"].map(|protocol| {
+                let matches =
+                    format!("-p {protocol} -m multiport --dports {ports} -m set --match-set {name} src");
+                Rule::new(&format!("{name} {protocol}"), &matches, "-g NETGUARD-STOP-SCOPED")
+            }));
+        }
+        rules
     }
 
     pub(super) fn forward_rules(&self, family: Family) -> Vec<Rule> {
@@ -70,7 +78,7 @@ impl RulesetConfig {
     }
 
     /// Returns the rules that end blocked packets.
-    pub(super) fn stop_rules(&self, family: Family) -> Vec<Rule> {
+    pub(super) fn stop_rules(&self, action: Refusal, family: Family) -> Vec<Rule> {
         // Only probes come from loopback to this chain. They are dropped without being logged or answered.
         let mut rules = vec![Rule::new(PROBES, "-i lo", "-j DROP")];
         if let Some(log) = &self.treatment.log {
@@ -80,7 +88,7 @@ impl RulesetConfig {
                 &format!("-j LOG --log-prefix \"{}\"", log.prefix),
             ));
         }
-        match self.treatment.action {
+        match action {
             Refusal::Drop => rules.push(Rule::new("blocked", "", "-j DROP")),
             Refusal::Reject => {
                 let prohibited = match family {
@@ -102,6 +110,22 @@ impl RulesetConfig {
         let sets = self.floods.iter().copied().filter(move |set| set.family == family);
         sets.flat_map(floods::query_recording_rules)
     }
+}
+
+/// Returns the rules for incoming packets that no decision stops.
+fn exempt_rules(family: Family) -> Vec<Rule> {
+    let f = family.digit();
+    // Only the responder's own probes are filtered on loopback.
+    let probe_source = match family {
+        Family::V4 => format!("{SOURCE4}/32"),
+        Family::V6 => format!("{SOURCE6}/128"),
+    };
+    let management = format!("{OPEN_TCP} {}", in_set(&format!("kept{f}"), "src,src"));
+    vec![
+        Rule::new("own traffic", &format!("-i lo ! -s {probe_source}"), "-j RETURN"),
+        // Comes before any rule that can drop. It matches open connections only, never new ones.
+        Rule::new("management", &management, "-j RETURN"),
+    ]
 }
 
 /// Returns the rules that look up the source of a packet.

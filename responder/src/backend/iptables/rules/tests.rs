@@ -18,8 +18,13 @@ fn rule_names_are_unique_in_each_chain_and_comments_are_short_enough() {
             Set::of(&Element::shield_from(Flood { service, signature: *signature }))
         })
     });
-    let config =
-        RulesetConfig { throttle_per_minute: 60_000, synproxy: true, floods: floods.collect(), treatment };
+    let config = RulesetConfig {
+        scoped: BTreeSet::new(),
+        throttle_per_minute: 60_000,
+        synproxy: true,
+        floods: floods.collect(),
+        treatment,
+    };
     for family in Family::ALL {
         for chain in config.chains() {
             assert!(chain.name.starts_with(CHAIN_PREFIX) && chain.name.len() <= 28);
@@ -55,6 +60,7 @@ fn the_rules_are_those_of_this_schema() {
         throttle_per_minute: 20,
         synproxy: false,
         floods: BTreeSet::new(),
+        scoped: BTreeSet::new(),
         treatment: Treatment::default(),
     };
     let treatment = Treatment { action: Refusal::Reject, log: Some(Log::default()), ..Treatment::default() };

@@ -3,7 +3,7 @@
 use super::{
     Chain, RulesetConfig,
     rule::Rules,
-    set_matches::{BLOCKED, SENT_TO_THROTTLED, THROTTLED},
+    set_matches::{BLOCKED, SCOPED, SENT_TO_THROTTLED, THROTTLED},
 };
 use crate::{
     backend::{Log, Refusal},
@@ -30,14 +30,16 @@ impl RulesetConfig {
             "forward" => self.forward_rules(),
             "output" => self.output_rules(),
             "sources" => self.lookup_rules(BLOCKED).rules(self.lookup_rules(THROTTLED)),
-            "decoys" => self.decoy_rules(),
+            "decoys" => self.decoy_rules("").rule("sources", "jump sources"),
+            "scoped" => self.scoped_rules(),
+            "stop_scoped" => self.stop_rules(Refusal::Drop),
             "loopback" => Rules::default()
                 .rule("own traffic4", format!("ip saddr != {SOURCE4} accept"))
                 .rule("own traffic6", format!("ip6 saddr != {SOURCE6} accept")),
             "probes" => Rules::default()
                 .rule("probed4", "meta nfproto ipv4 counter name \"probed4\" drop")
                 .rule("probed6", "counter name \"probed6\" drop"),
-            "stop" => self.stop_rules(),
+            "stop" => self.stop_rules(self.treatment.action),
             "throttle" => self.throttle_rules(),
             "record_sent" => Self::record_sent_rules(),
             "udp_challenge" => Self::udp_challenge_rules(),
@@ -69,16 +71,27 @@ impl RulesetConfig {
     }
 
     /// Returns the rules that exempt packets to decoys from blocks and throttles. Shields still apply to them.
-    fn decoy_rules(&self) -> Rules {
-        let exempt = self.treatment.decoys.iter().fold(Rules::default(), |rules, decoy| {
+    fn decoy_rules(&self, condition: &str) -> Rules {
+        self.treatment.decoys.iter().fold(Rules::default(), |rules, decoy| {
             let address = match decoy.address {
                 Some(IpAddr::V4(address)) => format!("ip daddr {address} "),
                 Some(IpAddr::V6(address)) => format!("ip6 daddr {address} "),
                 None => String::new(),
             };
-            rules.rule(format!("decoy {decoy}"), format!("{address}tcp dport {} return", decoy.port))
-        });
-        exempt.rule("sources", "jump sources")
+            rules.rule(
+                format!("decoy {decoy}"),
+                format!("{address}tcp dport {} {condition}return", decoy.port),
+            )
+        })
+    }
+
+    fn scoped_rules(&self) -> Rules {
+        Rules::default()
+            .rule("without ports", "meta l4proto != { 6, 17 } accept")
+            .rule("own traffic", "iifname \"lo\" jump loopback")
+            .rule("management$v", format!("{OPEN_TCP} $ip saddr . th sport @management$v accept"))
+            .rules(self.decoy_rules("fib daddr type local "))
+            .rules(self.lookup_rules(SCOPED))
     }
 
     fn forward_rules(&self) -> Rules {
@@ -106,7 +119,7 @@ impl RulesetConfig {
     }
 
     /// Returns the rules that end blocked packets.
-    fn stop_rules(&self) -> Rules {
+    fn stop_rules(&self, action: Refusal) -> Rules {
         const COUNTED: &str = "counter name \"blocked\"";
         let mut rules = Rules::default().rule("probes", "iifname \"lo\" goto probes");
         if let Some(Log { prefix, per_second }) = &self.treatment.log {
@@ -115,7 +128,7 @@ impl RulesetConfig {
                 format!("limit rate {per_second}/second burst {per_second} packets log prefix \"{prefix}\""),
             );
         }
-        match self.treatment.action {
+        match action {
             Refusal::Drop => rules.rule("drop", format!("{COUNTED} drop")),
             Refusal::Reject => rules
                 .rule("reset", format!("{TCP} {COUNTED} reject with tcp reset"))

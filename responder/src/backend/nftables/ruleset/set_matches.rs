@@ -11,6 +11,7 @@ use netguard_core::decision::Verb;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SetMatch {
     verb: Verb,
+    is_scoped: bool,
     /// Prefix of the rules' names.
     name: &'static str,
     address: &'static str,
@@ -21,17 +22,36 @@ pub(super) struct SetMatch {
 
 pub(super) const SENT_TO_THROTTLED: SetMatch = SetMatch {
     verb: Verb::Throttle,
+    is_scoped: false,
     name: "sent to ",
     address: "daddr",
     statement: "jump record_sent",
     suffix: "_sent",
 };
-pub(super) const BLOCKED: SetMatch =
-    SetMatch { verb: Verb::Block, name: "", address: "saddr", statement: "goto stop", suffix: "" };
-pub(super) const THROTTLED: SetMatch =
-    SetMatch { verb: Verb::Throttle, name: "", address: "saddr", statement: "jump throttle", suffix: "" };
+pub(super) const BLOCKED: SetMatch = SetMatch {
+    verb: Verb::Block,
+    is_scoped: false,
+    name: "",
+    address: "saddr",
+    statement: "goto stop",
+    suffix: "",
+};
+pub(super) const THROTTLED: SetMatch = SetMatch {
+    verb: Verb::Throttle,
+    is_scoped: false,
+    name: "",
+    address: "saddr",
+    statement: "jump throttle",
+    suffix: "",
+};
+
+pub(super) const SCOPED: SetMatch = SetMatch { is_scoped: true, statement: "goto stop_scoped", ..BLOCKED };
 
 impl SetMatch {
+    fn applies_to(self, set: Set) -> bool {
+        (self.verb, self.is_scoped) == (set.verb(), set.ports.is_some())
+    }
+
     /// Returns the name of a shard's chain.
     fn shard_chain(self, place: KernelSet) -> String {
         format!("{place}{}", self.suffix)
@@ -40,8 +60,9 @@ impl SetMatch {
 
 /// Returns the chains of a set's shards.
 pub(super) fn shard_chains(set: Set) -> impl Iterator<Item = Chain> {
-    let matched =
-        [BLOCKED, THROTTLED, SENT_TO_THROTTLED].into_iter().filter(move |matched| matched.verb == set.verb());
+    let matched = [BLOCKED, SCOPED, THROTTLED, SENT_TO_THROTTLED]
+        .into_iter()
+        .filter(move |matched| matched.applies_to(set));
     matched.flat_map(move |matched| {
         shards_of(set).map(move |place| Chain { name: matched.shard_chain(place).into(), hook: None })
     })
@@ -60,10 +81,11 @@ impl RulesetConfig {
     pub(super) fn lookup_rules(&self, matched: SetMatch) -> Rules {
         let SetMatch { verb, name, address, statement, .. } = matched;
         let mut rules = Rules::default();
-        for set in self.sets_of_verb(verb) {
+        for set in self.sets_of_verb(verb).filter(|set| matched.applies_to(*set)) {
+            let ports = set.ports.map(|it| format!("th dport {{ {} }} ", it.list())).unwrap_or_default();
             rules = rules.rule(
                 format!("{name}{}", set.name()),
-                format!("{} {statement}", KernelSet::unsharded(set).lookup(address)),
+                format!("{ports}{} {statement}", KernelSet::unsharded(set).lookup(address)),
             );
             if self.sharded.contains(set) {
                 let jumps: Vec<String> = shards_of(set)
@@ -72,7 +94,7 @@ impl RulesetConfig {
                     .collect();
                 rules = rules.rule(
                     format!("{name}{} in shards", set.name()),
-                    format!("{} vmap {{ {} }}", shard_expression(set, address), jumps.join(", ")),
+                    format!("{ports}{} vmap {{ {} }}", shard_expression(set, address), jumps.join(", ")),
                 );
             }
         }
@@ -86,9 +108,9 @@ impl RulesetConfig {
 
     /// Returns the rule of a shard's chain.
     pub(super) fn shard_rule(chain: &Chain) -> Rules {
-        let found = [BLOCKED, THROTTLED, SENT_TO_THROTTLED].into_iter().find_map(|matched| {
+        let found = [BLOCKED, SCOPED, THROTTLED, SENT_TO_THROTTLED].into_iter().find_map(|matched| {
             let place = KernelSet::from_name(chain.name.strip_suffix(matched.suffix)?)?;
-            (place.shard.is_some() && place.set.verb() == matched.verb).then_some((matched, place))
+            (place.shard.is_some() && matched.applies_to(place.set)).then_some((matched, place))
         });
         found.map_or_else(Rules::default, |(matched, place)| {
             Rules::default()

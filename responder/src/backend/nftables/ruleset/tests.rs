@@ -28,7 +28,10 @@ fn the_rules_are_those_of_this_schema() {
     ] {
         let found = all_rules(&config);
         let difference = found.lines().zip(expected.lines()).find(|(found, expected)| found != expected);
-        assert_eq!(difference, None, "other rules need another schema number, and other files in expected/");
+        assert_eq!(
+            difference, None,
+            "other rules need another schema number, and other files in expected/:\n{found}"
+        );
         assert_eq!(found.len(), expected.len());
     }
 }

@@ -2,15 +2,13 @@
 //! with one of the recent connections of its source to the service.
 
 use super::{Attribution, Finding, Found, LineJudge, LineTime};
-use crate::logs::{
-    Author, Connection, Line, Log, Witness, accounts::Familiarity, local_clock, proxies::sample_file,
-};
+use crate::logs::{Author, Connection, Line, Witness, accounts::Familiarity};
 use netguard_core::{
-    logs::{AccountService, KnownLine, Login, LoginMessage, LoginMethod, Program},
+    logs::{AccountService, KnownLine, Login, LoginMessage, LoginMethod},
     time::Timestamp,
 };
-use netguard_detect::logs::{LogFact, LogFinding, Standing, read_line, service_log_time};
-use std::{net::IpAddr, path::Path, time::Duration};
+use netguard_detect::logs::{LogFact, LogFinding, Trust};
+use std::{net::IpAddr, time::Duration};
 
 /// Postfix, Exim and vsftpd end an idle connection after five minutes, Dovecot after three.
 const LOGIN_TIME: Duration = Duration::from_secs(330);
@@ -23,7 +21,6 @@ impl LineJudge {
         &mut self,
         line: &Line,
         known: &KnownLine<'_>,
-        log: &Log,
         at: LineTime,
     ) -> Option<Familiarity> {
         let (KnownLine::AcceptedLogin(login) | KnownLine::RefusedLogin(login)) = known else { return None };
@@ -31,9 +28,7 @@ impl LineJudge {
         if line.author == Author::Datagram {
             return None;
         }
-        if !service.is_database() && log.container().is_none() && self.sampled_logs.insert(log.id()) {
-            self.read_earlier_successes(line, log);
-        }
+
         let (accounts, now) = (&self.witness.accounts, line.read_at);
         let is_current = line.author.other_host().is_none() && now.since(at.timestamp()) <= LOGIN_TIME;
         if matches!(known, KnownLine::AcceptedLogin(_)) {
@@ -57,27 +52,6 @@ impl LineJudge {
             Familiarity::Foreign if self.proxies.is_listed(source) => Familiarity::Shared,
             familiarity => familiarity,
         })
-    }
-
-    /// Reads a file and its predecessor, since a password may have changed before the sensor was installed.
-    fn read_earlier_successes(&self, line: &Line, log: &Log) {
-        let Some(program) = Program::from_name(line.program.as_bytes()) else { return };
-        let clock = local_clock();
-        let mut add = |text: &[u8]| {
-            if let KnownLine::AcceptedLogin(login) = read_line(program, log.format(), text)
-                && let LoginMethod::Account(service) = login.method
-                && let Some(at) = service_log_time(text, clock)
-            {
-                self.witness.accounts.on_accepted(login.source, service, login.user, at.min(clock.now));
-            }
-        };
-        for file in
-            [&format!("{}.1", log.name()), &**log.name()].into_iter().filter(|name| name.starts_with('/'))
-        {
-            if let Err(error) = sample_file(Path::new(file), &mut add) {
-                tracing::debug!(file, %error, "cannot read earlier logins");
-            }
-        }
     }
 
     /// Adds a refusal to the evidence, after the packets of its connection have been processed.
@@ -109,20 +83,19 @@ impl LineJudge {
         let latest = latest.min_by_key(|known| known.age);
         let port = published.or(service.ports().first().copied())?;
         let assumed = Connection { address: None, port, age: Duration::ZERO, is_accepted: false };
-        let with =
-            |standing, count| Some((Attribution { standing, connection: latest.or(Some(assumed)) }, count));
+        let with = |trust, count| Some((Attribution { trust, connection: latest.or(Some(assumed)) }, count));
         let is_protected = *author == Author::Service;
         let is_connected = latest.is_some()
             || is_protected && (published.is_some() || self.witness.has_connected(source, now));
         match author {
             // Packets count these logins.
             _ if service.is_database() || matches!(finding.at, LineTime::Old(_)) => {
-                return with(Standing::Shown, 0);
+                return with(Trust::Shown, 0);
             }
-            _ if finding.is_spared => return with(Standing::Shown, logins),
-            Author::OtherHost { .. } => return with(Standing::Limited, logins),
+            _ if finding.is_spared => return with(Trust::Shown, logins),
+            Author::OtherHost { .. } => return with(Trust::Limited, logins),
             Author::Service | Author::Anybody if is_connected => {}
-            _ => return with(Standing::Shown, logins),
+            _ => return with(Trust::Shown, logins),
         }
         self.witness.accounts.with_tally(source, service, now, |tally| {
             if !tally.follows(finding.log.id(), is_protected, |log| self.logs.get(log).is_some()) {
@@ -133,11 +106,11 @@ impl LineJudge {
             let claimed: u8 = (0..needed).map(|_| u8::from(self.claim(source, service, author, now))).sum();
             // A message has many recipients.
             if tally.forgives(claimed > 0) || claimed == 0 && !has_password {
-                with(Standing::Shown, 0)
+                with(Trust::Shown, 0)
             } else if is_protected || claimed > 0 {
-                with(Standing::Proven, tally.count_logged(if is_protected { logins } else { claimed }))
+                with(Trust::Proven, tally.count_logged(if is_protected { logins } else { claimed }))
             } else {
-                with(if tally.total() > 0 { Standing::Limited } else { Standing::Shown }, logins)
+                with(if tally.total() > 0 { Trust::Limited } else { Trust::Shown }, logins)
             }
         })
     }

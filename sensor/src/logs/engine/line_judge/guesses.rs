@@ -33,7 +33,7 @@ impl LineJudge {
     pub(super) fn count_guess(
         &mut self,
         finding: &Finding,
-        standing: Standing,
+        trust: Trust,
         (address, port): (IpAddr, u16),
         at: Timestamp,
     ) {
@@ -50,9 +50,9 @@ impl LineJudge {
             }
             _ => return,
         };
-        let is_proven = match standing.min(fact.most) {
-            Standing::Shown => return,
-            standing => standing == Standing::Proven,
+        let is_proven = match trust.min(fact.most) {
+            Trust::Shown => return,
+            trust => trust == Trust::Proven,
         };
         let attempt = Attempt { account: fact.user.unwrap_or_default(), password: Password::Hidden, clients };
         let visit = visit(fact.source, &finding.author, clients == Clients::Web);

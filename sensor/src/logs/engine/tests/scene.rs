@@ -8,7 +8,7 @@ use crate::{
     },
 };
 use netguard_core::{
-    decision::{Target, Verb},
+    decision::Verb,
     evidence::{EvidenceRecord, MonitoredAddresses},
     net::{Prefix, Protocol},
     policy::{Mode, Policy},
@@ -171,7 +171,7 @@ pub(super) fn decide(records: &[EvidenceRecord]) -> Vec<(Verb, String)> {
             Fleet::with_one_judge(1),
         );
         for proposal in proposals.into_iter().filter(|proposal| !proposal.is_simulated()) {
-            if let Target::Source(source) = proposal.target {
+            if let Some(source) = proposal.target.source() {
                 decisions.push((proposal.verb, source.address().to_string()));
             }
         }

@@ -1,10 +1,10 @@
 //! The accounts at which each source has recently logged in.
 
+use crate::lanes::LaneTable;
 use netguard_core::{logs::AccountService, time::Timestamp};
-use netguard_detect::lanes::LaneTable;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
-use std::{net::IpAddr, time::Duration};
+use std::net::IpAddr;
 
 /// A tablet in a drawer sends its old password for weeks.
 const RETENTION_DAYS: u64 = 30;
@@ -16,12 +16,10 @@ const MAX_ACCOUNTS: usize = 16;
 const SHARED_FROM: usize = 3;
 /// Number of refused users that are taken for those with which a client of a database has succeeded unseen.
 const ASSUMED_USERS: usize = 2;
-/// Pause between two writes for each source: a minute if the table is full.
-const PAUSE_PER_SOURCE: Duration = Duration::from_millis(2);
 
 /// How a source is related to the account at which it was refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::logs) enum Familiarity {
+pub enum Familiarity {
     /// It has succeeded at this account; or at any, if the refusal names none.
     Own,
     /// Several people log in from it, so it may only pass on the guesses of another.
@@ -32,7 +30,8 @@ pub(in crate::logs) enum Familiarity {
 /// Services that have the same accounts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Realm {
+pub enum Realm {
+    Ssh,
     Mail,
     Ftp,
     Mysql,
@@ -47,32 +46,31 @@ pub(super) struct Success {
     day: u64,
 }
 
-/// The content of the file. The source with the oldest success is first.
+/// The source with the oldest success is first.
 pub(super) type Stored = Vec<((IpAddr, Realm), Vec<Success>)>;
 
 #[derive(Debug)]
 pub(super) struct Successes {
     sources: LaneTable<(IpAddr, Realm), Vec<Success>, 1>,
-    is_changed: bool,
-    stored_at: Timestamp,
+    pub(super) is_changed: bool,
 }
 
 impl Successes {
     pub(super) fn new(seed: u64) -> Self {
-        Self { sources: LaneTable::new(seed), is_changed: false, stored_at: Timestamp::default() }
+        Self { sources: LaneTable::new(seed), is_changed: false }
     }
 
     /// Records a success. The hits of a source that `is_guessing` do not make it a shared one.
     pub(super) fn add(
         &mut self,
         source: IpAddr,
-        service: AccountService,
+        realm: Realm,
         user: &[u8],
         is_guessing: bool,
         at: Timestamp,
     ) {
         let new = Success { user: digest(user), day: day_of(at) };
-        let Some(known) = self.sources.renew((source, realm(service)), MAX_SOURCES, Vec::new) else { return };
+        let Some(known) = self.sources.renew((source, realm), MAX_SOURCES, Vec::new) else { return };
         if known.iter().any(|old| old.user == new.user && old.day >= new.day) {
             return;
         }
@@ -87,11 +85,11 @@ impl Successes {
     pub(super) fn familiarity(
         &mut self,
         source: IpAddr,
-        service: AccountService,
+        realm: Realm,
         user: &[u8],
         at: Timestamp,
     ) -> Familiarity {
-        let slot = self.sources.find(&(source, realm(service)));
+        let slot = self.sources.find(&(source, realm));
         let Some(known) = slot.and_then(|slot| self.sources.get_mut(slot)) else {
             return Familiarity::Foreign;
         };
@@ -106,7 +104,7 @@ impl Successes {
             self.is_changed = true;
             return Familiarity::Own;
         }
-        let is_shared = realm(service) == Realm::Mail && known.len() >= SHARED_FROM;
+        let is_shared = realm == Realm::Mail && known.len() >= SHARED_FROM;
         if is_shared { Familiarity::Shared } else { Familiarity::Foreign }
     }
 
@@ -117,21 +115,27 @@ impl Successes {
         }
     }
 
-    /// Returns all recent successes if they have to be stored at `now`; without a time, if they have changed.
-    pub(super) fn take_changed(&mut self, now: Option<Timestamp>) -> Option<Stored> {
-        let pause = PAUSE_PER_SOURCE.saturating_mul(u32::try_from(self.sources.len()).ok()?);
-        if !self.is_changed || now.is_some_and(|now| now.since(self.stored_at) < pause) {
-            return None;
-        }
-        (self.is_changed, self.stored_at) = (false, now.unwrap_or(self.stored_at));
+    /// Whether a source has recently logged in anywhere. Everybody can do that at anonymous FTP.
+    pub(super) fn has(&self, source: IpAddr, now: Timestamp) -> bool {
+        [Realm::Ssh, Realm::Mail, Realm::Ftp, Realm::Mysql, Realm::Postgresql].into_iter().any(|realm| {
+            let is_anonymous = |it: &Success| {
+                realm == Realm::Ftp && [None, digest(b"anonymous"), digest(b"ftp")].contains(&it.user)
+            };
+            let known = self.sources.find(&(source, realm)).and_then(|slot| self.sources.get(slot));
+            known.into_iter().flatten().any(|success| success.is_recent(now) && !is_anonymous(success))
+        })
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.sources.len()
+    }
+
+    /// Returns all recent successes.
+    pub(super) fn stored(&self, now: Timestamp) -> Stored {
         let slots = std::iter::successors(self.sources.oldest(0), |slot| self.sources.next_in_lane(*slot));
         let entries =
             slots.filter_map(|slot| Some((*self.sources.key(slot)?, self.sources.get(slot)?.clone())));
-        Some(
-            entries
-                .filter(|(_, known)| known.iter().any(|success| success.is_recent(self.stored_at)))
-                .collect(),
-        )
+        entries.filter(|(_, known)| known.iter().any(|success| success.is_recent(now))).collect()
     }
 }
 
@@ -141,16 +145,18 @@ impl Success {
     }
 }
 
-fn day_of(at: Timestamp) -> u64 {
+pub(super) fn day_of(at: Timestamp) -> u64 {
     at.as_secs() / 86_400
 }
 
-const fn realm(service: AccountService) -> Realm {
-    match service {
-        AccountService::Smtp | AccountService::Mailbox => Realm::Mail,
-        AccountService::Ftp => Realm::Ftp,
-        AccountService::Mysql => Realm::Mysql,
-        AccountService::Postgresql => Realm::Postgresql,
+impl From<AccountService> for Realm {
+    fn from(service: AccountService) -> Self {
+        match service {
+            AccountService::Smtp | AccountService::Mailbox => Self::Mail,
+            AccountService::Ftp => Self::Ftp,
+            AccountService::Mysql => Self::Mysql,
+            AccountService::Postgresql => Self::Postgresql,
+        }
     }
 }
 
@@ -158,16 +164,4 @@ const fn realm(service: AccountService) -> Realm {
 fn digest(user: &[u8]) -> Option<u32> {
     let name = user.split(|byte| *byte == b'@').next().filter(|_| !user.is_empty())?;
     Sha256::digest(name.to_ascii_lowercase()).first_chunk().copied().map(u32::from_be_bytes)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_successes_of_0_3_0_are_read() {
-        let text = include_str!("../../../tests/fixtures/0.3.0/accepted-logins.json");
-        let stored: Stored = serde_json::from_str(text).unwrap();
-        assert_eq!((stored.len(), serde_json::to_string(&stored).unwrap().as_str()), (1, text));
-    }
 }

@@ -1,0 +1,260 @@
+//! A sensor's memory of what each address did well.
+//!
+//! Invariants: only successes create lasting entries; users, visitors and strangers have separate limits, so that a crowd
+//! displaces no user; a success that follows attacks earns nothing.
+
+mod posts;
+mod requests;
+mod successes;
+
+pub use requests::is_page_part;
+pub use successes::{Familiarity, Realm};
+
+use crate::lanes::LaneTable;
+use netguard_core::{
+    decision::Proof,
+    evidence::{EvidenceRecord, Fact},
+    standing::{Standing, holder},
+    subject::Subject,
+    time::Timestamp,
+};
+use serde::{Deserialize, Serialize};
+use std::{net::IpAddr, time::Duration};
+use successes::{Successes, day_of};
+
+/// Most visitors at some 60 bytes each, their /24s at 70, and strangers at 130.
+const MAX_VISITORS: usize = 65_536;
+const MAX_NETWORKS: usize = 32_768;
+const MAX_STRANGERS: usize = 8_192;
+/// For how long a visit counts, and how long a sensor takes to know its regular clients.
+const WEEK_DAYS: u64 = 7;
+/// Number of guesses after which an accepted password was guessed, and the pause that ends a series of them.
+const GUESSING_FROM: u8 = 5;
+const GUESSES_WITHIN: Duration = Duration::from_secs(3_600);
+/// Pause between two writes for each entry: three minutes if the tables are full.
+const PAUSE_PER_ENTRY: Duration = Duration::from_millis(2);
+/// Most new users that wait for their announcement. Others are announced within an hour.
+const MAX_NEW_USERS: usize = 256;
+
+#[derive(Debug)]
+pub struct Standings {
+    successes: Successes,
+    /// The day of each visitor's last visit.
+    visitors: LaneTable<IpAddr, u64, 1>,
+    /// For IPv4 /24s: the day of the last success, and a bit for each visitor and user.
+    networks: LaneTable<[u8; 3], (u64, [u64; 4]), 1>,
+    strangers: LaneTable<IpAddr, Stranger, 1>,
+    /// Digests of the scripts and listed words that this host has served, and the inverted ones of reported logins.
+    served: LaneTable<u64, (), 1>,
+    new_users: Vec<IpAddr>,
+    /// The day of the sensor's first evidence.
+    first_day: Option<u64>,
+    is_changed: bool,
+    stored_at: Timestamp,
+}
+
+/// What an address did that has no standing yet.
+#[derive(Debug, Default)]
+struct Stranger {
+    requests: requests::Requests,
+    posts: posts::Posts,
+    guesses: u8,
+    guessed_at: Timestamp,
+    /// Digests of the first names among the guesses.
+    names: [u16; GUESSING_FROM as usize],
+    has_broken_in: bool,
+}
+
+/// The content of `standing.json`. The oldest entries are first.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct StoredStandings {
+    first_day: Option<u64>,
+    logins: successes::Stored,
+    visitors: Vec<(IpAddr, u64)>,
+}
+
+impl StoredStandings {
+    /// Reads `standing.json`, or the list in `accepted-logins.json` of 0.3.0.
+    ///
+    /// Errors: it is damaged.
+    pub fn read(bytes: &[u8]) -> serde_json::Result<Self> {
+        if bytes.starts_with(b"[") {
+            return Ok(Self { logins: serde_json::from_slice(bytes)?, ..Self::default() });
+        }
+        serde_json::from_slice(bytes)
+    }
+}
+
+impl Standings {
+    #[must_use]
+    pub fn new(seed: u64) -> Self {
+        Self {
+            successes: Successes::new(seed),
+            visitors: LaneTable::new(seed),
+            networks: LaneTable::new(seed),
+            strangers: LaneTable::new(seed),
+            served: LaneTable::new(seed),
+            new_users: Vec::new(),
+            first_day: None,
+            is_changed: false,
+            stored_at: Timestamp::default(),
+        }
+    }
+
+    #[must_use]
+    pub fn of(&self, source: IpAddr, now: Timestamp) -> Standing {
+        let (source, is_recent) = (holder(source), |day: &u64| day_of(now).saturating_sub(*day) <= WEEK_DAYS);
+        if self.successes.has(source, now) {
+            Standing::User
+        } else if self.visitors.find(&source).and_then(|slot| self.visitors.get(slot)).is_some_and(is_recent)
+        {
+            Standing::Visitor
+        } else if self.is_new(now) {
+            Standing::Newcomer
+        } else {
+            Standing::Stranger
+        }
+    }
+
+    /// Whether the sensor is in its first week.
+    #[must_use]
+    pub fn is_new(&self, now: Timestamp) -> bool {
+        self.first_day.is_none_or(|day| day_of(now).saturating_sub(day) <= WEEK_DAYS)
+    }
+
+    /// Adds to a record the standing of its source, and the number of known addresses near it.
+    pub fn stamp(&mut self, record: &mut EvidenceRecord) {
+        let Subject::Source(source) = record.subject else { return };
+        self.is_changed |= self.first_day.is_none();
+        self.first_day.get_or_insert(day_of(record.end));
+        let standing = self.of(source, record.end);
+        // Only for this threshold does a newcomer differ from a stranger.
+        let matters = standing != Standing::Newcomer || record.counters.get(Fact::StrangerName) > 0;
+        if let Some(fact) = standing.fact().filter(|_| matters) {
+            record.counters.add(fact, 1);
+        }
+        if let (IpAddr::V4(address), true) = (holder(source), record.proof >= Proof::Handshake) {
+            let [network @ .., _] = address.octets();
+            let known = self.networks.find(&network).and_then(|slot| self.networks.get(slot));
+            let known = known.filter(|(day, _)| day_of(record.end).saturating_sub(*day) <= WEEK_DAYS);
+            let known: u32 = known.iter().flat_map(|(_, bits)| bits).map(|bits| bits.count_ones()).sum();
+            record.counters.add(
+                Fact::KnownNeighbours,
+                known.saturating_sub((standing >= Standing::Visitor).into()).into(),
+            );
+        }
+    }
+
+    /// Records an accepted login, unless it follows guesses. The hits of a source that `is_guessing` do not make it shared.
+    pub fn add_login(&mut self, source: IpAddr, realm: Realm, user: &[u8], is_guessing: bool, at: Timestamp) {
+        let source = holder(source);
+        let was_user = self.successes.has(source, at);
+        if !was_user && self.guesser(source, at).is_some() {
+            return;
+        }
+        self.successes.add(source, realm, user, is_guessing, at);
+        if self.successes.has(source, at) {
+            self.add_neighbour(source, day_of(at));
+            self.new_users.extend((!was_user && self.new_users.len() < MAX_NEW_USERS).then_some(source));
+        }
+    }
+
+    /// Counts refused passwords of a stranger. With a `name`, only different ones count: programs retry old passwords.
+    pub fn add_guesses(&mut self, source: IpAddr, name: Option<u16>, count: u8, at: Timestamp) {
+        let Some(stranger) = self.strangers.renew(holder(source), MAX_STRANGERS, Stranger::default) else {
+            return;
+        };
+        if at.since(std::mem::replace(&mut stranger.guessed_at, at)) >= GUESSES_WITHIN {
+            (stranger.guesses, stranger.has_broken_in) = (0, false);
+        }
+        if let Some(name) = name
+            && let Some((known, [next, ..])) = stranger.names.split_at_mut_checked(stranger.guesses.into())
+        {
+            if known.contains(&name) {
+                return;
+            }
+            *next = name;
+        }
+        stranger.guesses = stranger.guesses.saturating_add(count);
+    }
+
+    /// Returns whether an accepted login is the first with a guessed password. A key cannot be guessed, and ends the suspicion.
+    pub fn breaks_in(&mut self, source: IpAddr, has_password: bool, at: Timestamp) -> bool {
+        let Some(guesser) = self.guesser(holder(source), at).filter(|it| !it.has_broken_in) else {
+            return false;
+        };
+        if has_password {
+            guesser.has_broken_in = true;
+        } else {
+            guesser.guesses = 0;
+        }
+        has_password
+    }
+
+    fn guesser(&mut self, source: IpAddr, at: Timestamp) -> Option<&mut Stranger> {
+        let stranger = self.strangers.find(&source).and_then(|slot| self.strangers.get_mut(slot));
+        stranger.filter(|it| {
+            it.guesses >= GUESSING_FROM && (it.has_broken_in || at.since(it.guessed_at) < GUESSES_WITHIN)
+        })
+    }
+
+    pub fn familiarity(&mut self, source: IpAddr, realm: Realm, user: &[u8], at: Timestamp) -> Familiarity {
+        self.successes.familiarity(holder(source), realm, user, at)
+    }
+
+    /// Returns the addresses that have become users since the last call.
+    pub fn take_new_users(&mut self) -> Vec<IpAddr> {
+        std::mem::take(&mut self.new_users)
+    }
+
+    #[must_use]
+    pub fn users(&self, now: Timestamp) -> Vec<IpAddr> {
+        self.successes
+            .stored(now)
+            .into_iter()
+            .map(|((source, _), _)| source)
+            .filter(|it| self.successes.has(*it, now))
+            .collect()
+    }
+
+    fn add_visit(&mut self, source: IpAddr, day: u64) {
+        if let Some(last) = self.visitors.renew(source, MAX_VISITORS, || 0).filter(|last| **last < day) {
+            (*last, self.is_changed) = (day, true);
+            self.add_neighbour(source, day);
+        }
+    }
+
+    fn add_neighbour(&mut self, source: IpAddr, day: u64) {
+        let IpAddr::V4(address) = source else { return };
+        let [network @ .., host] = address.octets();
+        if let Some((last, bits)) = self.networks.renew(network, MAX_NETWORKS, Default::default) {
+            if day.saturating_sub(*last) > WEEK_DAYS {
+                *bits = [0; 4];
+            }
+            *last = day.max(*last);
+            bits[usize::from(host / 64)] |= 1 << (host % 64);
+        }
+    }
+
+    pub fn restore(&mut self, stored: StoredStandings, now: Timestamp) {
+        self.first_day = stored.first_day;
+        self.successes.restore(stored.logins);
+        self.users(now).into_iter().for_each(|user| self.add_neighbour(user, day_of(now)));
+        stored.visitors.into_iter().for_each(|(source, day)| self.add_visit(source, day));
+    }
+
+    /// Returns what has to be stored, if it has changed. Unless it `is_last`, a pause follows each write.
+    pub fn take_changed(&mut self, now: Timestamp, is_last: bool) -> Option<StoredStandings> {
+        let pause =
+            PAUSE_PER_ENTRY.saturating_mul(u32::try_from(self.successes.len() + self.visitors.len()).ok()?);
+        let is_due = is_last || now.since(self.stored_at) >= pause;
+        if !(is_due && (self.is_changed || self.successes.is_changed)) {
+            return None;
+        }
+        (self.is_changed, self.successes.is_changed, self.stored_at) = (false, false, now);
+        let slots = std::iter::successors(self.visitors.oldest(0), |slot| self.visitors.next_in_lane(*slot));
+        let visitors = slots.filter_map(|slot| Some((*self.visitors.key(slot)?, *self.visitors.get(slot)?)));
+        let visitors = visitors.filter(|(_, day)| day_of(now).saturating_sub(*day) <= WEEK_DAYS).collect();
+        Some(StoredStandings { first_day: self.first_day, logins: self.successes.stored(now), visitors })
+    }
+}

@@ -1,0 +1,46 @@
+//! Finds the word for which a path counts as a scanner's, such as `/phpmyadmin`.
+
+use super::{
+    AttackDetector, HttpRequest, path_of,
+    patterns::{PATH, SCAN},
+};
+use aho_corasick::{AhoCorasick, MatchKind};
+use std::sync::LazyLock;
+
+static WORDS: LazyLock<Option<AhoCorasick>> = LazyLock::new(|| {
+    let words = SCAN.iter().filter(|group| group.places & PATH != 0).flat_map(|group| group.texts);
+    AhoCorasick::builder()
+        .ascii_case_insensitive(true)
+        .match_kind(MatchKind::LeftmostLongest)
+        .build(words)
+        .ok()
+});
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ListedWord {
+    pub(crate) digest: u64,
+    /// Whether the path is deeper than one directory. Repositories, wikis and APIs have many such paths with one word.
+    pub(crate) is_deep: bool,
+}
+
+impl ListedWord {
+    pub(crate) fn find(path: &[u8]) -> Option<Self> {
+        let found = WORDS.as_ref()?.find_iter(path).last()?;
+        let word = path.get(found.range())?.to_ascii_lowercase();
+        let depth = |text: &[u8]| text.split(|byte| *byte == b'/').filter(|name| !name.is_empty()).count();
+        let is_last = found.end() == path.len();
+        // Nothing but a scanner tries one listed script in many directories.
+        let is_file = is_last && (word.ends_with(b".php") || word.ends_with(b".xml"));
+        let digest = AttackDetector::path_hash(&HttpRequest { target: &word, ..HttpRequest::default() });
+        Some(Self { digest, is_deep: !is_file && depth(path) > 2 })
+    }
+}
+
+impl AttackDetector {
+    /// Returns a hash by which the requests of a scanner are told apart: that of the path, or in a deep one of its listed word.
+    #[must_use]
+    pub fn page_hash(request: &HttpRequest<'_>) -> u64 {
+        let word = ListedWord::find(path_of(request.target)).filter(|word| word.is_deep);
+        word.map_or_else(|| Self::path_hash(request), |word| word.digest)
+    }
+}

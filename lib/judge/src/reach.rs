@@ -1,0 +1,110 @@
+//! Decides how far the evidence against a source reaches: to all ports, to the attacked service, or only to a throttle.
+//!
+//! Invariant: a block of all ports needs its points from evidence against a stranger that cannot be an accident.
+
+use crate::{
+    measure::Measurement,
+    score::{self, Assessment, FamilyPoints},
+    sub_window::ValueSet,
+    subject::SubjectState,
+    support::Support,
+};
+use netguard_core::{
+    decision::{Ports, Verb},
+    evidence::Fact,
+    policy::{Family, Measure, Mode, Policy},
+    standing::Standing,
+};
+use std::collections::BTreeSet;
+
+/// Limits what each measurement can lead to, and removes the strict ones that do not apply.
+pub(super) fn narrow(
+    measurements: &mut Vec<Measurement>,
+    state: &SubjectState,
+    standing: Standing,
+    policy: &Policy,
+) {
+    // Sensors leave out the web probes of their own visitors.
+    measurements.retain(|it| {
+        !it.rule.row.measure.is_strict() || standing < Standing::User && it.value >= it.threshold
+    });
+    for measurement in measurements {
+        let measure = measurement.rule.row.measure;
+        let ports = attacked_ports(measure, state);
+        if standing == Standing::Shared && (ports == Some(Ports::Web) || is_of_requests(measure)) {
+            measurement.rule.mode = measurement.rule.mode.min(Mode::Simulate);
+            measurement.rule.max_verb = measurement.rule.max_verb.min(Verb::Throttle);
+            measurement.rule.row.report_only_by_default = true;
+            measurement.is_spared = true;
+        } else if standing >= Standing::Visitor && ports.is_none() {
+            measurement.rule.max_verb = measurement.rule.max_verb.min(Verb::Throttle);
+        } else if !policy.lacks_scopes {
+            let narrowed_from = if measure.is_strict() { Standing::Newcomer } else { Standing::Visitor };
+            measurement.ports_to_close =
+                ports.filter(|ports| standing >= narrowed_from || may_be_accident(measure, *ports, state));
+        }
+    }
+}
+
+/// Returns the decisions for which measurements are enough, the severest first: one for all ports, and one for each service.
+pub(super) fn assess<'a>(
+    measurements: &[&'a Measurement],
+    faded: &FamilyPoints,
+    supporting: &[Support],
+    act_milli: u64,
+) -> Vec<Assessment<'a>> {
+    let scopes: BTreeSet<_> = measurements.iter().map(|it| it.ports_to_close).collect();
+    let assess = |ports| {
+        let own: Vec<_> =
+            measurements.iter().copied().filter(|it| [None, ports].contains(&it.ports_to_close)).collect();
+        let assessment = score::assess(&own, faded, supporting, act_milli)?;
+        Some(Assessment { ports: ports.filter(|_| assessment.verb == Verb::Block), ..assessment })
+    };
+    let mut found: Vec<_> = scopes.into_iter().filter_map(assess).collect();
+    found.sort_by_key(|it| std::cmp::Reverse(it.verb));
+    found
+}
+
+/// Whether a measure counts web requests, which any page can make its readers send.
+fn is_of_requests(measure: Measure) -> bool {
+    match measure {
+        Measure::FactCount(
+            Fact::WebLogin | Fact::RefusedRequest | Fact::ExchangeFlood | Fact::SlowConnection,
+        ) => true,
+        Measure::FactCount(Fact::ServiceProbe | Fact::FtpBounce) => false,
+        _ => measure.family() == Family::Web,
+    }
+}
+
+/// Returns the service at which a source last did what a measure counts. `None` for scans.
+fn attacked_ports(measure: Measure, state: &SubjectState) -> Option<Ports> {
+    let rare = state.rare();
+    let attacked = rare.attacked.map(|service| Ports::around(service.port));
+    let login = (rare.login_port != 0).then(|| Ports::around(rare.login_port));
+    // A record names only one of its services, so that of another group is not the one that was counted.
+    let unusual = attacked.filter(|ports| matches!(ports, Ports::One(_)));
+    match measure {
+        _ if is_of_requests(measure) => unusual.filter(|_| unusual != login).or(Some(Ports::Web)),
+        Measure::Strict(Fact::StrangerMinute) => unusual.or(Some(Ports::Ssh)),
+        Measure::ShortLoginSessions => login,
+        Measure::FactCount(Fact::RefusedLogin) => login.or(attacked),
+        Measure::EmptySessions
+        | Measure::RuleMatches(_)
+        | Measure::RuleValues(_)
+        | Measure::FactCount(Fact::FtpBounce) => attacked,
+        _ if measure.family() == Family::Login => attacked.or(login),
+        _ => None,
+    }
+}
+
+fn may_be_accident(measure: Measure, ports: Ports, state: &SubjectState) -> bool {
+    let names = |fact| state.rings.everything().distinct(ValueSet::Objects(fact));
+    match measure {
+        Measure::EmptySessions | Measure::Strict(Fact::StrangerMinute) => true,
+        // A phone retries the old password of one account.
+        _ if ports == Ports::Mail => {
+            !measure.is_strict() && names(Fact::LoggedUser).max(names(Fact::RefusedUser)) <= 1
+        }
+        _ => ports == Ports::Web || is_of_requests(measure),
+    }
+}

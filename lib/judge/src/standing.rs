@@ -1,0 +1,121 @@
+//! What a judge knows about the standing of sources: published ranges, the users of all hosts, and what records say.
+
+use crate::{
+    Judge, JudgeOutput, Proposal, RecordContext, Warning,
+    subject::{SubjectKey, SubjectState},
+};
+use netguard_core::{
+    decision::{Proof, Score},
+    evidence::{EvidenceRecord, Fact},
+    kind::Kind,
+    net::Publisher,
+    policy::Policy,
+    standing::{Standing, holder},
+    time::Timestamp,
+};
+use std::{collections::BTreeMap, net::IpAddr, sync::Arc, time::Duration};
+
+/// Most users that a judge remembers, at some 50 bytes each. Further ones count only at the hosts that they use.
+const MAX_USERS: usize = 1 << 20;
+/// Sensors announce all their users every hour.
+const REMEMBERED_FOR: Duration = Duration::from_secs(86_400);
+const SWEEP_EVERY: Duration = Duration::from_secs(3_600);
+
+/// When each user was last announced.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Users {
+    announced: Arc<BTreeMap<IpAddr, Timestamp>>,
+    swept_at: Timestamp,
+}
+
+impl Users {
+    /// Remembers the source of a record if it is a user. Returns whether the record says nothing else.
+    pub(super) fn add(&mut self, key: &SubjectKey, record: &EvidenceRecord, now: Timestamp) -> bool {
+        let (Some(source), 1..) = (key.address().map(holder), record.counters.get(Fact::User)) else {
+            return false;
+        };
+        if self.announced.len() < MAX_USERS || self.announced.contains_key(&source) {
+            Arc::make_mut(&mut self.announced).insert(source, now);
+        }
+        record.counters.iter().all(|(fact, _)| is_about_standing(fact))
+            && record.logs.is_empty()
+            && record.rules.is_empty()
+            && record.shapes.is_empty()
+    }
+
+    pub(super) fn age(&mut self, now: Timestamp) {
+        if now.since(self.swept_at) >= SWEEP_EVERY {
+            self.swept_at = now;
+            Arc::make_mut(&mut self.announced).retain(|_, at| now.since(*at) < REMEMBERED_FOR);
+        }
+    }
+
+    pub(super) fn standing(&self, key: &SubjectKey, state: &SubjectState, policy: &Policy) -> Standing {
+        let Some(source) = key.address() else { return Standing::Stranger };
+        if Publisher::of(source).is_some() || policy.trusted.crawlers.iter().any(|it| it.contains(source)) {
+            Standing::Shared
+        } else if self.announced.contains_key(&holder(source)) {
+            Standing::User
+        } else {
+            state.rare().standing
+        }
+    }
+}
+
+/// Whether a fact describes a source, and not what it did.
+pub(super) const fn is_about_standing(fact: Fact) -> bool {
+    matches!(fact, Fact::Newcomer | Fact::Visitor | Fact::User | Fact::KnownNeighbours | Fact::Member)
+}
+
+/// Returns the path of [`Fact::UnknownLogin`], unless a shell would take a part of it for something else.
+fn posted_path(record: &EvidenceRecord) -> Option<&str> {
+    let sample = record.logs.iter().find(|log| *log.rule == *Fact::UnknownLogin.name())?.samples.first()?;
+    sample
+        .strip_prefix("path=")?
+        .split(' ')
+        .next()
+        .filter(|path| netguard_core::web::is_plain_path(path.as_bytes()))
+}
+
+impl Judge {
+    /// Reports a guessed password, an unknown login, and an attack by a host of the fleet. `proposal` is what the record has led to.
+    pub(super) fn report_intrusions(
+        &mut self,
+        key: &SubjectKey,
+        proposal: Option<&Proposal>,
+        case: &RecordContext<'_>,
+    ) {
+        let RecordContext { record, arrival, .. } = case;
+        let has = |fact| record.counters.get(fact) > 0 && !case.policy.lacks_scopes;
+        let guessed = has(Fact::GuessedLogin).then(|| {
+            (
+                Kind::GuessedLogin,
+                "logged in after guessing passwords: change the password of that account, and check the host"
+                    .to_owned(),
+            )
+        });
+        let attack = proposal.filter(|it| has(Fact::Member) && it.proof >= Proof::Handshake);
+        let attack = attack
+            .map(|it| (Kind::MemberAttack, format!("one of your hosts attacks another: {}", it.reason)));
+        let unknown = has(Fact::UnknownLogin).then(|| posted_path(record)).flatten().map(|path| {
+(Kind::UnknownLogin, format!("only posts to one path; if that is a login, run `netguard-admin content add-login {path}`")) });
+        for (kind, reason) in guessed.into_iter().chain(attack).chain(unknown) {
+            let rule = self.rulebook.rules(case.scope, key).iter().find(|rule| rule.row.kind == kind);
+            let Some(rule) = rule.filter(|_| !self.rulebook.ignored_kinds(key).contains(kind)) else {
+                continue;
+            };
+            let detection = Warning {
+                subject: record.subject.clone(),
+                kinds: vec![kind],
+                score: Score { total_milli: u64::from(rule.weight) * 1000, parts: Vec::new() },
+                sensors: vec![arrival.sensor.to_owned()],
+                sources: key.address().into_iter().collect(),
+                reason,
+                trace: arrival.trace.clone(),
+                first_packet_at: record.first_packet,
+                pack_techniques: Vec::new(),
+            };
+            self.take_output(JudgeOutput { detection: Some(detection), ..JudgeOutput::default() });
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! The policy with the mode of the strict thresholds.
+
+use crate::{
+    self as ledger,
+    stored::{
+        Map,
+        v3::{CanarySettings, HostGroup, KindSettings, Mode, Suppression, Timestamp, Trusted},
+        v5::ModelSettings,
+    },
+};
+use netguard_core::policy;
+use std::collections::BTreeMap;
+
+stored! {
+    pub(crate) struct Policies for ledger::policies::Policies { versions: Map<u64, PolicyVersion> }
+}
+
+stored! {
+    pub struct Policy for policy::Policy {
+        mode: Mode,
+        warn_score: u32,
+        act_score: u32,
+        half_life_seconds: u32,
+        default_ttl_seconds: u64,
+        max_ttl_seconds: u64,
+        ttl_ladder_seconds: Vec<u64>,
+        max_new_decisions_per_minute: u32,
+        widest_ipv4_prefix: u8,
+        widest_ipv6_prefix: u8,
+        throttle_per_minute: u32,
+        max_address_share_percent: u32,
+        canary: CanarySettings,
+        breaker_responders: u32,
+        kinds: BTreeMap<String, KindSettings>,
+        groups: BTreeMap<String, HostGroup>,
+        trusted: Trusted,
+        suppressions: Vec<Suppression>,
+        models: ModelSettings,
+        max_decisions_per_sensor: Option<u32>,
+        botnet_addresses: u32,
+        strict_thresholds: Option<Mode>,
+    }
+    derived { reports_web_scanners, lacks_scopes, simulates_strictness }
+}
+
+stored! {
+    pub(crate) struct PolicyVersion for ledger::PolicyVersion {
+        version: u64,
+        policy: Policy,
+        applied_by: String,
+        applied_at: Timestamp,
+    }
+}

@@ -1,0 +1,160 @@
+//! `netguard replay`: runs saved logs through the sensor, the encoding, the judge and the ledger, by the logs' own clock.
+//!
+//! Invariants: nothing is written and nothing is sent; a line that a block would have prevented is not judged; memory does
+//! not grow with the number of lines.
+
+mod cluster;
+mod files;
+mod summary;
+#[cfg(test)]
+mod tests;
+
+pub use summary::Summary;
+
+use anyhow::Context as _;
+use clap::{Args, ValueEnum};
+use cluster::Cluster;
+use files::Files;
+use netguard_client::progress::Progress;
+use netguard_core::{
+    net::Prefix,
+    policy::{Mode, Policy},
+    time::Timestamp,
+};
+use netguard_detect::logs::AccessFormat;
+use netguard_sensor::logs::ReplaySensor;
+use serde::Serialize;
+use std::{
+    fs,
+    io::{self, Write as _},
+    path::PathBuf,
+};
+
+/// The options of `netguard replay`.
+#[derive(Debug, Clone, Default, Args)]
+pub struct Replay {
+    /// Logs, also rotated and compressed ones, directories with logs, or - for standard input
+    #[arg(required = true, value_name = "FILE")]
+    pub files: Vec<PathBuf>,
+    /// Server that wrote the logs, such as nginx or exim [default: recognised in each file]
+    #[arg(long)]
+    pub program: Option<String>,
+    /// Format of access logs, as in nginx's log_format or Apache's LogFormat [default: the usual ones]
+    #[arg(long)]
+    pub format: Option<String>,
+    /// Policy to try in place of the default one; it is replayed in the mode enforce
+    #[arg(long, value_name = "FILE")]
+    pub policy: Option<PathBuf>,
+    /// What to print: a summary, or a line of JSON for each block
+    #[arg(short, long, value_enum, default_value = "table")]
+    pub output: Output,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+pub enum Output {
+    #[default]
+    Table,
+    Json,
+}
+
+/// A block, or the extension of one.
+#[derive(Debug, Clone, Serialize)]
+pub struct Block {
+    pub target: Prefix,
+    /// The line that led to it, counted from 1.
+    pub line: u64,
+    /// For how long it lasts from that line on.
+    pub seconds: u64,
+    pub file: String,
+    /// What a scoped block closes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ports: Option<String>,
+    pub reason: String,
+    #[serde(skip)]
+    pub at: Timestamp,
+}
+
+impl Replay {
+    /// Replays the logs, and prints the result.
+    ///
+    /// Errors: as [`Self::run`].
+    pub fn print(&self) -> anyhow::Result<()> {
+        let mut out = io::BufWriter::new(io::stdout().lock());
+        let printed = self
+            .run(&mut |block| match self.output {
+                Output::Json => writeln!(out, "{}", serde_json::to_string(block)?),
+                Output::Table => Ok(()),
+            })
+            .and_then(|summary| {
+                match self.output {
+                    Output::Json => write!(io::stderr(), "{}", summary.omissions())?,
+                    Output::Table => write!(out, "{summary}")?,
+                }
+                Ok(out.flush()?)
+            });
+        // `head` has seen enough.
+        printed.or_else(|error| match error.downcast_ref::<io::Error>() {
+            Some(cause) if cause.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+            _ => Err(error),
+        })
+    }
+
+    /// Replays the logs, and passes each block to `on_block`.
+    ///
+    /// Errors: a named file has no readable line, an option is invalid, or a coordinator would refuse the sensor's evidence.
+    pub fn run(&self, on_block: &mut dyn FnMut(&Block) -> io::Result<()>) -> anyhow::Result<Summary> {
+        let is_printing = self.output == Output::Json && io::IsTerminal::is_terminal(&io::stdout());
+        let progress = if is_printing { Progress::default() } else { Progress::start("replaying") };
+        let (mut sensor, mut summary, policy) = (ReplaySensor::default(), Summary::default(), self.policy()?);
+        let format = self.format.as_deref().map(AccessFormat::parse).transpose().context("--format")?;
+        let mut files = Files::open(self, &format.unwrap_or_default(), &mut sensor, &mut summary)?;
+        let mut cluster = Cluster::new(policy, files.first_time())?;
+        let mut done = 0_u64;
+        while let Some((file, log, line)) = files.next(&mut sensor, &mut summary) {
+            done += 1;
+            if done.is_multiple_of(8_192) {
+                progress.count(done, 0, "lines");
+            }
+            let (number, at, Some(visit)) = (line.number, line.at, line.visit) else { continue };
+            if let Some(blocked) = cluster.block_of(&visit, at) {
+                summary.add_stopped(&visit, blocked);
+                continue;
+            }
+            let mut has_evidence = false;
+            for record in sensor.judge(log, line) {
+                has_evidence = true;
+                for decision in
+                    cluster.observe(&record, at).with_context(|| format!("{file}, line {number}"))?
+                {
+                    let Some(target) = decision.target.source() else { continue };
+                    let block = Block {
+                        target,
+                        line: number,
+                        seconds: decision.expires_at.since(at).as_secs(),
+                        file: file.to_owned(),
+                        ports: decision.target.ports().map(|ports| ports.to_string()),
+                        reason: decision.reason,
+                        at,
+                    };
+                    on_block(&block)?;
+                    summary.add_block(block, sensor.standing(visit.source, at));
+                }
+            }
+            summary.add_passed(&visit, has_evidence);
+        }
+        Ok(summary)
+    }
+
+    fn policy(&self) -> anyhow::Result<Policy> {
+        let chosen = match &self.policy {
+            Some(path) => {
+                let name = path.display().to_string();
+                let text = fs::read_to_string(path).with_context(|| format!("cannot read {name}"))?;
+                netguard_client::policy::read(&name, &text).map_err(anyhow::Error::msg)?
+            }
+            None => Policy::default(),
+        };
+        let strict_thresholds = chosen.strict_thresholds.filter(|mode| *mode == Mode::Off);
+        Ok(Policy { mode: Mode::Enforce, strict_thresholds, ..chosen })
+    }
+}

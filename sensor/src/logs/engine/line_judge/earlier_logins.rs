@@ -1,0 +1,119 @@
+//! Learns the users that were there before the sensor, from a log's earlier lines.
+
+use super::{LineJudge, standing::realm_of};
+use crate::{
+    capture::file::input::unpacked,
+    logs::{Line, Log, Witness, local_clock, proxies::sample_file},
+};
+use netguard_core::{
+    logs::{KnownLine, Login, Program},
+    time::Timestamp,
+};
+use netguard_detect::logs::{AccessFormat, LocalClock, SyslogMessage, read_line, service_log_time};
+use std::{
+    fs::File,
+    io::{self, BufRead as _, BufReader, Read},
+    path::Path,
+    process::{Command, Stdio},
+    sync::Arc,
+    thread,
+};
+
+/// Most bytes of the journal or of one rotated file, and of a line.
+const MAX_BYTES: u64 = 256 << 20;
+const MAX_LINE_BYTES: u64 = 64 << 10;
+/// Logs that are rotated weekly cover a user's 30 days with these.
+const ROTATED: [&str; 7] = ["1.gz", "2", "2.gz", "3", "3.gz", "4", "4.gz"];
+/// The kernel confirms these fields.
+const JOURNAL_MATCHES: &str = "_UID=0 _COMM=sshd _COMM=sshd-session + _SYSTEMD_UNIT=dovecot.service \
+                               _SYSTEMD_UNIT=postfix.service _SYSTEMD_UNIT=postfix@-.service";
+
+struct Learner {
+    witness: Arc<Witness>,
+    /// That of lines without a header.
+    program: Option<Program>,
+    clock: LocalClock,
+    /// Later logins are judged as they come, since they may follow guesses.
+    before: Timestamp,
+}
+
+impl LineJudge {
+    /// Reads a log at its first login. The parts that take long are read by a thread, and only in the sensor's first week.
+    pub(super) fn learn_earlier_logins(&mut self, login: &Login<'_>, line: &Line, log: &Log) {
+        let (name, is_file) = (log.name().clone(), log.name().starts_with('/'));
+        let is_readable =
+            self.replayed_at.is_none() && log.container().is_none() && (is_file || &*name == "journal");
+        if !is_readable || realm_of(login).is_none() || !self.sampled_logs.insert(log.id()) {
+            return;
+        }
+        let program = Program::from_name(line.program.as_bytes()).filter(|_| is_file);
+        let learner =
+            Learner { witness: self.witness.clone(), program, clock: local_clock(), before: line.at };
+        for file in [&format!("{name}.1"), &*name].into_iter().filter(|_| is_file) {
+            note_failure(file, sample_file(Path::new(file), &mut |text| learner.add(text)));
+        }
+        if !self.witness.accounts.standings().is_new(self.now()) {
+            return;
+        }
+        let read = move || {
+            if !is_file {
+                return note_failure(&name, learner.read_journal());
+            }
+            for file in ROTATED.map(|end| format!("{name}.{end}")).iter().filter(|it| Path::new(it).is_file())
+            {
+                note_failure(file, learner.read_file(Path::new(file)));
+            }
+        };
+        note_failure(
+            log.name(),
+            thread::Builder::new().name("earlier-logins".to_owned()).spawn(read).map(drop),
+        );
+    }
+}
+
+fn note_failure(log: &str, read: io::Result<()>) {
+    if let Err(error) = read {
+        tracing::debug!(log, %error, "cannot read earlier logins");
+    }
+}
+
+impl Learner {
+    fn add(&self, text: &[u8]) {
+        let header = SyslogMessage::read(text, self.clock);
+        let named = Program::from_name(header.program).map(|program| (program, header.text));
+        if let Some((program, message)) = named.or(self.program.map(|it| (it, text)))
+            && let KnownLine::AcceptedLogin(login) = read_line(program, &AccessFormat::default(), message)
+            && let (Some(realm), Some(at)) = (realm_of(&login), service_log_time(text, self.clock))
+            && at.as_secs() < self.before.as_secs()
+        {
+            self.witness.accounts.standings().add_login(login.source, realm, login.user, false, at);
+        }
+    }
+
+    fn read(&self, input: impl Read) -> io::Result<()> {
+        let (mut input, mut line) = (BufReader::new(input.take(MAX_BYTES)), Vec::new());
+        while input.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut line)? > 0 {
+            match line.strip_suffix(b"\n") {
+                Some(text) => self.add(text),
+                None => drop(input.skip_until(b'\n')?),
+            }
+            line.clear();
+        }
+        Ok(())
+    }
+
+    fn read_file(&self, path: &Path) -> io::Result<()> {
+        self.read(unpacked(Box::new(File::open(path)?), path).map_err(io::Error::other)?)
+    }
+
+    fn read_journal(&self) -> io::Result<()> {
+        let mut command = Command::new("journalctl");
+        command
+            .args(["--since=-30d", "--output=short-iso", "--reverse", "--quiet"])
+            .args(JOURNAL_MATCHES.split(' '));
+        let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+        // It ends when its output is closed.
+        let read = child.stdout.take().map_or(Ok(()), |output| self.read(output));
+        child.wait().and(read)
+    }
+}

@@ -1,0 +1,319 @@
+//! Reads a log that was written earlier: finds the program, the time and the client of each line.
+
+use super::{
+    MAX_LINE_BYTES, Symbol,
+    commands::explain::{other_form, read_limited_line},
+    line::line_text,
+    local_clock,
+    readers::LogReaders,
+};
+use crate::capture::file::input::unpacked;
+use anyhow::{Context as _, bail};
+use bytes::Bytes;
+use netguard_core::{
+    logs::{KnownLine, Login, LoginMethod, Program},
+    net::canonical,
+    time::Timestamp,
+};
+use netguard_detect::{
+    lanes::LaneTable,
+    logs::{
+        AccessFormat, ContainerLines, LocalClock, SyslogMessage, Unwrapped, error_log_time, is_wrapped,
+        read_line, service_log_time,
+    },
+    standing::is_page_part,
+};
+use std::{
+    fmt,
+    fs::File,
+    io::{self, BufRead as _, BufReader, Read},
+    net::IpAddr,
+    os::unix::fs::MetadataExt as _,
+    path::Path,
+    time::Duration,
+};
+
+/// The programs that write files of their own, in the order in which a line is tried.
+const PROGRAMS: [&str; 11] = [
+    "nginx", "apache2", "caddy", "traefik", "haproxy", "envoy", "exim", "dovecot", "vsftpd", "postfix",
+    "sshd",
+];
+/// A date without a year is the nearest one to this time before the file's last change, and so within the year before it.
+const HALF_YEAR: Duration = Duration::from_secs(181 * 86_400);
+/// Lines are written a little out of order. A longer step back is a clock that was set, or an older file that was appended.
+const MAX_DISORDER: Duration = Duration::from_secs(1_800);
+/// Such a step counts as a pause of its length, up to this one, so that its two sides are no burst.
+const MAX_PAUSE: Duration = Duration::from_secs(86_400);
+/// A log that begins with this number of steps back has the newest line first.
+const REVERSED_FROM: u64 = 4;
+/// Most SSH connections that are told apart, and the time after which a process has another one.
+const MAX_CONNECTIONS: usize = 1_024;
+const LOGIN_TIME: Duration = Duration::from_secs(150);
+
+/// A line of a known program.
+#[derive(Debug, Clone)]
+pub struct SavedLine {
+    /// Counted from 1.
+    pub number: u64,
+    /// Never before that of an earlier line.
+    pub at: Timestamp,
+    /// The time that the line names.
+    pub written_at: Timestamp,
+    pub visit: Option<Visit>,
+    pub(super) program: Symbol,
+    pub(super) process: Option<u32>,
+    pub(super) text: Bytes,
+}
+
+/// The request or login in a line.
+#[derive(Debug, Clone, Copy)]
+pub struct Visit {
+    pub source: IpAddr,
+    /// The usual port of the service.
+    pub port: u16,
+    pub outcome: Outcome,
+    /// False for further lines about one SSH connection.
+    pub is_new: bool,
+    pub(super) client_port: Option<u16>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outcome {
+    /// An accepted login, or a request that only a browser sends.
+    Success,
+    RefusedLogin,
+    Request,
+}
+
+/// An open log, which may be compressed.
+pub struct SavedLog {
+    input: BufReader<Box<dyn Read + Send>>,
+    buffer: Vec<u8>,
+    parser: Parser,
+    /// The lines so far, and those in no known form among them.
+    pub lines: u64,
+    pub unreadable: u64,
+    pub first_unreadable: Option<u64>,
+}
+
+impl fmt::Debug for SavedLog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SavedLog").field("lines", &self.lines).finish_non_exhaustive()
+    }
+}
+
+struct Parser {
+    /// The program of the lines without a header of syslog.
+    program: Option<Symbol>,
+    format: AccessFormat,
+    readers: LogReaders,
+    containers: ContainerLines,
+    clock: LocalClock,
+    /// The time of the last line, and what is added to those of all since the log went back in time.
+    last: Option<Timestamp>,
+    shift: Duration,
+    connections: LaneTable<(IpAddr, u32), Timestamp, 1>,
+    lacks_times: bool,
+    /// `None` after the first step forward.
+    steps_back: Option<u64>,
+}
+
+/// Why a line is not judged.
+enum Skipped {
+    Irrelevant,
+    Unreadable,
+}
+
+impl SavedLog {
+    /// Opens a file, or standard input for `-`.
+    ///
+    /// Errors: it cannot be read, or the program is unknown.
+    pub fn open(path: &Path, program: Option<&str>, format: AccessFormat) -> anyhow::Result<Self> {
+        if let Some(name) = program.filter(|name| Program::from_name(name.as_bytes()).is_none()) {
+            bail!("the program {name} is unknown: choose one of {}", PROGRAMS.join(", "));
+        }
+        let mut clock = local_clock();
+        let source: Box<dyn Read + Send> = if path == Path::new("-") {
+            Box::new(io::stdin())
+        } else {
+            let file = File::open(path).context("it cannot be opened")?;
+            // Archives may reset the time to 1970.
+            let changed = u64::try_from(file.metadata()?.mtime()).ok().filter(|it| *it > 1 << 30);
+            clock.now = changed.map_or(clock.now, Timestamp::from_secs);
+            Box::new(file)
+        };
+        clock.now = clock.now.saturating_sub(HALF_YEAR);
+        let mut input = BufReader::with_capacity(32 << 10, unpacked(source, path)?);
+        if let Some((form, program)) = other_form(input.fill_buf()?) {
+            bail!("it is {form}: convert it first with `{program}`");
+        }
+        let parser = Parser {
+            program: program.map(Into::into),
+            format,
+            readers: LogReaders::default(),
+            containers: ContainerLines::new(None),
+            clock,
+            last: None,
+            shift: Duration::ZERO,
+            connections: LaneTable::new(rand::random()),
+            lacks_times: false,
+            steps_back: Some(0),
+        };
+        Ok(Self { input, buffer: Vec::new(), parser, lines: 0, unreadable: 0, first_unreadable: None })
+    }
+
+    /// Returns the next line of a known program, or `None` at the end.
+    ///
+    /// Errors: reading has failed, or the log has ended without any such line.
+    pub fn next_line(&mut self) -> anyhow::Result<Option<SavedLine>> {
+        while read_limited_line(&mut self.input, &mut self.buffer)? {
+            self.lines += 1;
+            if self.lines == 1 && self.buffer.iter().filter(|byte| **byte == b'\r').nth(2).is_some() {
+                bail!("its lines end with CR alone: convert it first with `mac2unix`");
+            }
+            match self.parser.read(line_text(&self.buffer), self.lines) {
+                Ok(_) if self.parser.steps_back >= Some(REVERSED_FROM) => {
+                    bail!("its newest line is first: reverse it with `tac`")
+                }
+                Ok(line) => return Ok(Some(line)),
+                Err(Skipped::Irrelevant) => {}
+                Err(Skipped::Unreadable) => {
+                    self.unreadable += 1;
+                    self.first_unreadable.get_or_insert(self.lines);
+                }
+            }
+        }
+        match self.parser.last {
+            Some(_) => Ok(None),
+            None if self.lines == 0 => bail!("it is empty"),
+            None if self.parser.lacks_times => {
+                bail!(
+                    "its lines have no times in a known form, such as `Mar  2 08:00:05` or `2026-03-02T08:00:05Z`, and thresholds count by time"
+                )
+            }
+            None => bail!(
+                "no line is from a known server for SSH, web, mail or FTP: name the server with --program, and the format of an access log with --format"
+            ),
+        }
+    }
+}
+
+/// Whether a line names a known program as syslog does.
+fn has_tag(line: &[u8]) -> bool {
+    let tags = line.split(|byte| *byte == b' ').filter(|word| word.ends_with(b"]:"));
+    tags.filter_map(|tag| tag.split(|byte| *byte == b'[').next())
+        .any(|name| Program::from_name(name).is_some())
+}
+
+impl Parser {
+    fn read(&mut self, line: &[u8], number: u64) -> Result<SavedLine, Skipped> {
+        if line.trim_ascii().is_empty() {
+            return Err(Skipped::Irrelevant);
+        }
+        if !is_wrapped(line) {
+            return self.parse(line.get(..MAX_LINE_BYTES).unwrap_or(line), None, number);
+        }
+        let Unwrapped::Line { at, text, .. } = self.containers.read(line) else {
+            return Err(Skipped::Irrelevant);
+        };
+        self.parse(line_text(&text), Some(at), number)
+    }
+
+    fn parse(
+        &mut self,
+        line: &[u8],
+        wrapped_at: Option<Timestamp>,
+        number: u64,
+    ) -> Result<SavedLine, Skipped> {
+        let header = SyslogMessage::read(line, self.clock);
+        let (name, text, process) = if header.at.is_some() && Program::from_name(header.program).is_some() {
+            (String::from_utf8_lossy(header.program).into(), header.text, header.process)
+        } else if !header.host.is_empty() && !header.program.is_empty() {
+            return Err(Skipped::Irrelevant);
+        } else {
+            self.lacks_times |= self.last.is_none() && has_tag(line);
+            (self.recognise(line).ok_or(Skipped::Unreadable)?, line, None)
+        };
+        let program = Program::from_name(name.as_bytes()).ok_or(Skipped::Unreadable)?;
+        let known = self.readers.of(program, &self.format).read(text);
+        let own_time = match &known {
+            KnownLine::NotUnderstood => return Err(Skipped::Unreadable),
+            KnownLine::Request(request) => request.at,
+            _ => None,
+        };
+        let in_text =
+            || service_log_time(line, self.clock).or_else(|| error_log_time(line, self.clock.offset));
+        let Some(at) = own_time.or(wrapped_at).or(header.at).or_else(in_text) else {
+            self.lacks_times |= known != KnownLine::Other;
+            return Err(Skipped::Unreadable);
+        };
+        let (written_at, at) = (at, self.advance(at));
+        let visit = match &known {
+            KnownLine::Request(request) => Some(Visit {
+                source: canonical(request.source),
+                port: 443,
+                outcome: if is_page_part(request) { Outcome::Success } else { Outcome::Request },
+                is_new: true,
+                client_port: request.port,
+            }),
+            KnownLine::AcceptedLogin(login) => self.visit(login, Outcome::Success, process, at),
+            KnownLine::RefusedLogin(login) => self.visit(login, Outcome::RefusedLogin, process, at),
+            KnownLine::Other if header.at.is_none() => return Err(Skipped::Irrelevant),
+            KnownLine::Other | KnownLine::NotUnderstood => None,
+        };
+        Ok(SavedLine {
+            number,
+            at,
+            written_at,
+            visit,
+            program: name,
+            process,
+            text: Bytes::copy_from_slice(text),
+        })
+    }
+
+    /// Returns the program of the file: the first one that finds a request or a login in a line.
+    fn recognise(&mut self, line: &[u8]) -> Option<Symbol> {
+        let reads = |name: &&str| {
+            Program::from_name(name.as_bytes()).is_some_and(|it| {
+                !matches!(read_line(it, &self.format, line), KnownLine::Other | KnownLine::NotUnderstood)
+            })
+        };
+        if self.program.is_none() {
+            self.program = PROGRAMS.into_iter().find(reads).map(Into::into);
+        }
+        self.program.clone()
+    }
+
+    fn advance(&mut self, written_at: Timestamp) -> Timestamp {
+        let (at, last) = (written_at.saturating_add(self.shift), self.last.unwrap_or_default());
+        if last.since(at) > MAX_DISORDER {
+            self.shift = self.shift.saturating_add(last.since(at) + last.since(at).min(MAX_PAUSE));
+        }
+        if self.last.is_some() && written_at != self.clock.now {
+            self.steps_back = self.steps_back.filter(|_| written_at < self.clock.now).map(|it| it + 1);
+        }
+        self.clock.now = written_at;
+        *self.last.insert(written_at.saturating_add(self.shift).max(last))
+    }
+
+    fn visit(
+        &mut self,
+        login: &Login<'_>,
+        outcome: Outcome,
+        process: Option<u32>,
+        at: Timestamp,
+    ) -> Option<Visit> {
+        let source = canonical(login.source);
+        let (port, is_new) = match login.method {
+            LoginMethod::Account(service) => (*service.ports().first()?, true),
+            LoginMethod::Http => (443, true),
+            _ => {
+                let connection = (source, process.or(login.port.map(u32::from)).unwrap_or_default());
+                let last = self.connections.renew(connection, MAX_CONNECTIONS, Timestamp::default)?;
+                (22, at.since(std::mem::replace(last, at)) > LOGIN_TIME)
+            }
+        };
+        Some(Visit { source, port, outcome, is_new, client_port: login.port })
+    }
+}
