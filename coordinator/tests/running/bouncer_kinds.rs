@@ -57,10 +57,10 @@ async fn durations_are_whole_seconds_for_bouncers_without_fractions() {
     eventually("the decision has ended", || async {
         let (_, body) = get(address, "/v1/decisions?ip=203.0.113.4", &key).await;
         let listed: Value = serde_json::from_str(&body).unwrap();
-        listed[0]["duration"].as_str().is_none_or(|left| seconds(left) == 0)
+        assert!(listed[0].is_null() || listed[0]["duration"] == "1s", "{body}");
+        listed.is_null()
     })
     .await;
-    assert_eq!(get(address, "/v1/decisions?ip=203.0.113.4", &key).await.1, "null");
 }
 
 /// After an error Traefik's plugin refuses every client, and the Python bouncer exits.
