@@ -26,7 +26,7 @@ pub struct Cli {
 enum Command {
     /// Watch the interfaces and print decisions as they happen; enforce them with --enforce
     Run(Box<Run>),
-    /// Show whom NetGuard would have blocked in your logs; needs no root, and changes nothing
+    /// Show which sources NetGuard would have blocked in your logs; needs no root, and changes nothing
     #[command(
         after_help = "Examples:\n  netguard replay /var/log/auth.log* /var/log/nginx\n  journalctl -u ssh | netguard replay -"
     )]

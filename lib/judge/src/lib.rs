@@ -529,7 +529,7 @@ impl Judge {
                 .chain([Default::default()])
                 .map(|state| self.rulebook.users.standing(&key, &state, policy))
                 .max();
-            // Without evidence, nobody has told the judge whether an address is a visitor.
+            // Without evidence, the judge does not know whether an address is a visitor.
             let standing = standing.filter(|it| *it >= Standing::Visitor || !explanations.is_empty());
             explanations.extend(standing.map(|standing| Explanation::Standing { address: host, standing }));
             explanations.extend(self.explain_botnet(host, policy, now));

@@ -46,7 +46,7 @@ const MAX_DISORDER: Duration = Duration::from_secs(1_800);
 const MAX_PAUSE: Duration = Duration::from_secs(86_400);
 /// A log that begins with this number of steps back has the newest line first.
 const REVERSED_FROM: u64 = 4;
-/// Most SSH connections that are told apart, and the time after which a process has another one.
+/// Most SSH connections that are distinguished, and the time after which a process has another one.
 const MAX_CONNECTIONS: usize = 1_024;
 const LOGIN_TIME: Duration = Duration::from_secs(150);
 

@@ -1,4 +1,4 @@
-//! Tells visitors of websites from strangers who probe them.
+//! Distinguishes visitors of websites from strangers that probe them.
 
 use super::{MAX_STRANGERS, Standings, Stranger, day_of};
 use crate::{

@@ -37,7 +37,7 @@ impl ListedWord {
 }
 
 impl AttackDetector {
-    /// Returns a hash by which the requests of a scanner are told apart: that of the path, or in a deep one of its listed word.
+    /// Returns a hash by which the requests of a scanner are distinguished: that of the path, or in a deep one of its listed word.
     #[must_use]
     pub fn page_hash(request: &HttpRequest<'_>) -> u64 {
         let word = ListedWord::find(path_of(request.target)).filter(|word| word.is_deep);
