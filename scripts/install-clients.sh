@@ -6,6 +6,7 @@ need() { PATH="$PATH:/usr/sbin:/sbin" command -v "$1" >/dev/null || missing+=("$
 need ansible-playbook ansible-core
 need mariadbd mariadb-server-core
 need mariadb mariadb-client-core
+need mvn maven
 need vsftpd vsftpd
 need smbd samba
 need smbclient smbclient

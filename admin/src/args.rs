@@ -255,6 +255,12 @@ pub enum Command {
         #[arg(long, value_name = "REASON", requires = "what")]
         only: Vec<String>,
     },
+    /// Erase what an address did well, so that it is a stranger again
+    #[command(after_help = "Example:\n  netguard-admin forget 203.0.113.7")]
+    Forget {
+        /// IP address; one of IPv6 stands for its /64
+        address: String,
+    },
     /// List the decisions in force, or with --since those of the past, newest first
     #[command(
         after_help = "Examples:\n  netguard-admin blocklist\n  netguard-admin blocklist --since 7d --service ssh\n  netguard-admin blocklist 10.0.0.0/8 --enforced\n  netguard-admin blocklist --search 'ssh 198.51.100.0/24'\n  netguard-admin blocklist --kind port_scan --count\n  netguard-admin -o json blocklist --verb throttle"

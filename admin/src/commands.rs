@@ -141,6 +141,7 @@ pub(crate) async fn execute(
         Command::Allowlist { command } => {
             allowlist::execute(command.unwrap_or(AllowlistCommand::List), cluster, output).await
         }
+        Command::Forget { address } => decisions::forget(address, cluster, output).await,
         Command::Explain { subject, trace_url, all_hosts } => {
             explain::show(subject, trace_url, all_hosts, cluster, output).await
         }

@@ -58,6 +58,8 @@ acts! {
     Allow "allow" = sources::ALLOW,
     /// Ends such an exemption.
     Disallow "disallow" = sources::DISALLOW,
+    /// Erases the standing of an address.
+    Forget "forget" = sources::FORGET,
     Acknowledge "acknowledge" = alerts::ACKNOWLEDGE,
     Resolve "resolve" = alerts::RESOLVE,
     Silence "silence" = alerts::SILENCE,

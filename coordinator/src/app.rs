@@ -12,6 +12,7 @@ mod balance;
 mod listeners;
 mod raft_threads;
 mod tasks;
+mod upgrade;
 
 use crate::{
     caller::Sessions, config::Config, coordinator_metrics::ClusterCollector, events::relay,

@@ -18,5 +18,6 @@ pub(crate) mod policy_preview;
 pub mod routing;
 mod rule_packs;
 pub(crate) mod second_owner;
+mod standing;
 
 pub use decision_lookup::DecisionLookup;

@@ -12,6 +12,7 @@ use crate::{
     learning::{LearningMetrics, LearningTask, max_initiators},
     logs::{LogMetrics, LogReading, LogsConfig, Surroundings, Witness},
     records::{RecordOutputs, RecordType, RecordWriter, RecordsMetrics},
+    standing::{self, BlockedSources},
 };
 use anyhow::Context as _;
 use netguard_client::endpoints::Endpoints;
@@ -140,6 +141,7 @@ pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Res
         let (messages, received_messages) = mpsc::channel(MAX_WAITING_MESSAGES);
         let (requested_packets, packet_requests) = mpsc::channel(MAX_WAITING_MESSAGES);
         let link = SensorLink {
+            standing: watch::Sender::default(),
             learning: watch::Sender::default(),
             paused_until: watch::Sender::default(),
             packet_requests: requested_packets,
@@ -151,6 +153,12 @@ pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Res
         let content_for_capture = content.for_capture();
         let witness = (config.logs != LogsConfig::off())
             .then(|| Arc::new(Witness::with_sockets(config.prepared.sockets.clone())));
+        let blocked = witness.as_ref().map(|it| it.blocked.clone()).unwrap_or_default();
+        let standing = standing::follow(
+            link.standing.subscribe(),
+            blocked.clone(),
+            witness.as_ref().map(|it| it.logins.clone()),
+        );
         let (capture, options) = start_capture(
             &config,
             (coordinators, pause.clone()),
@@ -158,7 +166,7 @@ pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Res
             writer.as_ref(),
             &updates,
             &capture_metrics,
-            witness.clone(),
+            (witness.clone(), blocked),
         )
         .await?;
         drain.spawn_until_drain(capture.follow(pause.clone()));
@@ -205,6 +213,7 @@ pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Res
         if let Some(logs) = &logs {
             logs.listen(&config.logs, &drain);
         }
+        drain.spawn_until_drain(standing);
         drain.spawn_until_drain(follow_coordinators(endpoints.clone(), resolved));
 
         let (honeytokens, pass_on) = content.honeytokens();
@@ -252,7 +261,7 @@ async fn start_capture(
     writer: Option<&RecordWriter>,
     updates: &mpsc::Sender<UplinkUpdate>,
     metrics: &CaptureMetrics,
-    witness: Option<Arc<Witness>>,
+    (witness, blocked): (Option<Arc<Witness>>, BlockedSources),
 ) -> anyhow::Result<(Capture, CaptureOptions)> {
     let recording = writer.map(|writer| RecordingOptions {
         queue: writer.queue(),
@@ -267,7 +276,7 @@ async fn start_capture(
         None => malformed_fragment_treatment().await,
     };
     settings.transactions = recording.is_some();
-    settings.witness = witness;
+    (settings.witness, settings.blocked) = (witness, blocked);
     settings.flow_events = summaries || recording.as_ref().is_some_and(|recording| recording.flows);
     let options = CaptureOptions {
         interfaces: config.interfaces.clone(),

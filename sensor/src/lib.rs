@@ -21,4 +21,5 @@ pub mod privileges;
 pub mod read;
 pub mod records;
 pub mod self_test;
+pub mod standing;
 mod switch;

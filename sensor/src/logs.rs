@@ -3,7 +3,6 @@
 //! Invariants: the threads that read logs are not those that capture packets; a line is judged again after a crash
 //! unless the cluster has its evidence; no text of a line leaves this host.
 
-mod accounts;
 pub mod commands;
 mod config;
 mod containers;
@@ -29,6 +28,7 @@ mod saved;
 mod self_test;
 mod services;
 mod source;
+mod standing_file;
 mod statuses;
 mod understanding;
 mod unlogged;
@@ -56,4 +56,4 @@ pub use source::{
     MessageEnd, Stopped, SyslogFrames, count_forward_lines,
 };
 pub use understanding::{NotUnderstood, pattern};
-pub use witness::{Connection, Observer, Witness};
+pub use witness::{Connection, Witness};

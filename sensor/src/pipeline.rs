@@ -41,10 +41,11 @@ use netguard_core::{
 use netguard_detect::{
     application::{ApplicationTracker, FlowPacket, SipExchanges, Transaction, is_sip_message},
     baseline::{BaselineError, Baselines},
-    evidence::{Accumulator, MonitoredNetworks, SharedLogins},
+    evidence::{Accumulator, MonitoredNetworks},
     flow::{FlowLookup, FlowMatch, FlowSummary, FlowTable},
     fragments::Reassembler,
     listed::ListedContacts,
+    logins::SharedLogins,
     packet::{
         self, DecodeError, Decoded, DhcpClient, Header, MAX_LAYERS, Packet, PlainPacket, Transport,
         martian_reason,
@@ -82,7 +83,8 @@ impl Pipeline {
         let mut evidence = Accumulator::new(settings.monitored, settings.evidence, settings.seed);
         let (logins, sip) =
             settings.shared.unwrap_or_else(|| (SharedLogins::new(seed), SipExchanges::new(seed)));
-        evidence.share_logins(logins);
+        let logins = settings.witness.as_ref().map_or(logins, |witness| witness.logins.clone());
+        evidence.share_logins(logins.clone());
         let mut login_parser = login_parser::new(&settings.flows, seed);
         login_parser.share_sip(sip.clone());
         let witness = settings.witness;
@@ -97,12 +99,13 @@ impl Pipeline {
             collector: Collector {
                 evidence,
                 witness: witness.clone(),
+                blocked: settings.blocked,
                 flows: settings.flow_events.then(Vec::new),
                 applications: settings.application.map(|limits| {
                     let mut applications = ApplicationTracker::new(limits, seed);
                     applications.set_fingerprints(settings.transactions);
                     applications.share_sip(sip.clone());
-                    (applications, AttackDetectors::new(outbound, witness, seed))
+                    (applications, AttackDetectors::new(outbound, witness, logins, seed))
                 }),
                 login_parser,
                 sip,
@@ -243,7 +246,7 @@ impl Pipeline {
         let flow_match = self.table.push(&packet.header, at, &mut self.collector);
         self.sample_service_load(|| packet.header, flow_match);
         if let Some(place) = flow_match {
-            self.table.follow_request(place, &packet.header, || packet.payload);
+            self.follow_opening(place, &packet.header, || packet.payload);
         }
         self.parse_payload(&packet.header, || packet.payload, flow_match, at);
     }
@@ -302,7 +305,7 @@ impl Pipeline {
         let flow_match = self.table.push_with_lookup(lookup, &header, frame.at, &mut self.collector);
         self.sample_service_load(|| header, flow_match);
         if let Some(place) = flow_match {
-            self.table.follow_request(place, &header, || plain.payload());
+            self.follow_opening(place, &header, || plain.payload());
         }
         self.parse_payload(&header, || plain.payload(), flow_match, frame.at);
     }

@@ -6,7 +6,10 @@ use clap::{Arg, Command};
 const GROUPS: [(&str, &str); 7] = [
     ("Every day", "status blocklist explain block unblock allowlist alerts hosts report top"),
     ("Investigate", "events watch detections flows campaigns capture audit"),
-    ("Detection and enforcement", "policy rollouts breaker content feeds decoys honeytoken models quality"),
+    (
+        "Detection and enforcement",
+        "policy forget rollouts breaker content feeds decoys honeytoken models quality",
+    ),
     ("Other systems", "import export outputs bouncers"),
     ("Fleet", "token sensors responders relays consoles agents cluster"),
     ("Access", "people api-tokens admins ca"),

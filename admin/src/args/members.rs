@@ -45,7 +45,7 @@ pub enum ClusterCommand {
     },
     /// Enable what a newer version adds, once all coordinators run that version
     #[command(
-        after_help = "The cluster does this by itself when all coordinators have run the newer version for an hour. Before that, each coordinator can go back to the older version; afterwards, none can."
+        after_help = "The cluster does this by itself when all coordinators have run the newer version for an hour, and no old responder is connected. Before that, each coordinator can go back to the older version; afterwards, none can."
     )]
     Upgrade {
         /// Only show the version in use, and the newest one that all coordinators support
@@ -179,6 +179,9 @@ pub enum BouncerCommand {
     Add {
         /// Name of the bouncer in `bouncers list` and in the audit trail
         name: String,
+        /// Give it only the blocks that close these ports: all, web, mail, ssh, or a number [default: every block]
+        #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        ports: Option<String>,
     },
     /// List the bouncers, and when each one last connected
     List,

@@ -24,7 +24,11 @@ impl View for Bouncers {
     fn text(&self, now: u64) -> String {
         let rows = self.bouncers.iter().map(|bouncer| {
             [
-                bouncer.name.clone(),
+                if bouncer.ports.is_empty() {
+                    bouncer.name.clone()
+                } else {
+                    format!("{} (ports: {})", bouncer.name, bouncer.ports)
+                },
                 ago(bouncer.last_seen_us, now),
                 bouncer.address.clone(),
                 bouncer.version.clone(),
@@ -42,8 +46,8 @@ pub(super) async fn execute(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     match command {
-        BouncerCommand::Add { name } => {
-            let request = AddBouncerRequest { name };
+        BouncerCommand::Add { name, ports } => {
+            let request = AddBouncerRequest { name, ports: ports.unwrap_or_default() };
             // A repeated request would be refused, and the key in the first answer lost.
             let added = cluster
                 .call(Retry::Never, async |mut client| client.add_bouncer(request.clone()).await)

@@ -17,8 +17,8 @@ use netguard_core::{decision::Ports, kind::Category};
 use netguard_proto::{
     json::{Blocklist, WriteResult, format_prefix},
     v1::{
-        BlockRequest, Decision, ListDecisionsRequest, ListDecisionsResponse, Origin, Selection,
-        UnblockRequest, Verb, WriteResponse, preview_request::Change,
+        BlockRequest, Decision, ForgetRequest, ListDecisionsRequest, ListDecisionsResponse, Origin,
+        Selection, UnblockRequest, Verb, WriteResponse, preview_request::Change,
     },
 };
 use serde::Serialize;
@@ -59,6 +59,14 @@ pub(super) async fn block(
         return block_around::block(request, cluster, output).await;
     }
     change::make(Retry::Safe, Change::Block(request), cluster, output).await
+}
+
+pub(super) async fn forget(
+    address: String,
+    cluster: &mut Cluster,
+    output: &mut Output<'_>,
+) -> Result<(), Failure> {
+    change::make(Retry::Safe, Change::Forget(ForgetRequest { address }), cluster, output).await
 }
 
 pub(super) async fn unblock(

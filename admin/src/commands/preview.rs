@@ -22,7 +22,7 @@ use netguard_proto::{
 /// none of them changes something.
 pub(super) fn has_preview(command: &Command) -> bool {
     match command {
-        Command::Block { .. } | Command::Breaker { .. } => true,
+        Command::Block { .. } | Command::Breaker { .. } | Command::Forget { .. } => true,
         Command::Admins { command: Some(command) } => matches!(command, AdminCommand::Revoke { .. }),
         Command::Unblock { target, only, .. } => target.is_some() && only.is_empty(),
         Command::Allowlist { command: Some(command) } => {

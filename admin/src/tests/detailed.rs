@@ -242,6 +242,7 @@ pub(super) fn tokens() -> ListTokensResponse {
 
 pub(super) fn bouncers() -> ListBouncersResponse {
     let bouncer = Bouncer {
+        ports: String::new(),
         name: "nginx".into(),
         created_by: "spiffe://prod/admin:owner/alice".into(),
         created_at: at(1),

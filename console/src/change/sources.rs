@@ -11,7 +11,7 @@ use crate::{
 use maud::html;
 use netguard_core::net::Prefix;
 use netguard_proto::v1::{
-    AllowlistEntry, BlockRequest, RemoveAllowlistRequest, UnblockRequest, Verb,
+    AllowlistEntry, BlockRequest, ForgetRequest, RemoveAllowlistRequest, UnblockRequest, Verb,
     preview_request::Change as Request,
 };
 
@@ -87,6 +87,17 @@ pub(super) const DISALLOW: Action = Action {
     request: |input| Ok(Request::RemoveAllowlist(RemoveAllowlistRequest { prefix: input.what })),
     preview: |trial| {
         let effect = html! { "From now on it can be blocked like anybody else. Nothing is blocked by this." };
+        Words { name: trial.change.what.trim().to_owned(), effects: vec![effect], ..Words::default() }.ready()
+    },
+};
+
+pub(super) const FORGET: Action = Action {
+    place: Place::Decisions,
+    form: Form::SUBJECT,
+    title: |name, _| html! { "Forget the standing of " (name) },
+    request: |input| Ok(Request::Forget(ForgetRequest { address: input.what })),
+    preview: |trial| {
+        let effect = html! { "It is a stranger again on all hosts. Its decisions and events stay." };
         Words { name: trial.change.what.trim().to_owned(), effects: vec![effect], ..Words::default() }.ready()
     },
 };

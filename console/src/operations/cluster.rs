@@ -11,8 +11,8 @@ use netguard_proto::{
     hosts::{InvalidQuery, select},
     json::{AuditEntry, Flows, Host, Hosts, Rollouts, Session, Status},
     v1::{
-        AuditFilter, EndRolloutRequest, GetSessionRequest, GetStatusRequest, HostQuery, ListAgentsRequest,
-        ListAuditRequest, ListFlowsRequest, ListRolloutsRequest, ResetBreakerRequest,
+        AuditFilter, EndRolloutRequest, ForgetRequest, GetSessionRequest, GetStatusRequest, HostQuery,
+        ListAgentsRequest, ListAuditRequest, ListFlowsRequest, ListRolloutsRequest, ResetBreakerRequest,
         preview_request::Change,
     },
 };
@@ -187,6 +187,17 @@ pub(super) struct ResetBreaker {
     /// Why, for the audit trail.
     #[serde(default)]
     reason: String,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Forget {
+    /// An IP address. One of IPv6 stands for its /64.
+    address: String,
+}
+
+pub(super) fn forget(_: &Context, Forget { address }: Forget) -> Change {
+    Change::Forget(ForgetRequest { address })
 }
 
 pub(super) fn reset_breaker(_: &Context, ResetBreaker { reason }: ResetBreaker) -> Change {

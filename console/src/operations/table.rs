@@ -175,6 +175,8 @@ operations! {
         "Lets all hosts enforce a large change."
     change POST "/rollouts/{id}/revert" revert_rollout = cluster::revert; RevertRollout []
         "Takes a large change back."
+    change POST "/forget" forget = cluster::forget; Forget []
+        "Erases the standing of an address on all hosts."
     change POST "/breaker/reset" reset_breaker = cluster::reset_breaker; ResetBreaker []
         "Lets automatic decisions be enforced again, after the circuit breaker stopped that."
 

@@ -293,9 +293,14 @@ impl admin_service_server::AdminService for Admin {
         written(self.service.import(by, BlocklistImport::try_from(request)?).await)
     }
 
+    async fn forget(&self, request: Request<ForgetRequest>) -> RpcResult<WriteResponse> {
+        let (by, ForgetRequest { address }) = split(request)?;
+        written(self.service.forget(by, &address).await)
+    }
+
     async fn add_bouncer(&self, request: Request<AddBouncerRequest>) -> RpcResult<AddBouncerResponse> {
-        let (by, AddBouncerRequest { name }) = split(request)?;
-        let key = self.service.add_bouncer(by, name.clone()).await?;
+        let (by, AddBouncerRequest { name, ports }) = split(request)?;
+        let key = self.service.add_bouncer(by, name.clone(), &ports).await?;
         Ok(Response::new(AddBouncerResponse { name, key: key.as_str().to_owned() }))
     }
 

@@ -50,6 +50,10 @@ impl Components<'_> {
         );
         drain.spawn(never_block.run(drain.token()));
         drain.spawn_until_drain(self.departures().follow());
+        drain.spawn_until_drain(super::upgrade::wait_for_responders(
+            consensus.clone(),
+            self.pipeline.agents().clone(),
+        ));
     }
 
     pub(super) fn departures(&self) -> Departures {

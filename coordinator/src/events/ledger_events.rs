@@ -101,7 +101,9 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         Command::HostDeleted { host, deleted } => registry::host_deleted(host, *deleted),
         Command::NotEnrolled(refused) => registry::enrolment_refused(refused),
         Command::NetworksAccept { sensor, .. } => registry::networks_accepted(sensor),
-        Command::BouncerAdd { name, .. } => registry::bouncer_added(name),
+        Command::BouncerAdd { name, .. } | Command::BouncerAddFor { name, .. } => {
+            registry::bouncer_added(name)
+        }
         Command::BouncerRemove { name } => registry::bouncer_removed(name),
         Command::RolloutStage { .. } | Command::RolloutPromote { .. } | Command::RolloutRevert { .. } => {
             return rollouts::changed(command, outcome).into_iter().collect();
@@ -128,6 +130,7 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         | Command::Relay(_)
         | Command::Decoy(_)
         | Command::Capture(_)
+        | Command::Forget { .. }
         | Command::Quality(_) => return Vec::new(),
         Command::Model(command) => return Vec::from_iter(models::requested(command)),
         Command::Feed(command) => return feeds::changed(command, outcome, changes),

@@ -22,6 +22,7 @@ use crate::{
         routing::{Ownership, PeerLinks, Router, SensorCount},
         rule_packs::follow_packs,
         second_owner::SecondOwner,
+        standing::StandingHub,
     },
     feeds::FeedSets,
     history::History,
@@ -71,6 +72,7 @@ pub struct EvidencePipeline {
     feed_sets: FeedSets,
     pub(crate) decoys: Arc<DecoyHub>,
     honeytokens: Arc<HoneytokenHub>,
+    standing: Arc<StandingHub>,
     pub(crate) capture: Arc<CaptureHub>,
     pub(crate) samples: Samples,
     pub(crate) metrics: PipelineMetrics,
@@ -128,6 +130,7 @@ impl EvidencePipeline {
         let pipeline = Self {
             decoys: Arc::new(decoys),
             honeytokens: HoneytokenHub::start(consensus.clone(), &stop),
+            standing: StandingHub::start(consensus.clone(), agents.clone(), data_dir, &stop),
             capture: CaptureHub::start(consensus.clone(), &stop),
             samples: Samples::start(
                 consensus.clone(),
@@ -173,6 +176,7 @@ impl EvidencePipeline {
             self.content.clone(),
             self.decoys.clone(),
             self.honeytokens.clone(),
+            self.standing.clone(),
             self.capture.clone(),
             self.samples.clone(),
             self.memory.waiting_evidence_bytes(),

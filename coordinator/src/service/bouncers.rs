@@ -8,7 +8,7 @@ use super::{
 };
 use crate::service::api_key::ApiKey;
 use netguard_core::time::Timestamp;
-use netguard_ledger::{Bouncer, Command, Outcome};
+use netguard_ledger::{Bouncer, BouncerScope, Command, Outcome};
 
 /// A registered bouncer, with its latest request to any coordinator.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,10 +29,25 @@ pub(crate) struct BouncerRequest {
 
 impl Service {
     /// Registers a bouncer, and returns its key. This is the only time that the key appears; the ledger stores a hash.
-    pub(crate) async fn add_bouncer(&self, by: ChangeContext, name: String) -> Result<ApiKey, ServiceError> {
+    pub(crate) async fn add_bouncer(
+        &self,
+        by: ChangeContext,
+        name: String,
+        ports: &str,
+    ) -> Result<ApiKey, ServiceError> {
         let key = ApiKey::generate()
             .ok_or_else(|| ServiceError::internal("the operating system returned no random numbers"))?;
-        let command = Command::BouncerAdd { name, key_sha256: key.sha256() };
+        let key_sha256 = key.sha256();
+        let command = match ports.to_ascii_lowercase().as_str() {
+            "" => Command::BouncerAdd { name, key_sha256 },
+            "all" => Command::BouncerAddFor { name, key_sha256, scope: BouncerScope::AllPorts },
+            _ => {
+                let ports = ports.parse().map_err(|_| {
+                    ServiceError::invalid("the ports must be all, web, mail, ssh, or the number of one port")
+                })?;
+                Command::BouncerAddFor { name, key_sha256, scope: BouncerScope::Closing(ports) }
+            }
+        };
         match self.writer("bouncer.add", by).commit(command).await?.1 {
             Outcome::Done => Ok(key),
             _ => Err(ServiceError::internal("the ledger did not register the bouncer")),

@@ -205,6 +205,8 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         | Command::SensorNetworks { .. }
         | Command::NetworksAccept { .. }
         | Command::BouncerAdd { .. }
+        | Command::BouncerAddFor { .. }
+        | Command::Forget { .. }
         | Command::BouncerRemove { .. }
         | Command::MembershipChanged { .. }
         | Command::Capture(_)

@@ -7,7 +7,7 @@ use crate::{
     outages::run_at,
 };
 use netguard_daemon::drain::Drain;
-use netguard_proto::v1::{BlockRequest, ImportEntry, ImportRequest, Verb};
+use netguard_proto::v1::{AddBouncerRequest, AllowlistEntry, BlockRequest, ImportEntry, ImportRequest, Verb};
 use serde_json::Value;
 use std::{
     net::SocketAddr,
@@ -169,4 +169,36 @@ async fn an_empty_key_is_refused() {
     let cluster = Cluster::start().await;
     let request = "GET /v1/decisions HTTP/1.1\r\nHost: x\r\nX-Api-Key:\r\nConnection: close\r\n\r\n";
     assert_eq!(raw(cluster.running.bouncers.unwrap(), request.as_bytes()).await.0, 403);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_key_gets_the_blocks_of_its_ports_and_the_prefixes_around_a_hole() {
+    let cluster = Cluster::start().await;
+    let (address, mut owner) = (cluster.running.bouncers.unwrap(), cluster.owner().await);
+    let blocks = [("203.0.113.0/30", ""), ("203.0.113.7", "web"), ("203.0.113.8", "ssh")];
+    for (prefix, ports) in blocks {
+        owner
+            .block(BlockRequest {
+                prefix: prefix.into(),
+                ports: ports.into(),
+                verb: Verb::Block.into(),
+                ..Default::default()
+            })
+            .await
+            .unwrap();
+    }
+    let mut key = String::new();
+    for (ports, count) in [("", 3), ("web", 2), ("443", 2), ("all", 1)] {
+        key = owner
+            .add_bouncer(AddBouncerRequest { name: format!("b{ports}"), ports: ports.into() })
+            .await
+            .unwrap()
+            .into_inner()
+            .key;
+        assert_eq!(stream(address, true, &key).await.0, blocks.map(|(prefix, _)| prefix)[..count]);
+    }
+    assert_eq!(get(address, "/v1/decisions?ip=203.0.113.7", &key).await.1, "null");
+    owner.add_allowlist(AllowlistEntry { prefix: "203.0.113.1".into(), ..Default::default() }).await.unwrap();
+    let (new, deleted) = stream(address, false, &key).await;
+    assert_eq!([new.join(" "), deleted.join(" ")], ["203.0.113.0 203.0.113.2/31", "203.0.113.0/30"]);
 }

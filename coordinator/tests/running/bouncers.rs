@@ -71,7 +71,14 @@ pub(crate) async fn stream(address: SocketAddr, startup: bool, key: &str) -> (Ve
 }
 
 pub(crate) async fn add_bouncer(cluster: &Cluster, name: &str) -> String {
-    cluster.owner().await.add_bouncer(AddBouncerRequest { name: name.into() }).await.unwrap().into_inner().key
+    cluster
+        .owner()
+        .await
+        .add_bouncer(AddBouncerRequest { name: name.into(), ports: String::new() })
+        .await
+        .unwrap()
+        .into_inner()
+        .key
 }
 
 pub(crate) async fn block(cluster: &Cluster, prefix: &str, verb: Verb) {
@@ -165,7 +172,7 @@ async fn a_bouncer_gets_the_current_decisions_and_other_clients_nothing() {
     assert_eq!(get(address, "/v1/decisions", &key).await.0, 403, "a deleted bouncer's key was accepted");
     assert_eq!(cluster.owner().await.remove_bouncer(delete).await.unwrap_err().code(), Code::NotFound);
     let operator = cluster.issue_admin(Role::AdminOperator, "carol");
-    let add = AddBouncerRequest { name: "x".into() };
+    let add = AddBouncerRequest { name: "x".into(), ports: String::new() };
     assert_eq!(
         cluster.admin(&operator).await.add_bouncer(add).await.unwrap_err().code(),
         Code::PermissionDenied

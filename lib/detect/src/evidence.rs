@@ -9,7 +9,7 @@ mod login;
 mod monitored;
 mod patterns;
 
-pub use accumulator::{Accumulator, RuleMatch, SharedLogins};
+pub use accumulator::{Accumulator, RuleMatch};
 pub use limits::{EvidenceCounts, EvidenceLimits};
 pub use logged_logins::{AccountSession, LoggedLogins, LoginOutcome, account_service};
 pub use login::{PARSED_LOGIN_PORTS, judged_login_service};

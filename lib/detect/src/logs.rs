@@ -24,6 +24,7 @@ pub use containers::{ContainerLines, MAX_RECORD_BYTES, Skipped, Unwrapped, is_wr
 pub use dates::error_log_time;
 pub use facts::{LineContext, LogFact, LogFacts, LogFinding, is_login_page};
 use netguard_core::logs::{KnownLine, LoggedRequest, Login, LoginMessage, LoginMethod, Program};
+pub(crate) use proxies::POSSIBLE_USER;
 pub use proxies::format_remedy;
 pub use reader::{LogReader, read_line};
 pub use services::service_log_time;

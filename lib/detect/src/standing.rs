@@ -3,14 +3,16 @@
 //! Invariants: only successes create lasting entries; users, visitors and strangers have separate limits, so that a crowd
 //! displaces no user; a success that follows attacks earns nothing.
 
+mod forgotten;
 mod posts;
 mod requests;
 mod successes;
 
+pub(crate) use requests::VISITOR_FROM;
 pub use requests::is_page_part;
-pub use successes::{Familiarity, Realm};
+pub use successes::{Exemption, Realm};
 
-use crate::lanes::LaneTable;
+use crate::{lanes::LaneTable, logins::GUESSING_FROM};
 use netguard_core::{
     decision::Proof,
     evidence::{EvidenceRecord, Fact},
@@ -20,7 +22,7 @@ use netguard_core::{
 };
 use serde::{Deserialize, Serialize};
 use std::{net::IpAddr, time::Duration};
-use successes::{Successes, day_of};
+use successes::day_of;
 
 /// Most visitors at some 60 bytes each, their /24s at 70, and strangers at 130.
 const MAX_VISITORS: usize = 65_536;
@@ -28,25 +30,26 @@ const MAX_NETWORKS: usize = 32_768;
 const MAX_STRANGERS: usize = 8_192;
 /// For how long a visit counts, and how long a sensor takes to know its regular clients.
 const WEEK_DAYS: u64 = 7;
-/// Number of guesses after which an accepted password was guessed, and the pause that ends a series of them.
-const GUESSING_FROM: u8 = 5;
+/// The pause that ends a series of guesses.
 const GUESSES_WITHIN: Duration = Duration::from_secs(3_600);
 /// Pause between two writes for each entry: three minutes if the tables are full.
 const PAUSE_PER_ENTRY: Duration = Duration::from_millis(2);
-/// Most new users that wait for their announcement. Others are announced within an hour.
-const MAX_NEW_USERS: usize = 256;
+
+/// A source, a digest of its user, and a directory.
+type Owner<'a> = (IpAddr, Option<u64>, Option<&'a [u8]>);
 
 #[derive(Debug)]
 pub struct Standings {
-    successes: Successes,
+    logins: LaneTable<(IpAddr, Realm), Vec<successes::Success>, 1>,
     /// The day of each visitor's last visit.
     visitors: LaneTable<IpAddr, u64, 1>,
     /// For IPv4 /24s: the day of the last success, and a bit for each visitor and user.
     networks: LaneTable<[u8; 3], (u64, [u64; 4]), 1>,
     strangers: LaneTable<IpAddr, Stranger, 1>,
-    /// Digests of the scripts and listed words that this host has served, and the inverted ones of reported logins.
+    /// Digests of the scripts and listed words that this host has served, of the owners of files, and the inverted ones of reported logins.
     served: LaneTable<u64, (), 1>,
     new_users: Vec<IpAddr>,
+    forgotten: forgotten::List,
     /// The day of the sensor's first evidence.
     first_day: Option<u64>,
     is_changed: bool,
@@ -71,6 +74,8 @@ pub struct StoredStandings {
     first_day: Option<u64>,
     logins: successes::Stored,
     visitors: Vec<(IpAddr, u64)>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    forgotten: forgotten::List,
 }
 
 impl StoredStandings {
@@ -89,7 +94,8 @@ impl Standings {
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
-            successes: Successes::new(seed),
+            logins: LaneTable::new(seed),
+            forgotten: Vec::new(),
             visitors: LaneTable::new(seed),
             networks: LaneTable::new(seed),
             strangers: LaneTable::new(seed),
@@ -104,7 +110,7 @@ impl Standings {
     #[must_use]
     pub fn of(&self, source: IpAddr, now: Timestamp) -> Standing {
         let (source, is_recent) = (holder(source), |day: &u64| day_of(now).saturating_sub(*day) <= WEEK_DAYS);
-        if self.successes.has(source, now) {
+        if self.is_user(source, now) {
             Standing::User
         } else if self.visitors.find(&source).and_then(|slot| self.visitors.get(slot)).is_some_and(is_recent)
         {
@@ -145,22 +151,24 @@ impl Standings {
         }
     }
 
-    /// Records an accepted login, unless it follows guesses. The hits of a source that `is_guessing` do not make it shared.
-    pub fn add_login(&mut self, source: IpAddr, realm: Realm, user: &[u8], is_guessing: bool, at: Timestamp) {
-        let source = holder(source);
-        let was_user = self.successes.has(source, at);
-        if !was_user && self.guesser(source, at).is_some() {
-            return;
-        }
-        self.successes.add(source, realm, user, is_guessing, at);
-        if self.successes.has(source, at) {
-            self.add_neighbour(source, day_of(at));
-            self.new_users.extend((!was_user && self.new_users.len() < MAX_NEW_USERS).then_some(source));
+    /// Makes a visitor of a client with many working connections, unless a log shows what it really did.
+    pub(crate) fn add_working_client(&mut self, source: IpAddr, at: Timestamp) {
+        if self.strangers.find(&holder(source)).is_none() {
+            self.add_visit(holder(source), day_of(at));
         }
     }
 
+    /// Records that a client has managed files as a user, in a directory or anywhere.
+    pub(crate) fn add_owner(&mut self, owner: Owner<'_>) {
+        self.served.renew(self.served.hash(&owner), requests::MAX_SERVED, || ());
+    }
+
+    pub(crate) fn is_owner(&self, owner: Owner<'_>) -> bool {
+        self.served.find(&self.served.hash(&owner)).is_some()
+    }
+
     /// Counts refused passwords of a stranger. With a `name`, only different ones count: programs retry old passwords.
-    pub fn add_guesses(&mut self, source: IpAddr, name: Option<u16>, count: u8, at: Timestamp) {
+    pub(crate) fn add_guesses(&mut self, source: IpAddr, name: Option<u16>, count: u8, at: Timestamp) {
         let Some(stranger) = self.strangers.renew(holder(source), MAX_STRANGERS, Stranger::default) else {
             return;
         };
@@ -179,7 +187,7 @@ impl Standings {
     }
 
     /// Returns whether an accepted login is the first with a guessed password. A key cannot be guessed, and ends the suspicion.
-    pub fn breaks_in(&mut self, source: IpAddr, has_password: bool, at: Timestamp) -> bool {
+    pub(crate) fn breaks_in(&mut self, source: IpAddr, has_password: bool, at: Timestamp) -> bool {
         let Some(guesser) = self.guesser(holder(source), at).filter(|it| !it.has_broken_in) else {
             return false;
         };
@@ -198,10 +206,6 @@ impl Standings {
         })
     }
 
-    pub fn familiarity(&mut self, source: IpAddr, realm: Realm, user: &[u8], at: Timestamp) -> Familiarity {
-        self.successes.familiarity(holder(source), realm, user, at)
-    }
-
     /// Returns the addresses that have become users since the last call.
     pub fn take_new_users(&mut self) -> Vec<IpAddr> {
         std::mem::take(&mut self.new_users)
@@ -209,11 +213,10 @@ impl Standings {
 
     #[must_use]
     pub fn users(&self, now: Timestamp) -> Vec<IpAddr> {
-        self.successes
-            .stored(now)
+        self.stored_logins(now)
             .into_iter()
             .map(|((source, _), _)| source)
-            .filter(|it| self.successes.has(*it, now))
+            .filter(|it| self.is_user(*it, now))
             .collect()
     }
 
@@ -238,7 +241,8 @@ impl Standings {
 
     pub fn restore(&mut self, stored: StoredStandings, now: Timestamp) {
         self.first_day = stored.first_day;
-        self.successes.restore(stored.logins);
+        self.forgotten = stored.forgotten;
+        self.restore_logins(stored.logins);
         self.users(now).into_iter().for_each(|user| self.add_neighbour(user, day_of(now)));
         stored.visitors.into_iter().for_each(|(source, day)| self.add_visit(source, day));
     }
@@ -246,15 +250,20 @@ impl Standings {
     /// Returns what has to be stored, if it has changed. Unless it `is_last`, a pause follows each write.
     pub fn take_changed(&mut self, now: Timestamp, is_last: bool) -> Option<StoredStandings> {
         let pause =
-            PAUSE_PER_ENTRY.saturating_mul(u32::try_from(self.successes.len() + self.visitors.len()).ok()?);
+            PAUSE_PER_ENTRY.saturating_mul(u32::try_from(self.logins.len() + self.visitors.len()).ok()?);
         let is_due = is_last || now.since(self.stored_at) >= pause;
-        if !(is_due && (self.is_changed || self.successes.is_changed)) {
+        if !(is_due && self.is_changed) {
             return None;
         }
-        (self.is_changed, self.successes.is_changed, self.stored_at) = (false, false, now);
+        (self.is_changed, self.stored_at) = (false, now);
         let slots = std::iter::successors(self.visitors.oldest(0), |slot| self.visitors.next_in_lane(*slot));
         let visitors = slots.filter_map(|slot| Some((*self.visitors.key(slot)?, *self.visitors.get(slot)?)));
         let visitors = visitors.filter(|(_, day)| day_of(now).saturating_sub(*day) <= WEEK_DAYS).collect();
-        Some(StoredStandings { first_day: self.first_day, logins: self.successes.stored(now), visitors })
+        Some(StoredStandings {
+            first_day: self.first_day,
+            logins: self.stored_logins(now),
+            visitors,
+            forgotten: self.forgotten.clone(),
+        })
     }
 }

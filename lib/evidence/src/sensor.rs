@@ -16,6 +16,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(24 * 3_600);
 /// The channels between a sensor and its uplink. Instructions stay in force while no coordinator is connected.
 #[derive(Debug)]
 pub struct SensorLink {
+    pub standing: watch::Sender<v1::StandingInstruction>,
     pub learning: watch::Sender<v1::LearningInstruction>,
     /// The end of the pause of the capture. It stays when that time has passed.
     pub paused_until: watch::Sender<Option<Instant>>,

@@ -411,6 +411,11 @@ impl Uplink {
                     self.reads_samples = true;
                 }
             }
+            Some(sensor_instruction::Of::Standing(instruction)) => {
+                if let Some(sensor) = &self.sensor {
+                    sensor.standing.send_replace(instruction);
+                }
+            }
             Some(sensor_instruction::Of::PausedFor(micros)) => {
                 if let Some(sensor) = &self.sensor {
                     sensor.pause_for(micros);
@@ -445,6 +450,7 @@ impl Uplink {
             reads_honeytokens: self.honeytokens.is_some(),
             settled: Some(self.outbox.retained.acknowledged),
             reads_models: self.sensor.is_some(),
+            reads_standing: self.sensor.is_some(),
             log_hosts: self.log_hosts.0.iter().map(|address| address_bytes(*address)).collect(),
         }
     }

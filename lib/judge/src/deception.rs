@@ -13,15 +13,16 @@ use super::{
     traits::traits_of,
 };
 use netguard_core::{
-    decision::{Behaviour, Proof, Score, ScorePart, SimulationCause, Target, Verb},
+    decision::{Behaviour, Ports, Proof, Score, ScorePart, SimulationCause, Target, Verb},
     evidence::Fact,
     kind::Kind,
     net::Prefix,
     policy::{Measure, Mode, Policy, Rule},
     signature::Signature,
+    standing::Standing,
     time::Timestamp,
 };
-use std::{collections::BTreeSet, net::IpAddr, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 
 /// Least time between two alerts about one source in the fleet's own networks.
 const ALERT_INTERVAL: Duration = Duration::from_secs(600);
@@ -93,11 +94,16 @@ impl Finding {
     }
 
     /// Whether an earlier proposal makes one with this verb needless.
-    fn is_settled_by(&self, past: &PastProposal, verb: Verb, now: Timestamp) -> bool {
+    fn is_settled_by(
+        &self,
+        past: &PastProposal,
+        (verb, ports): (Verb, Option<Ports>),
+        now: Timestamp,
+    ) -> bool {
         let kind = self.rule.row.kind;
         (past.kind == kind || past.kind == Kind::Honeytoken || (kind == Kind::DecoyContact && !past.alert))
             && past.verb >= verb
-            && past.ports.is_none()
+            && [None, ports].contains(&past.ports)
             && now < past.repeat_after()
             && !(past.simulated && self.rule.mode == Mode::Enforce)
     }
@@ -116,10 +122,10 @@ impl Finding {
         }
     }
 
-    fn into_proposal(self, verb: Verb, source: IpAddr, case: &RecordContext<'_>) -> Proposal {
+    fn into_proposal(self, verb: Verb, target: Target, case: &RecordContext<'_>) -> Proposal {
         Proposal {
             verb,
-            target: Target::Source(Prefix::host(source)),
+            target,
             kinds: vec![self.rule.row.kind],
             score: self.score,
             proof: self.newest.proof,
@@ -171,13 +177,22 @@ impl Judge {
         let mut proposals = Vec::new();
         for finding in found {
             let Some(verb) = finding.verb else { continue };
-            if state.rare().proposed.iter().any(|past| finding.is_settled_by(past, verb, now)) {
+            // A colleague has mistyped the port, or has scanned the host.
+            let is_user = finding.rule.row.kind == Kind::Decoy
+                && verb == Verb::Block
+                && !case.policy.lacks_scopes
+                && self.rulebook.users.standing(&key, state, case.policy) == Standing::User;
+            let ports = record.attacked.filter(|_| is_user).map(|service| Ports::around(service.port));
+            if state.rare().proposed.iter().any(|past| finding.is_settled_by(past, (verb, ports), now)) {
                 continue;
             }
             let traits = traits_of(state);
-            let behaviour =
-                (!traits.is_empty()).then(|| Box::new(Behaviour { traits, ..Behaviour::default() }));
-            let proposal = Proposal { behaviour, ..finding.into_proposal(verb, source, case) };
+            let behaviour = (is_user || !traits.is_empty())
+                .then(|| Box::new(Behaviour { traits, is_user, ..Behaviour::default() }));
+            let proposal = Proposal {
+                behaviour,
+                ..finding.into_proposal(verb, Target::of_source(Prefix::host(source), ports), case)
+            };
             state.remember_proposal(PastProposal::of(&proposal, Signature::default(), false, now));
             proposals.push(proposal);
         }

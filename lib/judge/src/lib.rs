@@ -481,6 +481,7 @@ impl Judge {
         self.sensors.forget_silent(now, reach.everything);
         self.contacts.age(now);
         self.rulebook.users.age(now);
+        self.repeat_erasures(now);
         self.rulebook.supporters.findings.age(now);
         self.lifts.age(now.saturating_sub(reach.everything.max(lifts::MIN_KEPT_FOR)));
         self.evict_if_full(now);

@@ -101,6 +101,12 @@ fn may_be_accident(measure: Measure, ports: Ports, state: &SubjectState) -> bool
     let names = |fact| state.rings.everything().distinct(ValueSet::Objects(fact));
     match measure {
         Measure::EmptySessions | Measure::Strict(Fact::StrangerMinute) => true,
+        // Somebody offers keys under the wrong name.
+        Measure::ShortLoginSessions
+            if names(Fact::LoggedUser) == 1 && state.rings.everything().count_of(Fact::RefusedLogin) == 0 =>
+        {
+            true
+        }
         // A phone retries the old password of one account.
         _ if ports == Ports::Mail => {
             !measure.is_strict() && names(Fact::LoggedUser).max(names(Fact::RefusedUser)) <= 1

@@ -1,5 +1,6 @@
 //! What a judge knows about the standing of sources: published ranges, the users of all hosts, and what records say.
 
+use super::subject_table::SHARDS;
 use crate::{
     Judge, JudgeOutput, Proposal, RecordContext, Warning,
     subject::{SubjectKey, SubjectState},
@@ -19,6 +20,8 @@ use std::{collections::BTreeMap, net::IpAddr, sync::Arc, time::Duration};
 const MAX_USERS: usize = 1 << 20;
 /// Sensors announce all their users every hour.
 const REMEMBERED_FOR: Duration = Duration::from_secs(86_400);
+/// Sensors report an erased standing until the request has reached them: within seconds, or a minute in the largest fleets.
+const ERASED_AGAIN_AFTER: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(60)];
 const SWEEP_EVERY: Duration = Duration::from_secs(3_600);
 
 /// When each user was last announced.
@@ -26,6 +29,8 @@ const SWEEP_EVERY: Duration = Duration::from_secs(3_600);
 pub(super) struct Users {
     announced: Arc<BTreeMap<IpAddr, Timestamp>>,
     swept_at: Timestamp,
+    /// Addresses that are to be erased again at these times.
+    forgetting: Vec<(IpAddr, Timestamp)>,
 }
 
 impl Users {
@@ -78,6 +83,33 @@ fn posted_path(record: &EvidenceRecord) -> Option<&str> {
 }
 
 impl Judge {
+    /// Makes a stranger of an address, or of the addresses in an IPv6 /64. Looks at every subject.
+    pub fn forget_standing(&mut self, address: IpAddr, now: Timestamp) {
+        self.erase_standing(address);
+        self.rulebook
+            .users
+            .forgetting
+            .extend(ERASED_AGAIN_AFTER.map(|delay| (address, now.saturating_add(delay))));
+    }
+
+    pub(super) fn repeat_erasures(&mut self, now: Timestamp) {
+        let due: Vec<_> = self.rulebook.users.forgetting.extract_if(.., |(_, at)| *at <= now).collect();
+        due.into_iter().for_each(|(address, _)| self.erase_standing(address));
+    }
+
+    fn erase_standing(&mut self, address: IpAddr) {
+        Arc::make_mut(&mut self.rulebook.users.announced).remove(&holder(address));
+        let keys = (0..SHARDS).flat_map(|place| self.subjects.shard(place)).map(|entry| entry.key);
+        let own: Vec<_> =
+            keys.filter(|(_, key)| key.address().map(holder) == Some(holder(address))).collect();
+        for key in own {
+            if let Some(state) = self.subjects.get_mut(&key) {
+                state.rare_mut().standing = Standing::Stranger;
+                state.update_weight(&mut self.weight);
+            }
+        }
+    }
+
     /// Reports a guessed password, an unknown login, and an attack by a host of the fleet. `proposal` is what the record has led to.
     pub(super) fn report_intrusions(
         &mut self,
@@ -90,7 +122,7 @@ impl Judge {
         let guessed = has(Fact::GuessedLogin).then(|| {
             (
                 Kind::GuessedLogin,
-                "logged in after guessing passwords: change the password of that account, and check the host"
+                "logged in after guessing passwords: find the account in the log of the host, change its password, and check the host"
                     .to_owned(),
             )
         });

@@ -4,6 +4,7 @@ use super::{
     Actor, AllowEntry, AllowlistEntry, Applied, Change, Command, EndReason, Ledger, Outcome, Refusal,
     Request, TokenState, allowlist::check_never_block, audit::outcome_text, state::Expiry,
 };
+use crate::BouncerScope;
 use netguard_core::{
     decision::{Origin, Verb},
     identity::{NAME_FORM, is_name},
@@ -167,7 +168,13 @@ impl Ledger {
             Command::HostDeleted { host, deleted } => Ok(self.set_host_deleted(context, host, *deleted)),
             Command::AgentLeft { role, agent, left } => Ok(self.set_left(context, *role, agent, *left)),
             Command::Quality(command) => self.change_quality(context, command),
-            Command::BouncerAdd { name, key_sha256 } => self.bouncer_add(context, name, *key_sha256),
+            Command::BouncerAdd { name, key_sha256 } => {
+                self.bouncer_add(context, name, *key_sha256, BouncerScope::EveryBlock)
+            }
+            Command::BouncerAddFor { name, key_sha256, scope } => {
+                self.bouncer_add(context, name, *key_sha256, *scope)
+            }
+            Command::Forget { address } => Ok(self.forget(*address, context.now)),
             Command::BouncerRemove { name } => self.bouncer_remove(name),
             Command::RolloutStage { id, canaries } => self.rollout_stage(context, *id, canaries),
             Command::RolloutPromote { id, why } => self.rollout_promote(context, *id, why),

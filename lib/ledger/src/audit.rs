@@ -179,7 +179,8 @@ impl Command {
             Self::MembershipChanged { .. } => "membership",
             Self::NotEnrolled(_) => "enrol.refused",
             Self::Import(_) => "import",
-            Self::BouncerAdd { .. } => "bouncer.add",
+            Self::Forget { .. } => "forget",
+            Self::BouncerAdd { .. } | Self::BouncerAddFor { .. } => "bouncer.add",
             Self::BouncerRemove { .. } => "bouncer.remove",
             Self::RolloutStage { .. } => "rollout.stage",
             Self::RolloutPromote { .. } => "rollout.promote",
@@ -278,7 +279,10 @@ impl Command {
                 entries => format!("{} entries", entries.len()),
             },
             Self::Import(import) => format!("{} of {} entries", import.verb, import.entries.len()),
-            Self::BouncerAdd { name, .. } | Self::BouncerRemove { name } => name.clone(),
+            Self::Forget { address } => address.to_string(),
+            Self::BouncerAdd { name, .. }
+            | Self::BouncerAddFor { name, .. }
+            | Self::BouncerRemove { name } => name.clone(),
             Self::RolloutStage { id, canaries } => format!("{id} on {}", canaries.join(", ")),
             Self::RolloutPromote { id, why } | Self::RolloutRevert { id, why } => format!("{id}: {why}"),
             Self::BreakerTrip { responder, why, .. } => format!("{responder}: {why}"),

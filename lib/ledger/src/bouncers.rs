@@ -4,7 +4,7 @@ use super::{
     Ledger, Outcome, Refusal,
     apply::{Context, check_name},
 };
-use netguard_core::time::Timestamp;
+use netguard_core::{decision::Ports, time::Timestamp};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of bouncers with a key. Each polls every few seconds, and a host needs one.
@@ -20,6 +20,31 @@ pub struct Bouncer {
     pub key_sha256: [u8; 32],
     pub created_by: String,
     pub created_at: Timestamp,
+    pub scope: BouncerScope,
+}
+
+/// The blocks that a bouncer gets. It enforces each at everything that it guards.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BouncerScope {
+    #[default]
+    EveryBlock,
+    AllPorts,
+    /// Blocks of all ports, and of these.
+    Closing(Ports),
+}
+
+impl BouncerScope {
+    /// Whether it includes a block of these ports, or without any, of all.
+    #[must_use]
+    pub fn includes(self, ports: Option<Ports>) -> bool {
+        match (self, ports) {
+            (Self::EveryBlock, _) | (_, None) => true,
+            (Self::AllPorts, _) => false,
+            (Self::Closing(Ports::One(port)), Some(other))
+            | (Self::Closing(other), Some(Ports::One(port))) => other.contains(port),
+            (Self::Closing(wanted), Some(closed)) => wanted == closed,
+        }
+    }
 }
 
 impl Ledger {
@@ -49,6 +74,7 @@ impl Ledger {
         context: &mut Context<'_>,
         name: &str,
         key_sha256: [u8; 32],
+        scope: BouncerScope,
     ) -> Result<Outcome, Refusal> {
         check_name("a bouncer's name", name)?;
         if self.bouncers.contains_key(name) {
@@ -65,6 +91,7 @@ impl Ledger {
             key_sha256,
             created_by: context.actor.to_string(),
             created_at: context.now,
+            scope,
         };
         self.bouncers.insert_mut(name.to_owned(), bouncer);
         Ok(Outcome::Done)

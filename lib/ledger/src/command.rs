@@ -5,7 +5,7 @@ use super::{
     DecoyCommand, Detection, FeedCommand, FeedOutcome, IdentityCommand, Import, Imported, ModelChange,
     ModelCommand, PeopleCommand, QualityCommand, RefusedEnrolments, RelayCommand, ReportedNetworks,
 };
-use crate::people::SignedIn;
+use crate::{BouncerScope, people::SignedIn};
 use netguard_core::{
     decision::{Decision, DecisionId, Ports, Target, Verb},
     identity::{Role, SpiffeId, TokenId},
@@ -275,6 +275,16 @@ pub enum Command {
         ttl_seconds: u64,
         reason: String,
         canary: bool,
+    },
+    /// Registers a bouncer that gets only some blocks. Since version 6.
+    BouncerAddFor {
+        name: String,
+        key_sha256: [u8; 32],
+        scope: BouncerScope,
+    },
+    /// Erases the standing of an address. Since version 6.
+    Forget {
+        address: IpAddr,
     },
 }
 

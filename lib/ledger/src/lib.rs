@@ -32,6 +32,7 @@ mod decoys;
 mod departures;
 mod detections;
 mod feeds;
+mod forgotten;
 mod holes;
 mod import;
 mod joining;
@@ -92,7 +93,7 @@ pub use allow::{Allow, AllowEntry, Allowed, MAX_ALLOW};
 pub use allowlist::{AllowlistEntry, MAX_ALLOWLIST, MAX_NEVER_BLOCK_PER_OWNER};
 pub use audit::{MAX_AUDIT, MAX_AUDIT_BY_PEOPLE};
 pub use authorities::{AuthorityCommand, AuthorityState, ROOT_ADMIN_PREFIX, Rotation, RotationStep};
-pub use bouncers::{Bouncer, MAX_BOUNCERS};
+pub use bouncers::{Bouncer, BouncerScope, MAX_BOUNCERS};
 pub use breaker::{Breaker, Trip};
 pub use capture::{CaptureCommand, Pause};
 pub use command::{Actor, AgentRole, Applied, Command, Outcome, Refusal, Request};
@@ -101,6 +102,7 @@ pub use decisions::{EndReason, EndedDecision, MAX_DECISIONS_IN_OUTCOME, MAX_ENDE
 pub use decoys::{DecoyCommand, Honeytoken, RequestedPort};
 pub use detections::MAX_DETECTIONS;
 pub use feeds::{FeedBlock, FeedCommand, FeedOutcome, FetchResult};
+use forgotten::Forgotten;
 pub use import::{Import, ImportEntry, Imported, MAX_IMPORT};
 pub use joining::{Applicant, CountedToken, Join};
 pub use models::{

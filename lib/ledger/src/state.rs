@@ -100,6 +100,7 @@ pub struct Ledger {
     pub(crate) models: Models,
     pub(crate) pauses: Pauses,
     pub(crate) quotas: Quotas,
+    pub(crate) forgotten: crate::Forgotten,
     pub(crate) quality: Quality,
     /// The version with which the installation began, on which defaults depend. `None`: one before 5. Stored since
     /// version 5.

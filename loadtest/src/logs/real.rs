@@ -2,6 +2,7 @@
 
 mod labelled;
 mod peers;
+mod standing;
 
 pub use labelled::{LabelledLog, Score};
 
@@ -29,6 +30,8 @@ pub struct RealArgs {
 struct Figures {
     ok: bool,
     logs: Vec<Row>,
+    /// With full tables, for users with one account and with 16.
+    standing_mib: [f64; 2],
 }
 
 #[derive(Debug, Serialize)]
@@ -56,6 +59,8 @@ pub(super) async fn run(args: &RealArgs) -> anyhow::Result<ExitCode> {
     tools::require(tools::WORLD, false)?;
     crowdsec::require(&args.crowdsec)?;
     let labelled = LabelledLog::read_all(&args.data)?;
+    let standing_mib @ [least, most] = [1, 16].map(standing::full_mib);
+    println!("Standing with full tables: {least:.1} MiB, or {most:.1} if each user has 16 accounts.");
     println!("Share of attempts stopped, and in parentheses the innocents that were blocked.\n");
     println!("| log | attempts | NetGuard | fail2ban | CrowdSec |\n|---|---|---|---|---|");
     let logs = in_world_with_hosts(1, async |world| {
@@ -79,5 +84,5 @@ pub(super) async fn run(args: &RealArgs) -> anyhow::Result<ExitCode> {
     })
     .await?;
     let failures: Vec<_> = logs.iter().flat_map(Row::failures).collect();
-    finish(&Figures { ok: failures.is_empty(), logs }, &failures, args.json)
+    finish(&Figures { ok: failures.is_empty(), logs, standing_mib }, &failures, args.json)
 }

@@ -81,6 +81,7 @@ impl Agents {
             let drain = if host == SILENT { &agents.silent } else { &agents.all };
             let (samples, messages) = mpsc::channel(QUEUE);
             let link = SensorLink {
+                standing: watch::Sender::default(),
                 learning: watch::Sender::default(),
                 paused_until: watch::Sender::default(),
                 packet_requests: mpsc::channel(1).0,

@@ -133,6 +133,7 @@ impl From<Hello> for v1::SensorHello {
             reads_content: hello.reads_content,
             reads_honeytokens: hello.reads_honeytokens,
             reads_models: hello.reads_models,
+            reads_standing: false,
             settled: None,
         }
     }

@@ -22,6 +22,9 @@ pub struct Bouncer {
     pub last_seen_us: u64,
     pub address: String,
     pub version: String,
+    /// It gets only the blocks that close these ports.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub ports: String,
 }
 
 #[derive(Debug, Serialize, JsonSchema)]
@@ -46,6 +49,7 @@ impl From<v1::Bouncer> for Bouncer {
             last_seen_us: bouncer.last_seen,
             address: bouncer.address,
             version: bouncer.version,
+            ports: bouncer.ports,
         }
     }
 }

@@ -59,6 +59,7 @@ struct AccessLog {
     unconnected: UnconnectedSources,
     /// By how many the latest visitors that were edges of a CDN outnumber the others, and the last of all.
     edges: (u8, Option<IpAddr>),
+    direct_visitors: u8,
 }
 
 impl Proxies {
@@ -103,7 +104,7 @@ impl Proxies {
                 self.add_ordinary(log, request, client, at);
                 // A path is reported once, so earlier posts must not use that up.
                 if *request.method != *b"POST" {
-                    self.witness.accounts.standings().on_request(request, None, at);
+                    self.witness.logins.lock().standings.on_request(request, None, at);
                 }
             }
         });
@@ -165,13 +166,17 @@ impl Proxies {
 
     /// Reports a log in which most visitors are edges of a CDN. A few are not enough, since VPNs use the same ranges.
     fn count_edge(&mut self, log: &Log, source: IpAddr) {
-        let Some(AccessLog { edges: (lead, last), .. }) = self.logs.get_mut(&log.id()) else { return };
+        let Some(AccessLog { edges: (lead, last), direct_visitors, .. }) = self.logs.get_mut(&log.id())
+        else {
+            return;
+        };
         if last.replace(source) == Some(source) {
             return;
         }
         *lead = if Publisher::of(source) == Some(Publisher::Cdn) {
             (*lead + 1).min(MANY_EDGES)
         } else {
+            *direct_visitors = direct_visitors.saturating_add(1);
             lead.saturating_sub(1)
         };
         if *lead == MANY_EDGES {
@@ -188,7 +193,15 @@ impl Proxies {
         at: Timestamp,
     ) -> bool {
         let is_spared = self.witness.proxies().spares(source, client, is_attack, at);
-        if is_spared && is_attack {
+        // Scanners also use the VPN of a CDN, so an edge is reported only if others do not reach the website directly.
+        let is_edge = || {
+            Publisher::of(source) == Some(Publisher::Cdn)
+                && self
+                    .logs
+                    .get(&log.id())
+                    .is_some_and(|it| it.edges.0 > 1 || it.direct_visitors < MANY_EDGES)
+        };
+        if is_attack && (is_spared || is_edge()) {
             log.set_proxy(HiddenClients::Behind(source));
         }
         is_spared

@@ -11,6 +11,7 @@ use super::{
     position::{Positions, STORE_EVERY},
     registry::Logs,
     source::{LineSink, StopSignal, file::FileSource, journal::JournalSource, spawn},
+    standing_file,
 };
 use crate::content::LoadedContent;
 use netguard_evidence::WatchedInterfaces;
@@ -70,14 +71,14 @@ impl LogSources {
         data_dir: &Path,
         metrics: &LogMetrics,
     ) -> io::Result<()> {
-        witness.accounts.load(data_dir);
+        standing_file::load(&witness.logins, data_dir);
         let (data_dir, stop) = (data_dir.to_owned(), self.stop.clone());
         let run = move || {
             while !stop.is_stopped() {
-                witness.accounts.store(&data_dir, Some(netguard_evidence::now()));
+                standing_file::store(&witness.logins, &data_dir, Some(netguard_evidence::now()));
                 stop.wait(STORE_EVERY, &[]);
             }
-            witness.accounts.store(&data_dir, None);
+            standing_file::store(&witness.logins, &data_dir, None);
         };
         self.threads.push(spawn("accounts", self.stop.clone(), metrics.clone(), run)?);
         Ok(())

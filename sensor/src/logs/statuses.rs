@@ -7,6 +7,7 @@ use super::{
 use netguard_core::{
     escape::beginning,
     logs::{LogState, LogStatus, MAX_LOG_STATUSES},
+    net::Publisher,
 };
 use std::{collections::BTreeMap, path::Path};
 
@@ -77,7 +78,10 @@ pub(super) fn status(report: LogReport) -> LogStatus {
         (None, Some(HiddenClients::Behind(proxy))) => LogStatus {
             state: LogState::HidesClients,
             log,
-            why: format!("many clients come from {proxy}, so it is not blocked for the attacks of one of them"),
+            why: format!(
+                "many clients come from {proxy}, {}so it is not blocked for the attacks of one of them",
+                if Publisher::of(proxy) == Some(Publisher::Cdn) { "an edge of a CDN such as Cloudflare, " } else { "" }
+            ),
             remedy: "list the proxy under `logs.proxies`, and let the web server log its header `X-Forwarded-For`, or the address of the client by nginx's `set_real_ip_from` or Apache's `RemoteIPInternalProxy`"
                 .to_owned(),
         },

@@ -9,6 +9,7 @@
 
 mod container_clients;
 mod open_connections;
+mod ssh_ports;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -17,21 +18,19 @@ pub(super) use container_clients::Peer;
 
 use super::{
     KnownProxies,
-    accounts::Accounts,
     unlogged::{TLS_PORTS, UnloggedClients},
 };
-use crate::capture::PacketSockets;
+use crate::{capture::PacketSockets, standing::BlockedSources};
 use container_clients::ContainerClients;
 use foldhash::quality::RandomState;
 use netguard_core::{
-    decision::Proof,
     evidence::EvidenceRecord,
     net::{Protocol, canonical},
-    subject::Subject,
     time::Timestamp,
 };
 use netguard_detect::{
-    evidence::{AccountSession, LoggedLogins},
+    evidence::LoggedLogins,
+    logins::{Observer, SharedLogins},
     packet::FiveTuple,
 };
 use std::{
@@ -67,8 +66,6 @@ const UNPROVEN_FACTOR: u64 = 3;
 const LOGGED_WITHIN: u32 = 60;
 /// Most repeated credentials of a source that wait for their lines.
 const MAX_REPETITIONS: u64 = 0xff;
-/// Usual ports of sshd.
-const SSH_PORTS: [u16; 2] = [22, 2222];
 
 /// The connections to this host, shared by capture threads and the log engine.
 #[derive(Debug)]
@@ -77,6 +74,8 @@ pub struct Witness {
     sources: Table,
     /// Attacking requests that packets or a log have shown, by source and page.
     attacks: Table,
+    /// Other ports at which a server has sent the banner of SSH, with the second in which it last did.
+    ssh_ports: Table,
     /// The addresses of this host, in the order in which they were first seen.
     addresses: [OnceLock<IpAddr>; MAX_ADDRESSES],
     /// Keyed, so that an attacker cannot choose sources that share places.
@@ -84,15 +83,9 @@ pub struct Witness {
     proxies: Arc<KnownProxies>,
     unlogged: OnceLock<Arc<UnloggedClients>>,
     pub(super) containers: ContainerClients,
-    /// Unlike the tables, it has locks, which only logins take.
-    pub(crate) accounts: Accounts,
-}
-
-/// Where an attacking request was found. An unencrypted one is found in packets and in the access log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Observer {
-    Packets,
-    Log,
+    /// Unlike the tables, these have locks.
+    pub(crate) logins: SharedLogins,
+    pub(crate) blocked: BlockedSources,
 }
 
 /// A connection that packets showed.
@@ -104,6 +97,8 @@ pub struct Connection {
     pub age: Duration,
     /// Whether a log shows that a login was accepted.
     pub is_accepted: bool,
+    /// See [`Witness::is_ssh_port`].
+    pub is_ssh: bool,
 }
 
 impl Connection {
@@ -111,12 +106,6 @@ impl Connection {
     #[must_use]
     pub fn is_web(&self) -> bool {
         WEB_PORTS.contains(&self.port)
-    }
-
-    /// Whether the connection goes to a usual port of sshd.
-    #[must_use]
-    pub fn is_ssh(&self) -> bool {
-        SSH_PORTS.contains(&self.port)
     }
 }
 
@@ -195,10 +184,12 @@ impl Witness {
         let proxies = Arc::new(KnownProxies::new(rand::random()));
         Self {
             containers: ContainerClients::new(sockets, proxies.clone()),
-            accounts: Accounts::new(rand::random()),
+            logins: SharedLogins::new(rand::random()),
+            blocked: BlockedSources::default(),
             connections: Table::new(CONNECTIONS),
             sources: Table::new(SOURCES),
             attacks: Table::new(ATTACKS),
+            ssh_ports: Table::new(ssh_ports::PLACES),
             addresses: Default::default(),
             hasher: RandomState::default(),
             unlogged: OnceLock::new(),
@@ -304,19 +295,11 @@ impl Witness {
         Some(self.describe(Entry::unpack(word), now))
     }
 
-    /// Adds to records the standing of their sources, and when the attacked ports last accepted their connections.
+    /// Adds to records the standing of their sources.
     pub(crate) fn stamp(&self, records: &mut [EvidenceRecord]) {
-        self.accounts.stamp(records);
-        for record in records.iter_mut().filter(|record| record.proof == Proof::Handshake) {
-            let Subject::Source(source) = record.subject else { continue };
-            let is_attacked = |port| {
-                record.attacked.is_some_and(|it| it.port == port)
-                    || record.shapes.iter().any(|it| it.port == port)
-            };
-            let attacking = self.connections(source, record.end).filter(|it| is_attacked(it.port));
-            if let Some(latest) = attacking.min_by_key(|it| it.age) {
-                record.add_answer(latest.port, latest.age);
-            }
+        if !records.is_empty() {
+            let mut history = self.logins.lock();
+            records.iter_mut().for_each(|record| history.standings.stamp(record));
         }
     }
 
@@ -420,7 +403,7 @@ impl Witness {
         };
         let before = by_packets.max(by_log);
         match observer {
-            Observer::Packets => by_packets = (by_packets + 1).min(0xff),
+            Observer::Sizes | Observer::Payload => by_packets = (by_packets + 1).min(0xff),
             Observer::Log => by_log = (by_log + 1).min(0xff),
         }
         let oldest = || group.iter().min_by_key(|place| place.word());
@@ -464,6 +447,7 @@ impl Witness {
             port: entry.port,
             age: Duration::from_secs(entry.age(seconds(now)).into()),
             is_accepted: entry.is_accepted,
+            is_ssh: self.is_ssh_port(entry.port),
         }
     }
 
@@ -487,10 +471,6 @@ const fn group_of(source: u64, port: u16) -> u64 {
 }
 
 impl LoggedLogins for Witness {
-    fn count_account_session(&self, flow: &FiveTuple, session: AccountSession, at: Timestamp) -> u64 {
-        self.accounts.count_session(flow.source, session, at)
-    }
-
     fn count_session(&self, flow: &FiveTuple, refused: u64) -> u64 {
         if self.offers_keys(flow.source, flow.source_port) {
             return 0;

@@ -1,7 +1,7 @@
 //! Derives evidence of attacks from application transactions, and from outbound connections of monitored hosts.
 
 use super::{honeytokens::HoneytokenDetector, loopback, proxied::ProxiedRequests};
-use crate::logs::{Observer, Witness};
+use crate::logs::Witness;
 use netguard_core::{
     evidence::{Distinct, Fact},
     net::Protocol,
@@ -12,10 +12,11 @@ use netguard_detect::{
     application::{ApplicationProtocol, ApplicationSummary, Fields, Http, HttpFlags, Tls, Transaction},
     evidence::{Accumulator, RuleMatch},
     flow::{FlowEndReason, FlowEvent, FlowId, FlowSummary, Observation},
+    logins::{Observer, SharedLogins, WebRefusal},
     logs::is_login_page,
     outbound::{Finding, OutboundDetector, OutboundLimits},
     packet::{FiveTuple, IcmpMeaning, Packet, Transport, martian_reason},
-    web::{AnsweredRequest, AttackDetector, FileOwners, HttpRequest, LoginTracker},
+    web::{AnsweredRequest, AttackDetector, HttpRequest},
 };
 use std::{net::IpAddr, sync::Arc};
 
@@ -45,9 +46,10 @@ impl SenderProof {
 #[derive(Debug)]
 pub(super) struct AttackDetectors {
     web: AttackDetector,
-    owners: FileOwners,
+
     proxied: ProxiedRequests,
-    logins: LoginTracker,
+    logins: SharedLogins,
+    forgotten_clients: u64,
     outbound: OutboundDetector,
     pub(super) honeytokens: HoneytokenDetector,
     /// Knows the requests that an access log of this host shows as well.
@@ -55,13 +57,19 @@ pub(super) struct AttackDetectors {
 }
 
 impl AttackDetectors {
-    pub(super) fn new(limits: OutboundLimits, witness: Option<Arc<Witness>>, seed: u64) -> Self {
+    pub(super) fn new(
+        limits: OutboundLimits,
+        witness: Option<Arc<Witness>>,
+        logins: SharedLogins,
+        seed: u64,
+    ) -> Self {
         Self {
             proxied: ProxiedRequests::new(witness.clone(), seed),
             witness,
-            owners: FileOwners::new(seed),
+
             web: AttackDetector::new(),
-            logins: LoginTracker::new(seed),
+            logins,
+            forgotten_clients: 0,
             outbound: OutboundDetector::new(limits, seed),
             honeytokens: HoneytokenDetector::default(),
         }
@@ -144,13 +152,10 @@ impl AttackDetectors {
         if evidence.is_monitored(flow.source) {
             self.outbound.on_transaction(transaction);
         }
-        if let Fields::Login(login) = &transaction.fields {
-            let witness =
-                self.witness.as_ref().filter(|_| is_proven && evidence.is_monitored(flow.destination));
-            if witness.is_some_and(|witness| witness.accounts.on_login(flow, login, transaction.at)) {
-                return;
-            }
-            evidence.add_login(flow, login, is_proven, transaction.at);
+        if let Fields::Login(login) = &transaction.fields
+            && evidence.add_login(flow, login, is_proven, transaction.at)
+        {
+            return;
         }
         match &transaction.fields {
             Fields::Http(http) if sender != SenderProof::Unknown => {
@@ -206,15 +211,17 @@ impl AttackDetectors {
             }
             return;
         }
-        if let Some(witness) = &self.witness
-            && is_proven
-            && self.logins.is_repetition(flow, http)
-        {
+        let refusal = is_proven.then(|| self.logins.lock()).and_then(|mut history| {
+            let refusal = history.on_http(flow, http, at);
+            self.forgotten_clients += history.take_forgotten_web_clients();
+            refusal
+        });
+        if let (Some(witness), Some(WebRefusal::Repetition)) = (&self.witness, refusal) {
             witness.add_repetition(flow.source, at);
         }
         let attacks = self.attacks(flow.source, http);
         let matches: Vec<_> = self.rule_matches(http, is_proven).collect();
-        let is_guess = is_proven && self.logins.is_guess(flow, http, at);
+        let is_guess = refusal == Some(WebRefusal::Guess);
         // The server prepares each of the ranges.
         let is_costly = is_proven && http.flags.has(HttpFlags::MANY_RANGES);
         if attacks.is_empty() && matches.is_empty() && !is_guess && !is_costly {
@@ -234,7 +241,7 @@ impl AttackDetectors {
         }
         if !matches.is_empty()
             && !self.is_logged(http, |witness, request| {
-                witness.count_rules(flow.source, AttackDetector::path_hash(request), Observer::Packets, at)
+                witness.count_rules(flow.source, AttackDetector::path_hash(request), Observer::Payload, at)
             })
         {
             matches.into_iter().for_each(|found| evidence.add_rule_match(flow, found, at));
@@ -242,7 +249,7 @@ impl AttackDetectors {
         if is_proven
             && !attacks.is_empty()
             && !self.is_logged(http, |witness, request| {
-                witness.count_attack(flow.source, AttackDetector::page_hash(request), Observer::Packets, at)
+                witness.count_attack(flow.source, AttackDetector::page_hash(request), Observer::Payload, at)
             })
         {
             facts(attacks, http).for_each(|sign| add_sign(evidence, flow, sign, at));
@@ -300,7 +307,7 @@ impl AttackDetectors {
     /// Returns the number of clients of websites that were forgotten for lack of capacity while their requests were
     /// refused.
     pub(super) fn forgotten_clients(&self) -> u64 {
-        self.logins.evicted()
+        self.forgotten_clients
     }
 
     /// Returns the number of findings that were dropped for lack of capacity.
@@ -319,7 +326,7 @@ impl AttackDetectors {
         let user = http.credentials.filter(|credentials| !credentials.in_form);
         let user = user.map(|credentials| credentials.digest.into());
         let answered = AnsweredRequest { source, user, status: http.status.unwrap_or_default() };
-        let attacks = self.owners.inspect(&mut self.web, &web_request(http), answered);
+        let attacks = answered.inspect(&mut self.web, &web_request(http), &self.logins);
         attacks.union(http.attacks).union(self.web.added_attacks(&http.met_conditions))
     }
 }

@@ -1,10 +1,10 @@
 //! Passes what the flow table reports on to the evidence, the application parsers, the baselines and the records.
 
 use super::attack_detectors::{AttackDetectors, SenderProof};
-use crate::{learning::Meter, logs::Witness};
+use crate::{learning::Meter, logs::Witness, standing::BlockedSources};
 use netguard_core::{evidence::EvidenceRecord, net::Protocol, time::Timestamp};
 use netguard_detect::{
-    application::{ApplicationSummary, ApplicationTracker, SipExchanges, Transaction},
+    application::{ApplicationProtocol, ApplicationSummary, ApplicationTracker, SipExchanges, Transaction},
     baseline::Baselines,
     evidence::Accumulator,
     flow::{
@@ -22,6 +22,7 @@ pub(super) struct Collector {
     pub(super) evidence: Accumulator,
     /// Where connections to this host are noted for lines of its logs.
     pub(super) witness: Option<Arc<Witness>>,
+    pub(super) blocked: BlockedSources,
     pub(super) flows: Option<Vec<FlowSummary>>,
     pub(super) applications: Option<(ApplicationTracker, AttackDetectors)>,
     /// Gets the packets of SIP and MQTT if there are no `applications`.
@@ -88,6 +89,9 @@ impl Sink for Collector {
     fn observe(&mut self, observation: &Observation) {
         if let FlowEvent::Handshake = observation.event {
             self.listed.on_handshake(&observation.flow, observation.at, &mut self.evidence);
+            if self.blocked.contains(observation.flow.source) {
+                self.evidence.add_answer(&observation.flow, observation.at);
+            }
             if observation.flow.destination_port == SipExchanges::TLS_PORT
                 && self.evidence.is_target(observation.flow.destination)
             {
@@ -141,6 +145,13 @@ impl Sink for Collector {
                 _ => return self.evidence.observe(observation),
             };
             return self.evidence.observe(&Observation { event: what, ..*observation });
+        }
+        if let (Some(witness), FlowEvent::Ended(mut session)) = (&self.witness, observation.event)
+            && witness.is_ssh_port(observation.flow.destination_port)
+            && self.evidence.is_monitored(observation.flow.destination)
+        {
+            session.activity.service = Some(ApplicationProtocol::Ssh);
+            return self.evidence.observe(&Observation { event: FlowEvent::Ended(session), ..*observation });
         }
         self.evidence.observe(observation);
     }

@@ -1,4 +1,4 @@
-//! Reads the logins of SIP and MQTT on their usual ports, in a sensor that parses no other payload.
+//! Reads the logins of SIP and MQTT on their usual ports, and the banner of SSH, also if no other payload is parsed.
 
 use super::Pipeline;
 use netguard_core::time::Timestamp;
@@ -26,6 +26,27 @@ pub(super) fn has_login_port([source, destination]: [u16; 2]) -> bool {
 }
 
 impl Pipeline {
+    /// Looks at a packet that may have the first payload of its side: the beginning of a request, or the banner of SSH.
+    #[inline]
+    pub(super) fn follow_opening<'a>(
+        &mut self,
+        place: FlowMatch,
+        header: &Header,
+        payload: impl Fn() -> &'a [u8],
+    ) {
+        if let (Some(witness), Transport::Tcp(tcp), false) =
+            (&self.collector.witness, &header.transport, place.from_initiator)
+            && tcp.payload_length > 0
+            && payload().starts_with(b"SSH-2.0-")
+            && header.tunnel.is_none()
+            && self.table.is_proven(place.flow)
+            && self.collector.evidence.is_monitored(header.source)
+        {
+            witness.on_ssh_banner(tcp.source_port, self.table.now());
+        }
+        self.table.follow_request(place, header, payload);
+    }
+
     #[inline]
     pub(super) fn parse_logins<'a>(
         &mut self,

@@ -4,14 +4,16 @@ use super::ChecksumPolicy;
 use crate::{
     learning::{MAX_INITIATORS, max_initiators},
     logs::Witness,
+    standing::BlockedSources,
 };
 use netguard_core::net::Prefix;
 use netguard_detect::{
     application::{ApplicationLimits, SipExchanges},
     baseline::BaselineLimits,
-    evidence::{EvidenceLimits, MonitoredNetworks, SharedLogins},
+    evidence::{EvidenceLimits, MonitoredNetworks},
     flow::FlowLimits,
     fragments::FragmentLimits,
+    logins::SharedLogins,
     memory::MemoryLimit,
     outbound::OutboundLimits,
 };
@@ -43,7 +45,8 @@ pub struct PipelineSettings {
     pub trusted_tunnels: Vec<Prefix>,
     /// Where connections to this host are noted, if its logs are read.
     pub witness: Option<Arc<Witness>>,
-    /// What the pipelines of one sensor know of logins together; `None` for a single pipeline.
+    pub blocked: BlockedSources,
+    /// What the pipelines of one sensor know of logins together; `None` for a single pipeline. The history of a witness has priority.
     pub shared: Option<(SharedLogins, SipExchanges)>,
 }
 
@@ -71,6 +74,7 @@ impl PipelineSettings {
             max_initiators: MAX_INITIATORS,
             trusted_tunnels: Vec::new(),
             witness: None,
+            blocked: BlockedSources::default(),
             shared: None,
         }
     }

@@ -86,7 +86,9 @@ fn a_connect_scan_is_measured_on_a_live_interface_and_again_after_it_was_down() 
         }
     });
 
-    let scan = || inside(&world.outside, || (7990u16..=8010).filter(|port| connect(*port)).count());
+    let scan = || {
+        inside(&world.outside, || [22].into_iter().chain(7991..=8010).filter(|port| connect(*port)).count())
+    };
     assert_eq!(scan(), 2);
     let seen =
         collect_evidence(&mut updates, |seen| seen.failed_ports.count() >= 19 && seen.touched.count() >= 2);

@@ -10,6 +10,7 @@ mod first_day;
 mod one_host;
 mod outcomes;
 mod services;
+mod standing;
 mod trace;
 mod unprotected;
 mod website;

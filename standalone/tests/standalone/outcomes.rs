@@ -6,12 +6,20 @@ use netguard_lab::world::{
     namespace::{INTERFACE, Namespace},
 };
 use netguard_testkit::requirements::has_root;
-use std::time::{Duration, Instant};
+use std::{
+    net::TcpListener,
+    time::{Duration, Instant},
+};
 
-const PROBES: &str = "/[a-h]/.env";
+pub(crate) const PROBES: &str = "/[a-h]/.env";
 
 /// Returns the status of each request, which is 000 without an answer.
-fn request(client: &Namespace, server: impl std::fmt::Display, target: &str, options: &[&str]) -> String {
+pub(crate) fn request(
+    client: &Namespace,
+    server: impl std::fmt::Display,
+    target: &str,
+    options: &[&str],
+) -> String {
     let mut curl = client.command("curl");
     curl.args(["-s", "--noproxy", "*", "--fail-early", "-m", "2", "-o", "/dev/null", "-w", "%{http_code}"])
         .args(options);
@@ -25,7 +33,7 @@ pub(crate) fn blocking_sets(host: &Namespace) -> Option<String> {
     Some(sets.split("\tset ").filter(|set| set.starts_with("block")).collect())
 }
 
-async fn repeat_until(host: &Host<'_>, mut is_done: impl FnMut() -> bool) -> anyhow::Result<()> {
+pub(crate) async fn repeat_until(host: &Host<'_>, mut is_done: impl FnMut() -> bool) -> anyhow::Result<()> {
     let deadline = Instant::now() + Duration::from_secs(120);
     while !is_done() {
         anyhow::ensure!(
@@ -132,16 +140,25 @@ async fn a_blocked_attacker_that_still_gets_answers_is_a_problem() -> anyhow::Re
     }
     in_world(async |world| {
         // This backend confirms each block and stops nothing, as a firewall that packets bypass.
-        let host = Host::start(world, "backend: memory").await?;
+        let mut host = Host::start(world, "backend: memory").await?;
         let _nginx = website(&host, "").await?;
         let problem =
             format!("{} was blocked, and still got answers at port 8081", world.attackers[0].address());
+        request(&world.attackers[0], host.namespace.address(), PROBES, &[]);
         repeat_until(&host, || {
-            request(&world.attackers[0], host.namespace.address(), PROBES, &[]);
+            request(&world.attackers[0], host.namespace.address(), "/", &[]);
             host.admin(&["status"]).unwrap().contains(&problem)
         })
         .await?;
-        host.wait_for(&["alerts"], "block.ineffective", true).await.map(drop)
+        host.wait_for(&["alerts"], "block.ineffective", true).await?;
+
+        repeat_until(&host, || host.scratch.join("data/coordinator/ineffective-blocks.json").exists())
+            .await?;
+        host.netguard.stop();
+        let host = Host::start(world, "{}").await?;
+        host.wait_for(&["status"], &problem, true).await?;
+        host.admin(&["forget", &world.attackers[0].address().to_string()])?;
+        host.wait_for(&["status"], &problem, false).await.map(drop)
     })
     .await
 }
@@ -189,6 +206,34 @@ async fn ordinary_words_and_edges_are_spared_beside_scanners_and_guessers_at_app
         }
         let blocked = host.admin(&["export"])?;
         assert!(!blocked.contains("198.18.0.") && !blocked.contains("172.68."), "{blocked}");
-        Ok(())
+        host.wait_for(&["status"], "an edge of a CDN", true).await.map(drop)
     }).await
+}
+
+#[tokio::test]
+async fn a_block_that_misses_a_guest_on_a_bridge_is_a_problem() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    in_world(async |world| {
+        let (namespace, guest, attacker) = (&world.hosts[0], &world.innocent, &world.attackers[0]);
+        let bridge = "ip link add vmbr0 up type bridge; ip address add 198.51.100.1/24 dev vmbr0
+    sysctl -eqw net.bridge.bridge-nf-call-iptables=0";
+        namespace.run("sh", &["-ec", bridge])?;
+        let host = Host::start(world, "interfaces: ['e*']").await?;
+        for (peer, port, last) in [(guest, "tap1", 2), (attacker, "eno2", 7)] {
+            let link =
+                format!("ip link add lan0 up type veth peer name {port} netns {}", host.netguard.pid());
+            peer.run("sh", &["-ec", &format!("{link}; ip address add 198.51.100.{last}/24 dev lan0")])?;
+            host.shell(&format!("ip link set {port} up master vmbr0"))?;
+        }
+        let _server = guest.within(|| TcpListener::bind("198.51.100.2:8081"))??;
+        host.admin(&["block", "198.51.100.7"])?;
+        repeat_until(&host, || {
+            request(attacker, "198.51.100.2", "/", &[]);
+            host.admin(&["status"]).unwrap().contains("198.51.100.7 was blocked, and still got answers")
+        })
+        .await
+    })
+    .await
 }

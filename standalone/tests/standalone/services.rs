@@ -18,6 +18,14 @@ mod long {
     const LOGINS: [&str; 7] = ["imap", "imaps", "postfix", "exim", "vsftpd", "mariadb", "postgresql"];
     const RELAYS: [&str; 2] = ["postfix-relay", "exim-relay"];
 
+    fn has_servers() -> bool {
+        has_root()
+            && can_run(
+                Path::new(TOOLS).join("mail-servers/complete").exists(),
+                "the servers are missing: run scripts/install-clients.sh",
+            )
+    }
+
     /// Starts a client. Its children end with it.
     fn client(world: &World, source: &str, args: &[&str]) -> anyhow::Result<Process> {
         let host = &world.hosts[0];
@@ -36,12 +44,13 @@ mod long {
         Ok(())
     }
 
-    async fn start_servers(world: &World) -> anyhow::Result<Process> {
+    async fn start_servers(world: &World, is_hardened: bool) -> anyhow::Result<Process> {
         let logs = world.scratch().join("log");
         fs::create_dir_all(&logs)?;
         let mut command = world.hosts[0].command("bash");
         command.arg(format!("{SCRIPTS}/servers.sh")).arg(TOOLS).arg(logs);
         command.args(["dovecot", "postfix", "exim", "vsftpd", "mariadb", "postgresql"]);
+        command.envs(is_hardened.then_some(("HARDENED", "1")));
         let mut servers = Process::spawn(command, world.scratch(), "servers")?;
         let deadline = Instant::now() + DEADLINE;
         while ![21, 25, 587, 993, 3306].iter().all(|port| world.hosts[0].listens(*port))
@@ -73,14 +82,13 @@ mod long {
     #[tokio::test]
     async fn guessers_are_blocked_and_old_passwords_and_webmail_are_spared_after_a_restart()
     -> anyhow::Result<()> {
-        let is_installed = Path::new(TOOLS).join("mail-servers/complete").exists();
-        if !has_root() || !can_run(is_installed, "the servers are missing: run scripts/install-clients.sh") {
+        if !has_servers() {
             return Ok(());
         }
         in_world(async |world| {
             world.route_attackers_to(&world.attackers[0])?;
             world.route_to("198.51.100.0/24", &world.attackers[0])?;
-            let mut servers = start_servers(world).await?;
+            let mut servers = start_servers(world, false).await?;
             let services = || LOGINS.into_iter().chain(RELAYS);
             let innocents: Vec<_> =
                 (10..20).map(|number| format!("198.51.100.{number}")).zip(services()).collect();
@@ -101,13 +109,7 @@ mod long {
             let guessers = services().map(|service| (service, "ann")).chain([("mariadb", forged_line)]);
             let over_ipv6 = (world.attackers[0].address6().to_string(), ("pop3s", "ann"));
             for (number, (source, (service, user))) in sources.zip(guessers).chain([over_ipv6]).enumerate() {
-                let mut guesser = client(world, &source, &[service, "guess", user])?;
-                let deadline = Instant::now() + DEADLINE;
-                while blocks(&host)?.len() <= number {
-                    anyhow::ensure!(Instant::now() < deadline, "{service}: {}", host.admin(&["status"])?);
-                    tokio::time::sleep(Duration::from_millis(100)).await;
-                }
-                guesser.kill();
+                guess_until_blocked(world, &host, &source, [service, user], number).await?;
             }
             let decisions = host.admin(&["blocklist"])?;
             let is_wrong = |line: &str| line.contains("198.51.100.") && line.contains("enforced");
@@ -116,6 +118,55 @@ mod long {
             Ok(())
         })
         .await
+    }
+
+    #[tokio::test]
+    async fn hardened_servers_are_protected_and_a_guessed_password_raises_an_alert() -> anyhow::Result<()> {
+        if !has_servers() {
+            return Ok(());
+        }
+        in_world(async |world| {
+            world.route_attackers_to(&world.attackers[0])?;
+            world.route_to("198.51.100.0/24", &world.attackers[0])?;
+            let mut servers = start_servers(world, true).await?;
+            let host = Host::start(world, "{}").await?;
+            become_known(world, &[("198.51.100.10".to_owned(), "imaps")]).await?;
+            let bots = ["imap-bot", "postfix-bot", "exim-bot", "vsftpd-bot", "mariadb-bot"];
+            for (number, service) in (0_u8..).zip(LOGINS.into_iter().skip(1).chain(bots)) {
+                run_client(
+                    world,
+                    &format!("198.51.100.{}", 20 + number),
+                    &[service, "mistype", "ann", "ann", "ann"],
+                )
+                .await?;
+                let source = attacker_address(u32::from(number) * 256 + 257).to_string();
+                guess_until_blocked(world, &host, &source, [service, "ann"], number.into()).await?;
+            }
+            run_client(world, "198.51.100.99", &["imaps", "break-in", "ann"]).await?;
+            host.wait_for(&["alerts"], "guessed_login", true).await?;
+            let blocked = host.admin(&["export"])?;
+            assert!(!blocked.contains("198.51.100."), "a refusal has counted twice: {blocked}");
+            servers.kill();
+            Ok(())
+        })
+        .await
+    }
+
+    async fn guess_until_blocked(
+        world: &World,
+        host: &Host<'_>,
+        source: &str,
+        [service, user]: [&str; 2],
+        earlier_blocks: usize,
+    ) -> anyhow::Result<()> {
+        let mut guesser = client(world, source, &[service, "guess", user])?;
+        let deadline = Instant::now() + DEADLINE;
+        while blocks(host)?.len() <= earlier_blocks {
+            anyhow::ensure!(Instant::now() < deadline, "{service}: {}", host.admin(&["status"])?);
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        guesser.kill();
+        Ok(())
     }
 
     fn blocks(host: &Host<'_>) -> anyhow::Result<Vec<String>> {

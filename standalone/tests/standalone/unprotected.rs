@@ -1,5 +1,6 @@
 //! `status` names what is not protected: services and packs without a log, and data paths past the firewall.
 
+use crate::outcomes::repeat_until;
 use netguard_lab::world::{
     World, in_world,
     namespace::{INTERFACE, Namespace},
@@ -280,7 +281,10 @@ async fn a_listed_proxy_is_named_unless_it_enforces_the_blocks_of_its_clients() 
             host.wait_for(&["explain", "203.0.113.7"], "effective on 1 of 1", true).await?;
             assert_eq!(forward(world, "/page", 7)?, if enforces { "403" } else { "404" });
             if enforces {
-                return host.wait_for(&["status"], "no problems", true).await.map(drop);
+                host.wait_for(&["status"], "no problems", true).await?;
+                // nginx answers this page before it checks the client.
+                let is_named = || host.admin(&["status"]).unwrap().contains("still got answers through a reverse proxy");
+                return repeat_until(&host, || forward(world, "/", 7).unwrap() == "200" && is_named()).await;
             }
             host.wait_for(&["status"], "blocks do not stop them", true).await?;
             host.wait_for(&["alerts"], "proxy.not_enforcing", true).await.map(drop)
@@ -294,6 +298,12 @@ mod long {
     use super::*;
     use netguard_lab::world::attacker_address;
 
+    const NEW_CERTIFICATE: &str = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes \
+        -subj /CN=shop.example -keyout site.key -out site.pem";
+    const FORWARDING: &str =
+        "ip address add 10.99.0.1/24 dev guest0; ip link set guest0 up; sysctl -qw net.ipv4.ip_forward=1
+        iptables -t nat -A PREROUTING -p tcp --dport 443 -j DNAT --to-destination 10.99.0.2
+        iptables -t nat -A POSTROUTING -o guest0 -j MASQUERADE";
     const NGINX: &str = "daemon off; master_process off; pid SCRATCH/nginx.pid; events {}
 http {
     ssl_certificate SCRATCH/site.pem; ssl_certificate_key SCRATCH/site.key; access_log off;
@@ -309,12 +319,14 @@ http {
         in_world(async |world| {
             let (host, visitors) = (Host::start(world, "{}").await?, &world.attackers[0]);
             world.route_attackers_to(visitors)?;
-            let new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=shop.example";
-            host.shell(&format!("cd {}; mkdir log/nginx; {new} -keyout site.key -out site.pem", host.scratch.display()))?;
+            host.shell(&format!("cd {}; mkdir log/nginx; {NEW_CERTIFICATE}", host.scratch.display()))?;
             let _nginx = host.serve("nginx", &["-e", "stderr", "-c"], NGINX)?;
             host.wait_for(&["status"], "/var/log/nginx/access.log", true).await?;
             let visit = |number: u32, path: &str| {
-                let (source, url) = (attacker_address(number).to_string(), format!("https://{}{path}", host.namespace.address()));
+                let (source, url) = (
+                    attacker_address(number).to_string(),
+                    format!("https://{}{path}", host.namespace.address()),
+                );
                 visitors.run("curl", &["-sk", "--noproxy", "*", "--interface", &source, &url]).map(drop)
             };
             (1..=20).try_for_each(|number| visit(number, "/"))?;
@@ -322,6 +334,35 @@ http {
             host.wait_for(&["alerts"], "log.not_read", true).await?;
             visit(1, "/logged")?;
             host.wait_for(&["status"], "no problems", true).await.map(drop)
+        })
+        .await
+    }
+
+    #[tokio::test]
+    async fn a_website_that_is_forwarded_to_a_guest_is_named() -> anyhow::Result<()> {
+        if !has_root() {
+            return Ok(());
+        }
+        in_world(async |world| {
+            let (host, visitors, guest) =
+                (Host::start(world, "{}").await?, &world.attackers[0], &world.innocent);
+            world.route_attackers_to(visitors)?;
+            let directory = host.scratch.display();
+            let link =
+                format!("ip link add lan0 up type veth peer name guest0 netns {}", host.netguard.pid());
+            guest.run("sh", &["-ec", &format!("{link}; ip address add 10.99.0.2/24 dev lan0")])?;
+            host.shell(&format!("cd {directory}; {NEW_CERTIFICATE}; {FORWARDING}"))?;
+            let serve = format!(
+                "cd {directory}; exec openssl s_server -quiet -www -accept 443 -key site.key -cert site.pem"
+            );
+            let _website = Process::start(guest, &host.scratch, "website", "sh", &["-c", &serve])?;
+            let (url, mut sources) = (format!("https://{}/", host.namespace.address()), (1..=40).cycle());
+            repeat_until(&host, || {
+                let source = attacker_address(sources.next().unwrap()).to_string();
+                visitors.run("curl", &["-skm3", "--noproxy", "*", "--interface", &source, &url]).is_ok()
+                    && host.admin(&["status"]).unwrap().contains("is forwarded to a guest")
+            })
+            .await
         })
         .await
     }

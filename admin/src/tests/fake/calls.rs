@@ -93,7 +93,7 @@ fn answer_changes(fake: &FakeCoordinator) {
     });
     fake.answer("PruneAgents", prune_agents);
     fake.answer("SetPerson", set_person);
-    fake.answer("AddBouncer", |AddBouncerRequest { name }| {
+    fake.answer("AddBouncer", |AddBouncerRequest { name, .. }| {
         Ok(AddBouncerResponse { name, key: "c0ffee".into() })
     });
     let (token, id) = ("ngj1.the.whole.token".into(), "00000000000000ff".into());

@@ -178,6 +178,7 @@ fn actions(target: &str, explanation: &Explanation) -> Markup {
                     a.button href=(preview("block", target)) { @if enforced == Some("block") { "Block longer …" } @else { "Block …" } }
                     @if enforced.is_none() { a.button href=(preview("throttle", target)) { "Throttle …" } }
                     a.button href=(preview("allow", target)) { "Never block …" }
+                    @if !target.contains('/') { a.button href=(preview("forget", target)) { "Forget its standing …" } }
                 }
             }
         }

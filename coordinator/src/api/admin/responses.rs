@@ -30,7 +30,7 @@ use crate::{
     },
 };
 use netguard_core::shard::NodeId;
-use netguard_ledger::{AdminCertificate, MAX_CONTENT_TOTAL};
+use netguard_ledger::{AdminCertificate, BouncerScope, MAX_CONTENT_TOTAL};
 use netguard_proto::{
     convert::{wire_time, write_alert_sent},
     v1,
@@ -251,6 +251,11 @@ impl From<ListedBouncer> for v1::Bouncer {
         });
         Self {
             name: bouncer.name,
+            ports: match bouncer.scope {
+                BouncerScope::EveryBlock => String::new(),
+                BouncerScope::AllPorts => "all".to_owned(),
+                BouncerScope::Closing(ports) => ports.to_string(),
+            },
             created_by: bouncer.created_by,
             created_at: bouncer.created_at.as_micros(),
             last_seen,

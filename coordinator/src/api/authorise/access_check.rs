@@ -285,7 +285,7 @@ mod tests {
                 | "PromoteRollout" | "RevertRollout" | "ResetBreaker" | "AddContent" | "PromoteContent"
                 | "RollBackContent" | "RemoveContent" | "TestOutput" | "RetryOutput" | "ReplayOutput"
                 | "SetDecoyPort" | "CreateHoneytoken" | "RevokeHoneytoken" | "TrainModel"
-                | "ActivateModel" | "SwitchModels" | "ImportQuality" => {
+                | "ActivateModel" | "SwitchModels" | "ImportQuality" | "Forget" => {
                     matches!(role, AdminOperator | AdminOwner)
                 }
                 "ApplyPolicy" | "RevokeAgent" | "CreateToken" | "ListTokens" | "RevokeToken"

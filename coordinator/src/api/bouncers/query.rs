@@ -5,6 +5,7 @@ use netguard_core::{
     decision::{Decision, Origin, Verb},
     net::{Prefix, parse_address},
 };
+use netguard_ledger::BouncerScope;
 
 /// The longest query accepted, in bytes.
 const MAX_QUERY: usize = 4_096;
@@ -15,6 +16,8 @@ const MAX_ALTERNATIVES: usize = 32;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct BouncerQuery {
     pub(super) startup: bool,
+    /// What the key of the bouncer is limited to.
+    pub(super) scope: BouncerScope,
     /// The address that the decisions must cover, or lie within.
     pub(super) address: Option<std::net::IpAddr>,
     range: Option<Prefix>,
@@ -100,6 +103,7 @@ impl BouncerQuery {
             if self.within { contains(requested, &source) } else { contains(&source, requested) }
         };
         self.verb() == Some(decision.verb)
+            && self.scope.includes(decision.target.ports())
             && self.matches_source(&source, decision.origin)
             && self.address.is_none_or(|address| matches(&Prefix::host(address)))
             && self.range.is_none_or(|range| matches(&range))

@@ -69,12 +69,15 @@ impl BouncerApi {
                 Ok(without_body_if_head(typed_response(StatusCode::OK, JSON, "{\"status\":\"up\"}"), is_head))
             }
             "/v1/decisions" if is_read => {
-                self.authenticate(&request, peer).await?;
-                Ok(without_body_if_head(self.decisions(&read_query(&request)?), is_head))
+                let reader = self.authenticate(&request, peer).await?;
+                Ok(without_body_if_head(
+                    self.decisions(&self.for_reader(read_query(&request)?, &reader)),
+                    is_head,
+                ))
             }
             "/v1/decisions/stream" if is_read => {
                 let reader = self.authenticate(&request, peer).await?;
-                let query = read_query(&request)?;
+                let query = self.for_reader(read_query(&request)?, &reader);
                 // A HEAD request only checks that the server responds: the client has not received any changes.
                 if is_head {
                     return Ok(without_body_if_head(typed_response(StatusCode::OK, JSON, ""), true));
@@ -152,6 +155,11 @@ impl BouncerApi {
             PresentedCertificate { certificate: Some((cert.uri.clone(), end)), valid_from: begin, details };
         let admitted = check_access(LIST_DECISIONS, &presented, None, self.registry.as_ref(), now).ok()??;
         Some(admitted.identity.to_string())
+    }
+
+    fn for_reader(&self, mut query: BouncerQuery, reader: &str) -> BouncerQuery {
+        query.scope = self.consensus.ledger().bouncer(reader).map(|it| it.scope).unwrap_or_default();
+        query
     }
 
     fn decisions(&self, query: &BouncerQuery) -> Response<Body> {

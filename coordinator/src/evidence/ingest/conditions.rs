@@ -37,6 +37,10 @@ impl ReportedConditions {
         }
     }
 
+    pub(super) const fn reported(&self) -> &BTreeSet<String> {
+        &self.reported
+    }
+
     /// Returns the changes that the hello contained.
     pub(super) fn changes_at_hello(&self) -> &[ConditionChange] {
         &self.changes_at_hello

@@ -29,6 +29,7 @@ use crate::{
         decoys::{DecoyHub, HoneytokenHub},
         flow_summaries::{ByteBudget, FlowSummaries},
         routing::{Ownership, Router},
+        standing::StandingHub,
     },
     pipeline_metrics::PipelineMetrics,
     samples::Samples,
@@ -52,6 +53,7 @@ use netguard_proto::{
     v1,
 };
 use std::{
+    collections::BTreeSet,
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -77,6 +79,7 @@ pub(super) struct IngestState {
     pub(super) content: ContentHub,
     pub(super) decoys: Arc<DecoyHub>,
     pub(super) honeytokens: Arc<HoneytokenHub>,
+    pub(super) standing: Arc<StandingHub>,
     pub(super) capture: Arc<CaptureHub>,
     pub(super) samples: Samples,
     /// The bytes that decoys may still add to the history, if that is on a disk.
@@ -125,7 +128,7 @@ struct SensorSession {
     event_limits: EventLimits,
     capture: Option<Arc<CaptureLink>>,
     content: Option<Announcer>,
-    leak: Option<outcomes::Leak>,
+    outcomes: outcomes::Outcomes,
     /// When a record could last not be read.
     invalid_at: Option<netguard_core::time::Timestamp>,
 }
@@ -190,6 +193,14 @@ impl SensorSession {
         }
     }
 
+    /// Stores the conditions of the sensor's host, and emits what has changed.
+    fn set_conditions(&mut self, conditions: &BTreeSet<String>) {
+        let _ = self.connection.replace_conditions(conditions);
+        for (name, action) in self.conditions.update(conditions, now()) {
+            self.shared.events.emit_condition(Role::Sensor, &self.sensor, &name, action);
+        }
+    }
+
     /// Stores the states of the logs on the sensor's host, and emits what has changed.
     fn process_logs(&mut self, report: LogReport) {
         let logs = report.logs.clone();
@@ -213,6 +224,10 @@ impl SensorSession {
                     continue;
                 }
                 message = inbound.message() => message,
+                Some(()) = self.outcomes.check_due() => {
+                    self.end_mended_leak();
+                    continue;
+                }
             };
             match message {
                 Ok(Some(SensorMessage { of: Some(Of::Batch(batch)) })) => {

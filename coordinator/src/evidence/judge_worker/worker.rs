@@ -200,6 +200,11 @@ impl JudgeThread {
         if self.followed.as_ref().is_none_or(|followed| !Arc::ptr_eq(followed, ledger)) {
             self.judge.lift(&lifted::since(self.followed.as_deref(), ledger, *now));
             self.judge.set_model(ledger.models().alerting());
+            for (address, at) in ledger.forgotten() {
+                if self.followed.as_ref().is_some_and(|before| before.forgotten_at(address) != Some(at)) {
+                    self.judge.forget_standing(address, *now);
+                }
+            }
             self.followed = Some(Arc::clone(ledger));
         }
     }

@@ -7,7 +7,10 @@ use super::{
 use netguard_core::{shard::NodeId, time::Timestamp, trace::TraceParent};
 use netguard_ledger::{Actor, Command, Request, RequestId};
 use openraft::Raft;
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 use tokio::{
     sync::watch,
     time::{Instant, MissedTickBehavior, interval, sleep, timeout},
@@ -76,7 +79,12 @@ pub(super) async fn raise_version(
         known = newer.map(|to| known.filter(|(before, _)| *before == to).unwrap_or((to, Instant::now())));
         let wait = match known {
             Some((to, since)) if leads => {
-                let wait = patience.saturating_sub(since.elapsed());
+                let least = if published.is_upgrade_held.load(Ordering::Relaxed) {
+                    MAX_SLEEP
+                } else {
+                    Duration::ZERO
+                };
+                let wait = patience.saturating_sub(since.elapsed()).max(least);
                 if wait.is_zero() && commit_as_leader(node_id, &writer, Command::RaiseVersion { to }).await {
                     tracing::info!(version = to, "the cluster uses a newer version from now on");
                 }

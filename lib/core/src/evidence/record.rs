@@ -238,7 +238,10 @@ impl EvidenceRecord {
         self.objects_mut(fact).insert(object);
     }
 
-    /// Records that an attacked port answered the source, this long before the record's end.
+    /// Stands for the port of an answer that a reverse proxy passed on.
+    pub const THROUGH_PROXY: u16 = 0;
+
+    /// Records that a port answered a blocked source, this long before the record's end.
     pub fn add_answer(&mut self, port: u16, age: std::time::Duration) {
         self.objects_mut(Fact::Answered).insert(age.as_secs() << 16 | u64::from(port));
     }

@@ -7,7 +7,7 @@ use super::{
     parser::{NextStep, ParseResult, Parser, ParserContext},
     tls::TlsParser,
 };
-use crate::guessing::Password;
+use crate::logins::Credential;
 use base64::{
     Engine,
     alphabet::STANDARD,
@@ -74,7 +74,7 @@ pub(super) trait LineProtocol {
                 password = password_in(line.text).map(|password| out.digests.hash_one(password));
                 self.on_client_line(line.text);
             } else {
-                out.password = password.map_or(Password::Hidden, Password::Plain);
+                out.password = password.map_or(Credential::Hidden, Credential::Plain);
                 self.on_server_line(line.text, out);
             }
             !self.is_switching_to_tls()

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     flow::FlowId,
-    guessing::Password,
+    logins::Credential,
     packet::{FiveTuple, Tcp},
     web::AttackDetector,
 };
@@ -50,7 +50,7 @@ impl SharedState {
             digests,
             detector,
             sip,
-            password: Password::Hidden,
+            password: Credential::Hidden,
             fingerprints,
             reported,
             sink,

@@ -1,7 +1,7 @@
 //! Logins in unencrypted protocols.
 
 use super::{ApplicationProtocol, Text};
-use crate::guessing::Password;
+use crate::logins::Credential;
 
 /// Maximum length of a user name in bytes. RFC 5321 allows 64 before the `@`, operating systems 32.
 pub(super) const MAX_USER: usize = 128;
@@ -13,7 +13,7 @@ pub struct Login {
     /// The user name as sent; empty if it could not be read.
     pub user: Text,
     pub success: bool,
-    pub password: Password,
+    pub password: Credential,
     /// Whether a datagram repeats a secret that the server sent to its source alone.
     pub is_proven_by_nonce: bool,
 }

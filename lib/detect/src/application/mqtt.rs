@@ -6,7 +6,7 @@ use super::{
     parser::{NextStep, ParseResult, ParserContext},
     reader::Reader,
 };
-use crate::guessing::Password;
+use crate::logins::Credential;
 use std::hash::BuildHasher;
 
 const CONNACK: u8 = 0x20;
@@ -83,9 +83,9 @@ fn read_connect(mut reader: Reader<'_>, out: &ParserContext<'_>) -> Option<Login
         user: user_name(user),
         success: false,
         password: if password.len() < TOKEN {
-            Password::Plain(out.digests.hash_one(password))
+            Credential::Plain(out.digests.hash_one(password))
         } else {
-            Password::Hidden
+            Credential::Hidden
         },
         is_proven_by_nonce: false,
     })

@@ -18,7 +18,7 @@ use super::{
     telnet::Telnet,
     tls::TlsParser,
 };
-use crate::{flow::FlowId, guessing::Password, packet::FiveTuple, web::AttackDetector};
+use crate::{flow::FlowId, logins::Credential, packet::FiveTuple, web::AttackDetector};
 use foldhash::fast::FixedState;
 use netguard_core::time::Timestamp;
 
@@ -70,7 +70,7 @@ pub(super) struct ParserContext<'a> {
     pub(super) detector: &'a mut AttackDetector,
     pub(super) sip: &'a SipExchanges,
     /// The password of the login that the server may answer now.
-    pub(super) password: Password,
+    pub(super) password: Credential,
     /// Whether to compute TLS fingerprints.
     pub(super) fingerprints: bool,
     /// The kinds of anomalies that were already reported for this connection or datagram, one bit each.

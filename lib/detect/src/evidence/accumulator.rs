@@ -7,6 +7,7 @@ use super::{
 use crate::{
     flow::{FlowEvent, FlowStart, Observation, Session},
     lanes::{LaneTable, Slot},
+    logins::SharedLogins,
     packet::FiveTuple,
 };
 use netguard_core::{
@@ -21,11 +22,11 @@ mod arp_searches;
 mod directions;
 mod flush;
 mod fragments;
-mod guesses;
 mod high_ports;
 mod hosts;
 mod link;
 mod load;
+mod logins;
 mod lone_acks;
 mod multicast_queries;
 mod pending;
@@ -42,7 +43,6 @@ mod web_load;
 
 use arp_searches::ArpSearches;
 use directions::SeenDirections;
-pub use guesses::SharedLogins;
 use hosts::{Hosts, PacketKind};
 use load::HostLoads;
 use lone_acks::LoneAcks;
@@ -369,7 +369,7 @@ impl Accumulator {
         let mut is_newly_proven = false;
         // Only these can be attempts of a program that completes handshakes.
         if flow.protocol == Protocol::TCP && matches!(fact, Fact::Refused | Fact::Silent) {
-            source.scan.add_failure(observation.since, retention);
+            source.scan.add_failure(flow.destination_port, observation.since, retention);
             is_newly_proven = source.prove_scan(flow.source, &mut self.health_checks, &mut self.pool);
         }
         if is_newly_proven || failed_ports.is_some_and(|count| HOT_FAILED_PORTS.contains(&count)) {

@@ -1,7 +1,7 @@
-//! Remembers clients whose connections work.
+//! Remembers clients whose connections work. Each capture thread has its own table, since floods must take no lock.
 
 use super::Distinct;
-use crate::lanes::LaneTable;
+use crate::{lanes::LaneTable, standing::VISITOR_FROM};
 use netguard_core::time::Timestamp;
 use std::{net::IpAddr, time::Duration};
 
@@ -22,6 +22,8 @@ pub(super) struct KnownClients(LaneTable<u64, KnownClient, 1>);
 struct KnownClient {
     /// Working sessions that were not reported yet.
     sessions: u64,
+    /// Sessions with more data than a refusal has, since the standing was last updated.
+    served: u8,
     last: Timestamp,
 }
 
@@ -33,11 +35,22 @@ impl KnownClients {
     /// Adds working sessions, the last of them at this time.
     pub(super) fn add(&mut self, source: IpAddr, sessions: u64, at: Timestamp) {
         let source = Distinct::value_of(source);
-        if let Some(known) = self.0.renew(source, MAX_CLIENTS, || KnownClient { sessions: 0, last: at }) {
+        if let Some(known) =
+            self.0.renew(source, MAX_CLIENTS, || KnownClient { sessions: 0, served: 0, last: at })
+        {
             let forgotten = at.since(known.last) >= RETENTION;
             known.sessions = if forgotten { sessions } else { known.sessions.saturating_add(sessions) };
             known.last = at;
         }
+    }
+
+    /// Counts a session with much data. Returns whether there were enough for a visitor.
+    pub(super) fn completes_visit(&mut self, source: IpAddr) -> bool {
+        let known = self.0.find(&Distinct::value_of(source)).and_then(|slot| self.0.get_mut(slot));
+        known.is_some_and(|known| {
+            known.served = (known.served + 1) % VISITOR_FROM;
+            known.served == 0
+        })
     }
 
     /// Returns the number of recent working sessions, and resets it, because they will be reported.

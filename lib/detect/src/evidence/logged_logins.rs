@@ -1,7 +1,7 @@
 //! Keeps a login from being counted by its packets and by its line in a log.
 
 use crate::{application::ApplicationProtocol, packet::FiveTuple};
-use netguard_core::{logs::AccountService, time::Timestamp};
+use netguard_core::logs::AccountService;
 use std::fmt;
 
 /// The logins that the logs of this host's services show. A login counts once, although packets show its session as
@@ -11,9 +11,6 @@ pub trait LoggedLogins: fmt::Debug + Send + Sync {
     /// the log of the service has shown those of this session, that a login was accepted in it, or that it only
     /// offered keys.
     fn count_session(&self, flow: &FiveTuple, refused: u64) -> u64;
-
-    /// Does the same for a session of a mail, FTP or database server. None count if its source has an old password.
-    fn count_account_session(&self, flow: &FiveTuple, session: AccountSession, at: Timestamp) -> u64;
 }
 
 /// A session of a mail, FTP or database server that has ended.

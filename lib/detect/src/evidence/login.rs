@@ -12,13 +12,14 @@ mod databases;
 mod interactive;
 mod ports;
 
-pub(super) use interactive::{InteractiveSession, WORKING_BYTES, is_interactive_port};
+pub(super) use interactive::{WORKING_BYTES, interactive_login, interactive_service};
 pub use ports::{PARSED_LOGIN_PORTS, judged_login_service};
 
 use super::{AccountSession, LoginOutcome, account_service};
 use crate::{
     application::ApplicationProtocol,
     flow::{LoginCounts, Opening, Session, SshAttempts},
+    logins::FORGIVEN_PASSWORDS,
 };
 use netguard_core::logs::AccountService;
 use std::time::Duration;
@@ -26,7 +27,7 @@ use std::time::Duration;
 /// The shape of a session with a refused login. All limits must be met. They allow for what the protocol needs to
 /// refuse a login, but not for a session in which something was done.
 #[derive(Debug, Clone, Copy)]
-struct LoginService {
+struct RefusalShape {
     port: u16,
     /// Length of the shortest possible login; a client that sends less only checked whether the service is there.
     min_source_bytes: u64,
@@ -56,9 +57,9 @@ const fn service(
     max_source_segments: u32,
     max_seconds: u64,
     criterion: RefusalCriterion,
-) -> LoginService {
+) -> RefusalShape {
     let max_duration = Duration::from_secs(max_seconds);
-    LoginService {
+    RefusalShape {
         port,
         min_source_bytes,
         max_source_bytes,
@@ -74,14 +75,14 @@ const fn by_answers(
     port: u16,
     max_service_bytes: u64,
     is_refused: fn(&Opening, usize) -> bool,
-) -> LoginService {
+) -> RefusalShape {
     service(port, (1, u64::MAX), max_service_bytes, u32::MAX, u64::MAX, RefusalCriterion::Answers(is_refused))
 }
 
 const SSH_PORT: u16 = 22;
 const RDP_PORT: u16 = 3389;
 
-const LOGIN_SERVICES: &[LoginService] = &[
+const LOGIN_SERVICES: &[RefusalShape] = &[
     // FTP: a banner, then USER and PASS with a three-digit answer each (RFC 959), four times, and QUIT. A session
     // that lists or fetches anything is longer; one that sends only QUIT, NOOP or FEAT is shorter than `USER a`,
     // `PASS b`.
@@ -104,7 +105,7 @@ const LOGIN_SERVICES: &[LoginService] = &[
     service(5900, (28, 80), 200, 4, 60, RefusalCriterion::SizesOnly),
 ];
 
-fn login_service(port: u16, session: &Session) -> Option<&'static LoginService> {
+fn login_service(port: u16, session: &Session) -> Option<&'static RefusalShape> {
     let port = match session.activity.service {
         Some(ApplicationProtocol::Ssh) => SSH_PORT,
         Some(ApplicationProtocol::Rdp) => RDP_PORT,
@@ -155,16 +156,11 @@ pub(super) fn account_session(port: u16, session: &Session) -> Option<AccountSes
     Some(AccountSession { service, outcome, refused })
 }
 
-/// Passwords that a person may mistype in one session; each further one counts like another session. OpenSSH asks
-/// three times. This way a tool that tries many passwords in each session is detected as fast as one that opens many
-/// sessions.
-const FORGIVEN_PASSWORDS: u8 = 3;
-
 /// More attempts than any server allows in one session (OpenSSH: 6, dropbear: 10). A session with more answers is no
 /// login.
 const MAX_ATTEMPTS: u8 = 16;
 
-impl LoginService {
+impl RefusalShape {
     /// Returns the number of refused logins that a session looks like: none, or mostly one.
     fn refused_logins(&self, session: &Session) -> u64 {
         let within = session.source_bytes >= self.min_source_bytes

@@ -423,7 +423,12 @@ impl Connection {
         if self.server.fin && !self.is_end_reported { self.end(false, now) } else { SegmentEffect::Nothing }
     }
 
-    fn end(&mut self, reset: bool, now: Timestamp) -> SegmentEffect {
+    /// Whether the client has closed, and the end is not reported since the server has not.
+    pub(super) fn is_half_closed(&self) -> bool {
+        self.phase == ConnectionPhase::Established && self.client.fin && !self.is_end_reported
+    }
+
+    pub(super) fn end(&mut self, reset: bool, now: Timestamp) -> SegmentEffect {
         if std::mem::replace(&mut self.is_end_reported, true) {
             return SegmentEffect::Close;
         }

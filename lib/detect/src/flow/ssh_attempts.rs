@@ -53,6 +53,8 @@ enum Stage {
     Opening,
     KeysExchanged,
     KeyOffered,
+    /// A refusal was delayed, so quick answers are none: keyboard-interactive logins prompt for each password.
+    Delaying,
     /// The session is not SSH 2, so nothing can be read from its sizes.
     Other,
 }
@@ -112,10 +114,12 @@ impl SshAttemptTracker {
         let has_size_of_key = request - self.confirmation >= KEY_OVER_CONFIRMATION
             || MODERN_CONFIRMATIONS.contains(&self.confirmation)
                 && ED25519_OVER_QUERY.contains(&request.saturating_sub(self.query));
-        if has_size_of_key && units(at).wrapping_sub(self.requested_at) < PASSWORD_DELAY {
-            self.stage = Stage::KeyOffered;
-        } else {
-            self.attempts.refused_passwords = self.attempts.refused_passwords.saturating_add(1);
+        let is_delayed = units(at).wrapping_sub(self.requested_at) >= PASSWORD_DELAY;
+        match (self.stage == Stage::Delaying, is_delayed) {
+            (true, false) => {}
+            (false, true) => (self.stage, self.attempts.refused_passwords) = (Stage::Delaying, 1),
+            (false, false) if has_size_of_key => self.stage = Stage::KeyOffered,
+            _ => self.attempts.refused_passwords = self.attempts.refused_passwords.saturating_add(1),
         }
     }
 
@@ -195,5 +199,17 @@ mod tests {
             let (refusals, refused_passwords, _) = run(&sizes);
             proptest::prop_assert!(refused_passwords <= refusals);
         }
+    }
+
+    #[test]
+    fn the_prompts_of_a_keyboard_interactive_login_are_no_refusals() {
+        let (mut tracker, mut second) = (SshAttemptTracker::default(), 1_800_000_000);
+        let attempts = [(92, 60, 0), (84, 68, 2)].repeat(3);
+        for (request, answer, delay) in [(48, 500, 0), (44, 44, 0), (68, 68, 0)].into_iter().chain(attempts) {
+            tracker.on_client_segment(request, Timestamp::from_secs(second));
+            second += delay;
+            tracker.on_server_segment(answer, Timestamp::from_secs(second));
+        }
+        assert_eq!(tracker.attempts().refused_passwords, 3);
     }
 }

@@ -302,7 +302,7 @@ impl FlowTable {
         while self.forget_settled_syn(FlowEndReason::Shutdown, sink) {}
         for lane in 0..lane::COUNT {
             while let Some(slot) = self.flows.oldest(lane) {
-                self.report_lone_ack(slot, self.now, sink);
+                self.report_unfinished(slot, self.now, sink);
                 self.remove(slot, FlowEndReason::Shutdown, sink);
             }
         }

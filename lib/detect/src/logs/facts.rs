@@ -1,28 +1,26 @@
 //! Derives evidence from the lines of known programs. An attempt counts once, however many lines it causes.
 
-mod account_logins;
 mod log_fact;
-mod login_answers;
 mod login_attempts;
 mod login_pages;
-mod refused_users;
 #[cfg(test)]
 mod tests;
-mod web_clients;
 
 pub use log_fact::{LogFact, LogFinding};
 pub use login_pages::is_login_page;
 
 use super::{KnownLine, LoggedRequest, Login, LoginMethod, Trust};
-use crate::web::{AnsweredRequest, AttackDetector, FileOwners, HttpRequest};
-use account_logins::AccountLogins;
+use crate::{
+    logins::{AccountName, Credential, FORGIVEN_PASSWORDS, SharedLogins, is_remote_call},
+    web::{AnsweredRequest, AttackDetector, HttpRequest},
+};
 use login_attempts::LoginAttempts;
 use netguard_core::{
+    logs::{AccountService, LoginMessage},
     time::Timestamp,
     web::{AttackSet, MetConditions, RequestPart, RequestPatterns},
 };
 use std::{net::IpAddr, sync::Arc};
-use web_clients::WebClients;
 
 /// The origin of a line.
 #[derive(Debug, Clone, Copy)]
@@ -43,9 +41,7 @@ pub struct LineContext {
 pub struct LogFacts {
     detector: AttackDetector,
     logins: LoginAttempts,
-    accounts: AccountLogins,
-    clients: WebClients,
-    owners: FileOwners,
+    history: SharedLogins,
 }
 
 impl LogFacts {
@@ -54,10 +50,14 @@ impl LogFacts {
         Self {
             detector: AttackDetector::new(),
             logins: LoginAttempts::new(seed),
-            accounts: AccountLogins::new(seed),
-            clients: WebClients::new(seed),
-            owners: FileOwners::new(seed),
+            history: SharedLogins::new(seed),
         }
+    }
+
+    /// Continues with the history of a sensor.
+    #[must_use]
+    pub fn with_history(self, history: SharedLogins) -> Self {
+        Self { history, ..self }
     }
 
     /// Replaces the patterns for requests that operators added.
@@ -70,7 +70,7 @@ impl LogFacts {
         match line {
             KnownLine::Request(request) => self.on_request(request, context, found),
             KnownLine::RefusedLogin(login) if login.method == LoginMethod::Http => {
-                let as_logins = self.clients.on_error(login, context.at);
+                let as_logins = self.history.lock().on_error_line(login, context.at);
                 // Applications can write their own lines to error logs, so these lines prove nothing.
                 found.extend((as_logins > 0).then(|| LogFact {
                     most: Trust::Limited,
@@ -78,7 +78,7 @@ impl LogFacts {
                 }));
             }
             KnownLine::RefusedLogin(login @ Login { method: LoginMethod::Account(service), .. }) => {
-                found.extend(self.accounts.on_refused(login, *service, context.at));
+                found.extend(self.on_refused_account(login, *service, context.at));
             }
             KnownLine::AcceptedLogin(Login { method: LoginMethod::Account(_), .. }) => {}
             KnownLine::RefusedLogin(login) => found.extend(self.on_refused_login(login, context)),
@@ -94,12 +94,34 @@ impl LogFacts {
         self.logins.note_password(Some(login.source), context);
     }
 
+    fn on_refused_account(
+        &self,
+        login: &Login<'_>,
+        service: AccountService,
+        at: Timestamp,
+    ) -> Option<LogFact> {
+        let is_relay = login.message == LoginMessage::Relay;
+        if is_relay
+            && !self.history.lock().refusals(login.source, service, at)?.is_new_relay_target(login.page)
+        {
+            return None;
+        }
+        let new =
+            u8::try_from(login.attempts.saturating_sub(FORGIVEN_PASSWORDS.into()) + 1).unwrap_or(u8::MAX);
+        let credential = if is_relay { Credential::Absent } else { Credential::Hidden };
+        Some(LogFact {
+            service: Some(service),
+            user: AccountName::of(login.user),
+            ..LogFact::new(login.source, at, LogFinding::RefusedLogin { total: new, new, credential })
+        })
+    }
+
     fn on_refused_login(&mut self, login: &Login<'_>, context: LineContext) -> Option<LogFact> {
         let finding = self.logins.on_refused(login, context)?;
         let user = (login.is_known_user && !login.user.is_empty()).then_some(login.user);
-        let digest = AttackDetector::path_hash(&HttpRequest { target: login.user, ..HttpRequest::default() });
+
         Some(LogFact {
-            user: (!login.user.is_empty()).then_some(digest & 0x3ff),
+            user: AccountName::of(login.user),
             port: login.port,
             sample: user.map(|user| log_fact::sample(&[("user", user)])),
             ..LogFact::new(login.source, context.at, finding)
@@ -112,7 +134,7 @@ impl LogFacts {
         let (attacks, attacking_text) = self.attacks(request);
         let attacks = attacks.union(self.detector.added_attacks(&met));
         let rules = self.detector.matched_rules(&met);
-        let refused = self.clients.on_request(request, at);
+        let refused = self.history.lock().on_access_line(request, at);
         if attacks.is_empty() && refused.is_none() && rules.is_empty() {
             return;
         }
@@ -124,7 +146,7 @@ impl LogFacts {
             found.push(fact(LogFinding::Attacks { attacks, page, request }));
         }
         found.extend(rules.into_iter().map(|rule| fact(LogFinding::Rule { rule, page })));
-        let most = if login_answers::is_remote_call(request) { Trust::Shown } else { Trust::Proven };
+        let most = if is_remote_call(request) { Trust::Shown } else { Trust::Proven };
         let refusal = |as_logins| LogFact { most, ..fact(LogFinding::RefusedRequest { as_logins }) };
         found.extend(refused.map(refusal));
     }
@@ -157,7 +179,7 @@ impl LogFacts {
         let name = HttpRequest { target: &request.user, ..HttpRequest::default() };
         let user = (!request.user.is_empty()).then(|| AttackDetector::path_hash(&name));
         let answered = AnsweredRequest { source: request.source, user, status: request.status };
-        let mut attacks = self.owners.inspect(&mut self.detector, &inspected, answered);
+        let mut attacks = answered.inspect(&mut self.detector, &inspected, &self.history);
         for value in [&request.forwarded_for, &request.user] {
             attacks = attacks.union(self.detector.inspect_header(value));
         }

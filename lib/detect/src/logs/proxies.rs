@@ -17,7 +17,7 @@ use std::borrow::Cow;
 
 /// Stands for the user of a request that was refused by Basic authentication, if the log does not show whether it had
 /// credentials. No real name has a colon (RFC 7617).
-pub(super) const POSSIBLE_USER: &[u8] = b":possible";
+pub(crate) const POSSIBLE_USER: &[u8] = b":possible";
 /// Stands for the user if the log shows that there was one, but not its name.
 const UNNAMED_USER: &[u8] = b":unnamed";
 

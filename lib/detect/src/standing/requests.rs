@@ -16,9 +16,9 @@ use netguard_core::{
 use std::time::Duration;
 
 /// Most scripts and listed words that are remembered as served, at some 30 bytes each.
-const MAX_SERVED: usize = 16_384;
-/// Successful requests that make a program a visitor.
-const VISITOR_FROM: u8 = 20;
+pub(super) const MAX_SERVED: usize = 16_384;
+/// Successful requests or connections that make a program a visitor.
+pub(crate) const VISITOR_FROM: u8 = 20;
 const DAY: Duration = Duration::from_secs(86_400);
 /// Redirects in a row that lead a client to a page: to HTTPS, to `www`, and to a slash at the end.
 const MAX_REDIRECTS: u8 = 3;
@@ -108,7 +108,10 @@ impl Standings {
         if is_good {
             own.redirects = 0;
             own.successes = own.successes.saturating_add((!is_post || !is_login_page(path)).into());
-            if at.since(own.probed_at) >= DAY && (own.successes >= VISITOR_FROM || is_page_part(request)) {
+            if at.since(own.probed_at) >= DAY
+                && (own.successes >= VISITOR_FROM || is_page_part(request))
+                && !self.is_forgotten(source, at)
+            {
                 self.add_visit(source, day_of(at));
             }
             return None;

@@ -1,9 +1,9 @@
 //! The accounts at which each source has recently logged in.
 
-use crate::lanes::LaneTable;
-use netguard_core::{logs::AccountService, time::Timestamp};
+use super::Standings;
+use crate::logins::{AccountName, Observer, SHARED_FROM, stored_digest};
+use netguard_core::{logs::AccountService, standing::holder, time::Timestamp};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 use std::net::IpAddr;
 
 /// A tablet in a drawer sends its old password for weeks.
@@ -12,19 +12,16 @@ const RETENTION_DAYS: u64 = 30;
 const MAX_SOURCES: usize = 32_768;
 /// Most accounts of one source.
 const MAX_ACCOUNTS: usize = 16;
-/// Number of mail accounts from which a source is taken for webmail or an office.
-const SHARED_FROM: usize = 3;
 /// Number of refused users that are taken for those with which a client of a database has succeeded unseen.
 const ASSUMED_USERS: usize = 2;
 
-/// How a source is related to the account at which it was refused.
+/// Why a refusal does not count against its source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Familiarity {
+pub enum Exemption {
     /// It has succeeded at this account; or at any, if the refusal names none.
-    Own,
+    OldPassword,
     /// Several people log in from it, so it may only pass on the guesses of another.
     Shared,
-    Foreign,
 }
 
 /// Services that have the same accounts.
@@ -43,105 +40,117 @@ pub(super) struct Success {
     /// A digest of the user, if that is known.
     user: Option<u32>,
     /// Days since 1970.
-    day: u64,
+    day: u32,
+    /// Whether only packets showed it. Decoys accept passwords too, so it makes no user.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    by_packets: bool,
 }
 
 /// The source with the oldest success is first.
 pub(super) type Stored = Vec<((IpAddr, Realm), Vec<Success>)>;
 
-#[derive(Debug)]
-pub(super) struct Successes {
-    sources: LaneTable<(IpAddr, Realm), Vec<Success>, 1>,
-    pub(super) is_changed: bool,
-}
+/// Most new users that wait for their announcement. Others are announced within an hour.
+const MAX_NEW_USERS: usize = 256;
+pub(super) const REALMS: [Realm; 5] = [Realm::Ssh, Realm::Mail, Realm::Ftp, Realm::Mysql, Realm::Postgresql];
 
-impl Successes {
-    pub(super) fn new(seed: u64) -> Self {
-        Self { sources: LaneTable::new(seed), is_changed: false }
-    }
-
-    /// Records a success. The hits of a source that `is_guessing` do not make it a shared one.
-    pub(super) fn add(
+impl Standings {
+    /// Records an accepted login, unless it follows guesses. The hits of a source that `is_guessing` do not make it shared.
+    pub fn add_login(
         &mut self,
-        source: IpAddr,
-        realm: Realm,
-        user: &[u8],
+        (source, realm): (IpAddr, Realm),
+        account: Option<AccountName>,
+        observer: Observer,
         is_guessing: bool,
         at: Timestamp,
     ) {
-        let new = Success { user: digest(user), day: day_of(at) };
-        let Some(known) = self.sources.renew((source, realm), MAX_SOURCES, Vec::new) else { return };
-        if known.iter().any(|old| old.user == new.user && old.day >= new.day) {
+        let source = holder(source);
+        let was_user = self.is_user(source, at);
+        if !was_user && (self.guesser(source, at).is_some() || self.is_forgotten(source, at)) {
             return;
         }
+        let new = Success {
+            user: account.map(|name| name.stored),
+            day: u32::try_from(day_of(at)).unwrap_or(u32::MAX),
+            by_packets: observer != Observer::Log,
+        };
+        let Some(known) = self.logins.renew((source, realm), MAX_SOURCES, Vec::new) else { return };
+        if known
+            .iter()
+            .any(|old| old.user == new.user && old.day >= new.day && old.by_packets <= new.by_packets)
+        {
+            return;
+        }
+        let by_packets = new.by_packets && known.iter().all(|old| old.user != new.user || old.by_packets);
         known.retain(|old| old.user != new.user && old.is_recent(at));
-        if known.len() >= MAX_ACCOUNTS || is_guessing && known.len() + 1 == SHARED_FROM {
+        if known.len() >= MAX_ACCOUNTS || is_guessing && known.len() + 1 == usize::from(SHARED_FROM) {
             known.remove(0);
         }
-        known.push(new);
+        known.reserve_exact(1);
+        known.push(Success { by_packets, ..new });
         self.is_changed = true;
+        if self.is_user(source, at) {
+            self.add_neighbour(source, day_of(at));
+            self.new_users.extend((!was_user && self.new_users.len() < MAX_NEW_USERS).then_some(source));
+        }
     }
 
-    pub(super) fn familiarity(
+    pub(crate) fn exemption(
         &mut self,
         source: IpAddr,
         realm: Realm,
-        user: &[u8],
+        account: Option<AccountName>,
         at: Timestamp,
-    ) -> Familiarity {
-        let slot = self.sources.find(&(source, realm));
-        let Some(known) = slot.and_then(|slot| self.sources.get_mut(slot)) else {
-            return Familiarity::Foreign;
-        };
+    ) -> Option<Exemption> {
+        let known = self.logins.get_mut(self.logins.find(&(holder(source), realm))?)?;
         known.retain(|success| success.is_recent(at));
-        let user = digest(user);
+        let user = account.map(|name| name.stored);
         if known.iter().any(|success| user.is_none() || success.user == user) {
-            return Familiarity::Own;
+            return Some(Exemption::OldPassword);
         }
         let unseen = known.iter().find(|success| success.user.is_none()).copied();
         if let Some(unseen) = unseen.filter(|_| known.len() <= ASSUMED_USERS) {
             known.push(Success { user, ..unseen });
             self.is_changed = true;
-            return Familiarity::Own;
+            return Some(Exemption::OldPassword);
         }
-        let is_shared = realm == Realm::Mail && known.len() >= SHARED_FROM;
-        if is_shared { Familiarity::Shared } else { Familiarity::Foreign }
+        (realm == Realm::Mail && known.len() >= SHARED_FROM.into()).then_some(Exemption::Shared)
     }
 
-    pub(super) fn restore(&mut self, stored: Stored) {
+    pub(super) fn restore_logins(&mut self, stored: Stored) {
         for (key, mut successes) in stored {
             successes.truncate(MAX_ACCOUNTS);
-            self.sources.renew(key, MAX_SOURCES, || successes);
+            self.logins.renew(key, MAX_SOURCES, || successes);
         }
     }
 
     /// Whether a source has recently logged in anywhere. Everybody can do that at anonymous FTP.
-    pub(super) fn has(&self, source: IpAddr, now: Timestamp) -> bool {
-        [Realm::Ssh, Realm::Mail, Realm::Ftp, Realm::Mysql, Realm::Postgresql].into_iter().any(|realm| {
+    pub(super) fn is_user(&self, source: IpAddr, now: Timestamp) -> bool {
+        REALMS.into_iter().any(|realm| {
             let is_anonymous = |it: &Success| {
-                realm == Realm::Ftp && [None, digest(b"anonymous"), digest(b"ftp")].contains(&it.user)
+                realm == Realm::Ftp
+                    && [None, Some(stored_digest(b"anonymous")), Some(stored_digest(b"ftp"))]
+                        .contains(&it.user)
             };
-            let known = self.sources.find(&(source, realm)).and_then(|slot| self.sources.get(slot));
-            known.into_iter().flatten().any(|success| success.is_recent(now) && !is_anonymous(success))
+            let known = self.logins.find(&(source, realm)).and_then(|slot| self.logins.get(slot));
+            known
+                .into_iter()
+                .flatten()
+                .any(|success| success.is_recent(now) && !success.by_packets && !is_anonymous(success))
         })
     }
 
-    pub(super) fn len(&self) -> usize {
-        self.sources.len()
-    }
-
     /// Returns all recent successes.
-    pub(super) fn stored(&self, now: Timestamp) -> Stored {
-        let slots = std::iter::successors(self.sources.oldest(0), |slot| self.sources.next_in_lane(*slot));
+    pub(super) fn stored_logins(&self, now: Timestamp) -> Stored {
+        let slots = std::iter::successors(self.logins.oldest(0), |slot| self.logins.next_in_lane(*slot));
         let entries =
-            slots.filter_map(|slot| Some((*self.sources.key(slot)?, self.sources.get(slot)?.clone())));
+            slots.filter_map(|slot| Some((*self.logins.key(slot)?, self.logins.get(slot)?.clone())));
         entries.filter(|(_, known)| known.iter().any(|success| success.is_recent(now))).collect()
     }
 }
 
 impl Success {
     fn is_recent(self, now: Timestamp) -> bool {
-        day_of(now).saturating_sub(self.day) <= RETENTION_DAYS
+        day_of(now).saturating_sub(self.day.into()) <= RETENTION_DAYS
     }
 }
 
@@ -158,10 +167,4 @@ impl From<AccountService> for Realm {
             AccountService::Postgresql => Self::Postgresql,
         }
     }
-}
-
-/// Returns a digest of a user without case and domain, which servers change between a refusal and a success.
-fn digest(user: &[u8]) -> Option<u32> {
-    let name = user.split(|byte| *byte == b'@').next().filter(|_| !user.is_empty())?;
-    Sha256::digest(name.to_ascii_lowercase()).first_chunk().copied().map(u32::from_be_bytes)
 }

@@ -1,16 +1,14 @@
 //! Distinguishes people who work with their own files from scanners that search for files of the same names.
 //!
 //! Web servers log a user name without checking it, and some sites answer every request with 200. So neither a
-//! name nor a success suffices. Memory is bounded by [`MAX_OWNERS`].
+//! name nor a success suffices.
 
 use super::{AttackDetector, HttpRequest, path_of};
-use crate::lanes::LaneTable;
+use crate::logins::SharedLogins;
 use memchr::memmem;
 use netguard_core::web::{Attack, AttackSet};
 use std::net::IpAddr;
 
-/// Most owners that are remembered, at some 30 bytes each.
-const MAX_OWNERS: usize = 1_024;
 /// Number of directories from which a file that exists is taken for part of a repository or of somebody's storage.
 /// Scanners begin at the top of a site.
 const STORAGE_DEPTH: usize = 2;
@@ -33,31 +31,22 @@ pub struct AnsweredRequest {
     pub status: u16,
 }
 
-/// The clients that have managed files, by digests of source, user and directory.
-#[derive(Debug)]
-pub struct FileOwners(LaneTable<u64, (), 1>);
-
-impl FileOwners {
-    #[must_use]
-    pub fn new(seed: u64) -> Self {
-        Self(LaneTable::new(seed))
-    }
-
+impl AnsweredRequest {
     /// Returns the attacks in a request. The name of a client's own file is no scan.
     pub fn inspect(
-        &mut self,
+        self,
         detector: &mut AttackDetector,
         request: &HttpRequest<'_>,
-        answered: AnsweredRequest,
+        history: &SharedLogins,
     ) -> AttackSet {
         let manages_files = FILE_METHODS.contains(&request.method);
         if manages_files {
-            self.add_owner(path_of(request.target), answered);
+            self.add_owner(path_of(request.target), history);
         }
-        let is_missing = matches!(answered.status, 404 | 410) && !is_optional(path_of(request.target));
+        let is_missing = matches!(self.status, 404 | 410) && !is_optional(path_of(request.target));
         let attacks =
             if is_missing { detector.inspect_not_found(request) } else { detector.inspect(request) };
-        if !attacks.has(Attack::Scan) || !self.is_own(request, manages_files, answered) {
+        if !attacks.has(Attack::Scan) || !self.is_own(request, manages_files, history) {
             return attacks;
         }
         // The user agent may still be that of a scanner.
@@ -66,18 +55,17 @@ impl FileOwners {
         others
     }
 
-    fn add_owner(&mut self, path: &[u8], answered: AnsweredRequest) {
-        let directory = match answered.status {
+    fn add_owner(self, path: &[u8], history: &SharedLogins) {
+        let directory = match self.status {
             // Only a server that manages files answers like this.
             201 | 204 | 207 => None,
-            200 if answered.user.is_some() => segments(path).next(),
+            200 if self.user.is_some() => segments(path).next(),
             _ => return,
         };
-        let key = self.key(answered, directory);
-        self.0.renew(key, MAX_OWNERS, || ());
+        history.lock().standings.add_owner((self.source, self.user, directory));
     }
 
-    fn is_own(&self, request: &HttpRequest<'_>, manages_files: bool, answered: AnsweredRequest) -> bool {
+    fn is_own(self, request: &HttpRequest<'_>, manages_files: bool, history: &SharedLogins) -> bool {
         let path = path_of(request.target);
         if leaves_directory(path) {
             return false;
@@ -85,21 +73,17 @@ impl FileOwners {
         let is_secret = |name: &[u8]| name.starts_with(b".") || name.starts_with(b"wp-config");
         let depth = segments(path).position(is_secret).unwrap_or_default();
         let is_in_directory = segments(path).nth(1).is_some();
-        let is_success = matches!(answered.status, 200..=299 | 304);
+        let is_success = matches!(self.status, 200..=299 | 304);
         // Many clients send their password only after a 401.
-        let is_prompt = answered.status == 401;
-        let owns = |directory| self.0.find(&self.key(answered, directory)).is_some();
+        let is_prompt = self.status == 401;
+        let owns = |directory| history.lock().standings.is_owner((self.source, self.user, directory));
         let is_owner = owns(None) || depth > 0 && owns(segments(path).next());
         (is_success || is_prompt) && depth >= STORAGE_DEPTH
-            || manages_files && (is_success && answered.user.is_some() || is_prompt && depth > 0)
+            || manages_files && (is_success && self.user.is_some() || is_prompt && depth > 0)
             // Before its first upload, a client finds none of its files.
-            || request.method == b"PROPFIND" && answered.user.is_some() && is_in_directory
+            || request.method == b"PROPFIND" && self.user.is_some() && is_in_directory
             // Clients check whether a file exists before they write it.
             || is_owner && (is_success || manages_files || request.method == b"HEAD")
-    }
-
-    fn key(&self, answered: AnsweredRequest, directory: Option<&[u8]>) -> u64 {
-        self.0.hash(&(answered.source, answered.user, directory))
     }
 }
 
@@ -124,14 +108,14 @@ mod tests {
 
     /// Returns which of the requests `METHOD PATH STATUS` of one client are scans.
     fn scans<const N: usize>(user: Option<u64>, agent: &str, requests: [&str; N]) -> [bool; N] {
-        let (mut owners, mut detector) = (FileOwners::new(7), AttackDetector::new());
+        let (history, mut detector) = (SharedLogins::new(7), AttackDetector::new());
         requests.map(|request| {
             let words: Vec<_> = request.split(' ').collect();
             let (method, target) = (words[0].as_bytes(), words[1].as_bytes());
             let request = HttpRequest { method, target, host: b"shop", user_agent: agent.as_bytes() };
             let answered =
                 AnsweredRequest { source: [203, 0, 113, 7].into(), user, status: words[2].parse().unwrap() };
-            owners.inspect(&mut detector, &request, answered).has(Attack::Scan)
+            answered.inspect(&mut detector, &request, &history).has(Attack::Scan)
         })
     }
 

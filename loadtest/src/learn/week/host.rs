@@ -60,6 +60,7 @@ impl Host {
             honeytokens: None,
             decoy: None,
             sensor: Some(SensorLink {
+                standing: watch::Sender::default(),
                 learning,
                 paused_until: watch::Sender::default(),
                 packet_requests: mpsc::channel(1).0,

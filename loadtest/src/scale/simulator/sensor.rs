@@ -73,6 +73,7 @@ pub(super) fn start(
         honeytokens: Some(watch::Sender::default()),
         decoy: None,
         sensor: Some(SensorLink {
+            standing: watch::Sender::default(),
             learning: watch::Sender::default(),
             paused_until: watch::Sender::default(),
             packet_requests: mpsc::channel(1).0,

@@ -35,7 +35,7 @@ impl AttackedServices {
         let latest = || {
             let connections = self.witness.connections(source, now);
             // A block closes this port, and servers also listen on unusual ones.
-            let fits = |found: &Connection| AccountService::at_port(found.port).is_none() && !found.is_ssh();
+            let fits = |found: &Connection| AccountService::at_port(found.port).is_none() && !found.is_ssh;
             let connections = connections.filter(|found| if is_web { fits(found) } else { !found.is_web() });
             connections.min_by_key(|connection| (connection.age, !connection.is_web()))
         };

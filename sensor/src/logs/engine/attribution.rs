@@ -46,9 +46,8 @@ impl Attribution {
                     !connection.is_web() && !connection.is_accepted && connection.age <= LOGIN_TIME
                 };
                 let (trust, connection) = match port {
-                    // Only sshd writes the port. If it listens on an unusual port, the refused logins are still
-                    // found in the packets.
-                    Some(_) => (Trust::Proven, named.filter(Connection::is_ssh).filter(is_login)),
+                    // Only sshd writes the port.
+                    Some(_) => (Trust::Proven, named.filter(|it| it.is_ssh).filter(is_login)),
                     None => (Trust::Limited, witness.connections(source, now).find(is_login)),
                 };
                 if connection.is_some() { Self { trust, connection } } else { Self::SHOWN }

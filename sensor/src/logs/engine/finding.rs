@@ -12,6 +12,7 @@ use netguard_core::{
 };
 use netguard_detect::{
     honeytokens::Sighting,
+    logins::Credential,
     logs::{LogFact, LogFinding, Trust},
 };
 use std::{
@@ -33,8 +34,6 @@ pub(super) struct Finding {
     pub(super) is_spared: bool,
     /// Whether the line is already listed for another finding.
     pub(super) is_listed: bool,
-    /// Whether it is about a request whose status is not that of a block.
-    pub(super) is_answered: bool,
 }
 
 /// What was found in a line.
@@ -78,7 +77,9 @@ impl Finding {
         matches!(
             self.found,
             Found::Fact(LogFact {
-                finding: LogFinding::Strict { .. } | LogFinding::OnlyKeys | LogFinding::UnknownLogin,
+                finding: LogFinding::Strict { .. }
+                    | LogFinding::RefusedLogin { credential: Credential::Key, .. }
+                    | LogFinding::UnknownLogin,
                 ..
             })
         )

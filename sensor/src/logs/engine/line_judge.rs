@@ -3,15 +3,15 @@
 mod accounts;
 mod containers;
 mod earlier_logins;
-mod guesses;
 mod honeytokens;
+mod logins;
 mod outcomes;
+mod proof;
 mod rows;
 mod standing;
 
 use super::{
     EngineSettings,
-    addresses::addresses_in,
     attacked_services::AttackedServices,
     attribution::Attribution,
     collected::CollectedEvidence,
@@ -25,28 +25,22 @@ use super::{
 use crate::{
     content::LoadedContent,
     logs::{
-        Author, Connection, HiddenClients, Line, Log, LogFault, LogId, Logs, Observer, Witness,
-        accounts::Familiarity,
-        geoip,
-        kept_lines::{KeptLine, KeptLines},
-        proxies::Proxies,
-        readers::LogReaders,
-        unlogged::TLS_PORTS,
+        Author, HiddenClients, Line, Log, LogFault, LogId, Logs, Witness, geoip, kept_lines::KeptLines,
+        proxies::Proxies, readers::LogReaders,
     },
 };
 use netguard_core::{
-    decision::Proof,
-    evidence::{EvidenceRecord, LogSummary},
+    evidence::EvidenceRecord,
     honeytoken::Honeytokens,
     kind::RuleId,
     logs::{self, KnownLine, LoggedRequest, LoginMethod, Program},
-    subject::{Subject, SubjectName},
+    subject::SubjectName,
     time::Timestamp,
 };
 use netguard_daemon::metrics::DropCounters;
-use netguard_detect::guessing::LoginHistory;
 use netguard_detect::honeytokens::HoneytokenUses;
-use netguard_detect::logs::{LineContext, LogFact, LogFacts, LogFinding, Trust};
+use netguard_detect::logs::{LineContext, LogFact, LogFacts};
+use netguard_detect::standing::Exemption;
 use netguard_evidence::{MAX_LOG_HOSTS, WatchedInterfaces, now};
 use netguard_rules::logs::{LineInput, LogMatch, LogRuleEngine};
 use netguard_zeek::RowReader;
@@ -84,8 +78,7 @@ pub(super) struct LineJudge {
     /// The states by log, and by the host that sent the lines if it is another one.
     states: BTreeMap<(LogId, Option<IpAddr>), LogState>,
     facts: LogFacts,
-    /// The earlier logins in lines without proof, and with it.
-    logins: [LoginHistory; 2],
+
     /// The logs whose earlier successes were read.
     sampled_logs: BTreeSet<LogId>,
     honeytokens: Option<Arc<Honeytokens>>,
@@ -114,13 +107,6 @@ struct LogState {
     rows: RowReader,
 }
 
-/// Returns the end of a log's name if the whole name is too long for evidence.
-fn shortened(name: &str) -> &str {
-    let cut = name.len().saturating_sub(LogSummary::MAX_LOG_BYTES);
-    // A character has at most four bytes.
-    (cut..cut + 4).find_map(|start| name.get(start..)).unwrap_or_default()
-}
-
 impl LineJudge {
     pub(super) fn new(settings: EngineSettings) -> Self {
         let EngineSettings {
@@ -137,6 +123,7 @@ impl LineJudge {
             unseen_sources: 0,
             services: AttackedServices::new(witness.clone(), watched),
             proxies: Proxies::new(witness.clone()),
+            facts: LogFacts::new(rand::random()).with_history(witness.logins.clone()),
             witness,
             geoip: geoip::Databases::new(geoip),
             kept: Some(KeptLines::in_directory(&data_dir)),
@@ -145,8 +132,7 @@ impl LineJudge {
             first_requests: FirstRequests::default(),
             states: BTreeMap::new(),
             sampled_logs: BTreeSet::new(),
-            logins: [rand::random(); 2].map(LoginHistory::new),
-            facts: LogFacts::new(rand::random()),
+
             content,
             rules: None,
             honeytokens: None,
@@ -285,18 +271,16 @@ impl LineJudge {
             clock.set_wrong(named.at, line.read_at);
         }
         let at = clock.time_of(named.at, line.read_at);
-        if let (Some(KnownLine::AcceptedLogin(login)), false) = (&known, line.author == Author::Datagram) {
-            self.note_accepted(login, &line.author, at.timestamp());
-        }
+
         if let Some(KnownLine::AcceptedLogin(login) | KnownLine::RefusedLogin(login)) = &known {
             self.learn_earlier_logins(login, line, log);
         }
         if let Some(KnownLine::AcceptedLogin(login)) = &known {
-            self.note_user(login, line, at);
+            self.add_accepted(login, line, at.timestamp());
         }
         let (mut facts, mut matches) = std::mem::take(&mut self.found);
-        let familiarity = known.as_ref().and_then(|known| self.note_account(line, known, at));
-        if let Some(known) = known.as_ref().filter(|_| familiarity != Some(Familiarity::Own)) {
+        let exemption = known.as_ref().and_then(|known| self.note_account(line, known, at));
+        if let Some(known) = known.as_ref().filter(|_| exemption != Some(Exemption::OldPassword)) {
             self.facts.on_line(known, context(at.timestamp()), &mut facts);
         }
         if let Some(KnownLine::Request(request)) = &known
@@ -321,10 +305,12 @@ impl LineJudge {
             text: line.text.clone(),
             origin: named.origin,
             is_web: named.is_web,
-            is_spared: familiarity == Some(Familiarity::Shared),
+            is_spared: exemption == Some(Exemption::Shared),
             is_listed: false,
-            is_answered: matches!(&known, Some(KnownLine::Request(it)) if outcomes::is_answer(it.status)),
         };
+        if let Some(KnownLine::Request(request)) = &known {
+            self.note_answer_behind_proxy(request, (line, named.origin), at);
+        }
         let strict = match &known {
             Some(KnownLine::Request(request)) => self.note_request(request, (line, log), &mut facts, at),
             _ => None,
@@ -411,170 +397,6 @@ impl LineJudge {
             if !self.proxies.is_connected(source, self.now()) {
                 log.set_proxy(HiddenClients::Unconnected);
             }
-        }
-    }
-
-    /// Adds a finding to the evidence. If `batch` is given, the finding may wait until the packets of its source
-    /// have been processed.
-    fn attribute(&mut self, finding: Finding, batch: Option<u64>) {
-        let (source, now) = (finding.source(), self.now());
-        if let Found::Fact(LogFact { service: Some(service), .. }) = finding.found {
-            let Some(batch) = batch else { return self.attribute_refusal(finding, service, now) };
-            if let Some(oldest) = self.waiting.add(finding, batch, Instant::now()) {
-                self.attribute(oldest, None);
-            }
-            return;
-        }
-        let mut attribution = Attribution::of(&finding.author, (source, finding.port()), &self.witness, now);
-        attribution = first_requests::confirm(&finding, &self.witness, now).unwrap_or(attribution);
-        let container = finding.log.container().filter(|_| finding.author == Author::Service);
-        let port = container.and_then(|container| self.client_port(container, source));
-        if let Some(port) = port {
-            // Its age is not known, so it must not make an old line look new.
-            let age = now.since(Timestamp::default());
-            let connection = Connection { address: None, port, age, is_accepted: false };
-            attribution = Attribution { trust: Trust::Proven, connection: Some(connection) };
-        } else if container.is_some() && self.untrusted(&finding.log).is_some() {
-            return self.collect(&finding, Attribution::SHOWN, now);
-        }
-        if port.is_none() && self.is_named_by_proxy(&finding, now) {
-            attribution = Attribution { trust: Trust::Proven, connection: None };
-            if !matches!(finding.found, Found::Honeytoken { may_block: false, .. }) && !finding.is_strict() {
-                self.witness.proxies().report_attacker(Some(&finding.log));
-                self.note_answer_behind_proxy(&finding);
-            }
-        } else if (attribution.trust == Trust::Shown || self.may_be_repetition(&finding, now))
-            && matches!(finding.author, Author::Service | Author::Anybody)
-            && let Some(batch) = batch
-        {
-            if let Some(oldest) = self.waiting.add(finding, batch, Instant::now()) {
-                self.attribute(oldest, None);
-            }
-            return;
-        } else if attribution.trust > Trust::Shown && self.is_doubtful(&finding, now) {
-            attribution.trust = Trust::Shown;
-        }
-        self.collect(&finding, attribution, now);
-    }
-
-    /// Whether packets may show that a refused request had the same credentials as an earlier one.
-    fn may_be_repetition(&self, finding: &Finding, now: Timestamp) -> bool {
-        matches!(finding.found, Found::Fact(LogFact { finding: LogFinding::RefusedRequest { .. }, .. }))
-            && self.witness.connections(finding.source(), now).any(|known| !TLS_PORTS.contains(&known.port))
-    }
-
-    /// Whether the web server wrote the source of a request that came through a listed proxy. It either logs the
-    /// proxy's header, or replaces the proxy's address by that of the client. Packets show only the proxy then.
-    fn is_named_by_proxy(&self, finding: &Finding, now: Timestamp) -> bool {
-        let is_replaced = || {
-            finding.is_web
-                && finding.origin == Origin::Named
-                && !self.witness.has_connected(finding.source(), now)
-                && self.witness.proxies().has_listed_connected(now)
-        };
-        finding.author == Author::Service && (finding.origin == Origin::Proxy || is_replaced())
-    }
-
-    /// Whether the real source may be another one, although this address was connected: it may be a proxy that
-    /// hides its clients, the line contains several addresses, or other sources contributed to the finding.
-    fn is_doubtful(&self, finding: &Finding, now: Timestamp) -> bool {
-        let source = finding.source();
-        if finding.is_spared || matches!(finding.origin, Origin::Unreliable | Origin::Shared) {
-            return true;
-        }
-        let was_there = |address: IpAddr| address != source && self.witness.has_connected(address, now);
-        finding.origin == Origin::Pattern && addresses_in(&finding.text).any(was_there)
-    }
-
-    fn collect(&mut self, finding: &Finding, attribution: Attribution, now: Timestamp) {
-        let Finding { log, text, .. } = finding;
-        let is_proven = attribution.trust == Trust::Proven;
-        if let Found::Fact(LogFact { finding: LogFinding::OnlyKeys, source, port: Some(port), .. }) =
-            finding.found
-            && is_proven
-        {
-            self.witness.on_only_keys(source, port);
-        }
-        if finding.is_strict() && (!is_proven || self.is_user(finding.source())) {
-            return;
-        }
-        // The packets of the connection may have been processed only after the line.
-        let named = attribution.connection.filter(|_| finding.port().is_some());
-        let is_new = named.is_some_and(|connection| precedes(finding.at.timestamp(), &connection, now));
-        let at = if is_new { LineTime::At(now) } else { finding.at };
-        if let Found::Honeytoken { sighting, source, may_block, .. } = finding.found {
-            let is_proven = attribution.trust == Trust::Proven
-                && finding.author == Author::Service
-                && matches!(at, LineTime::At(_));
-            self.report_use(sighting, (source, is_proven), (log, &finding.author), at.timestamp());
-            if !(may_block && is_proven) {
-                return;
-            }
-        }
-        let Some(target) = self.services.attacked(finding, attribution, now) else { return };
-        let (source, rule) = (finding.source(), finding.rule());
-        let subject = match (&finding.found, &self.host) {
-            (Found::Match { source: None, .. }, Some(host)) => Subject::Host(host.clone()),
-            (Found::Match { source: None, .. }, None) => return,
-            _ => Subject::Source(source),
-        };
-        // Judges do not evaluate old evidence, and only show it.
-        let (judged_at, is_old) = match at {
-            LineTime::At(at) => (at, false),
-            LineTime::Old(_) => (now, true),
-        };
-        // A line that is not judged must leave its attempt to the packets.
-        let count = if is_old { 0 } else { self.uncounted(finding, attribution.trust, judged_at) };
-        if !is_old {
-            self.check_interfaces(finding, now);
-            self.count_guess(finding, attribution.trust, target, judged_at);
-            if is_proven {
-                self.count_strangers_login(finding, target.1, judged_at);
-            }
-        }
-        let record = self.collected.record(&subject, judged_at);
-        record.add_destination(target.0);
-        if !finding.is_listed {
-            if let Some(kept) = &mut self.kept {
-                kept.add(&KeptLine::new(at.timestamp(), source, log.name(), rule, text));
-            }
-            record.add_log(LogSummary {
-                log: shortened(log.name()).into(),
-                rule: rule.into(),
-                lines: 1,
-                workload: log.container().map(|container| container.workload.clone()).unwrap_or_default(),
-                last: at.timestamp(),
-                samples: finding.sample().map(Into::into).into_iter().collect(),
-            });
-        }
-        if !is_old {
-            finding.add_to(record, target, count, attribution.trust, judged_at);
-        }
-        if finding.origin == Origin::Proxy && record.proof == Proof::Handshake {
-            record.proof = Proof::Application;
-        }
-    }
-
-    /// Returns the number of refused logins or requests in a finding that packets have not shown.
-    fn uncounted(&self, finding: &Finding, trust: Trust, at: Timestamp) -> u64 {
-        let Found::Fact(fact) = &finding.found else { return 1 };
-        match (fact.finding, fact.port) {
-            (LogFinding::RefusedLogin { total, new, .. }, Some(port)) if trust == Trust::Proven => {
-                self.witness.count_logged(fact.source, port, total).min(new).into()
-            }
-            (LogFinding::RefusedLogin { new, .. }, _) => new.into(),
-            (LogFinding::OnlyKeys, _) => 0,
-            (LogFinding::Strict { .. } | LogFinding::UnknownLogin, _) => 1,
-            // A line without proof must not take the place of packets that have one.
-            _ if trust < Trust::Proven => 1,
-            (LogFinding::Attacks { page, .. }, _) => {
-                self.witness.count_attack(fact.source, page, Observer::Log, at).into()
-            }
-            (LogFinding::Rule { page, .. }, _) => {
-                self.witness.count_rules(fact.source, page, Observer::Log, at).into()
-            }
-            (LogFinding::RefusedRequest { .. }, _) if fact.most < Trust::Proven => 1,
-            (LogFinding::RefusedRequest { .. }, _) => (!self.witness.take_repetition(fact.source, at)).into(),
         }
     }
 

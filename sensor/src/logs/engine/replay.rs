@@ -69,7 +69,7 @@ impl ReplaySensor {
 
     #[must_use]
     pub fn standing(&self, source: IpAddr, now: Timestamp) -> Standing {
-        self.witness.accounts.standings().of(source, now)
+        self.witness.logins.lock().standings.of(source, now)
     }
 
     /// Returns the evidence in a line. Lines have to come in the order of their times.

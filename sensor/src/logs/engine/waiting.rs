@@ -45,6 +45,11 @@ impl<T> Waiting<T> {
         self.0.pop_front().map(|first| first.finding)
     }
 
+    /// Returns the first matching finding before it is due.
+    pub(super) fn take_early(&mut self, matches: impl Fn(&T) -> bool) -> Option<T> {
+        Some(self.0.remove(self.0.iter().position(|it| matches(&it.finding))?)?.finding)
+    }
+
     pub(super) fn next_due(&self) -> Option<Instant> {
         self.0.front().map(|first| first.due)
     }

@@ -1,7 +1,7 @@
 //! Connections that packets showed, and what lines of logs may conclude from them.
 
 use super::*;
-use Observer::{Log, Packets};
+use Observer::{Log, Payload};
 use std::{net::Ipv4Addr, sync::Arc, thread};
 
 const NOW: Timestamp = Timestamp::from_secs(1_800_000_000);
@@ -44,8 +44,13 @@ fn a_connection_is_found_by_its_port_and_the_source_for_a_day() {
     assert!(!witness.has_connected(SOURCE, NOW));
     witness.on_handshake(&flow(SOURCE, 40_000, 22), NOW);
     let after = |hours: u64| NOW.saturating_add(Duration::from_secs(hours * 3_600));
-    let connection =
-        Connection { address: Some(HOST), port: 22, age: Duration::from_secs(3_600), is_accepted: false };
+    let connection = Connection {
+        address: Some(HOST),
+        port: 22,
+        age: Duration::from_secs(3_600),
+        is_accepted: false,
+        is_ssh: true,
+    };
     assert_eq!(witness.connection(SOURCE, 40_000, after(1)), Some(connection));
     assert_eq!(witness.connection(SOURCE, 40_001, after(1)), None);
     assert_eq!([0, 23, 24].map(|hours| witness.has_connected(SOURCE, after(hours))), [true, true, false]);
@@ -97,7 +102,7 @@ fn an_attack_in_packets_and_in_the_access_log_counts_once() {
     let count = |observer, second| {
         witness.count_attack(SOURCE, 7, observer, NOW.saturating_add(Duration::from_secs(second)))
     };
-    let counted = [Packets, Packets, Log, Log, Log, Packets].map(|observer| count(observer, 0));
+    let counted = [Payload, Payload, Log, Log, Log, Payload].map(|observer| count(observer, 0));
     assert_eq!(counted, [true, true, false, false, true, false]);
     assert!(count(Log, 100), "another request, much later");
     assert!(witness.count_attack(SOURCE, 8, Log, NOW), "another page");

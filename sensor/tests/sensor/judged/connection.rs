@@ -54,6 +54,16 @@ impl Connection {
         }
     }
 
+    /// Sends the client's FIN, which the server only acknowledges.
+    pub(crate) fn close_half(mut self, scene: &mut Scene) {
+        scene.send(
+            &tcp(self.client, self.server, ACK | FIN, (self.client_sequence, self.server_sequence), &[]),
+            MOMENT,
+        );
+        self.client_sequence += 1;
+        self.send_from_server(scene, ACK, self.server_sequence, &[]);
+    }
+
     pub(crate) fn close(self, scene: &mut Scene) {
         let numbers = (self.client_sequence, self.server_sequence);
         scene.send(&tcp(self.client, self.server, ACK | FIN, numbers, &[]), MOMENT);

@@ -200,7 +200,8 @@ fn fragments_without_a_first_one_are_counted_and_large_requested_answers_are_not
 fn a_few_requests_do_not_excuse_a_flood_of_unused_connections() {
     let kinds = |one_used_in: u16| {
         let mut scene = Scene::new();
-        for port in 40_000..40_400 {
+        // Twice as many as a pool may close at its start.
+        for port in 40_000..42_000 {
             let client = (address("198.51.100.7"), port);
             if port % one_used_in == 0 {
                 run_connection(

@@ -1,7 +1,7 @@
 //! Guessing over hours, and the programs and offices that are refused as often.
 
 use crate::judged::{
-    connection::run_connection,
+    connection::{Connection, run_connection},
     scene::{Scene, scanner},
 };
 use netguard_core::{decision::Verb, kind::Kind};
@@ -102,5 +102,21 @@ fn passwords_in_a_query_are_guesses_and_other_parameters_are_not() {
         "/render?pass=#",
     ] {
         assert_eq!(get(target, 1), [], "{target}");
+    }
+}
+
+#[test]
+fn half_closed_sessions_are_judged_when_they_time_out() {
+    for (sizes, is_spray) in [(REFUSED, true), (ACCEPTED, false)] {
+        let mut scene = Scene::without_parsers();
+        for host in 2..23 {
+            let mut connection = Connection::open(&mut scene, scanner(), ([192, 0, 2, host].into(), 3389));
+            rdp(sizes)
+                .iter()
+                .for_each(|(is_client, payload)| connection.send(&mut scene, *is_client, payload));
+            connection.close_half(&mut scene);
+            scene.advance(Duration::from_secs(900));
+        }
+        assert_eq!(scene.kinds(), Vec::from_iter(is_spray.then_some(Kind::PasswordSpray)));
     }
 }

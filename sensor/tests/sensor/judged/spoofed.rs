@@ -187,7 +187,12 @@ fn a_real_scan_is_blocked_at_any_pace_and_again_the_next_day() {
             let earlier = scene.proposals().len();
             for number in 0..40 {
                 if open_at.contains(&number) {
-                    run_connection(&mut scene, (CUSTOMER, 20_000), (HOST, 8_000 + number), &[]);
+                    run_connection(
+                        &mut scene,
+                        (CUSTOMER, 20_000),
+                        (HOST, if number == open_at[0] { 22 } else { 80 }),
+                        &[],
+                    );
                 } else {
                     probe(&mut scene, Some(SYN), number);
                 }
@@ -200,4 +205,14 @@ fn a_real_scan_is_blocked_at_any_pace_and_again_the_next_day() {
             );
         }
     }
+}
+
+#[test]
+fn a_scan_that_a_browser_can_make_is_only_throttled() {
+    let mut scene = Scene::new();
+    (0..40).for_each(|number| probe(&mut scene, Some(SYN), number));
+    for port in [80, 443] {
+        run_connection(&mut scene, (CUSTOMER, 20_000), (HOST, port), &[]);
+    }
+    assert_eq!(verbs(&mut scene), [Verb::Throttle]);
 }

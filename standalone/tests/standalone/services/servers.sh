@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs real servers with the log settings of their Debian packages, in mount and process namespaces of their own.
 # usage, in a network namespace: servers.sh TOOLS LOG_DIRECTORY SERVER...
-# The users ann, bob and cem have the password `right`.
+# The users ann, bob and cem have the password `right`. With HARDENED=1, the servers have the settings that guides recommend.
 set -euo pipefail
 [ $$ = 1 ] || exec unshare --mount --ipc --uts --pid --fork --mount-proc --kill-child bash "$0" "$@"
 tools=$1 logs=$2
@@ -9,6 +9,9 @@ shift 2
 export PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C TMPDIR=/tmp
 users=(ann bob cem)
 umask 022
+
+# harden FILE LINE...
+harden() { [ -z "${HARDENED:-}" ] || printf '%s\n' "${@:2}" >>"$1"; }
 
 make_host() {
     mount --bind "$logs" /var/log
@@ -34,7 +37,7 @@ make_host() {
     printf '%s:right\n' "${users[@]}" | tee /etc/mail-users | chpasswd --crypt-method SHA256
     openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=mail.example -keyout /etc/key -out /etc/cert 2>/dev/null
     chmod 644 /etc/key
-    printf 'module(load="imuxsock")\nmail.* /var/log/mail.log\n' >/etc/rsyslog.conf
+    printf 'module(load="imuxsock")\nmail.* /var/log/mail.log\nauth,authpriv.* /var/log/auth.log\n' >/etc/rsyslog.conf
     rsyslogd
 }
 
@@ -68,6 +71,7 @@ service anvil {
   }
 }
 END
+    harden /etc/dovecot/dovecot.conf 'disable_plaintext_auth = yes' 'auth_verbose = yes' 'log_path = /var/log/dovecot.log'
     dovecot
 }
 
@@ -76,6 +80,7 @@ start_postfix() {
     printf '%s\n' compatibility_level=3.6 myhostname=mail.example mynetworks=127.0.0.1 alias_maps= default_transport=discard \
         smtpd_tls_{cert_file=/etc/cert,key_file=/etc/key,security_level=may} \
         smtpd_sasl_{auth_enable=yes,type=dovecot,path=/run/dovecot/auth-client} >/etc/postfix/main.cf
+    harden /etc/postfix/main.cf smtpd_tls_auth_only=yes smtpd_client_port_logging=yes syslog_name=postfix/submission
     postconf -F '*/*/chroot=n'
     # Postfix waits until its settings are some seconds old.
     touch -d yesterday /etc/postfix/*.cf
@@ -86,7 +91,8 @@ start_postfix() {
 start_exim() {
     install -d -o Debian-exim -m 750 /var/log/exim4 /var/spool/exim4
     mkdir -p /etc/exim4
-    cat >/etc/exim4/exim4.conf <<'END'
+    harden /etc/exim4/exim4.conf 'log_selector = +all' "auth_advertise_hosts = \${if def:tls_in_cipher {*}}"
+    cat >>/etc/exim4/exim4.conf <<'END'
 daemon_smtp_ports = 587
 smtp_accept_max = 0
 tls_certificate = /etc/cert
@@ -114,6 +120,8 @@ start_vsftpd() {
     printf '%s required pam_unix.so nodelay\n' auth account >/etc/pam.d/vsftpd
     printf '%s\n' ssl_enable=YES rsa_cert_file=/etc/cert rsa_private_key_file=/etc/key force_local_logins_ssl=NO \
         delay_failed_login=0 >>/etc/vsftpd.conf
+    harden /etc/vsftpd.user_list "${users[@]}"
+    harden /etc/vsftpd.conf userlist_enable=YES userlist_deny=NO xferlog_std_format=YES force_local_logins_ssl=YES
     vsftpd &
 }
 
@@ -121,7 +129,7 @@ start_mariadb() {
     install -d -o mysql /var/log/mysql /var/lib/mysql /run/mysqld
     mariadb-install-db --no-defaults --user=mysql --datadir=/var/lib/mysql --skip-test-db --innodb-log-file-size=4M >/dev/null
     printf "CREATE USER %s IDENTIFIED BY 'right';\n" "${users[@]}" >/run/users.sql
-    mariadbd --no-defaults --user=mysql --datadir=/var/lib/mysql --innodb-log-file-size=4M --init-file=/run/users.sql \
+    mariadbd --no-defaults ${HARDENED:+--require-secure-transport --skip-name-resolve} --user=mysql --datadir=/var/lib/mysql --innodb-log-file-size=4M --init-file=/run/users.sql \
         --ssl-cert=/etc/cert --ssl-key=/etc/key --log-error=/var/log/mysql/error.log &
 }
 
@@ -132,6 +140,7 @@ start_postgresql() {
     echo right >/run/password
     as_postgres() { setpriv --reuid postgres --regid postgres --clear-groups "${programs[0]}/$1" -D /var/lib/postgresql "${@:2}"; }
     as_postgres initdb --no-sync --username ann --pwfile /run/password --auth scram-sha-256 >/dev/null
+    harden /var/lib/postgresql/pg_hba.conf 'hostssl all ann all md5' 'host all all all reject'
     echo 'host all all all scram-sha-256' >>/var/lib/postgresql/pg_hba.conf
     as_postgres postgres -h '*' -l -c ssl_cert_file=/etc/cert -c ssl_key_file=/run/postgresql/key \
         -c 'log_line_prefix=%m [%p] %q%u@%d ' 2>/var/log/postgresql/postgresql-main.log &

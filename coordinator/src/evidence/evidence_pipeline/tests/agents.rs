@@ -135,6 +135,7 @@ impl Sensor {
                 other @ (sensor_instruction::Of::Honeytokens(_)
                 | sensor_instruction::Of::Decoy(_)
                 | sensor_instruction::Of::Learning(_)
+                | sensor_instruction::Of::Standing(_)
                 | sensor_instruction::Of::PausedFor(_)
                 | sensor_instruction::Of::Credit(_)
                 | sensor_instruction::Of::Packets(_)) => {

@@ -16,7 +16,6 @@ use crate::{
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
     event::{AgentConnection, AgentEvent},
-    identity::Role,
     time::format_rounded,
 };
 use netguard_proto::{
@@ -127,10 +126,7 @@ impl SensorSession {
             self.losses.add(what, *count);
         }
         self.losses.report(&self.shared.events, &self.sensor);
-        let _ = self.connection.replace_conditions(&batch.conditions);
-        for (name, action) in self.conditions.update(&batch.conditions, now()) {
-            self.shared.events.emit_condition(Role::Sensor, &self.sensor, &name, action);
-        }
+        self.set_conditions(&batch.conditions);
         // Evidence from the spool may be from before the host's networks changed.
         let foreign = if self.window.has_credits && has_waited { 0 } else { filtered.foreign };
         self.check_error_budget(valid, batch.refused + foreign)?;

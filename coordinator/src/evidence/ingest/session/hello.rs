@@ -6,6 +6,7 @@ use super::{
     describe_connection,
     instructions::{request_resends, run_all, send_changes, send_decoy_instructions},
     losses::UnreportedLosses,
+    outcomes::Outcomes,
     window::PendingWindow,
 };
 use crate::{
@@ -53,8 +54,8 @@ pub(super) async fn open_session(
     let Some(Of::Hello(hello)) = first.and_then(|message| message.of) else {
         return Err(Status::invalid_argument("the first message must be the hello"));
     };
-    let settled = hello.settled;
-    let hello = Hello::try_from(hello)?;
+    let (settled, reads_standing) = (hello.settled, hello.reads_standing);
+    let mut hello = Hello::try_from(hello)?;
     let mut filter = BatchFilter::from_hello(&hello, &caller.spiffe.id).map_err(|error| {
         shared.metrics.count_dropped("ingest", "bad_hello", 1);
         tracing::warn!(sensor = %caller.spiffe, remote = %caller.remote, %error, "refused a sensor's hello");
@@ -80,6 +81,9 @@ pub(super) async fn open_session(
     let replaced = connection.replaced_address.as_ref();
     let detail = replaced.map(|other| format!("replaced its stream from {other}")).unwrap_or_default();
     shared.events.emit_agent(AgentEvent::Connected(describe_connection(&connection, caller, detail)));
+    let mut outcomes = Outcomes::default();
+    let leak = shared.standing.leaks().get(connection.id()).copied().filter(|_| role == Role::Sensor);
+    hello.conditions.extend(outcomes.show(leak, &connection));
     let conditions =
         ReportedConditions::at_hello(&hello.conditions, &connection.replace_conditions(&hello.conditions));
     for (name, action) in conditions.changes_at_hello() {
@@ -97,6 +101,14 @@ pub(super) async fn open_session(
     let mut instructions: Vec<BoxFuture<'static, ()>> = Vec::new();
     if settled.is_none() {
         instructions.push(Box::pin(request_resends(shared.clone(), outbound.clone())));
+    }
+    if reads_standing && role == Role::Sensor {
+        let standing = shared.standing.instruction.subscribe();
+        instructions.push(Box::pin(send_changes(
+            standing,
+            sensor_instruction::Of::Standing,
+            outbound.clone(),
+        )));
     }
     if hello.reads_honeytokens {
         let digests = shared.honeytokens.digests();
@@ -161,7 +173,7 @@ pub(super) async fn open_session(
         log_changes: LogChanges::default(),
         event_limits: EventLimits::new(),
         invalid_at: None,
-        leak: None,
+        outcomes,
         capture,
         content,
     });

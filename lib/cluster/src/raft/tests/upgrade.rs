@@ -145,3 +145,32 @@ async fn an_older_cluster_decides_without_the_attacked_service_and_has_no_second
         assert_eq!(matches!(answer, Err(ProposeError::NeedsUpgrade(_))), version < 5, "{answer:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_held_upgrade_follows_when_it_is_allowed() {
+    let new = Timing { raise_version_after: Duration::ZERO, ..Timing::default() };
+    let mut cluster =
+        Cluster::with_one_node(StoreKind::Redb, Timing { newest_version: OLDEST_VERSION, ..new }).await;
+    for id in [2, 3] {
+        assert_eq!(cluster.enrol().await, id);
+        cluster.start(id).await;
+        cluster.add(id).await;
+    }
+    cluster.timing = new;
+    for id in [1, 2, 3] {
+        cluster.kill(id).await;
+        cluster.start(id).await;
+        cluster.node(id).hold_upgrade(true);
+    }
+    for id in [1, 2, 3] {
+        wait_for(&mut cluster.node(id).cluster(), |view| {
+            view.common_version() == Some(NEWEST_VERSION) && view.leader.is_some()
+        })
+        .await;
+    }
+    let node = cluster.node(1);
+    cluster.block(node, 1).await;
+    assert_eq!(node.ledger().version(), OLDEST_VERSION);
+    (1..=3).for_each(|id| cluster.node(id).hold_upgrade(false));
+    wait_for(&mut node.applied(), |_| node.ledger().version() == NEWEST_VERSION).await;
+}

@@ -48,7 +48,8 @@ pub(super) const ROWS: &[KindRow] = &[
                 them, which SYN cookies do not prevent. The handshakes themselves prove the source. The \
                 threshold is 10 a second; frequent health checks open a connection every 2 s (HAProxy). \
                 Each connection of the source that carries data excuses four unused ones. If it has any, \
-                only one in twenty counts of those that stayed open for 2 s.",
+                only one in twenty counts of those that stayed open for 2 s. A new source may close 1,000, if it uses \
+                one before or within 2 s.",
     },
     KindRow {
         kind: Kind::SynFlood,

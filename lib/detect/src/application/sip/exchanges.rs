@@ -6,8 +6,8 @@
 use super::message::Message;
 use crate::{
     application::{ApplicationProtocol, Login, dialog::user_name},
-    guessing::Password,
     lanes::LaneTable,
+    logins::Credential,
     packet::FiveTuple,
 };
 use netguard_core::net::Protocol;
@@ -107,7 +107,7 @@ impl Tables {
         request.values("response").next()?;
         let inputs =
             request.authentication.iter().filter(|(name, _)| !name.eq_ignore_ascii_case(b"response"));
-        let password = Password::Response {
+        let password = Credential::Response {
             digest: self.nonces.hash(&request.authentication),
             salt: self.nonces.hash(&(request.method, inputs.collect::<Vec<_>>())),
             call: self.nonces.hash(request.call),

@@ -112,13 +112,18 @@ impl Accumulator {
     /// Returns when an attempt that waits for a late answer has failed.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Timestamp> {
+        self.next_late_answer().into_iter().chain(self.spare_connections.next_due()).min()
+    }
+
+    fn next_late_answer(&self) -> Option<Timestamp> {
         let waiting = &self.remote_hosts.waiting;
         Some(waiting.get(waiting.oldest(0)?)?.at.saturating_add(PATIENCE))
     }
 
-    /// Counts the attempts that have waited for a late answer until `now`.
+    /// Counts the attempts that have waited for a late answer, or for a first use, until `now`.
     pub fn end_waiting(&mut self, now: Timestamp) {
-        while self.next_deadline().is_some_and(|due| due <= now)
+        self.end_starts(now);
+        while self.next_late_answer().is_some_and(|due| due <= now)
             && let Some((_, observation)) = self.remote_hosts.waiting.pop_oldest(0)
         {
             self.count_failure(&observation, Fact::Silent);

@@ -18,6 +18,16 @@ const MAX_CHECKS: usize = 16_384;
 /// Time after the last connection for which a pair is remembered. It covers a weekly check.
 const RETENTION: Duration = Duration::from_secs(8 * 86_400);
 
+/// Ports of services to which no page can make a browser connect (Fetch Standard, "Port blocking"). Without one of them, a scan
+/// may be the images of a forum post.
+const fn is_refused_by_browsers(port: u16) -> bool {
+    matches!(port,
+        1 | 7 | 9 | 11 | 13 | 15 | 17 | 19..=23 | 25 | 37 | 42 | 43 | 53 | 69 | 77 | 79 | 87 | 95 | 101..=104 |
+        109..=111 | 113 | 115 | 117 | 119 | 123 | 135 | 137 | 139 | 143 | 161 | 179 | 389 | 427 | 465 | 512..=515 |
+        526 | 530..=532 | 540 | 548 | 554 | 556 | 563 | 587 | 601 | 636 | 989 | 990 | 993 | 995 | 1719 | 1720 | 1723
+        | 2049 | 3659 | 4045 | 5060 | 5061 | 6000 | 6566 | 6665..=6669 | 6697 | 10080)
+}
+
 type Endpoint = (IpAddr, u16);
 
 /// The first and the last connection without payload of each source to each endpoint, apart from those of proven scans.
@@ -50,18 +60,22 @@ impl HealthChecks {
 /// The recent handshakes and failed TCP attempts of one source. Times are those of the first packets.
 #[derive(Debug, Default)]
 pub(super) struct ScanProof {
-    found: Vec<(Endpoint, Timestamp)>,
+    /// Each with whether no browser can have made the connection.
+    found: Vec<(Endpoint, Timestamp, bool)>,
     failures: usize,
+    /// Whether one of them was at a port that browsers refuse.
+    is_deliberate: bool,
     /// When there were [`PROVING_FAILURES`].
     began: Timestamp,
     last_failure: Timestamp,
 }
 
 impl ScanProof {
-    pub(super) fn add_failure(&mut self, at: Timestamp, retention: Duration) {
+    pub(super) fn add_failure(&mut self, port: u16, at: Timestamp, retention: Duration) {
         if at.since(self.last_failure) >= retention {
-            self.failures = 0;
+            (self.failures, self.is_deliberate) = (0, false);
         }
+        self.is_deliberate |= is_refused_by_browsers(port);
         self.failures = self.failures.saturating_add(1);
         self.last_failure = self.last_failure.max(at);
         if self.failures == PROVING_FAILURES {
@@ -69,11 +83,19 @@ impl ScanProof {
         }
     }
 
-    pub(super) fn add_handshake(&mut self, endpoint: Endpoint, at: Timestamp, is_check: bool) {
-        self.found.retain(|(known, _)| *known != endpoint);
+    pub(super) fn add_handshake(
+        &mut self,
+        endpoint: Endpoint,
+        at: Timestamp,
+        is_check: bool,
+        session: &Session,
+    ) {
+        self.found.retain(|(known, ..)| *known != endpoint);
         if !is_check {
             self.found.truncate(MAX_FOUND - 1);
-            self.found.insert(0, (endpoint, at));
+            // Scanners reset a connection at once. A browser does that only if a banner is unread.
+            let is_aborted = session.reset && session.service_bytes == 0 && session.duration < MARGIN;
+            self.found.insert(0, (endpoint, at, is_aborted || is_refused_by_browsers(endpoint.1)));
         }
     }
 
@@ -85,7 +107,7 @@ impl ScanProof {
 
     /// Returns the endpoints that were opened during the failures.
     fn endpoints(&self) -> impl Iterator<Item = Endpoint> {
-        self.found.iter().filter(|(_, at)| self.is_under_way(*at)).map(|(endpoint, _)| *endpoint)
+        self.found.iter().filter(|(_, at, _)| self.is_under_way(*at)).map(|(endpoint, ..)| *endpoint)
     }
 }
 
@@ -97,7 +119,13 @@ impl SourceState {
         checks: &mut HealthChecks,
         pool: &mut RecordPool,
     ) -> bool {
-        if self.scan.endpoints().count() < PROVING_ENDPOINTS {
+        let is_deliberate = self.scan.is_deliberate
+            || self
+                .scan
+                .found
+                .iter()
+                .any(|(_, at, is_deliberate)| *is_deliberate && self.scan.is_under_way(*at));
+        if self.scan.endpoints().count() < PROVING_ENDPOINTS || !is_deliberate {
             return false;
         }
         self.write_first_failure(pool);

@@ -1,7 +1,10 @@
 //! Counts connections that ended: refused logins, connections without payload, and working ones.
 
 use super::*;
-use crate::evidence::login::{account_session, login_port, refused_logins};
+use crate::{
+    evidence::login::WORKING_BYTES,
+    evidence::login::{account_session, login_port, refused_logins},
+};
 
 impl Accumulator {
     pub(super) fn record_session(&mut self, observation: &Observation, session: &Session) {
@@ -10,13 +13,15 @@ impl Accumulator {
             return;
         }
         self.record_exchanges_of(observation, session);
-        let followed = self.follow_session(observation, session);
+
         let login = login_port(flow.destination_port, session);
         let account = account_session(flow.destination_port, session);
         let refused =
             account.map_or_else(|| refused_logins(flow.destination_port, session), |account| account.refused);
         let refused_logins = match (&self.logged_logins, account) {
-            (Some(logged), Some(account)) => logged.count_account_session(&flow, account, observation.at),
+            (Some(_), Some(account)) => {
+                self.logins.lock().count_session(flow.source, account, observation.at)
+            }
             (Some(logged), None) if refused > 0 => logged.count_session(&flow, refused),
             _ => refused,
         };
@@ -34,8 +39,14 @@ impl Accumulator {
         if !known && !short && !empty {
             if session.source_bytes > 0 && session.service_bytes > 0 {
                 self.known_clients.add(flow.source, 1, observation.at);
+                if session.service_bytes > WORKING_BYTES
+                    && self.logged_logins.is_some()
+                    && self.known_clients.completes_visit(flow.source)
+                {
+                    self.logins.lock().standings.add_working_client(flow.source, observation.at);
+                }
             }
-            return self.add_login_evidence(&flow, followed, true, observation.at);
+            return self.follow_session(observation, session);
         }
         let start = self.window_start;
         let retention = self.limits.retention;
@@ -48,9 +59,9 @@ impl Accumulator {
         if empty {
             let endpoint = (flow.destination, flow.destination_port);
             is_check = self.health_checks.repeats(flow.source, endpoint, observation.since);
-            source.scan.add_handshake(endpoint, observation.since, is_check);
+            source.scan.add_handshake(endpoint, observation.since, is_check, session);
             let number = source.count_empty_session(observation.at);
-            is_spare = self.spare_connections.excuses(flow.source, number, session.duration);
+            is_spare = self.spare_connections.excuses(observation, number, session.duration);
             if number >= PROVING_EMPTY_SESSIONS {
                 proof = Proof::Handshake;
             }
@@ -81,10 +92,6 @@ impl Accumulator {
         if refused_logins > 0 {
             record.objects_mut(Fact::RefusedLogin).insert_endpoint(flow.destination, flow.destination_port);
             record.counters.add(Fact::RefusedLogin, refused_logins);
-            // The witness of logs knows only the connections to this host, and not those to its guests.
-            if !self.monitored.is_monitored(flow.destination) {
-                record.add_answer(flow.destination_port, session.duration);
-            }
         }
         if let Some(port) = login {
             let long = !short && session.source_bytes > 0 && session.service_bytes > 0;
@@ -102,7 +109,7 @@ impl Accumulator {
             source.is_reportable = true;
             source.add_sample(&flow);
         }
-        self.add_login_evidence(&flow, followed, true, observation.at);
+        self.follow_session(observation, session);
         if hot {
             self.make_hot(flow.source);
         }

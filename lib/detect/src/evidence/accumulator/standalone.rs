@@ -41,6 +41,11 @@ impl Accumulator {
         self.add_facts(&self.flow_of_client(client, flow), fact, 1, object, at);
     }
 
+    /// Records that a blocked source has completed a handshake.
+    pub fn add_answer(&mut self, flow: &FiveTuple, at: Timestamp) {
+        self.add_to_record(flow, at, |record| record.add_answer(flow.destination_port, Duration::ZERO));
+    }
+
     /// Returns the flow as if a client had connected itself, not a proxy on this host.
     fn flow_of_client(&self, client: IpAddr, flow: &FiveTuple) -> FiveTuple {
         // The connection may use the loopback address; evidence names an address by which others know the host.

@@ -138,8 +138,15 @@ impl FlowTable {
         self.match_of(slot, from_initiator, true)
     }
 
-    /// Reports a flow of which only a bare acknowledgement was seen, when it ends.
-    pub(super) fn report_lone_ack(&mut self, slot: Slot, at: Timestamp, sink: &mut impl Sink) {
+    /// Reports what only the timeout of a flow shows: a half-closed session, or a bare acknowledgement that stayed alone.
+    pub(super) fn report_unfinished(&mut self, slot: Slot, at: Timestamp, sink: &mut impl Sink) {
+        if self.flows.get(slot).is_some_and(|flow| flow.lane() == lane::CONNECTED)
+            && let Some((flow, connection)) = self.flows.with_connection_mut(slot)
+            && connection.is_half_closed()
+            && let SegmentEffect::End(session) = connection.end(false, flow.last)
+        {
+            return self.report_end(slot, session, at, sink);
+        }
         let is_lone = |(flow, connection): (&Flow, &Connection)| {
             flow.lane() == lane::SETTLED && !flow.is_fresh() && connection.is_lone_ack()
         };

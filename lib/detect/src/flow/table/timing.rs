@@ -102,7 +102,7 @@ impl FlowTable {
             lane::OPENING | lane::ONE_WAY => self.fail(slot, FlowEvent::Unanswered, due, sink),
             lane::HALF_OPEN => self.fail(slot, FlowEvent::HalfOpen, due, sink),
             _ => {
-                self.report_lone_ack(slot, due, sink);
+                self.report_unfinished(slot, due, sink);
                 self.remove(slot, FlowEndReason::Timeout, sink);
             }
         }

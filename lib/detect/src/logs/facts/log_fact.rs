@@ -1,7 +1,10 @@
 //! The evidence in a line.
 
 use super::{IpAddr, Timestamp, Trust};
-use crate::web::path_of;
+use crate::{
+    logins::{AccountName, Credential},
+    web::path_of,
+};
 use netguard_core::{
     decision::Proof,
     escape,
@@ -25,8 +28,7 @@ pub struct LogFact {
     /// Named fields that describe the line for people, such as `path=/login status=401`. They contain neither
     /// queries nor user names that may be passwords.
     pub sample: Option<String>,
-    /// The object of [`Fact::LoggedUser`].
-    pub user: Option<u64>,
+    pub user: Option<AccountName>,
     /// The service of a refused login, unless it is SSH.
     pub service: Option<AccountService>,
 }
@@ -40,12 +42,8 @@ pub enum LogFinding {
         total: u8,
         /// Number of refused logins that this line adds. It is 0 while a user who mistyped may still log in.
         new: u8,
-        /// Whether a password was tried, and not only keys.
-        has_password: bool,
+        credential: Credential,
     },
-    /// An SSH connection of an existing user ended without any password. Keys cannot be guessed, so it counts only
-    /// for the strict thresholds, whatever its packets look like.
-    OnlyKeys,
     /// A login to a website was refused. Logs do not show whether the credentials were different each time. So ten
     /// refusals count as six logins, and `as_logins` is the number of logins that this refusal completes.
     RefusedRequest { as_logins: u8 },
@@ -77,10 +75,13 @@ impl LogFact {
     #[must_use]
     pub fn rule(&self) -> &'static str {
         match self.finding {
-            LogFinding::RefusedLogin { has_password: false, .. } if self.service.is_some() => "refused_relay",
+            LogFinding::RefusedLogin { credential: Credential::Absent, .. } if self.service.is_some() => {
+                "refused_relay"
+            }
+            LogFinding::RefusedLogin { credential: Credential::Key, .. } => "keys_without_password",
             LogFinding::RefusedLogin { .. } => Fact::RefusedLogin.name(),
             LogFinding::UnknownLogin => Fact::UnknownLogin.name(),
-            LogFinding::OnlyKeys => "keys_without_password",
+
             LogFinding::RefusedRequest { .. } => Fact::RefusedRequest.name(),
             LogFinding::Attacks { attacks, .. } => {
                 attacks.iter().next().map_or("", |attack| fact_of(attack).name())
@@ -97,11 +98,9 @@ impl LogFact {
     pub fn add_to(&self, record: &mut EvidenceRecord, service: (IpAddr, u16), count: u64, trust: Trust) {
         // Packets may have shown the login already, but not its user.
         if let Some(user) = self.user.filter(|_| trust == Trust::Proven) {
-            record.objects_mut(Fact::LoggedUser).insert(user);
+            record.objects_mut(Fact::LoggedUser).insert(user.few_bits().into());
         }
-        if self.finding == LogFinding::OnlyKeys
-            || count == 0 && !matches!(self.finding, LogFinding::Attacks { .. })
-        {
+        if count == 0 && !matches!(self.finding, LogFinding::Attacks { .. }) {
             return;
         }
         let trust = trust.min(self.most);
@@ -113,8 +112,8 @@ impl LogFact {
             record.add_attacked(Protocol::TCP, service.1);
         }
         match self.finding {
-            LogFinding::RefusedLogin { has_password, .. } if trust == Trust::Proven => {
-                add_refused_logins(record, service, count, has_password);
+            LogFinding::RefusedLogin { credential, .. } if trust == Trust::Proven => {
+                add_refused_logins(record, service, count, credential.is_password());
             }
             LogFinding::RefusedRequest { .. } if trust == Trust::Proven => {
                 record.counters.add(Fact::RefusedRequest, 1);
@@ -136,7 +135,7 @@ impl LogFact {
                     record.add_rule_match(rule.name(), trust == Trust::Proven, Some(page));
                 }
             }
-            LogFinding::OnlyKeys => {}
+
             LogFinding::UnknownLogin => record.counters.add(Fact::UnknownLogin, 1),
             LogFinding::Strict { probe, script } => {
                 probe.into_iter().for_each(|it| record.count_object(Fact::StrangerProbe, it));

@@ -7,7 +7,10 @@
 //! offered keys does not count.
 
 use super::{IpAddr, LineContext, LogFinding, Login, LoginMethod, Timestamp};
-use crate::lanes::LaneTable;
+use crate::{
+    lanes::LaneTable,
+    logins::{Credential, FORGIVEN_PASSWORDS},
+};
 use netguard_core::logs::LoginMessage;
 use std::time::Duration;
 
@@ -16,8 +19,6 @@ use std::time::Duration;
 const MAX_CONNECTIONS: usize = 8_192;
 /// After this time, a process with the same number is another process. OpenSSH ends a login after two minutes.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
-/// Number of passwords that a person may mistype on one connection. Sessions in packets have the same limit.
-const FORGIVEN_PASSWORDS: u8 = 3;
 
 /// A source, and the host that wrote the line if it is another one.
 type Client = (IpAddr, Option<IpAddr>);
@@ -68,6 +69,8 @@ pub(super) struct LoginAttempts {
     refusals: LaneTable<Client, Refusal, 1>,
     /// Numbers of lines that may have been about a password, and were not counted for a connection.
     passwords: LaneTable<Relation, u8, 1>,
+    /// Whether sshd logs the end of a refused connection with its port, as it does since 7.5.
+    logs_ends: bool,
 }
 
 impl LoginAttempts {
@@ -76,6 +79,7 @@ impl LoginAttempts {
             connections: LaneTable::new(seed),
             refusals: LaneTable::new(seed),
             passwords: LaneTable::new(seed),
+            logs_ends: false,
         }
     }
 
@@ -93,7 +97,7 @@ impl LoginAttempts {
         match login.message {
             // Before OpenSSH 7.3, no later line names the user. Only the name counts, since packets show the connection too.
             LoginMessage::Announcement if login.port.is_none() && !login.is_known_user => {
-                return Some(LogFinding::OnlyKeys);
+                return Some(LogFinding::RefusedLogin { total: 0, new: 0, credential: Credential::Key });
             }
             // The next module may accept a password that this one refuses.
             LoginMessage::PamModule | LoginMessage::Announcement => return None,
@@ -117,17 +121,25 @@ impl LoginAttempts {
             connection.may_have_password = connection.may_have_password
                 || take_password(&mut self.passwords, relation(Some(login.source), context));
             if !connection.may_have_password {
-                return Some(LogFinding::OnlyKeys);
+                return Some(LogFinding::RefusedLogin { total: 0, new: 0, credential: Credential::Key });
             }
         }
         let was_refused_before = was_refused_elsewhere(&mut self.refusals, key, at);
-        let is_certain = login.message == LoginMessage::End || connection.total() > 1 || was_refused_before;
+        self.logs_ends |= login.message == LoginMessage::End;
+        // Only a line with the port can be matched with the packets of its connection.
+        let awaits_port = login.port.is_none() && self.logs_ends && context.process.is_some();
+        let is_certain = login.message == LoginMessage::End
+            || !awaits_port && (connection.total() > 1 || was_refused_before);
         let total = if is_certain { connection.total() } else { connection.counted };
         let new = total.saturating_sub(connection.counted);
         let was_reported = std::mem::replace(&mut connection.is_reported, true);
         connection.counted = total;
-        let has_password = connection.has_password;
-        (new > 0 || !was_reported).then_some(LogFinding::RefusedLogin { total, new, has_password })
+        let credential = if connection.has_password || connection.may_have_password {
+            Credential::Hidden
+        } else {
+            Credential::Absent
+        };
+        (new > 0 || !was_reported).then_some(LogFinding::RefusedLogin { total, new, credential })
     }
 
     /// Records a line that may be about a password, but does not name its connection. With keyboard-interactive

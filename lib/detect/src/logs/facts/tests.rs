@@ -115,7 +115,7 @@ fn three_mistyped_passwords_are_one_refused_login_and_each_further_one_is_anothe
     let found = host.read_in(0, Some(78), repeated);
     assert_eq!(
         found.iter().map(|fact| fact.finding).collect::<Vec<_>>(),
-        [LogFinding::RefusedLogin { total: 3, new: 3, has_password: true }]
+        [LogFinding::RefusedLogin { total: 3, new: 3, credential: Credential::Hidden }]
     );
 }
 
@@ -128,7 +128,10 @@ fn keys_are_no_passwords() {
     assert_eq!((refused_logins(&record), record.counters.get(Fact::RefusedLogin)), (0, 0));
     let exceeded =
         "error: maximum authentication attempts exceeded for git from 203.0.113.9 port 40000 ssh2 [preauth]";
-    assert_eq!(Host::new(Program::Sshd).read(exceeded)[0].finding, LogFinding::OnlyKeys);
+    assert_eq!(
+        Host::new(Program::Sshd).read(exceeded)[0].finding,
+        LogFinding::RefusedLogin { total: 0, new: 0, credential: Credential::Key }
+    );
 }
 
 #[test]
@@ -347,4 +350,13 @@ fn memory_is_bounded_whatever_the_lines_say() {
         host.read_in(0, Some(process), WRONG_PASSWORD[2]);
     }
     assert!(host.facts.logins.len() <= 8_192);
+}
+
+#[test]
+fn a_keyboard_interactive_login_counts_with_the_line_that_names_its_port() {
+    let mut host = Host::new(Program::Sshd);
+    for process in 1..4 {
+        let found = [1, 3].map(|line| host.read_in(0, Some(process), WRONG_PASSWORD[line]));
+        assert_eq!(counts(&found.concat()), [0, 1]);
+    }
 }

@@ -5,8 +5,15 @@
 use super::{AccountService, KnownLine, Login, after, login, split, split_at_only, until};
 use crate::logs::access_format::number;
 
-/// How 2.3 and 2.4 refuse a password without TLS.
-const WITHOUT_TLS: [&str; 2] = ["(tried to use disallowed plaintext auth)", "(cleartext_auth_disabled)"];
+/// How 2.3 and 2.4 refuse a login without counting attempts: without TLS, for a disabled user, and as a proxy.
+const SINGLE_REFUSALS: [&str; 6] = [
+    "(tried to use disallowed plaintext auth)",
+    "(cleartext_auth_disabled)",
+    "(user disabled)",
+    "(user_disabled)",
+    "(proxy dest auth failed)",
+    "(proxy_dest_auth_failed)",
+];
 const ENDS: [&[u8]; 3] = [b"Disconnected", b"Aborted login", b"Login aborted"];
 
 pub(super) fn read(text: &[u8]) -> Option<KnownLine<'_>> {
@@ -21,8 +28,8 @@ pub(super) fn read(text: &[u8]) -> Option<KnownLine<'_>> {
     if matches!(result, b"Login" | b"Logged in") {
         return Some(KnownLine::AcceptedLogin(login));
     }
-    let lacks_tls = WITHOUT_TLS.iter().any(|words| split(result, words).is_some());
-    let attempts = if lacks_tls { 1 } else { number(until(after(result, "(auth failed, "), " "))? };
+    let is_single = SINGLE_REFUSALS.iter().any(|words| split(result, words).is_some());
+    let attempts = if is_single { 1 } else { number(until(after(result, "(auth failed, "), " "))? };
     let is_end = ENDS.iter().any(|start| result.starts_with(start));
     is_end.then_some(KnownLine::RefusedLogin(Login { attempts, ..login }))
 }

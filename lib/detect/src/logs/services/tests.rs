@@ -2,7 +2,12 @@
 
 use super::{Program::*, *};
 
-const REFUSALS: [(Program, &str); 15] = [
+const REFUSALS: [(Program, &str); 17] = [
+    (Vsftpd, "[USER] FTP response: Client \"CLIENT\", \"530 Permission denied.\""),
+    (
+        Dovecot,
+        "imap-login: Disconnected: Connection closed (user disabled): user=<USER>, method=PLAIN, rip=CLIENT",
+    ),
     (
         Postfix,
         "warning: unknown[CLIENT]: SASL PLAIN authentication failed: (reason unavailable), sasl_username=USER",

@@ -18,6 +18,10 @@ pub(super) fn read(text: &[u8]) -> Option<KnownLine<'_>> {
     let login = login(Ftp, until(address, "\""), user)?;
     match result {
         b"OK LOGIN" => Some(KnownLine::AcceptedLogin(login)),
+        // Only `log_ftp_protocol` shows a name that `userlist_enable` refuses.
+        b"FTP response" if after(address, "\"") == b", \"530 Permission denied.\"" => {
+            Some(KnownLine::RefusedLogin(login))
+        }
         b"FAIL LOGIN" => Some(KnownLine::RefusedLogin(login)),
         _ => None,
     }

@@ -114,10 +114,10 @@ fn the_stored_format_of_version_6_is_unchanged() {
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "e3fdeb1bf059407f7cb91da2540b7ba69c5a9b996f23c00afc19beec71bd2b5c",
+        "651794255a25573f881dfdf64f5bf4ff441e8b81334d68fd87773ae70d27602a",
         "5a079abe021fdc43bcb90b5b3010c97600230175888150ac37f42e13a45c06e0",
-        "64d0017f36b75498825df52ff57849d480a79c95dd67f28777cf0277e53d16f3",
-        "d29e953087328e27ca395ab3379122c0ebe1af98365f3d5b9e3157449e038a7f",
+        "67bee15fcae20dc8b1c53a17f9d277a510b95a7514b4b0ecbf5424cb375656fe",
+        "2337a528d728f1499f95776db1d41db9f881bdb15fa6dd56452361ff2909579a",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");

@@ -50,6 +50,7 @@ stored! {
         models = ledger::Models::default(),
         pauses = parts::Pauses::default(),
         quotas = parts::Quotas::default(),
+        forgotten = ledger::Forgotten::default(),
         quality = ledger::Quality::default(),
     }
     derived { version, derived }
@@ -208,6 +209,7 @@ stored! {
         created_by: String,
         created_at: Timestamp,
     }
+    without { scope = ledger::BouncerScope::EveryBlock }
 }
 
 stored! {

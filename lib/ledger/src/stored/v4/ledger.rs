@@ -56,6 +56,7 @@ stored! {
         models = ledger::Models::default(),
         pauses = parts::Pauses::default(),
         quotas = parts::Quotas::default(),
+        forgotten = ledger::Forgotten::default(),
         quality = ledger::Quality::default(),
     }
     derived { version, derived }

@@ -54,6 +54,7 @@ stored! {
         quality: Quality,
         quotas: Quotas,
     }
+    without { forgotten = ledger::Forgotten::default() }
     derived { version, derived }
 }
 

@@ -1,13 +1,14 @@
 //! The ledger as version 6 stores it.
 
-use super::{Decisions, People, Policies, RequestCache};
+use super::{Decisions, People, Policies, RequestCache, request::BouncerScope};
 use crate as ledger;
 use crate::stored::{
     ByPrefix, Map,
-    v3::{AllowlistEntry, Bouncer, Breaker, NeverBlockEntry, Offences, Removals, Rollouts, Timestamp},
+    v3::{AllowlistEntry, Breaker, NeverBlockEntry, Offences, Removals, Rollouts, Timestamp},
     v4::{Admins, AlertState, Audit, Claims, Clock, Contents, Relay},
     v5::{AuthorityState, Decoys, Detections, Feeds, Models, Pauses, Quality, Quotas, Registry},
 };
+use std::net::IpAddr;
 
 stored! {
     pub(crate) struct Ledger for ledger::Ledger {
@@ -45,6 +46,17 @@ stored! {
         pauses: Pauses,
         quality: Quality,
         quotas: Quotas,
+        forgotten: Map<IpAddr, Timestamp>,
     }
     derived { version, derived }
+}
+
+stored! {
+    pub(crate) struct Bouncer for ledger::Bouncer {
+        name: String,
+        key_sha256: [u8; 32],
+        created_by: String,
+        created_at: Timestamp,
+        scope: BouncerScope,
+    }
 }

@@ -99,5 +99,9 @@ stored! {
         Join(join: Box<Join>),
         AgentLeft { role: Role, agent: String, left: bool },
         AdminBlockAt { id: DecisionId, ports: Ports, prefix: Prefix, ttl_seconds: u64, reason: String, canary: bool },
+        BouncerAddFor { name: String, key_sha256: [u8; 32], scope: BouncerScope },
+        Forget { address: IpAddr },
     }
 }
+
+stored! { pub enum BouncerScope for ledger::BouncerScope { EveryBlock, AllPorts, Closing(ports: Ports) } }

@@ -2,12 +2,16 @@
 //! with one of the recent connections of its source to the service.
 
 use super::{Attribution, Finding, Found, LineJudge, LineTime};
-use crate::logs::{Author, Connection, Line, Witness, accounts::Familiarity};
+use crate::logs::{Author, Connection, Line, LogId, Witness};
 use netguard_core::{
     logs::{AccountService, KnownLine, Login, LoginMessage, LoginMethod},
     time::Timestamp,
 };
-use netguard_detect::logs::{LogFact, LogFinding, Trust};
+use netguard_detect::{
+    logins::{AccountName, Observer},
+    logs::{LogFact, LogFinding, Trust},
+    standing::Exemption,
+};
 use std::{net::IpAddr, time::Duration};
 
 /// Postfix, Exim and vsftpd end an idle connection after five minutes, Dovecot after three.
@@ -16,42 +20,41 @@ const LOGIN_TIME: Duration = Duration::from_secs(330);
 const FIRST_PASSIVE_PORT: u16 = 10_000;
 
 impl LineJudge {
-    /// Records a success, or returns how the source of a refusal is related to its account.
+    /// Claims the connection of a success, or returns why a refusal does not count.
     pub(super) fn note_account(
         &mut self,
         line: &Line,
         known: &KnownLine<'_>,
         at: LineTime,
-    ) -> Option<Familiarity> {
+    ) -> Option<Exemption> {
         let (KnownLine::AcceptedLogin(login) | KnownLine::RefusedLogin(login)) = known else { return None };
         let Login { source, user, method: LoginMethod::Account(service), .. } = *login else { return None };
         if line.author == Author::Datagram {
             return None;
         }
 
-        let (accounts, now) = (&self.witness.accounts, line.read_at);
+        let (account, now) = (AccountName::of(user), line.read_at);
         let is_current = line.author.other_host().is_none() && now.since(at.timestamp()) <= LOGIN_TIME;
         if matches!(known, KnownLine::AcceptedLogin(_)) {
-            accounts.on_accepted(source, service, user, at.timestamp());
             if is_current {
                 self.claim(source, service, &line.author, now);
             }
             return None;
         }
+        let mut history = self.witness.logins.lock();
         if service.is_database() {
-            return (is_current && accounts.on_refused(source, service, user, now))
-                .then_some(Familiarity::Own);
+            return (is_current && history.expect_session(source, service, account, now))
+                .then_some(Exemption::OldPassword);
         }
         // The next module of PAM may accept the password without a line. Files are transferred then.
         let is_transfer = |known: Connection| known.port >= FIRST_PASSIVE_PORT && known.age <= LOGIN_TIME;
         if login.message == LoginMessage::PamModule && self.witness.connections(source, now).any(is_transfer)
         {
-            accounts.on_accepted(source, service, &[], now);
+            history.standings.add_login((source, service.into()), None, Observer::Sizes, false, now);
         }
-        Some(match accounts.familiarity(source, service, user, now) {
-            Familiarity::Foreign if self.proxies.is_listed(source) => Familiarity::Shared,
-            familiarity => familiarity,
-        })
+        history
+            .exemption(source, service, account, now)
+            .or(self.proxies.is_listed(source).then_some(Exemption::Shared))
     }
 
     /// Adds a refusal to the evidence, after the packets of its connection have been processed.
@@ -72,7 +75,7 @@ impl LineJudge {
     /// Returns what a refusal proves and for how many logins it counts, or `None` if another log has the same line.
     fn weigh(&self, finding: &Finding, service: AccountService, now: Timestamp) -> Option<(Attribution, u8)> {
         let Found::Fact(LogFact {
-            source, finding: LogFinding::RefusedLogin { new, has_password, .. }, ..
+            source, finding: LogFinding::RefusedLogin { new, credential, .. }, ..
         }) = finding.found
         else {
             return None;
@@ -82,7 +85,8 @@ impl LineJudge {
         let latest = self.witness.connections(source, now).filter(|known| fits(known, service, author));
         let latest = latest.min_by_key(|known| known.age);
         let port = published.or(service.ports().first().copied())?;
-        let assumed = Connection { address: None, port, age: Duration::ZERO, is_accepted: false };
+        let assumed =
+            Connection { address: None, port, age: Duration::ZERO, is_accepted: false, is_ssh: false };
         let with = |trust, count| Some((Attribution { trust, connection: latest.or(Some(assumed)) }, count));
         let is_protected = *author == Author::Service;
         let is_connected = latest.is_some()
@@ -97,22 +101,22 @@ impl LineJudge {
             Author::Service | Author::Anybody if is_connected => {}
             _ => return with(Trust::Shown, logins),
         }
-        self.witness.accounts.with_tally(source, service, now, |tally| {
-            if !tally.follows(finding.log.id(), is_protected, |log| self.logs.get(log).is_some()) {
-                return None;
-            }
-            // Any user can claim any number of attempts, so each needs a connection.
-            let needed = if is_protected { 1 } else { logins };
-            let claimed: u8 = (0..needed).map(|_| u8::from(self.claim(source, service, author, now))).sum();
-            // A message has many recipients.
-            if tally.forgives(claimed > 0) || claimed == 0 && !has_password {
-                with(Trust::Shown, 0)
-            } else if is_protected || claimed > 0 {
-                with(Trust::Proven, tally.count_logged(if is_protected { logins } else { claimed }))
-            } else {
-                with(if tally.total() > 0 { Trust::Limited } else { Trust::Shown }, logins)
-            }
-        })
+        let mut history = self.witness.logins.lock();
+        let refusals = history.refusals(source, service, now)?;
+        if !refusals.follows(finding.log.id().0, is_protected, |log| self.logs.get(LogId(log)).is_some()) {
+            return None;
+        }
+        // Any user can claim any number of attempts, so each needs a connection.
+        let needed = if is_protected { 1 } else { logins };
+        let claimed: u8 = (0..needed).map(|_| u8::from(self.claim(source, service, author, now))).sum();
+        // A message has many recipients.
+        if refusals.forgives(claimed > 0) || claimed == 0 && !credential.is_password() {
+            with(Trust::Shown, 0)
+        } else if is_protected || claimed > 0 {
+            with(Trust::Proven, refusals.count_logged(if is_protected { logins } else { claimed }))
+        } else {
+            with(if refusals.total() > 0 { Trust::Limited } else { Trust::Shown }, logins)
+        }
     }
 
     fn claim(&self, source: IpAddr, service: AccountService, author: &Author, now: Timestamp) -> bool {
@@ -124,7 +128,7 @@ impl LineJudge {
 fn fits(connection: &Connection, service: AccountService, author: &Author) -> bool {
     let is_at_service = match AccountService::at_port(connection.port) {
         Some(usual) => usual == service,
-        None => *author == Author::Service && !connection.is_web() && !connection.is_ssh(),
+        None => *author == Author::Service && !connection.is_web() && !connection.is_ssh,
     };
     is_at_service && connection.age <= LOGIN_TIME
 }

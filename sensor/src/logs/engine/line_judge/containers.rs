@@ -3,10 +3,11 @@
 //! A container can print anything. Lines about other addresses are left out before they reach any counter, since real
 //! lines of another log could otherwise complete what made-up ones began.
 
-use super::{LineJudge, addresses_in};
+use super::LineJudge;
 use crate::logs::{
     Line, Log, LogFault,
     containers::{Container, is_same_network},
+    engine::addresses::addresses_in,
     witness::Peer,
 };
 use netguard_core::{

@@ -1,27 +1,30 @@
 //! Learns the users that were there before the sensor, from a log's earlier lines.
 
-use super::{LineJudge, standing::realm_of};
+use super::{LineJudge, logins::service_of};
 use crate::{
     capture::file::input::unpacked,
-    logs::{Line, Log, Witness, local_clock, proxies::sample_file},
+    logs::{Line, Log, Witness, commands::explain::read_limited_line, local_clock, proxies::sample_file},
 };
 use netguard_core::{
     logs::{KnownLine, Login, Program},
     time::Timestamp,
 };
-use netguard_detect::logs::{AccessFormat, LocalClock, SyslogMessage, read_line, service_log_time};
+use netguard_detect::{
+    logins::{AccountName, Observer},
+    logs::{AccessFormat, LocalClock, SyslogMessage, read_line, service_log_time},
+};
 use std::{
     fs::File,
-    io::{self, BufRead as _, BufReader, Read},
+    io::{self, BufReader, Read},
     path::Path,
     process::{Command, Stdio},
     sync::Arc,
     thread,
 };
 
-/// Most bytes of the journal or of one rotated file, and of a line.
+/// Most bytes of the journal or of one rotated file.
 const MAX_BYTES: u64 = 256 << 20;
-const MAX_LINE_BYTES: u64 = 64 << 10;
+
 /// Logs that are rotated weekly cover a user's 30 days with these.
 const ROTATED: [&str; 7] = ["1.gz", "2", "2.gz", "3", "3.gz", "4", "4.gz"];
 /// The kernel confirms these fields.
@@ -43,7 +46,7 @@ impl LineJudge {
         let (name, is_file) = (log.name().clone(), log.name().starts_with('/'));
         let is_readable =
             self.replayed_at.is_none() && log.container().is_none() && (is_file || &*name == "journal");
-        if !is_readable || realm_of(login).is_none() || !self.sampled_logs.insert(log.id()) {
+        if !is_readable || !service_of(login).is_strict() || !self.sampled_logs.insert(log.id()) {
             return;
         }
         let program = Program::from_name(line.program.as_bytes()).filter(|_| is_file);
@@ -52,7 +55,7 @@ impl LineJudge {
         for file in [&format!("{name}.1"), &*name].into_iter().filter(|_| is_file) {
             note_failure(file, sample_file(Path::new(file), &mut |text| learner.add(text)));
         }
-        if !self.witness.accounts.standings().is_new(self.now()) {
+        if !self.witness.logins.lock().standings.is_new(self.now()) {
             return;
         }
         let read = move || {
@@ -83,21 +86,23 @@ impl Learner {
         let named = Program::from_name(header.program).map(|program| (program, header.text));
         if let Some((program, message)) = named.or(self.program.map(|it| (it, text)))
             && let KnownLine::AcceptedLogin(login) = read_line(program, &AccessFormat::default(), message)
-            && let (Some(realm), Some(at)) = (realm_of(&login), service_log_time(text, self.clock))
+            && let (Some(realm), Some(at)) = (service_of(&login).realm(), service_log_time(text, self.clock))
             && at.as_secs() < self.before.as_secs()
         {
-            self.witness.accounts.standings().add_login(login.source, realm, login.user, false, at);
+            self.witness.logins.lock().standings.add_login(
+                (login.source, realm),
+                AccountName::of(login.user),
+                Observer::Log,
+                false,
+                at,
+            );
         }
     }
 
     fn read(&self, input: impl Read) -> io::Result<()> {
         let (mut input, mut line) = (BufReader::new(input.take(MAX_BYTES)), Vec::new());
-        while input.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut line)? > 0 {
-            match line.strip_suffix(b"\n") {
-                Some(text) => self.add(text),
-                None => drop(input.skip_until(b'\n')?),
-            }
-            line.clear();
+        while read_limited_line(&mut input, &mut line)? {
+            self.add(&line);
         }
         Ok(())
     }

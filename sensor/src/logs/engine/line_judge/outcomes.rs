@@ -1,6 +1,6 @@
 //! Notices in logs that attackers are not stopped.
 
-use super::LineJudge;
+use super::{Line, LineJudge, LoggedRequest, Origin};
 use crate::{
     capture::bridge_or_bond,
     interfaces::default_selection,
@@ -9,31 +9,33 @@ use crate::{
         engine::{finding::Finding, line_time::LineTime},
     },
 };
-use netguard_core::{logs::LogState, subject::Subject, time::Timestamp};
-use std::time::Duration;
+use netguard_core::{evidence::EvidenceRecord, logs::LogState, time::Timestamp};
 
 /// Number of findings without packets from which the interfaces are checked: as many as lead to a block.
 const UNSEEN_FROM: u8 = 6;
-/// Bouncers poll every 10 seconds, or some every minute. An answer of a proxy rests on what it knew that long before.
-const PROXY_LAG: Duration = Duration::from_secs(60);
-/// Stands for all ports of websites.
-const WEB_PORT: u16 = 443;
 
 /// Whether a status is one that proxies give only to clients that they let pass.
-pub(super) const fn is_answer(status: u16) -> bool {
+const fn is_answer(status: u16) -> bool {
     matches!(status, 200..=299 | 304 | 401 | 404)
 }
 
 impl LineJudge {
-    /// Lets the coordinator check whether an attacker whose packets this host does not see should have been refused.
-    pub(super) fn note_answer_behind_proxy(&mut self, finding: &Finding) {
-        if let (LineTime::At(at), true) =
-            (finding.at, finding.is_answered && !self.witness.proxies().is_accepted())
-            && let Some(own) = self.services.own_address(finding.source())
+    /// Lets the coordinator check whether a blocked client whose packets this host does not see should have been refused.
+    pub(super) fn note_answer_behind_proxy(
+        &mut self,
+        request: &LoggedRequest<'_>,
+        (line, origin): (&Line, Origin),
+        at: LineTime,
+    ) {
+        if line.author == Author::Service
+            && is_answer(request.status)
+            && self.witness.blocked.contains(request.source)
+            && !self.witness.proxies().is_accepted()
+            && (origin == Origin::Proxy
+                || origin == Origin::Named && !self.witness.has_connected(request.source, line.read_at))
+            && let Some(record) = self.record_about(request.source)
         {
-            let record = self.collected.record(&Subject::Source(finding.source()), at);
-            record.add_destination(own);
-            record.add_answer(WEB_PORT, PROXY_LAG + record.end.since(at));
+            record.add_answer(EvidenceRecord::THROUGH_PROXY, record.end.since(at.timestamp()));
         }
     }
 

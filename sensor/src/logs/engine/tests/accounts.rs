@@ -26,7 +26,7 @@ fn fail(scene: &mut Scene, log: &Log, user: &str, source: &str) {
 
 fn end_session(scene: &Scene, source: &str, service: AccountService, outcome: LoginOutcome) -> u64 {
     let session = AccountSession { service, outcome, refused: 1 };
-    scene.witness.accounts.count_session(source.parse().unwrap(), session, now())
+    scene.witness.logins.lock().count_session(source.parse().unwrap(), session, now())
 }
 
 fn counted(scene: &mut Scene) -> u64 {
@@ -132,7 +132,7 @@ fn postgresqls_second_attempt_without_tls_is_the_same_login() {
     let (scene, at) = (Scene::new(), now());
     let counts = [TLS_REFUSAL, PLAIN_REFUSAL, TLS_REFUSAL, TLS_REFUSAL].map(|outcome| {
         let session = AccountSession { service: AccountService::Postgresql, outcome, refused: 1 };
-        scene.witness.accounts.count_session(ATTACKER.parse().unwrap(), session, at)
+        scene.witness.logins.lock().count_session(ATTACKER.parse().unwrap(), session, at)
     });
     assert_eq!(counts, [1, 0, 1, 1]);
 }

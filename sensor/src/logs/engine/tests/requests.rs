@@ -1,8 +1,9 @@
 //! Attacks in access logs, sent directly and through proxies.
 
 use super::scene::{ATTACKER, CUSTOMER, LISTED_PROXY, Scene, blocked, requests};
-use crate::logs::{Author, HiddenClients, Line, NewLog, Observer};
+use crate::logs::{Author, HiddenClients, Line, NewLog};
 use netguard_detect::{
+    logins::Observer,
     logs::AccessFormat,
     web::{AttackDetector, HttpRequest},
 };
@@ -158,5 +159,5 @@ fn a_line_without_proof_leaves_its_attack_to_the_packets() {
     let log = scene.log("syslog udp://127.0.0.1:5514", "nginx");
     scene.judge(&log, &Author::Datagram, &requests(ATTACKER, INJECTION, "-"));
     let page = AttackDetector::path_hash(&HttpRequest { target: b"/news", ..HttpRequest::default() });
-    assert!(scene.witness.count_attack(ATTACKER.parse().unwrap(), page, Observer::Packets, now()));
+    assert!(scene.witness.count_attack(ATTACKER.parse().unwrap(), page, Observer::Payload, now()));
 }

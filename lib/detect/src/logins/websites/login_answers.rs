@@ -3,9 +3,12 @@
 //! Such an answer is ambiguous, so only a run of them counts. Where it may as well be a success, the run must also be
 //! faster than people and monitors are.
 
-use super::{LoggedRequest, Timestamp, login_pages::is_login_page};
-use crate::{logs::proxies::POSSIBLE_USER, web::path_of};
+use crate::{
+    logs::{POSSIBLE_USER, is_login_page},
+    web::path_of,
+};
 use memchr::memmem;
+use netguard_core::{logs::LoggedRequest, time::Timestamp};
 use std::time::Duration;
 
 /// Refusals in a row that do not count: a typing error, and the prompt for a second factor.
@@ -81,7 +84,7 @@ impl Answer {
 }
 
 /// Whether a request is a call of WordPress's XML-RPC, which answers apps and guessers alike.
-pub(super) fn is_remote_call(request: &LoggedRequest<'_>) -> bool {
+pub(crate) fn is_remote_call(request: &LoggedRequest<'_>) -> bool {
     request.status == 200 && path_of(&request.target).ends_with(b"/xmlrpc.php")
 }
 
@@ -135,11 +138,11 @@ impl AnswerRun {
 
 #[cfg(test)]
 mod tests {
-    use super::{super::web_clients::WebClients, *};
+    use super::{super::LoginHistory, *};
 
     /// Repeats requests such as `POST /login 200 5` thirty times, and returns the number of guesses.
     fn guesses(requests: &str, seconds_between: u64) -> usize {
-        let (mut clients, mut guesses) = (WebClients::new(1), 0);
+        let (mut clients, mut guesses) = (LoginHistory::new(1), 0);
         for round in 0..30 {
             for request in requests.split(", ") {
                 let words: Vec<&str> = request.split(' ').collect();
@@ -151,7 +154,7 @@ mod tests {
                     ..LoggedRequest::of([203, 0, 113, 7].into())
                 };
                 let at = Timestamp::from_secs(1_800_000_000 + round * seconds_between);
-                guesses += usize::from(clients.on_request(&request, at).is_some());
+                guesses += usize::from(clients.on_access_line(&request, at).is_some());
             }
         }
         guesses

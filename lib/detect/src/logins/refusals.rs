@@ -1,59 +1,101 @@
 //! Counts the recent refusals of one source at one service, as packets and logs show them.
 
-use crate::logs::LogId;
+use super::{AccountName, FORGIVEN_PASSWORDS, GUESSING_FROM, LoginHistory, Observer};
+use crate::evidence::{AccountSession, LoginOutcome};
 use netguard_core::{logs::AccountService, time::Timestamp};
-use netguard_detect::evidence::{AccountSession, LoginOutcome};
-use std::time::Duration;
+use std::{net::IpAddr, time::Duration};
 
 /// Packets and a log show the same login within this time: a server ends an idle connection earlier.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
-/// Mail clients send one password by up to three mechanisms, and people mistype. As for SSH, that is one login.
-const FURTHER_ATTEMPTS: u8 = 2;
 /// Most lines that are expected from parallel connections.
 const MAX_EXPECTED: u8 = 16;
-/// Number of refused logins from which a source is guessing.
-const GUESSING_FROM: u64 = 5;
+/// Most targets of one source that are remembered: the recipients that a message may have (RFC 5321 section 4.5.3.1.8).
+const MAX_RELAY_TARGETS: usize = 100;
 /// PostgreSQL's library repeats a refused login without TLS within this time.
 const FALLBACK_WITHIN: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
-pub(in crate::logs) struct Tally {
+pub struct Refusals {
     at: Timestamp,
     by_packets: u64,
     by_log: u64,
     /// The log whose lines count, and whether only the service writes to it.
-    log: Option<(LogId, bool)>,
+    log: Option<(usize, bool)>,
     /// Number of lines that may still follow on the connections that were counted.
     forgiven: u8,
     /// Number of refusals at accounts of others whose sessions were not counted yet.
     foreign_users: u8,
+    /// Digests of the latest targets of mail that was not relayed.
+    relay_targets: Vec<u32>,
     /// The last session that counted: whether it had TLS, and its end.
     last_session: Option<(bool, Timestamp)>,
 }
 
-impl Tally {
+impl LoginHistory {
+    /// Records the account of a refusal that counts when packets show the end of its session. Returns whether it is exempt.
+    pub fn expect_session(
+        &mut self,
+        source: IpAddr,
+        service: AccountService,
+        account: Option<AccountName>,
+        at: Timestamp,
+    ) -> bool {
+        let is_exempt = self.exemption(source, service, account, at).is_some();
+        if !is_exempt && let Some(refusals) = self.refusals(source, service, at) {
+            refusals.foreign_users = (refusals.foreign_users + 1).min(MAX_EXPECTED);
+        }
+        is_exempt
+    }
+
+    /// Returns the number of refused logins for which a session counts.
+    pub fn count_session(&mut self, source: IpAddr, session: AccountSession, at: Timestamp) -> u64 {
+        match session.outcome {
+            LoginOutcome::Accepted => {
+                self.standings.add_login((source, session.service.into()), None, Observer::Sizes, false, at)
+            }
+            LoginOutcome::Unknown => {}
+            LoginOutcome::Refused { .. } | LoginOutcome::PerhapsRefused => {
+                let is_known = self.exemption(source, session.service, None, at).is_some();
+                return self
+                    .refusals(source, session.service, at)
+                    .map_or(0, |it| it.count_session(session, is_known, at));
+            }
+        }
+        0
+    }
+}
+
+impl Refusals {
+    /// Whether mail for this target is refused for the first time. A sender with wrong settings retries for days.
+    pub(crate) fn is_new_relay_target(&mut self, target: &[u8]) -> bool {
+        let digest = super::stored_digest(&target.to_ascii_lowercase());
+        let is_new = !self.relay_targets.contains(&digest);
+        if is_new {
+            self.relay_targets.truncate(MAX_RELAY_TARGETS - 1);
+            self.relay_targets.insert(0, digest);
+        }
+        is_new
+    }
+
     pub(super) fn renewed(&mut self, at: Timestamp) -> &mut Self {
         if at.since(self.at) >= FORGET_AFTER {
-            *self = Self::default();
+            *self = Self { relay_targets: std::mem::take(&mut self.relay_targets), ..Self::default() };
         }
         self.at = self.at.max(at);
         self
     }
 
-    pub(in crate::logs) fn total(&self) -> u64 {
+    #[must_use]
+    pub fn total(&self) -> u64 {
         self.by_packets.max(self.by_log)
     }
 
     pub(super) fn is_guessing(&self) -> bool {
-        self.total() >= GUESSING_FROM
-    }
-
-    pub(super) fn add_foreign_user(&mut self) {
-        self.foreign_users = (self.foreign_users + 1).min(MAX_EXPECTED);
+        self.total() >= GUESSING_FROM.into()
     }
 
     /// Returns the number of logins that a session adds. `is_known` says that its source has succeeded before.
-    pub(super) fn count_session(&mut self, session: AccountSession, is_known: bool, at: Timestamp) -> u64 {
+    fn count_session(&mut self, session: AccountSession, is_known: bool, at: Timestamp) -> u64 {
         let is_foreign = self.foreign_users > 0;
         self.foreign_users = self.foreign_users.saturating_sub(1);
         let is_tls = match session.outcome {
@@ -72,12 +114,7 @@ impl Tally {
     }
 
     /// Whether the lines of a log count. Another one may have the same lines; the more reliable one is preferred.
-    pub(in crate::logs) fn follows(
-        &mut self,
-        log: LogId,
-        is_protected: bool,
-        exists: impl Fn(LogId) -> bool,
-    ) -> bool {
+    pub fn follows(&mut self, log: usize, is_protected: bool, exists: impl Fn(usize) -> bool) -> bool {
         if self.log.is_none_or(|(known, was_protected)| is_protected && !was_protected || !exists(known)) {
             self.log = Some((log, is_protected));
         }
@@ -85,15 +122,15 @@ impl Tally {
     }
 
     /// Whether a line is one of the further attempts on a connection that was counted.
-    pub(in crate::logs) fn forgives(&mut self, is_new_connection: bool) -> bool {
+    pub fn forgives(&mut self, is_new_connection: bool) -> bool {
         let is_forgiven = !is_new_connection && self.forgiven > 0;
-        let granted = if is_new_connection { FURTHER_ATTEMPTS } else { 0 };
+        let granted = if is_new_connection { FORGIVEN_PASSWORDS - 1 } else { 0 };
         self.forgiven = (self.forgiven + granted - u8::from(is_forgiven)).min(MAX_EXPECTED);
         is_forgiven
     }
 
     /// Returns the number of logins in a line that packets have not shown.
-    pub(in crate::logs) fn count_logged(&mut self, logins: u8) -> u8 {
+    pub fn count_logged(&mut self, logins: u8) -> u8 {
         let before = self.total();
         self.by_log = self.by_log.saturating_add(logins.into());
         u8::try_from(self.total() - before).unwrap_or(logins)

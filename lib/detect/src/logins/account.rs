@@ -1,6 +1,10 @@
 //! Compares a refused login with the earlier ones of the same source and account.
 
-use super::pace::{Allowance, Timer};
+use super::{
+    Credential, GUESSING_FROM, LoginEvent, Outcome,
+    pace::{Allowance, Timer},
+    service::Clients,
+};
 use netguard_core::time::Timestamp;
 use std::time::Duration;
 
@@ -10,42 +14,10 @@ const ROUND: Duration = Duration::from_secs(60);
 const POLLING: Duration = Duration::from_secs(110);
 const POLLING_LEAD: Duration = Duration::from_secs(600);
 
-/// A login, without its secrets.
-#[derive(Debug, Clone, Copy)]
-pub struct Attempt {
-    /// A digest of the user name; 0 if that is hidden.
-    pub account: u64,
-    pub password: Password,
-    pub clients: Clients,
-}
-
-/// What is known of a password. The key of the digests never leaves the sensor.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Password {
-    #[default]
-    Hidden,
-    Plain(u64),
-    /// The response to a challenge of SIP. `salt` stands for its inputs besides the password, `call` for the Call-ID.
-    Response {
-        digest: u64,
-        salt: u64,
-        call: u64,
-        sequence: u32,
-    },
-}
-
-/// The usual clients of a service, which decide how it looks if they repeat a hidden password.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Clients {
-    /// Shells and desktops: people give up, and jobs follow a timer.
-    Interactive,
-    /// Mail and files: phones retry at any time, but not every minute.
-    Polling,
-    /// Websites: also programs on a timer of seconds.
-    Web,
-    /// Databases and brokers: programs retry at any pace.
-    Programs,
-}
+/// Hidden passwords that follow each other faster than this are from a program, and not from a person who corrects one.
+const HIDDEN_RUN: Duration = Duration::from_secs(8);
+/// The pause that ends a run of visibly different passwords.
+const VISIBLE_RUN: Duration = Duration::from_secs(3_600);
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Repetition {
@@ -64,36 +36,56 @@ pub(super) enum Repetition {
 #[derive(Debug, Default)]
 pub(super) struct Account {
     pub(super) was_accepted: bool,
-    last: Option<Password>,
+    last: Option<Credential>,
     /// Digests of the latest passwords: several devices may each have another outdated one.
-    refused: [u64; 4],
+    refused: [Option<u64>; 8],
     attempts: Timer,
     rounds: Timer,
     allowance: Allowance,
+    /// Number of the latest refusals that suggest guessing, and the end of the time in which another one continues them.
+    run: (u8, Timestamp),
 }
 
 impl Account {
-    pub(super) fn on_refused(&mut self, attempt: Attempt, at: Timestamp) -> Repetition {
-        if let Password::Plain(digest) | Password::Response { digest, .. } = attempt.password {
-            if self.refused.contains(&digest) {
+    /// Counts a refusal for the run that may end with the right password.
+    pub(super) fn extend_run(&mut self, event: &LoginEvent, is_guess: bool) {
+        let (count, pause) = match (event.credential, event.outcome) {
+            (Credential::Hidden, Outcome::Refused { logins }) if event.service.is_strict() => {
+                (logins, HIDDEN_RUN)
+            }
+            (Credential::Plain(_) | Credential::Response { .. }, _) if is_guess => (1, VISIBLE_RUN),
+            _ => return,
+        };
+        let before = if event.at < self.run.1 { self.run.0 } else { 0 };
+        self.run = (before.saturating_add(count), event.at.saturating_add(pause));
+    }
+
+    /// Whether a first success at this time ends a run of guesses.
+    pub(super) fn is_guessed(&self, at: Timestamp) -> bool {
+        !self.was_accepted && self.run.0 >= GUESSING_FROM && at < self.run.1
+    }
+
+    pub(super) fn on_refused(&mut self, event: &LoginEvent) -> Repetition {
+        if let Credential::Plain(digest) | Credential::Response { digest, .. } = event.credential {
+            if self.refused.contains(&Some(digest)) {
                 return Repetition::Outdated;
             }
             self.refused.rotate_right(1);
-            self.refused[0] = digest;
+            self.refused[0] = Some(digest);
         }
-        let is_unusual = self.has_unusual_pace(attempt.clients, at);
-        match (self.last.replace(attempt.password), attempt.password) {
-            (Some(_), Password::Plain(_)) => Repetition::Guess,
+        let is_unusual = self.has_unusual_pace(event.service.clients(), event.at);
+        match (self.last.replace(event.credential), event.credential) {
+            (Some(_), Credential::Plain(_)) => Repetition::Guess,
             _ if self.was_accepted => Repetition::Outdated,
             (None, _) => Repetition::NewAccount,
-            (Some(Password::Response { salt: last, .. }), Password::Response { salt, .. })
+            (Some(Credential::Response { salt: last, .. }), Credential::Response { salt, .. })
                 if salt == last =>
             {
                 Repetition::Guess
             }
             (
-                Some(Password::Response { call: last_call, sequence: last, .. }),
-                Password::Response { call, sequence, .. },
+                Some(Credential::Response { call: last_call, sequence: last, .. }),
+                Credential::Response { call, sequence, .. },
             ) => Repetition::Response { is_renewal: call == last_call && sequence > last },
             _ if is_unusual => Repetition::Guess,
             _ => Repetition::Unclear,

@@ -1,0 +1,34 @@
+//! Delays the automatic upgrade of the cluster while connected programs would skip its scoped blocks.
+
+use crate::enforcement::agents::Agents;
+use netguard_cluster::raft::Consensus;
+use netguard_core::identity::Role;
+use netguard_ledger::NEWEST_VERSION;
+use std::time::Duration;
+
+const CHECK_EVERY: Duration = Duration::from_secs(60);
+/// The releases that know no scoped blocks and no holes.
+const OLD_RELEASES: [&str; 3] = ["0.1.", "0.2.", "0.3."];
+
+pub(super) async fn wait_for_responders(consensus: Consensus, agents: Agents) {
+    let mut named = None;
+    loop {
+        tokio::time::sleep(CHECK_EVERY).await;
+        if consensus.ledger().version() >= NEWEST_VERSION {
+            return;
+        }
+        let fleet = agents.fleet(&consensus).await;
+        let old = fleet
+            .connected_as(Role::Responder)
+            .find(|it| OLD_RELEASES.iter().any(|old| it.version.starts_with(old)));
+        consensus.hold_upgrade(old.is_some() || !fleet.silent.is_empty());
+        if let Some(old) = old
+            && named.replace(old.id.clone()).as_ref() != Some(&old.id)
+        {
+            tracing::info!(
+                responder = old.id,
+                "the cluster keeps its version until this responder is upgraded, or until `netguard-admin cluster upgrade`"
+            );
+        }
+    }
+}

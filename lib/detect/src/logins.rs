@@ -1,0 +1,176 @@
+//! Judges each login by the earlier ones of its source, whether packets or logs show it.
+//!
+//! Invariants: a login counts once, however many observers show it; unproven logins never change how proven ones are
+//! judged; refusals never displace successes.
+
+mod account;
+mod event;
+mod evidence;
+mod guesses;
+mod pace;
+mod refusals;
+mod service;
+#[cfg(test)]
+mod tests;
+mod websites;
+
+pub(crate) use event::stored_digest;
+pub use event::{AccountName, Credential, LoginEvent, Observer, Outcome};
+pub use evidence::LoginEvidence;
+pub use refusals::Refusals;
+pub use service::LoginService;
+pub use websites::WebRefusal;
+pub(crate) use websites::is_remote_call;
+
+use crate::{
+    lanes::LaneTable,
+    logs::Trust,
+    standing::{Exemption, Standings},
+};
+use guesses::Guesses;
+use netguard_core::{
+    logs::AccountService,
+    standing::{Standing, holder},
+    time::Timestamp,
+};
+use std::{
+    net::IpAddr,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+/// Number of guesses from which a source is guessing, so that a success earns it nothing.
+pub(crate) const GUESSING_FROM: u8 = 5;
+/// Number of accepted accounts that make an address that of an office, a gateway or webmail.
+pub(crate) const SHARED_FROM: u8 = 3;
+/// Passwords on one connection that count as one login: OpenSSH prompts three times, and mail clients have three mechanisms.
+pub(crate) const FORGIVEN_PASSWORDS: u8 = 3;
+/// Most pairs of source and service whose refusals are merged, at some 100 bytes each.
+const MAX_REFUSED: usize = 8_192;
+
+/// What one sensor knows of the logins and the standing of its clients.
+#[derive(Debug)]
+pub struct LoginHistory {
+    pub standings: Standings,
+    proven: Guesses,
+    unproven: Guesses,
+    /// Any client can pretend a success at a website, so those in payloads are kept apart.
+    in_web_payloads: Guesses,
+    refusals: LaneTable<(IpAddr, AccountService), Refusals, 1>,
+    websites: websites::Table,
+}
+
+/// The history, for capture threads and the log engine. Nobody holds the lock while a file is read or written.
+#[derive(Debug, Clone)]
+pub struct SharedLogins(Arc<Mutex<LoginHistory>>);
+
+impl SharedLogins {
+    #[must_use]
+    pub fn new(seed: u64) -> Self {
+        Self(Arc::new(Mutex::new(LoginHistory::new(seed))))
+    }
+
+    pub fn lock(&self) -> MutexGuard<'_, LoginHistory> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl LoginHistory {
+    fn new(seed: u64) -> Self {
+        Self {
+            standings: Standings::new(seed),
+            proven: Guesses::new(seed),
+            unproven: Guesses::new(seed),
+            in_web_payloads: Guesses::new(seed),
+            refusals: LaneTable::new(seed),
+            websites: LaneTable::new(seed),
+        }
+    }
+
+    /// Records a login, and returns what it adds to the evidence about its source.
+    pub fn add(&mut self, event: &LoginEvent) -> LoginEvidence {
+        let guesses = match event.trust {
+            Trust::Shown => return LoginEvidence::default(),
+            Trust::Limited => &mut self.unproven,
+            Trust::Proven if (event.service, event.observer) == (LoginService::Web, Observer::Payload) => {
+                return self.in_web_payloads.add(event);
+            }
+            Trust::Proven => &mut self.proven,
+        };
+        let found = guesses.add(event);
+        match event.outcome {
+            // A client can shape the sizes of a session, so they earn no standing and raise no alert.
+            _ if event.trust < Trust::Proven || event.observer == Observer::Sizes => {
+                LoginEvidence { is_guessed: false, ..found }
+            }
+            Outcome::Accepted => {
+                self.unproven.add(event);
+                LoginEvidence { is_guessed: self.add_success(event, found.is_guessed), ..found }
+            }
+            Outcome::Refused { logins } => {
+                LoginEvidence { is_strict: self.add_strict(event, logins), ..found }
+            }
+            Outcome::Abandoned => found,
+        }
+    }
+
+    /// Gives the source its standing. Returns whether it has guessed the password instead.
+    fn add_success(&mut self, event: &LoginEvent, was_account_guessed: bool) -> bool {
+        let LoginEvent { source, service, account, observer, at, .. } = *event;
+        let Some(realm) = service.realm() else { return was_account_guessed };
+        if was_account_guessed {
+            self.standings.add_guesses(source, None, GUESSING_FROM, at);
+        }
+        let is_guessed = self.standings.breaks_in(source, event.credential.is_password(), at);
+        let is_guessing = matches!(service, LoginService::Account(it) if self.refusals(source, it, at).is_some_and(|it| it.is_guessing()));
+        self.standings.add_login((source, realm), account, observer, is_guessing, at);
+        is_guessed
+    }
+
+    /// Returns whether a refusal counts for the strict thresholds. Only logs show who is a user, so only their lines do.
+    fn add_strict(&mut self, event: &LoginEvent, logins: u8) -> bool {
+        let LoginEvent { source, service, at, .. } = *event;
+        if event.observer != Observer::Log
+            || !service.is_strict()
+            || self.standings.of(source, at) == Standing::User
+        {
+            return false;
+        }
+        if service == LoginService::Ssh {
+            self.standings.add_guesses(
+                source,
+                None,
+                if event.credential.is_password() { logins } else { 0 },
+                at,
+            );
+        } else if let Some(account) = event.account {
+            self.standings.add_guesses(source, Some(account.few_bits()), 1, at);
+        }
+        true
+    }
+
+    /// Returns why a refusal at this account does not count against its source.
+    pub fn exemption(
+        &mut self,
+        source: IpAddr,
+        service: AccountService,
+        account: Option<AccountName>,
+        at: Timestamp,
+    ) -> Option<Exemption> {
+        self.standings.exemption(source, service.into(), account, at)
+    }
+
+    /// Returns the recent refusals of a source at a service.
+    pub fn refusals(
+        &mut self,
+        source: IpAddr,
+        service: AccountService,
+        at: Timestamp,
+    ) -> Option<&mut Refusals> {
+        Some(self.refusals.renew((holder(source), service), MAX_REFUSED, Refusals::default)?.renewed(at))
+    }
+
+    /// Returns the number of entries that were forgotten for lack of room since the last call.
+    pub fn take_forgotten(&mut self) -> u64 {
+        std::mem::take(&mut self.proven.forgotten) + std::mem::take(&mut self.unproven.forgotten)
+    }
+}

@@ -1,0 +1,55 @@
+//! How services differ in their logins.
+
+use crate::standing::Realm;
+use netguard_core::logs::AccountService;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum LoginService {
+    Ssh,
+    /// Telnet, RDP and VNC.
+    Terminal,
+    Account(AccountService),
+    /// SIP and MQTT.
+    Devices,
+    Web,
+}
+
+/// The usual clients of a service, which decide how it looks if they repeat a hidden password.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Clients {
+    /// Shells and desktops: people give up, and jobs follow a timer.
+    Interactive,
+    /// Mail and files: phones retry at any time, but not every minute.
+    Polling,
+    /// Websites: also programs on a timer of seconds.
+    Web,
+    /// Databases and brokers: programs retry at any pace.
+    Programs,
+}
+
+impl LoginService {
+    pub(super) fn clients(self) -> Clients {
+        match self {
+            Self::Ssh | Self::Terminal => Clients::Interactive,
+            Self::Account(service) if !service.is_database() => Clients::Polling,
+            Self::Account(_) | Self::Devices => Clients::Programs,
+            Self::Web => Clients::Web,
+        }
+    }
+
+    /// Returns the group of services for which a success is remembered.
+    #[must_use]
+    pub fn realm(self) -> Option<Realm> {
+        match self {
+            Self::Ssh => Some(Realm::Ssh),
+            Self::Account(service) => Some(service.into()),
+            Self::Terminal | Self::Devices | Self::Web => None,
+        }
+    }
+
+    /// Whether its log makes users and counts for the strict thresholds. Clients can write into those of websites and databases.
+    #[must_use]
+    pub fn is_strict(self) -> bool {
+        self == Self::Ssh || self.clients() == Clients::Polling
+    }
+}
