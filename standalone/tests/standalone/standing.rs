@@ -1,4 +1,4 @@
-//! Users, pools and browsers do what attackers do beside them, and lose less or nothing.
+//! Users and browsers do what attackers do beside them, and lose less or nothing.
 
 use crate::{
     outcomes::{PROBES, repeat_until, request},
@@ -6,11 +6,7 @@ use crate::{
 };
 use netguard_lab::world::{in_world, namespace::Namespace};
 use netguard_testkit::requirements::has_root;
-use std::{
-    fs,
-    io::{self, Read, Write},
-    net::{TcpListener, TcpStream},
-};
+use std::{fs, net::TcpListener};
 
 /// Waits until a source has a decision, and returns its rows in `blocklist` with single blanks.
 async fn decided(host: &Host<'_>, source: &Namespace, words: &str) -> anyhow::Result<String> {
@@ -60,34 +56,6 @@ async fn a_user_from_an_old_log_keeps_the_host_after_a_scan_and_a_decoy_until_it
         host.admin(&["forget", &user])?;
         repeat_until(&host, || !is_stored()).await?;
         host.wait_for(&["explain", &user], "is a user", false).await.map(drop)
-    })
-    .await
-}
-
-#[tokio::test]
-async fn a_pool_that_starts_cold_is_spared_and_the_same_connections_without_any_use_close_the_port()
--> anyhow::Result<()> {
-    if !has_root() {
-        return Ok(());
-    }
-    in_world(async |world| {
-        let host = Host::start(world, "{}").await?;
-        let listener = host.namespace.within(|| TcpListener::bind((host.namespace.address(), 6379)))??;
-        for (source, kept) in [(&world.innocent, 1), (&world.attackers[1], 300), (&world.attackers[0], 0)] {
-            source.within(|| -> io::Result<()> {
-                let connect = |_| Ok((TcpStream::connect(listener.local_addr()?)?, listener.accept()?.0));
-                let mut pairs = (0..300).map(connect).collect::<io::Result<Vec<_>>>()?;
-                pairs.truncate(kept);
-                pairs.iter_mut().take(1).try_for_each(|(client, server)| {
-                    client.write_all(b"PING")?;
-                    server.write_all(b"PONG")?;
-                    client.read_exact(&mut [0; 4])
-                })
-            })??;
-        }
-        decided(&host, &world.attackers[0], "6379) block").await?;
-        assert_eq!(rows(&host, &world.innocent) + &rows(&host, &world.attackers[1]), "");
-        Ok(())
     })
     .await
 }

@@ -196,29 +196,33 @@ fn fragments_without_a_first_one_are_counted_and_large_requested_answers_are_not
     assert_eq!(scene.decisions(), []);
 }
 
+/// Returns the kinds of decisions about a source that closes all its connections unused, except some.
+fn kinds_of_unused(connections: u16, is_used: impl Fn(u16) -> bool) -> Vec<Kind> {
+    let mut scene = Scene::new();
+    for number in 0..connections {
+        let client = (address("198.51.100.7"), 40_000 + number);
+        if is_used(number) {
+            run_connection(&mut scene, client, (HOST, 443), &[(true, vec![7; 300]), (false, vec![7; 900])]);
+            continue;
+        }
+        scene.send(&tcp(client, (HOST, 443), SYN, (9, 0), &[]), Duration::ZERO);
+        scene.send(&tcp((HOST, 443), client, SYN | ACK, (500, 10), &[]), Duration::ZERO);
+        scene.send(&tcp(client, (HOST, 443), ACK | FIN, (10, 501), &[]), Duration::from_millis(2));
+    }
+    scene.kinds()
+}
+
 #[test]
 fn a_few_requests_do_not_excuse_a_flood_of_unused_connections() {
-    let kinds = |one_used_in: u16| {
-        let mut scene = Scene::new();
-        // Twice as many as a pool may close at its start.
-        for port in 40_000..42_000 {
-            let client = (address("198.51.100.7"), port);
-            if port % one_used_in == 0 {
-                run_connection(
-                    &mut scene,
-                    client,
-                    (HOST, 443),
-                    &[(true, vec![7; 300]), (false, vec![7; 900])],
-                );
-                continue;
-            }
-            scene.send(&tcp(client, (HOST, 443), SYN, (9, 0), &[]), Duration::ZERO);
-            scene.send(&tcp((HOST, 443), client, SYN | ACK, (500, 10), &[]), Duration::ZERO);
-            scene.send(&tcp(client, (HOST, 443), ACK | FIN, (10, 501), &[]), Duration::from_millis(2));
-        }
-        scene.kinds()
-    };
+    // Twice as many as a pool may close at its start.
+    let kinds = |one_used_in| kinds_of_unused(2_000, |number| number.is_multiple_of(one_used_in));
     assert_eq!((kinds(20), kinds(5)), (vec![Kind::SynFlood], vec![]));
+}
+
+#[test]
+fn a_pool_that_starts_cold_is_a_flood_only_if_it_uses_no_connection() {
+    let kinds = [Some(0), Some(583), None].map(|used| kinds_of_unused(584, |number| Some(number) == used));
+    assert_eq!(kinds, [vec![], vec![], vec![Kind::SynFlood]]);
 }
 
 #[test]
