@@ -98,9 +98,8 @@ proptest! {
                 prop_assert!(!proposal.kinds.is_empty() && !proposal.kinds.contains(&Kind::Intel));
                 let Some(support) = proposal.score.parts.iter().find(|part| part.kind == Kind::Intel) else { continue };
                 prop_assert!(support.points_milli <= proposal.score.parts[0].points_milli.min(20_000));
-                // With the lower threshold, less evidence may already have closed all ports.
-                let targets = [Some(proposal.target), proposal.target.source().map(Target::Source)];
-                let is_allowed = allowed.iter().any(|it| targets.contains(&Some(it.target)) && it.verb >= proposal.verb);
+                // The lower threshold is reached at another record, so its block may close other ports.
+                let is_allowed = allowed.iter().any(|it| it.target.source() == proposal.target.source() && it.verb >= proposal.verb);
                 prop_assert!(is_allowed, "{}", proposal.reason);
             }
         }
