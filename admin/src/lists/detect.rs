@@ -12,6 +12,9 @@ pub(super) fn detect_format(text: &str) -> ListFormat {
     let end = (0..=MAX_INSPECTED.min(text.len())).rev().find(|end| text.is_char_boundary(*end)).unwrap_or(0);
     let head = text.get(..end).unwrap_or_default();
     let bare = strip_surroundings(head);
+    if super::text::is_python_list(bare) {
+        return ListFormat::Text;
+    }
     // A bracket may also begin an IPv6 address.
     if bare.starts_with('{') || bare == "null" || bare.starts_with('[') && !bare.starts_with("[2") {
         return if head.contains("\"nftables\"") { ListFormat::Nft } else { ListFormat::Json };

@@ -32,7 +32,7 @@ fn full(prefix: &str, ttl: u64, reason: &str) -> (String, Option<u64>, Option<St
 
 #[test]
 fn text_lists_with_comments_are_read() {
-    let text = "\u{feff}# FireHOL\n; DROP\n\n192.0.2.1\r\n 198.51.100.0/24 ; SBL1\n2001:db8::1 # why\n1.2.3.4 5.6.7.8\n";
+    let text = "\u{feff}# FireHOL\n; DROP\n\n192.0.2.1\r\n 198.51.100.0/24 ; SBL1\n2001:db8::1 # why\n1.2.3.4 or so\n";
     let list = read(ListFormat::Auto, text.as_bytes()).unwrap();
     let read: Vec<_> = list.entries.iter().map(|e| (e.line, e.prefix.as_str())).collect();
     assert_eq!(read, [(4, "192.0.2.1"), (5, "198.51.100.0/24"), (6, "2001:db8::1")]);

@@ -1,16 +1,22 @@
 //! Reads text lists: one address, prefix or range per line, and what known lists write in addition.
 
 use super::{
-    List, ListError, MAX_LINE,
+    List, ListError, MAX_ENTRIES, MAX_LINE,
     decode::{lines, trim_invisible},
     durations, range,
 };
 use std::net::IpAddr;
 
-/// Reads one source per line. Text after `#` or `;` is a comment.
+/// Reads the sources of each line. Text after `#` or `;` is a comment.
 pub(super) fn read(text: &str) -> Result<List, ListError> {
     let mut list = List::default();
     for (number, line) in lines(text) {
+        if let Some(sources) = several_sources(trim_invisible(line)) {
+            for source in sources {
+                range::add(&mut list, number, source, None, None)?;
+            }
+            continue;
+        }
         if line.len() > MAX_LINE {
             list.reject(number, line, format!("longer than {MAX_LINE} bytes"));
             continue;
@@ -40,6 +46,36 @@ pub(super) fn read(text: &str) -> Result<List, ListError> {
         }
     }
     Ok(list)
+}
+
+/// Returns whether a text begins like the output of `fail2ban-client banned`, or of `get JAIL banned`.
+pub(super) fn is_python_list(text: &str) -> bool {
+    let first_value = text.strip_prefix("[{'").and_then(|rest| rest.split_once("': "));
+    text.starts_with("['") || first_value.is_some_and(|(_, value)| value.starts_with('['))
+}
+
+/// Returns the sources of a line that is a list by itself.
+fn several_sources(line: &str) -> Option<Vec<&str>> {
+    if is_plain(line) {
+        return None;
+    }
+    if is_python_list(line) && line.ends_with(']') {
+        // The names of jails are outside of the innermost brackets.
+        let lists = line.split('[').filter_map(|rest| Some(rest.split_once(']')?.0));
+        return Some(
+            lists.flat_map(|list| list.split('\'').skip(1).step_by(2)).take(MAX_ENTRIES + 1).collect(),
+        );
+    }
+    let words = without_comment(line).split([' ', '\t', ',']).filter(|word| !word.is_empty());
+    let words: Vec<&str> = words.take(MAX_ENTRIES + 1).collect();
+    let is_source = |word: &&str| {
+        let address = word.split('/').next().unwrap_or_default();
+        is_plain(word) && address.parse::<IpAddr>().is_ok() && !is_mask(word)
+    };
+    // These may be the ends of a range.
+    let is_ambiguous =
+        matches!(words.as_slice(), [first, last] if first.ends_with(".0") && last.ends_with(".255"));
+    (words.len() > 1 && !is_ambiguous && words.iter().all(is_source)).then_some(words)
 }
 
 /// Returns whether a line is a single address or prefix in the form that the coordinator reads.

@@ -103,7 +103,19 @@ fn ranges_are_read_in_every_common_notation() {
         ["203.0.113.5", "203.0.113.6", "2001:db8::1"]
     );
     assert!(why("203.0.113.20-203.0.113.10").contains("not a range"));
-    assert!(why("203.0.113.5 203.0.113.6").contains("one per line"));
+    assert!(why("203.0.113.0 203.0.113.255").contains("one per line"));
+}
+
+#[test]
+fn several_addresses_in_a_line_are_read() {
+    for line in [
+        "203.0.113.5 2001:db8::1",
+        "203.0.113.5, 2001:db8::1 # two",
+        "['203.0.113.5', '2001:db8::1']",
+        "[{'sshd': ['203.0.113.5']}, {'quiet': []}, {'shop': ['2001:db8::1']}]\n",
+    ] {
+        assert_eq!(sources(line), ["203.0.113.5", "2001:db8::1"], "{line}");
+    }
 }
 
 #[test]
