@@ -4,6 +4,7 @@ pub mod attacks;
 mod compare;
 mod crowdsec;
 pub(crate) mod decisions;
+mod filters;
 mod fleet;
 mod hub;
 mod latency;
@@ -41,6 +42,8 @@ pub enum LogsCommand {
     Rotate(rotate::RotateArgs),
     /// Compare the share of attempts that NetGuard, fail2ban and CrowdSec stop in the logs of real servers.
     Real(real::RealArgs),
+    /// Convert the installed filters of fail2ban to packs, and compare them with fail2ban-regex.
+    Filters(filters::FiltersArgs),
 }
 
 /// Runs a command. The exit code is a failure if one of its checks fails or a goal is missed.
@@ -52,5 +55,6 @@ pub async fn run(args: &LogsArgs) -> anyhow::Result<ExitCode> {
         LogsCommand::Latency(args) => latency::run(args).await,
         LogsCommand::Rotate(args) => rotate::run(args).await,
         LogsCommand::Real(args) => real::run(args).await,
+        LogsCommand::Filters(args) => filters::run(args),
     }
 }

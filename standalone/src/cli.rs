@@ -2,7 +2,7 @@
 
 use crate::{
     cleanup::Cleanup,
-    fleet::{Init, Join, Place, Status},
+    fleet::{Init, Join, Migrate, Place, Status},
     pages::{self, PagesArgs},
     run::Run,
 };
@@ -31,6 +31,9 @@ enum Command {
         after_help = "Examples:\n  netguard replay /var/log/auth.log* /var/log/nginx\n  journalctl -u ssh | netguard replay -"
     )]
     Replay(netguard_replay::Replay),
+    /// Take over the settings and bans of another program
+    #[command(subcommand)]
+    Migrate(Migrate),
     /// Make this host the first of a fleet, and print the lines that add others; a single host keeps its data
     #[command(
         after_help = "Examples:\n  netguard init\n  netguard init --enforce --mail ops@example.org --smtp smtps://mail.example"
@@ -61,6 +64,7 @@ pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
         Command::Replay(replay) => {
             program::run("netguard", &mut Builder::new_current_thread(), async { replay.print() })
         }
+        Command::Migrate(from) => program::run("netguard", &mut Builder::new_current_thread(), from.run()),
         Command::Init(init) => program::run("netguard", &mut Builder::new_current_thread(), init.run()),
         Command::Join(join) => program::run("netguard", &mut Builder::new_current_thread(), join.run()),
         Command::Status(status) => program::run("netguard", &mut Builder::new_current_thread(), status.run()),

@@ -16,6 +16,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("netguard-ledger", &["netguard-core"]),
     ("netguard-cluster", &["netguard-core", "netguard-ledger", "netguard-proto", "netguard-daemon"]),
     ("netguard-ebpf", &[]),
+    ("netguard-fail2ban", &["netguard-core", "netguard-detect", "netguard-rules"]),
     ("netguard-features", &[]),
     ("netguard-learn", &[]),
     ("netguard-zeek", &["netguard-core", "netguard-detect"]),

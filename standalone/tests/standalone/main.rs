@@ -7,6 +7,7 @@ mod devices;
 mod feeds;
 mod first_block;
 mod first_day;
+mod migration;
 mod one_host;
 mod outcomes;
 mod services;

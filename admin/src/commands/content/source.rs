@@ -29,7 +29,7 @@ const LOG_KEYS: [&str; 9] = [
 ];
 
 const FILTER_ADVICE: &str =
-    "a filter of fail2ban cannot be added: docs/migration.md shows how to write one as a pack";
+    "`netguard migrate fail2ban` converts the filters of fail2ban to packs: see docs/migration.md";
 
 /// Returns the name of a pack from that of its file or directory.
 pub(super) fn default_name(source: &Path) -> Result<String, Failure> {

@@ -1,0 +1,41 @@
+//! The seam through which a plan learns about fail2ban and its host.
+
+use serde::Serialize;
+use std::{
+    net::IpAddr,
+    path::{Path, PathBuf},
+};
+
+/// A ban that is in force.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Ban {
+    /// An address or prefix, unless the jail bans other things, such as user names.
+    pub source: String,
+    pub jail: String,
+    /// Seconds since the Unix epoch.
+    pub ends_at: u64,
+}
+
+/// An installation of fail2ban. Relative paths begin in its directory of settings.
+pub trait Installation {
+    /// Returns the content of a file of settings, or `None` if it does not exist.
+    fn read(&self, file: &Path) -> anyhow::Result<Option<Vec<u8>>>;
+
+    /// Returns the files of a directory, which may be missing.
+    fn list(&self, directory: &Path) -> anyhow::Result<Vec<PathBuf>>;
+
+    /// Returns the first line of a log, or an empty text if it cannot be read.
+    fn first_line(&self, log: &Path) -> String;
+
+    /// Errors: fail2ban does not run, or does not know the jail.
+    fn bans(&self, jail: &str) -> anyhow::Result<Vec<Ban>>;
+}
+
+/// Parses an address, with or without a length or netmask. Bits beyond the length are cleared.
+pub(crate) fn parse_network(text: &str) -> Option<ipnet::IpNet> {
+    let Some((address, length)) = text.split_once('/') else {
+        return text.parse::<IpAddr>().ok().map(|address| address.to_canonical().into());
+    };
+    let length = length.parse().ok().or_else(|| ipnet::ip_mask_to_prefix(length.parse().ok()?).ok())?;
+    Some(ipnet::IpNet::new(address.parse().ok()?, length).ok()?.trunc())
+}

@@ -1,0 +1,143 @@
+//! What a migration takes over, and the files, commands and settings that carry it out.
+
+use crate::{installation::Ban, pack::Pack};
+use netguard_core::escape::one_line;
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    path::{Path, PathBuf},
+};
+
+const BANS_FILE: &str = "bans.csv";
+/// The year 2100. Permanent bans end in 9999, and `import` would take that number for milliseconds.
+const LATEST_END: u64 = 4_102_444_800;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Plan {
+    /// The jails that need no pack, each with the kind or setting that replaces it.
+    pub built_in: BTreeMap<String, &'static str>,
+    pub packs: Vec<Pack>,
+    pub allowlist: BTreeSet<ipnet::IpNet>,
+    pub bans: Vec<Ban>,
+    /// Settings by their keys for `policy set`.
+    pub policy: BTreeMap<String, Value>,
+    /// The `program` of each path.
+    pub log_files: BTreeMap<String, &'static str>,
+    pub log_units: BTreeSet<String>,
+    /// For each jail, and for `DEFAULT`, the things that are not taken over, with their reasons.
+    pub not_taken: BTreeMap<String, Vec<String>>,
+}
+
+impl Plan {
+    /// Returns the relative path and the text of each file of the packs.
+    pub fn pack_files(&self) -> Vec<(PathBuf, String)> {
+        let files = self.packs.iter().flat_map(|pack| pack.files.iter().map(move |file| (&pack.name, file)));
+        files.map(|(pack, (path, text))| (Path::new(pack).join(path), text.clone())).collect()
+    }
+
+    /// Returns all files that the commands read.
+    pub fn files(&self) -> Vec<(PathBuf, String)> {
+        let row = |ban: &Ban| {
+            format!(
+                "{},{},\"{}\"\n",
+                ban.source,
+                ban.ends_at.min(LATEST_END),
+                reason(ban).replace('"', "\"\"")
+            )
+        };
+        let rows: String = self.bans.iter().map(row).collect();
+        [self.pack_files(), vec![(BANS_FILE.into(), format!("address,expires,reason\n{rows}"))]].concat()
+    }
+
+    /// Returns the arguments of `netguard-admin` for each step, with the files in `directory`.
+    pub fn commands(&self, directory: &Path) -> Vec<Vec<String>> {
+        let path = |name: &str| directory.join(name).display().to_string();
+        let mut commands = Vec::new();
+        let mut add = |words: &[&str]| commands.push(words.iter().map(|word| (*word).to_owned()).collect());
+        for network in &self.allowlist {
+            add(&["allowlist", "add", &network.to_string(), "--reason", "ignoreip of fail2ban"]);
+        }
+        self.packs.iter().for_each(|pack| add(&["content", "add", &path(&pack.name)]));
+        self.policy.iter().for_each(|(key, value)| add(&["policy", "set", &format!("{key}={value}")]));
+        if !self.bans.is_empty() {
+            add(&["import", &path(BANS_FILE)]);
+        }
+        commands
+    }
+
+    /// Returns the commands for a shell in the directory of the files.
+    pub fn shell_commands(&self) -> Vec<String> {
+        // No word has a quote: they consist of addresses, numbers and the names of packs.
+        let quoted =
+            |word: String| if word.contains([' ', '[']) { format!(" '{word}'") } else { format!(" {word}") };
+        let line = |words: Vec<String>| {
+            format!("netguard-admin{}", words.into_iter().map(quoted).collect::<String>())
+        };
+        self.commands(Path::new(".")).into_iter().map(line).collect()
+    }
+
+    /// Returns a sensor's setting `logs` with the logs of the plan, or `None` if it lists them all.
+    pub fn added_to(&self, logs: &Value) -> Option<Value> {
+        let before = logs.as_object().cloned().unwrap_or_default();
+        let mut logs = before.clone();
+        let files = self
+            .log_files
+            .iter()
+            .map(|(path, program)| ("files", json!({ "path": path, "program": program })));
+        for (key, entry) in files.chain(self.log_units.iter().map(|unit| ("units", json!(unit)))) {
+            let mut listed = logs.get(key).and_then(Value::as_array).cloned().unwrap_or_default();
+            let name = |entry: &Value| entry.get("path").unwrap_or(entry).clone();
+            if !listed.iter().any(|known| name(known) == name(&entry)) {
+                listed.push(entry);
+                logs.insert(key.to_owned(), listed.into());
+            }
+        }
+        (logs != before).then(|| logs.into())
+    }
+}
+
+pub(crate) fn reason(ban: &Ban) -> String {
+    format!("jail {} of fail2ban", ban.jail)
+}
+
+impl fmt::Display for Plan {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut section = |title: &str, rows: Vec<String>| {
+            if !rows.is_empty() {
+                writeln!(out, "{title}:")?;
+            }
+            rows.iter().try_for_each(|row| writeln!(out, "  {}", one_line(row)))
+        };
+        let pack = |it: &Pack| {
+            format!("{}: {}, {} failures in {} seconds", it.jail, it.name, it.maxretry, it.findtime_seconds)
+        };
+        let files = self.log_files.iter().map(|(path, program)| format!("{path} (program: {program})"));
+        let mut bans = BTreeMap::<&str, usize>::new();
+        self.bans.iter().for_each(|ban| *bans.entry(&ban.jail).or_default() += 1);
+        let notes = self
+            .not_taken
+            .iter()
+            .flat_map(|(jail, notes)| notes.iter().map(move |note| format!("[{jail}] {note}")));
+        section(
+            "Jails that are built in",
+            self.built_in.iter().map(|(jail, by)| format!("{jail}: {by}")).collect(),
+        )?;
+        section("Jails that become rule packs", self.packs.iter().map(pack).collect())?;
+        section(
+            "New in the allowlist of all hosts",
+            self.allowlist.iter().map(ToString::to_string).collect(),
+        )?;
+        section(
+            "Bans that become blocks on all hosts",
+            bans.iter().map(|(jail, count)| format!("{jail}: {count}")).collect(),
+        )?;
+        section(
+            "Policy of all hosts",
+            self.policy.iter().map(|(key, value)| format!("{key} = {value}")).collect(),
+        )?;
+        section("Logs of this host", files.chain(self.log_units.iter().cloned()).collect())?;
+        section("Not taken over", notes.collect())
+    }
+}

@@ -1,0 +1,167 @@
+//! Plans for installations in memory.
+
+use netguard_fail2ban::{
+    Ban, Cluster, Installation, Plan,
+    comparison::{engine, sources_in},
+    plan,
+};
+use serde_json::json;
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+const FILES: [(&str, &str); 5] = [
+    (
+        "jail.conf",
+        "[INCLUDES]\nbefore = paths.conf\n[DEFAULT]\nmaxretry = 3\nfilter = %(__name__)s\n[shop]\nenabled = true\nlogpath = %(logs)s/*.log tail",
+    ),
+    ("paths.conf", "[DEFAULT]\nlogs = /srv ; a comment"),
+    (
+        "filter.d/shop.conf",
+        "[Definition]\nfailregex = <re-<mode>> <HOST>$\nre-usual = refused\nre-all = \\w+\n[Init]\nmode = usual",
+    ),
+    ("filter.d/sshd.conf", "[Definition]\nfailregex = wrong <HOST>"),
+    ("filter.d/recidive.conf", "[Definition]"),
+];
+
+struct InMemory(BTreeMap<PathBuf, String>);
+
+impl Installation for InMemory {
+    fn read(&self, file: &Path) -> anyhow::Result<Option<Vec<u8>>> {
+        Ok(self.0.get(file).map(|text| text.clone().into_bytes()))
+    }
+
+    fn list(&self, directory: &Path) -> anyhow::Result<Vec<PathBuf>> {
+        Ok(self.0.keys().filter(|file| file.starts_with(directory)).cloned().collect())
+    }
+
+    fn first_line(&self, _: &Path) -> String {
+        String::new()
+    }
+
+    fn bans(&self, jail: &str) -> anyhow::Result<Vec<Ban>> {
+        Ok(vec![Ban { source: "203.0.113.5".into(), jail: jail.into(), ends_at: 1_000 }])
+    }
+}
+
+fn with(files: &[(&str, &str)]) -> InMemory {
+    InMemory(FILES.iter().chain(files).map(|(path, text)| (path.into(), (*text).to_owned())).collect())
+}
+
+fn planned(local: &str) -> Plan {
+    plan(&with(&[("jail.local", local)]), &Cluster::default()).unwrap()
+}
+
+fn matches(plan: &Plan, log: &str, text: &str) -> usize {
+    let program = if log.starts_with("/srv") { "jail-log" } else { "syslog" };
+    sources_in(&mut engine(&plan.packs).unwrap(), log, program, &format!("Dec 24 10:43:17 {text} 192.0.2.7"))
+        .len()
+}
+
+#[test]
+fn files_are_merged_in_their_order_with_any_line_ends() {
+    let mut files = with(&[
+        ("jail.d/z.conf", "[shop]\nbantime = 1m\nignoreip = 10.1.2.3/8,::1\n  office.example"),
+        ("jail.local", "[shop]\nbantime = 2m\nignoreip = %(known/ignoreip)s 192.0.2.0/255.255.255.0"),
+        ("jail.d/a.local", "[shop]\nBanTime: 1h 30min"),
+        ("filter.d/shop.local", "[Definition]\nfailregex = %(known/failregex)s\n  denied <HOST>"),
+    ]);
+    let first = plan(&files, &Cluster::default()).unwrap();
+    assert_eq!(
+        first.shell_commands(),
+        [
+            "netguard-admin allowlist add 10.0.0.0/8 --reason 'ignoreip of fail2ban'",
+            "netguard-admin allowlist add 192.0.2.0/24 --reason 'ignoreip of fail2ban'",
+            "netguard-admin content add ./fail2ban-shop",
+            "netguard-admin policy set kinds.fail2ban-shop/failures.ttl_seconds=5400",
+            "netguard-admin import ./bans.csv",
+        ]
+    );
+    assert!(first.to_string().contains("[shop] ignoreip office.example"));
+    assert_eq!(["refused", "denied", "accepted"].map(|text| matches(&first, "/srv/a.log", text)), [1, 1, 0]);
+
+    files.0.values_mut().for_each(|text| *text = format!("\u{feff}{}", text.replace('\n', "\r\n")));
+    assert_eq!(plan(&files, &Cluster::default()).unwrap(), first);
+}
+
+#[test]
+fn each_jail_counts_the_lines_of_its_own_logs() {
+    let plan = planned(
+        "[wide]\nenabled = on\nfilter = shop[mode=\"all\"]\nlogpath = /srv/a.log\n\
+         [unit]\nenabled = on\nfilter = shop\nbackend = systemd\njournalmatch = _SYSTEMD_UNIT=shop.service",
+    );
+    assert_eq!(
+        ["/srv/a.log", "/srv/b.log", "/srv/c.txt"].map(|log| matches(&plan, log, "refused")),
+        [2, 1, 0]
+    );
+    assert_eq!(
+        ["web java[1]: refused", "web sshd[1]: refused"].map(|text| matches(&plan, "journal", text)),
+        [1, 0]
+    );
+}
+
+#[test]
+fn a_built_in_jail_gets_a_pack_only_for_added_patterns() {
+    let jail = "[sshd]\nenabled = true\nlogpath = /var/log/auth.log\n";
+    assert_eq!(planned(jail).packs.len(), 1);
+    let plan = planned(&format!("{jail}failregex = %(known/failregex)s\n  odd <HOST>"));
+    assert_eq!(
+        ["web sshd[1]: odd", "web sshd[1]: wrong"].map(|text| matches(&plan, "/var/log/auth.log", text)),
+        [1, 0]
+    );
+}
+
+#[test]
+fn ban_times_become_the_ladder() {
+    for (settings, ladder) in [
+        ("bantime = 10m", json!(null)),
+        ("bantime = -1", json!([2_592_000])),
+        ("bantime = 2*60\nbantime.increment = true\nbantime.maxtime = 5m", json!([120, 240, 300])),
+        ("bantime.increment = true\nbantime.multipliers = 1 5 30", json!([600, 3_000, 18_000])),
+        ("[recidive]\nenabled = true\nbantime = 1w", json!([600, 600, 604_800])),
+    ] {
+        assert_eq!(
+            json!(planned(&format!("[DEFAULT]\n{settings}")).policy.get("ttl_ladder_seconds")),
+            ladder,
+            "{settings}"
+        );
+    }
+}
+
+#[test]
+fn a_second_plan_adds_no_log_and_no_ban() {
+    let first = planned("");
+    let logs = first.added_to(&json!({ "units": ["a.service"] })).unwrap();
+    assert_eq!(
+        logs,
+        json!({ "units": ["a.service"], "files": [{ "path": "/srv/*.log", "program": "jail-log" }] })
+    );
+    assert_eq!(first.added_to(&logs), None);
+    let block =
+        json!({ "target": "203.0.113.5", "verb": "block", "simulated": false, "expires_at_us": 999_000_000 });
+    let cluster = Cluster { blocklist: json!({ "decisions": [block] }), ..Cluster::default() };
+    assert_eq!(plan(&with(&[]), &cluster).unwrap().bans, []);
+}
+
+#[test]
+fn faults_are_named() {
+    let bomb: String = (0..9).map(|n| format!("a{n} = {}\n", format!("%(a{})s", n + 1).repeat(30))).collect();
+    for (local, expected) in [
+        ("[INCLUDES]\nafter = jail.local", "includes itself"),
+        ("enabled = true", "jail.local: line 1"),
+        ("[\0s\0", "not UTF-8"),
+        ("[shop]\nfailregex = <failregex>", "refers to itself"),
+        (&format!("[shop]\n{bomb}a9 =\nfailregex = %(a0)s"), "too much text"),
+        (&format!("[shop]\nfailregex = {}", "(".repeat(999)), "nested"),
+        ("[shop]\nfailregex = (a{999}){999}<HOST>", "too large"),
+        ("[shop]\nfailregex = (?<=a)<HOST>", "lookbehind"),
+        ("[shop]\nfilter = gone", "filter.d/gone.conf is missing"),
+        ("[shop]\naction = nftables[blocktype=\"accept\"]", "admits sources"),
+        ("[shop]\nbantime = soon", "no number or duration"),
+    ] {
+        let result = plan(&with(&[("jail.local", local)]), &Cluster::default());
+        let said = result.map_or_else(|why| format!("{why:#}"), |plan| plan.to_string());
+        assert!(said.contains(expected), "{expected}: {said}");
+    }
+}
