@@ -4,6 +4,7 @@ mod alerts;
 mod audit;
 mod authorities;
 mod capture;
+mod config;
 mod content;
 mod decoys;
 mod feeds;
@@ -21,10 +22,11 @@ pub(crate) use alerts::{AlertCommand, SilenceArgs};
 pub(crate) use audit::AuditCommand;
 pub(crate) use authorities::AuthorityCommand;
 pub(crate) use capture::{CaptureCommand, SaveArgs};
+pub(crate) use config::{ConfigCommand, ConfigFile};
 pub(crate) use content::ContentCommand;
 pub(crate) use decoys::{DecoyCommand, HoneytokenCommand, PortArgs, SessionArgs};
 pub(crate) use feeds::{CampaignCommand, FeedCommand, FeedName, FeedOptions, FeedTest};
-pub(crate) use hosts::HostArgs;
+pub(crate) use hosts::{HostArgs, HostCommand};
 pub(crate) use members::{
     AdminCommand, AgentCommand, BouncerCommand, ClusterCommand, RegistryCommand, SnapshotCommand,
     SupportCommand, TokenCommand,
@@ -153,8 +155,15 @@ pub enum Command {
         #[command(subcommand)]
         command: Option<TokenCommand>,
     },
-    /// List the hosts, each with its sensor and responder
+    /// Keep the settings of the whole fleet in one file
+    Config {
+        #[command(subcommand)]
+        command: ConfigCommand,
+    },
+    /// List, remove, rename, replace or label hosts
     Hosts {
+        #[command(subcommand)]
+        command: Option<HostCommand>,
         /// Short for --search
         name: Option<String>,
         #[command(flatten)]
@@ -255,7 +264,7 @@ pub enum Command {
         #[arg(long, value_name = "REASON", requires = "what")]
         only: Vec<String>,
     },
-    /// Erase what an address did well, so that it is a stranger again
+    /// Erase an address where that is possible, and list where it remains
     #[command(after_help = "Example:\n  netguard-admin forget 203.0.113.7")]
     Forget {
         /// IP address; one of IPv6 stands for its /64
@@ -355,6 +364,9 @@ pub enum Command {
         /// List every host, also if there are more than 100. JSON and YAML always do
         #[arg(long)]
         all_hosts: bool,
+        /// Also show flows, the times of the evidence, and the score
+        #[arg(long)]
+        full: bool,
     },
     /// List what was found about accounts, hosts and networks, on which no firewall can act
     #[command(

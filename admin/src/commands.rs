@@ -13,6 +13,7 @@ mod bouncers;
 mod campaigns;
 mod capture;
 mod change;
+mod config;
 mod consoles;
 mod content;
 mod coordinators;
@@ -26,6 +27,7 @@ mod export;
 mod feeds;
 mod flows;
 mod honeytokens;
+mod hosts;
 mod import;
 mod locations;
 mod models;
@@ -56,6 +58,7 @@ use crate::{
     cluster::Cluster,
     output::Output,
 };
+pub(crate) use config::show_schema;
 pub(crate) use doctor::run as doctor;
 pub(crate) use feeds::{show_catalogue, test_feed};
 
@@ -87,7 +90,9 @@ pub(crate) async fn execute(
         Command::Token { command } => {
             tokens::execute(command.unwrap_or(TokenCommand::List), cluster, output).await
         }
-        Command::Hosts { name, mut list } => {
+        Command::Config { command } => Box::pin(config::execute(command, cluster, output)).await,
+        Command::Hosts { command: Some(command), .. } => hosts::execute(command, cluster, output).await,
+        Command::Hosts { command: None, name, mut list } => {
             list.search = list.search.or(unless_list(name));
             agents::list(None, list, cluster, output).await
         }
@@ -142,8 +147,8 @@ pub(crate) async fn execute(
             allowlist::execute(command.unwrap_or(AllowlistCommand::List), cluster, output).await
         }
         Command::Forget { address } => decisions::forget(address, cluster, output).await,
-        Command::Explain { subject, trace_url, all_hosts } => {
-            explain::show(subject, trace_url, all_hosts, cluster, output).await
+        Command::Explain { subject, trace_url, all_hosts, full } => {
+            explain::show(subject, trace_url, (all_hosts, full), cluster, output).await
         }
         Command::Detections { subject, last } => detections::list(subject, last, cluster, output).await,
         Command::Flows { source, destination, either, port, sensor, since, top, by_flows } => {

@@ -86,6 +86,9 @@ pub async fn execute(
     if let args::Command::Completions { shell } = cli.command {
         return commands::completions(shell, &mut output);
     }
+    if let args::Command::Config { command: args::ConfigCommand::Schema } = cli.command {
+        return commands::show_schema(&mut output);
+    }
     if let args::Command::Feeds { command: Some(command) } = &cli.command {
         match command {
             args::FeedCommand::Test(test) => return commands::test_feed(test, &mut output),

@@ -7,6 +7,7 @@ mod carry_out;
 mod enforcement;
 mod feeds;
 mod honeytokens;
+mod hosts;
 mod models;
 mod people;
 mod request;
@@ -82,6 +83,10 @@ acts! {
     ActivateModel "activate-model" = models::ACTIVATE,
     ModelsOff "models-off" = models::OFF,
     ModelsOn "models-on" = models::ON,
+    RemoveHost "remove-host" = hosts::REMOVE,
+    RenameHost "rename-host" = hosts::RENAME,
+    ReplaceHost "replace-host" = hosts::REPLACE,
+    LabelHost "label-host" = hosts::LABEL,
     PauseCapture "pause-capture" = capture::PAUSE,
     ResumeCapture "resume-capture" = capture::RESUME,
     AddPerson "add-person" = people::ADD,

@@ -14,6 +14,7 @@ pub(crate) mod events;
 mod failure;
 mod fields;
 pub mod hostile;
+mod hosts;
 mod input;
 mod intel;
 mod join_tokens;
@@ -215,7 +216,10 @@ where
 }
 
 /// Makes an operation that creates a join token.
-fn create_join_token(row: Row, make: fn(&Context, join_tokens::JoinTokenOrder) -> Change) -> Operation {
+fn create_join_token<I: DeserializeOwned + JsonSchema + Send + 'static>(
+    row: Row,
+    make: fn(&Context, I) -> Change,
+) -> Operation {
     Operation { answer: SchemaGenerator::subschema_for::<NewToken>, ..change(row, make) }
 }
 

@@ -11,6 +11,7 @@ mod agent_load;
 mod balance;
 mod listeners;
 mod raft_threads;
+mod replaced;
 mod tasks;
 mod upgrade;
 
@@ -125,7 +126,14 @@ fn start(
 
         let consensus = start_consensus(&raft, &config, &node, &own, timing, &drain).await?;
         let pipeline = start_pipeline(&config, &consensus, &mut metrics, &drain).await?;
-        let access = AccessControl::start(&consensus, &node, &ring, &mut metrics, &drain);
+        let access = AccessControl::start(
+            &consensus,
+            &node,
+            &ring,
+            pipeline.agents().components().clone(),
+            &mut metrics,
+            &drain,
+        );
         let components = Components {
             config: &config,
             node: &node,
@@ -145,6 +153,13 @@ fn start(
                     .move_only_member(node.advertise_peers.to_string(), node.advertise_agents.to_string())
                     .await?;
             }
+        }
+        // A single host upgrades its ledger right after this start.
+        if consensus.ledger().version() < netguard_ledger::NEWEST_VERSION
+            && consensus.cluster().borrow().addresses.len() == 1
+            && let Err(error) = components.backups().make_if_due().await
+        {
+            tracing::warn!("there is no backup from before the upgrade: {error:#}");
         }
         components.serve_agents(agents, &metrics).await?;
         components.start_tasks();

@@ -6,7 +6,7 @@ mod sessions;
 mod shared_wait;
 mod unknown_certificates;
 
-pub use registry::{EnrolmentStatus, LedgerRegistry, Registry};
+pub use registry::{EnrolmentStatus, LedgerRegistry, Problems, Registry};
 pub use renewed_agents::{RenewalRecorder, RenewedAgents};
 pub(crate) use sessions::SessionGuard;
 pub use sessions::{SWEEP_INTERVAL, Sessions};
@@ -31,6 +31,10 @@ pub struct CertificateDetails {
     /// SHA-256 of the name of its CA.
     pub issuer: [u8; 32],
     pub expires_at: Timestamp,
+    /// The generation of its name, see [`netguard_ledger::Ledger::generation`].
+    pub generation: u64,
+    /// Whether it still has a former name of its host.
+    pub is_renamed: bool,
     /// The address from which the caller connected.
     pub address: Option<IpAddr>,
 }

@@ -15,6 +15,7 @@ use netguard_ledger::Ledger;
 use netguard_proto::convert::{AgentStatus, Condition};
 use relay::{condition, relay_conditions};
 
+pub(crate) const HOST_UNKNOWN: &str = "host.unknown";
 pub(crate) const DECISIONS_FULL: &str = "decisions.full";
 pub(crate) const EVIDENCE_IGNORED: &str = "evidence.ignored";
 const SENSOR_QUOTA: &str = "sensor.quota";
@@ -38,7 +39,9 @@ pub(crate) struct HostCondition {
 pub(crate) fn of_components(fleet: &Fleet) -> Vec<HostCondition> {
     let mut found = Vec::new();
     for component in fleet.connected().filter(|agent| agent.role == COMPONENT_ROLE) {
-        let explained = component.explained.iter();
+        // A host that has joined again is no longer unknown.
+        let has_joined = fleet.get(Role::Responder, &component.id).is_some_and(|agent| agent.connected);
+        let explained = component.explained.iter().filter(|it| !(has_joined && it.name == HOST_UNKNOWN));
         found.extend(explained.map(|it| condition(component.id.clone(), &it.name, it.what.clone())));
     }
     found.extend(of_unused_sets(fleet));
@@ -46,7 +49,11 @@ pub(crate) fn of_components(fleet: &Fleet) -> Vec<HostCondition> {
     let is_behind_proxy =
         |agent: &AgentStatus| agent.logs.iter().any(|log| log.state == LogState::BehindProxy);
     if fleet.connected().any(is_behind_proxy) && !fleet.serves_proxies() {
-        found.push(condition("reverse proxy".to_owned(), PROXY_NOT_ENFORCING, describe(PROXY_NOT_ENFORCING)));
+        found.push(condition(
+            "reverse proxy".to_owned(),
+            PROXY_NOT_ENFORCING,
+            Problem::describe(PROXY_NOT_ENFORCING),
+        ));
     }
     found
 }
@@ -63,13 +70,17 @@ pub(crate) fn of_ledger(
     found.extend(ledger.feeds().filter_map(|feed| of_feed(feed, now)));
     found.extend(models::of_training(ledger));
     for sensor in ledger.sensors_at_quota().into_iter().take(MAX_AT_QUOTA) {
-        let what = describe(SENSOR_QUOTA).replace("HOST", sensor);
+        let what = Problem::describe(SENSOR_QUOTA).replace("HOST", sensor);
         found.push(condition(format!("sensor {sensor}"), SENSOR_QUOTA, what));
     }
     let room = ledger.decision_room();
     if room.is_full() || room.is_nearly_full() {
         let name = if room.is_full() { DECISIONS_FULL } else { "decisions.nearly_full" };
-        found.push(condition(format!("{} of {} decisions", room.used, room.limit), name, describe(name)));
+        found.push(condition(
+            format!("{} of {} decisions", room.used, room.limit),
+            name,
+            Problem::describe(name),
+        ));
     }
     found
 }
@@ -89,7 +100,7 @@ pub(crate) fn explain(agent: &mut AgentStatus, ledger: &Ledger) {
     agent.explained.extend(of_decoy(agent));
     for name in names {
         if agent.explained.iter().all(|known| known.name != name) {
-            agent.explained.push(Condition { what: describe(&name), name });
+            agent.explained.push(Condition { what: Problem::describe(&name), name });
         }
     }
 }
@@ -111,14 +122,6 @@ pub(crate) fn of_decoy(agent: &AgentStatus) -> Vec<Condition> {
     .filter(|(_, what)| !what.is_empty())
     .map(|(name, what)| Condition { name: name.to_owned(), what: what.clone() })
     .collect()
-}
-
-/// Returns the meaning and the remedy of a condition.
-pub(crate) fn describe(name: &str) -> String {
-    match Problem::of_kind(name) {
-        Some(Problem { meaning, remedy, .. }) => format!("{meaning}: {remedy}"),
-        None => format!("it reports {name}: see its log"),
-    }
 }
 
 #[cfg(test)]

@@ -1,8 +1,15 @@
 //! `/etc/netguard/coordinator.yaml`: the settings of this node. What applies to the whole cluster is in the policy.
 
 use crate::{
-    api::bouncers, audit_heads::AuditConfig, events::relay::EventsConfig, evidence::archive::ArchiveConfig,
-    feeds::FeedsConfig, history::HistoryConfig, memory::MemoryLimit, sign_in::oidc::SignInConfig,
+    api::bouncers,
+    audit_heads::AuditConfig,
+    backups::{BackupConfig, Retention},
+    events::relay::EventsConfig,
+    evidence::archive::ArchiveConfig,
+    feeds::FeedsConfig,
+    history::HistoryConfig,
+    memory::MemoryLimit,
+    sign_in::oidc::SignInConfig,
 };
 use netguard_cluster::{
     authority::AGENT_LIFETIME, kubernetes::KubernetesConfig, node::Advertise, raft::Timing, store::StoreKind,
@@ -42,8 +49,8 @@ pub struct Config {
     pub data_dir: PathBuf,
     /// Addresses of the listeners.
     pub listen: Listen,
-    /// Addresses at which others reach this node, instead of those given to `init` or `join`. A change takes effect
-    /// when the node becomes a member, or while the first node is the only one.
+    /// Addresses at which others reach this node, instead of those given to `init` or `join`. A member
+    /// announces a change to the cluster at its start.
     pub advertise: Advertise,
     /// Library that stores the log: `sled` or `redb`. The default is the library of the existing log, and `redb` for a
     /// new node. `netguard-coordinator store convert` converts the log.
@@ -60,6 +67,8 @@ pub struct Config {
     pub evidence_archive: ArchiveConfig,
     /// Events stored on disk, for `netguard-admin watch --since` and for log servers that were away.
     pub history: HistoryConfig,
+    /// The backups of each day and each upgrade.
+    pub backups: BackupConfig,
     /// Files with the countries and networks of sources, in the format of IPFire or MaxMind: a path, a list, or `off`. The default is
     /// the database of the package `location` or `libloc-database`, if one is installed.
     #[schemars(with = "Vec<PathBuf>")]
@@ -91,6 +100,17 @@ pub struct Config {
     pub kubernetes: Option<KubernetesConfig>,
 }
 
+impl From<&Config> for Retention {
+    fn from(config: &Config) -> Self {
+        Self {
+            data_dir: config.data_dir.clone(),
+            backups: config.backups,
+            events: config.history.keep.0,
+            evidence: config.evidence_archive.keep.0,
+        }
+    }
+}
+
 impl Default for Config {
     fn default() -> Self {
         Self {
@@ -103,6 +123,7 @@ impl Default for Config {
             per_address: PerAddress::default(),
             evidence_archive: ArchiveConfig::default(),
             history: HistoryConfig::default(),
+            backups: BackupConfig::default(),
             geoip: Geoip::default(),
             feeds: FeedsConfig::default(),
             telemetry: TelemetryConfig::default(),

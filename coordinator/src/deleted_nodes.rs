@@ -52,7 +52,7 @@ pub(crate) async fn follow(api: ApiClient, consensus: Consensus, agents: Agents)
 }
 
 /// Whether a coordinator made the agent's join token. The ledger keeps only the newest tokens.
-fn joined_as_pod(ledger: &Ledger, agent: &Agent) -> bool {
+pub(crate) fn joined_as_pod(ledger: &Ledger, agent: &Agent) -> bool {
     let token = agent.token.and_then(|id| ledger.token(id));
     let coordinators = format!("spiffe://{}/{}/", ledger.cluster(), Role::Coordinator);
     token.is_some_and(|token| token.created_by.starts_with(&coordinators))

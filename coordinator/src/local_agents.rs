@@ -23,7 +23,8 @@ pub(crate) async fn issue_identity(
 ) -> anyhow::Result<Identity> {
     anyhow::ensure!(role.is_agent(), "only agents share a coordinator's process");
     let signing = ring.signing(&consensus.ledger());
-    let identity = setup::client_identity(&signing, &node.cluster, role, id)?;
+    let identity =
+        setup::agent_identity(&signing, &node.cluster, role, id, consensus.ledger().generation(id))?;
     let identity = setup::trusting_all(identity, &ring.set());
     let certificate_expires_at = timestamp(OffsetDateTime::from(identity.not_after));
     consensus.ensure_linearizable().await?;

@@ -46,9 +46,11 @@ pub(crate) mod explain;
 mod feeds;
 mod flow_request;
 pub(crate) mod flows;
+mod forgetting;
 pub(crate) mod freshness;
 mod honeytokens;
 pub(crate) mod host_logs;
+pub(crate) mod hosts;
 pub(crate) mod import;
 mod indicators;
 mod ledger_copy;
@@ -81,7 +83,11 @@ pub(crate) mod tokens;
 pub(crate) mod watch;
 pub(crate) mod writer;
 
-use crate::{evidence::evidence_pipeline::EvidencePipeline, past::Past};
+use crate::{
+    backups::{Backups, Retention},
+    evidence::evidence_pipeline::EvidencePipeline,
+    past::Past,
+};
 use account_changes::AccountChanges;
 use error::ServiceError;
 use ledger_copy::LedgerCopy;
@@ -113,6 +119,8 @@ struct ServiceState {
     pipeline: EvidencePipeline,
     locations: Locations,
     past: Past,
+    retention: Retention,
+    backups: Backups,
     shared_blocks: tokio::sync::Mutex<shared_blocks::Followed>,
     watches: Arc<Semaphore>,
     component_watches: Arc<Semaphore>,
@@ -127,12 +135,15 @@ impl Service {
         node: Node,
         ring: Arc<KeyRing>,
         pipeline: EvidencePipeline,
+        retention: Retention,
     ) -> Self {
         let [watches, component_watches] =
             [MAX_WATCHES, MAX_COMPONENT_WATCHES].map(|most| Arc::new(Semaphore::new(most)));
         let processors = available_parallelism().map_or(1, usize::from);
         let searches = Arc::new(Semaphore::new((processors / 2).max(1)));
         let shared = ServiceState {
+            backups: Backups::new(&consensus, &ring, &pipeline, &retention),
+            retention,
             past: Past::start(pipeline.events().clone(), pipeline.stop.clone()),
             consensus,
             node,

@@ -130,6 +130,7 @@ async fn add_feeds(site: &Site) -> anyhow::Result<()> {
             add: true,
             settings: Some(settings),
             file: Some(list.into_bytes()),
+            complete: false,
         };
         let added = site.coordinators.admin.call("feeds add", |mut client| {
             let request = request.clone();

@@ -122,3 +122,12 @@ impl HostPage {
         STATES.into_iter().filter_map(|state| Some((state, *self.states.get(state)?)))
     }
 }
+
+/// Parses `KEY=VALUE`, or `KEY-`, whose empty value removes the label.
+///
+/// Errors: it has neither form.
+pub fn parse_label(text: &str) -> Result<(String, String), String> {
+    let pair = text.split_once('=').or_else(|| Some((text.strip_suffix('-')?, "")));
+    pair.map(|(key, value)| (key.to_owned(), value.to_owned()))
+        .ok_or_else(|| "write KEY=VALUE, or KEY- to remove a label".to_owned())
+}

@@ -24,6 +24,19 @@ pub struct Running {
     pub last_message: alert::LastMessage,
 }
 
+/// Sends a test message from this process, whichever relay has the lease.
+///
+/// Errors: why the channel did not accept it.
+pub fn test_channel(
+    config: RelayConfig,
+    channel: &str,
+    host: &str,
+) -> BoxFuture<'static, Result<String, String>> {
+    let installation = Installation::stored_in(&config.data_dir);
+    installation.set_console_url(config.console_url.as_deref().unwrap_or_default());
+    Box::pin(alert::test(config.alerts, channel.to_owned(), installation, host.to_owned()))
+}
+
 /// Starts the relay. Without outputs it does nothing.
 ///
 /// Errors: what is missing or already in use, with advice for the operator.
@@ -49,6 +62,9 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
         shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
 
         let (ready, coordinators) = (Readiness::new(), Coordinators::new(endpoints, identity));
+        if let Some(file) = config.file.filter(|_| !config.private_channels && !config.alerts.is_empty()) {
+            drain.spawn_until_drain(crate::backup::keep_sending(file, coordinators.clone()));
+        }
         let installation = Installation::stored_in(&config.data_dir);
         installation.set_console_url(config.console_url.as_deref().unwrap_or_default());
         let last_message = alert::LastMessage::new(

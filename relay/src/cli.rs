@@ -156,7 +156,7 @@ impl Run {
     fn merged_config(self) -> anyhow::Result<RelayConfig> {
         let default = Path::new(CONFIG);
         let mut merged = match self.config.as_deref().or_else(|| default.exists().then_some(default)) {
-            Some(path) => config::load(path)?,
+            Some(path) => RelayConfig { file: Some(path.to_owned()), ..config::load(path)? },
             None => RelayConfig::default(),
         };
         if !self.coordinators.is_empty() {

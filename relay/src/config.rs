@@ -42,6 +42,11 @@ pub struct RelayConfig {
     pub heartbeat: Option<HeartbeatConfig>,
     /// The address of the web console for links in alerts, as long as no console has `public_url`.
     pub console_url: Option<String>,
+    /// Whether `alerts` and the credentials in its files are kept out of the coordinators and their backups.
+    pub private_channels: bool,
+    /// The file from which `alerts` was read.
+    #[serde(skip)]
+    pub file: Option<PathBuf>,
     /// Whether the program gives up the rights that it does not need while it runs.
     pub sandbox: Sandbox,
     /// Logs and traces.
@@ -58,6 +63,8 @@ impl Default for RelayConfig {
             alerts: Vec::new(),
             heartbeat: None,
             console_url: None,
+            private_channels: false,
+            file: None,
             sandbox: Sandbox::default(),
             telemetry: TelemetryConfig::default(),
         }

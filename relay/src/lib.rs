@@ -8,6 +8,7 @@
 mod address;
 pub mod alert;
 pub mod app;
+pub mod backup;
 pub mod cli;
 pub mod conditions;
 pub mod config;

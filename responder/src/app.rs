@@ -11,8 +11,9 @@ use crate::{
     enforcer::Enforcer,
     forward_auth::{self, ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics},
     host::Host,
+    local,
     metrics::ResponderMetrics,
-    service::{CommitConfirm, Inputs, Service, Status, is_recoverable},
+    service::{CommitConfirm, Inputs, Local, Service, Status, is_recoverable},
     subscription::{FromCluster, PUSH_QUEUE, ResumePoint, Subscription},
 };
 use anyhow::Context as _;
@@ -137,6 +138,15 @@ pub async fn run_with<B: Backend + 'static>(
     let (to_enforcer, from_cluster) = mpsc::channel(PUSH_QUEUE);
     let (resume_sender, resume) = watch::channel(ResumePoint::default());
     let known_coordinators = endpoints.known().clone();
+    let (to_service, calls) = mpsc::channel(1);
+    drain.spawn_until_drain(local::serve(config.data_dir.clone(), to_service));
+    let local = Local {
+        calls: Some(calls),
+        file: Some(config.data_dir.join(local::NOTES_FILE)),
+        emergency_stop: Some(EmergencyStop::new(config.run_dir.clone(), config.data_dir.clone())),
+        identity: Some(identity.clone()),
+        is_copy: !config.beside_coordinator && netguard_client::machine::is_copy(&directory),
+    };
     let subscription = Subscription { endpoints, identity, backend: backend_name, resume, to_enforcer };
     let settings = CommitConfirm::from_config(&config).with_known_coordinators(known_coordinators.clone());
     let inputs = read_host(&config, known_coordinators, from_cluster, &drain).await;
@@ -149,6 +159,7 @@ pub async fn run_with<B: Backend + 'static>(
     let blocker = ready.block("first snapshot");
     let service = Service::new(enforcer, inputs, resume_sender, responder_metrics, dropped, blocker)
         .with_commit_confirm(settings)
+        .with_local(local)
         .with_cluster_time(!config.beside_coordinator)
         .with_stored_decisions(&config.data_dir)
         .with_known_peers_file(known_peers_file);

@@ -57,6 +57,20 @@ enum Command {
     Flush(Directories),
     /// Let this host's responder enforce again after `panic` or `flush`
     Resume(Directories),
+    /// Show why an address is blocked on this host; needs no coordinator
+    Explain {
+        #[command(flatten)]
+        address: crate::local::Address,
+        #[command(flatten)]
+        places: Directories,
+    },
+    /// Lift the blocks of an address on this host only; needs no coordinator
+    Unblock {
+        #[command(flatten)]
+        unblock: crate::local::Unblock,
+        #[command(flatten)]
+        places: Directories,
+    },
     /// Remove all rules, sets, marks and stored data of the responder from this host; stop the responder first
     Uninstall(Uninstall),
     /// Check whether this host can enforce decisions and which traffic would bypass the rules; changes nothing
@@ -157,6 +171,8 @@ impl Cli {
             Command::Run(args) => args.run().await,
             Command::Panic(places) | Command::Flush(places) => places.stop().await,
             Command::Resume(places) => places.resume().await,
+            Command::Explain { address, places } => address.request().send(places.data_dir()).await,
+            Command::Unblock { unblock, places } => unblock.request().send(places.data_dir()).await,
             Command::Uninstall(uninstall) => uninstall.run().await,
             Command::Restore(args) => args.run().await,
             Command::RestoreSets { files } => {

@@ -1,7 +1,7 @@
 //! Conditions on a host that need an operator's attention but do not stop the responder.
 
 use crate::host::SessionsSeen;
-use netguard_core::alert::FIREWALL_BYPASSED;
+use netguard_core::alert::{ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED, Problem};
 use netguard_proto::convert::Condition;
 
 /// SSH sessions cannot be distinguished from connections that only guess passwords.
@@ -17,8 +17,16 @@ const RULES_UNLOADABLE: &str = "rules.unloadable";
 const EBPF_FAILING: &str = "ebpf.failing";
 
 /// The names of all conditions, as in metrics and events.
-pub(crate) const CONDITIONS: [&str; 6] =
-    [SESSIONS_NOT_RECOGNISED, CLOCK_OFF, VERSION_OLD, RULES_UNLOADABLE, FIREWALL_BYPASSED, EBPF_FAILING];
+pub(crate) const CONDITIONS: [&str; 8] = [
+    ENFORCEMENT_STOPPED,
+    IDENTITY_COPIED,
+    SESSIONS_NOT_RECOGNISED,
+    CLOCK_OFF,
+    VERSION_OLD,
+    RULES_UNLOADABLE,
+    FIREWALL_BYPASSED,
+    EBPF_FAILING,
+];
 
 fn condition(name: &str, what: String) -> Condition {
     Condition { name: name.to_owned(), what }
@@ -65,4 +73,12 @@ pub(crate) fn ebpf_failing(why: String) -> Condition {
 /// Returns the condition that packets may be delivered or forwarded without the firewall.
 pub(crate) fn firewall_bypassed(why: String) -> Condition {
     condition(FIREWALL_BYPASSED, why)
+}
+
+/// Returns the conditions that `panic` has stopped enforcement, and that the identity is from another machine.
+pub(crate) fn of_host(is_stopped: bool, is_copy: bool) -> impl Iterator<Item = Condition> {
+    [is_stopped.then_some(ENFORCEMENT_STOPPED), is_copy.then_some(IDENTITY_COPIED)]
+        .into_iter()
+        .flatten()
+        .map(|name| condition(name, Problem::describe(name)))
 }

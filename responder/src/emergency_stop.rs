@@ -197,8 +197,11 @@ pub fn remove_state(data_dir: &Path, run_dir: &Path, purge: bool) -> anyhow::Res
         }
         _ => Ok(()),
     };
-    let decisions = data_dir.join(DECISIONS_FILE);
-    check_removed(decisions.clone(), remove(&decisions, fs::remove_file))?;
+    for file in
+        [DECISIONS_FILE, crate::local::NOTES_FILE, crate::local::SOCKET_FILE].map(|name| data_dir.join(name))
+    {
+        check_removed(file.clone(), remove(&file, fs::remove_file))?;
+    }
     if purge {
         let identity = data_dir.join("identity");
         check_removed(identity.clone(), remove(&identity, fs::remove_dir_all))?;

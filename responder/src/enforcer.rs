@@ -10,6 +10,7 @@
 mod drift;
 mod forward_auth_updates;
 mod ignored_items;
+pub(crate) mod lifts;
 mod mirror;
 mod peer_protection;
 mod probe;
@@ -73,6 +74,7 @@ pub struct Enforcer<B> {
     /// The last revision that was applied and read back completely, and when.
     effective: Option<(u64, Timestamp)>,
     rolled_back: rollback::RolledBack,
+    pub(crate) lifts: lifts::Lifts,
     pub(crate) peer_protection: PeerProtection,
     forward_auth: Option<forward_auth_updates::ForwardAuthUpdates>,
     /// Remote endpoints of connections that the firewall keeps open; `None` until they are known.
@@ -92,6 +94,7 @@ impl<B: Backend> Enforcer<B> {
             not_effective: BTreeMap::new(),
             effective: None,
             rolled_back: rollback::RolledBack::default(),
+            lifts: lifts::Lifts::new(),
             peer_protection: PeerProtection::default(),
             forward_auth: None,
             management_peers: None,
@@ -196,6 +199,7 @@ impl<B: Backend> Enforcer<B> {
     /// Returns whether the firewall accepted them. Otherwise all of them wait for the next call.
     pub async fn enforce(&mut self, clock: impl Fn() -> Timestamp) -> bool {
         let Some(position) = self.mirror.position().cloned() else { return false };
+        self.settle_lifts();
         self.check_blast_radius(clock());
         self.update_forward_auth(clock());
         let started = Instant::now();

@@ -26,6 +26,7 @@ pub mod forward_auth;
 pub mod host;
 #[doc(hidden)]
 pub mod hostile;
+pub mod local;
 pub mod metrics;
 pub mod preflight;
 pub mod privileges;

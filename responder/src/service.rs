@@ -4,6 +4,7 @@ mod cluster_time;
 mod commit_confirm;
 mod conditions;
 mod large_changes;
+mod local_calls;
 mod periodic;
 mod probe_schedule;
 mod spans;
@@ -11,6 +12,7 @@ mod stored_decisions;
 mod verify_schedule;
 
 pub(crate) use commit_confirm::CommitConfirm;
+pub(crate) use local_calls::Local;
 
 use crate::{
     backend::{Backend, BackendError, Coverage},
@@ -105,6 +107,8 @@ pub(crate) struct Service<B> {
     save_peers_at: Instant,
     stored: StoredDecisions,
     saved_rules: SavedRules,
+    local: Local,
+    notes: local_calls::Notes,
     /// The coverage from which the conditions were derived.
     coverage: Coverage,
     /// The current conditions on this host that need an operator's attention.
@@ -167,6 +171,8 @@ impl<B: Backend> Service<B> {
             save_peers_at: Instant::now() + SAVE_PEERS_EVERY,
             stored: StoredDecisions::default(),
             saved_rules: SavedRules::default(),
+            local: Local::default(),
+            notes: local_calls::Notes::default(),
             coverage: Coverage::default(),
             conditions: Vec::new(),
         }
@@ -237,6 +243,7 @@ impl<B: Backend> Service<B> {
                     self.update_conditions();
                     self.report_as_canary();
                 }
+                Some((request, answer)) = self.local.next_call() => drop(answer.send(self.answer(request).await)),
                 Some(sample) = self.samples.recv() => self.enforcer.learn_peers(sample),
                 count = self.from_cluster.recv_many(&mut received, PUSH_QUEUE) => {
                     if count == 0 {
@@ -255,6 +262,7 @@ impl<B: Backend> Service<B> {
             match message {
                 FromCluster::Connected { number, reports } => {
                     self.subscription = number;
+                    self.follow_name();
                     self.reports = Some(reports);
                     self.report_due = true;
                     self.disconnected = None;
@@ -297,6 +305,7 @@ impl<B: Backend> Service<B> {
             tracing::warn!(%error, "a push is malformed");
             Resubscribe::Malformed
         };
+        self.notes.add(push.reasons);
         let outcome = match push.of {
             Some(push::Of::Snapshot(part)) => {
                 let part = SnapshotPart::try_from(part).map_err(malformed)?;

@@ -33,6 +33,9 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(35);
 /// After a subscription of this duration, the next one starts without a delay.
 const STABLE_AFTER: Duration = Duration::from_secs(10);
 
+/// Distinguishes this process from that of another machine with the same identity.
+static PROCESS: std::sync::LazyLock<u64> = std::sync::LazyLock::new(rand::random);
+
 /// Messages to the event loop.
 #[derive(Debug)]
 pub enum FromCluster {
@@ -124,6 +127,7 @@ impl Subscription {
             backend: self.backend.to_owned(),
             reads: PUSH_FORMAT,
             restarted,
+            process: *PROCESS,
         };
         let mut pushes = client
             .subscribe(request)

@@ -2,8 +2,8 @@
 
 use crate::{
     capture::{
-        Capture, CaptureMetrics, CaptureOptions, PacketSaver, PacketSockets, Pause, RecordingOptions,
-        monitored_addresses,
+        Alternative, Capture, CaptureMetrics, CaptureOptions, PacketSaver, PacketSockets, Pause,
+        RecordingOptions, monitored_addresses,
     },
     conditions,
     config::{SensorConfig, Switch},
@@ -113,7 +113,7 @@ impl Running {
 /// Starts the sensor: capture threads, uplink, renewal, metrics.
 ///
 /// Errors: what is missing (identity, interface, privilege, a free address), with what the operator can do about it.
-pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
+pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
     Box::pin(async move {
         config.check()?;
         let directory = config.data_dir.join("identity");
@@ -146,13 +146,19 @@ pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Res
             paused_until: watch::Sender::default(),
             packet_requests: requested_packets,
             messages: received_messages,
+            settings: Default::default(),
         };
+        let own = config.application == Switch::On;
+        // The records of this host may need the parsers.
+        let of_groups = (!own || config.records.is_empty()).then(|| link.settings.subscribe());
+        let payloads = crate::payloads::Payloads { own, of_groups };
         let pause = Pause(link.paused_until.subscribe());
         let writer = start_records(&config, &updates, &records_metrics, &drain)?;
         let (resolved, coordinators) = watch::channel(resolve(&endpoints).await);
         let content_for_capture = content.for_capture();
         let witness = (config.logs != LogsConfig::off())
             .then(|| Arc::new(Witness::with_sockets(config.prepared.sockets.clone())));
+        config.logs.payloads = payloads.clone();
         let blocked = witness.as_ref().map(|it| it.blocked.clone()).unwrap_or_default();
         let standing = standing::follow(
             link.standing.subscribe(),
@@ -181,7 +187,7 @@ pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Res
             capture.watched(),
             (!config.interfaces.is_empty()).then_some(pause),
             config.logs.geoip.clone(),
-            (config.application == crate::switch::Switch::Off).then(|| content.for_capture()),
+            (payloads, content.for_capture()),
             updates.clone(),
         ));
         let learning = LearningTask {
@@ -205,10 +211,9 @@ pub fn run(config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow::Res
             host,
             zeek: config.zeek(),
         });
-        let parses_payloads = config.application == crate::switch::Switch::On;
-        let logs_config = crate::logs::LogsConfig { parses_payloads, ..config.logs.clone() };
+
         let start_logs =
-            |surroundings| LogReading::start(&logs_config, &config.data_dir, surroundings, &log_metrics);
+            |surroundings| LogReading::start(&config.logs, &config.data_dir, surroundings, &log_metrics);
         let logs = surroundings.map(start_logs).transpose().context("cannot start to read logs")?;
         if let Some(logs) = &logs {
             logs.listen(&config.logs, &drain);
@@ -278,7 +283,17 @@ async fn start_capture(
     settings.transactions = recording.is_some();
     (settings.witness, settings.blocked) = (witness, blocked);
     settings.flow_events = summaries || recording.as_ref().is_some_and(|recording| recording.flows);
+    let opposite = SensorConfig {
+        application: if config.application == Switch::On { Switch::Off } else { Switch::On },
+        ..config.clone()
+    };
+    let alternative = Alternative {
+        payloads: config.logs.payloads.clone(),
+        snap_length: opposite.live().ring.snap_length,
+        application: (opposite.application == Switch::On).then(|| config.memory().application()),
+    };
     let options = CaptureOptions {
+        alternative: Some(alternative),
         interfaces: config.interfaces.clone(),
         live: config.live(),
         workers: config.capture.workers(),

@@ -23,7 +23,7 @@ pub use live::{
     SourceKind,
 };
 pub use metrics::CaptureMetrics;
-pub use options::{CaptureOptions, RING_TOTAL, RecordingOptions};
+pub use options::{Alternative, CaptureOptions, RING_TOTAL, RecordingOptions};
 pub use pause::Pause;
 pub use save::PacketSaver;
 pub use selection::{InterfaceSelection, SelectionError};

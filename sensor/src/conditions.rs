@@ -15,13 +15,13 @@ const CHECK_EVERY: Duration = Duration::from_secs(5);
 /// The number of this task among those that send updates to the uplink, below those of records and logs.
 const NUMBER: usize = usize::MAX - 2;
 
-/// Reports each change of the conditions, until the uplink has ended. `without_parsers` is the content of a
-/// sensor that reads no payloads. `pause` is absent if the sensor reads only logs.
+/// Reports each change of the conditions, until the uplink has ended.
+/// `pause` is absent if the sensor reads only logs.
 pub(crate) async fn report(
     mut watched: watch::Receiver<WatchedInterfaces>,
     pause: Option<Pause>,
     geoip: Vec<PathBuf>,
-    without_parsers: Option<watch::Receiver<LoadedContent>>,
+    (payloads, content): (crate::payloads::Payloads, watch::Receiver<LoadedContent>),
     updates: mpsc::Sender<UplinkUpdate>,
 ) {
     let (mut reported, mut had_none) = (Vec::new(), false);
@@ -36,7 +36,7 @@ pub(crate) async fn report(
         if geoip.iter().any(|file| check_database(file).is_err()) {
             conditions.push("geoip.unreadable");
         }
-        if without_parsers.iter().any(|content| content.borrow().feeds.iter().any(needs_parsers)) {
+        if !payloads.are_parsed() && content.borrow().feeds.iter().any(needs_parsers) {
             conditions.push("feed.names_unseen");
         }
         if conditions != reported {
@@ -67,7 +67,13 @@ mod tests {
         let until = watch::Sender::new(Some(std::time::Instant::now() + Duration::from_secs(3_600)));
         let (interfaces, watched) = watch::channel(WatchedInterfaces::default());
         let (sender, mut updates) = mpsc::channel(1);
-        tokio::spawn(report(watched, Some(Pause(until.subscribe())), Vec::new(), None, sender));
+        tokio::spawn(report(
+            watched,
+            Some(Pause(until.subscribe())),
+            Vec::new(),
+            (Default::default(), watch::channel(LoadedContent::default()).1),
+            sender,
+        ));
         assert_eq!(updates.recv().await.unwrap().conditions, ["capture.paused"]);
         assert!(tokio::time::timeout(CHECK_EVERY * 9, updates.recv()).await.is_err());
         until.send_replace(None);
@@ -81,7 +87,13 @@ mod tests {
         let database = directory.path().join("country.mmdb");
         let (interfaces, watched) = watch::channel(WatchedInterfaces::default());
         let (sender, mut updates) = mpsc::channel(1);
-        tokio::spawn(report(watched, Some(Pause::default()), vec![database.clone()], None, sender));
+        tokio::spawn(report(
+            watched,
+            Some(Pause::default()),
+            vec![database.clone()],
+            (Default::default(), watch::channel(LoadedContent::default()).1),
+            sender,
+        ));
         assert_eq!(updates.recv().await.unwrap().conditions, ["geoip.unreadable"]);
         assert_eq!(updates.recv().await.unwrap().conditions, ["capture.no_interface", "geoip.unreadable"]);
         std::fs::write(database, b"\xab\xcd\xefMaxMind.com").unwrap();
@@ -101,7 +113,13 @@ mod tests {
         interfaces.send_modify(|watched| watched.interfaces.push("eth0".to_owned()));
         let (content, (sender, mut updates)) =
             (watch::Sender::new(loaded("bad-site.net\n")), mpsc::channel(1));
-        tokio::spawn(report(interfaces.subscribe(), None, Vec::new(), Some(content.subscribe()), sender));
+        tokio::spawn(report(
+            interfaces.subscribe(),
+            None,
+            Vec::new(),
+            (Default::default(), content.subscribe()),
+            sender,
+        ));
         assert_eq!(updates.recv().await.unwrap().conditions, ["feed.names_unseen"]);
         content.send_replace(loaded("45.9.148.7\n"));
         assert!(updates.recv().await.unwrap().conditions.is_empty());

@@ -16,6 +16,7 @@ pub mod host_kernel;
 pub mod interfaces;
 pub mod learning;
 pub mod logs;
+pub mod payloads;
 pub mod pipeline;
 pub mod privileges;
 pub mod read;

@@ -11,6 +11,7 @@ mod honeytokens;
 mod interruption;
 mod login_parser;
 mod loopback;
+mod parsers;
 mod prefetch;
 mod proxied;
 mod replay;
@@ -39,13 +40,12 @@ use netguard_core::{
     web::RequestPatterns,
 };
 use netguard_detect::{
-    application::{ApplicationTracker, FlowPacket, SipExchanges, Transaction, is_sip_message},
+    application::{FlowPacket, Transaction, is_sip_message},
     baseline::{BaselineError, Baselines},
     evidence::{Accumulator, MonitoredNetworks},
     flow::{FlowLookup, FlowMatch, FlowSummary, FlowTable},
     fragments::Reassembler,
     listed::ListedContacts,
-    logins::SharedLogins,
     packet::{
         self, DecodeError, Decoded, DhcpClient, Header, MAX_LAYERS, Packet, PlainPacket, Transport,
         martian_reason,
@@ -79,12 +79,12 @@ pub struct Pipeline {
 impl Pipeline {
     #[must_use]
     pub fn new(settings: PipelineSettings) -> Self {
-        let (outbound, seed) = (settings.outbound, settings.seed);
+        let seed = settings.seed;
+        let (logins, sip) = settings.shared_state();
+        let applications = settings.parsers(&logins, &sip);
         let mut evidence = Accumulator::new(settings.monitored, settings.evidence, settings.seed);
-        let (logins, sip) =
-            settings.shared.unwrap_or_else(|| (SharedLogins::new(seed), SipExchanges::new(seed)));
-        let logins = settings.witness.as_ref().map_or(logins, |witness| witness.logins.clone());
-        evidence.share_logins(logins.clone());
+
+        evidence.share_logins(logins);
         let mut login_parser = login_parser::new(&settings.flows, seed);
         login_parser.share_sip(sip.clone());
         let witness = settings.witness;
@@ -98,15 +98,10 @@ impl Pipeline {
             checksums: ChecksumVerifier::new(settings.checksums, settings.seed),
             collector: Collector {
                 evidence,
-                witness: witness.clone(),
+                witness,
                 blocked: settings.blocked,
                 flows: settings.flow_events.then(Vec::new),
-                applications: settings.application.map(|limits| {
-                    let mut applications = ApplicationTracker::new(limits, seed);
-                    applications.set_fingerprints(settings.transactions);
-                    applications.share_sip(sip.clone());
-                    (applications, AttackDetectors::new(outbound, witness, logins, seed))
-                }),
+                applications,
                 login_parser,
                 sip,
                 transactions: TransactionBuffer {

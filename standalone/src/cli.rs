@@ -2,12 +2,13 @@
 
 use crate::{
     cleanup::Cleanup,
-    fleet::{Init, Join, Migrate, Place, Status},
+    fleet::{Init, Join, Leave, Migrate, Place, Restore, Status},
     pages::{self, PagesArgs},
     run::Run,
 };
 use clap::{Parser, Subcommand};
 use netguard_daemon::program;
+use netguard_responder::local;
 use std::{ffi::OsString, process::ExitCode};
 use tokio::runtime::Builder;
 
@@ -45,6 +46,24 @@ enum Command {
     Status(Status),
     /// Stop NetGuard on this host; its blocks stay until they end
     Stop(Place),
+    /// Remove this host from its fleet, with its firewall rules and its data
+    Leave(Leave),
+    /// Make this host the first of the fleet in a backup, after all coordinators were lost
+    Restore(Box<Restore>),
+    /// Show why an address is blocked on this host; needs no coordinator
+    Explain {
+        #[command(flatten)]
+        address: local::Address,
+        #[command(flatten)]
+        place: Place,
+    },
+    /// Lift the blocks of an address on this host only; needs no coordinator
+    Unblock {
+        #[command(flatten)]
+        unblock: local::Unblock,
+        #[command(flatten)]
+        place: Place,
+    },
     /// Write the manual pages and shell completions of every program, for a package
     #[command(hide = true)]
     Pages(PagesArgs),
@@ -61,17 +80,21 @@ pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
             run.restrict();
             program::run("netguard", Builder::new_multi_thread().worker_threads(2), run.run())
         }
-        Command::Replay(replay) => {
-            program::run("netguard", &mut Builder::new_current_thread(), async { replay.print() })
-        }
-        Command::Migrate(from) => program::run("netguard", &mut Builder::new_current_thread(), from.run()),
-        Command::Init(init) => program::run("netguard", &mut Builder::new_current_thread(), init.run()),
-        Command::Join(join) => program::run("netguard", &mut Builder::new_current_thread(), join.run()),
-        Command::Status(status) => program::run("netguard", &mut Builder::new_current_thread(), status.run()),
-        Command::Stop(place) => program::run("netguard", &mut Builder::new_current_thread(), place.stop()),
-        Command::Cleanup(step) => program::run("netguard", &mut Builder::new_current_thread(), step.run()),
-        Command::Pages(args) => {
-            program::run("netguard", &mut Builder::new_current_thread(), async { pages::run(&args) })
-        }
+        Command::Replay(replay) => on_one_thread(async { replay.print() }),
+        Command::Migrate(from) => on_one_thread(from.run()),
+        Command::Init(init) => on_one_thread(init.run()),
+        Command::Join(join) => on_one_thread(join.run()),
+        Command::Status(status) => on_one_thread(status.run()),
+        Command::Stop(place) => on_one_thread(place.stop()),
+        Command::Leave(leave) => on_one_thread(leave.run()),
+        Command::Restore(restore) => on_one_thread(restore.run()),
+        Command::Explain { address, place } => on_one_thread(place.send(address.request())),
+        Command::Unblock { unblock, place } => on_one_thread(place.send(unblock.request())),
+        Command::Cleanup(step) => on_one_thread(step.run()),
+        Command::Pages(args) => on_one_thread(async { pages::run(&args) }),
     }
+}
+
+fn on_one_thread(command: impl Future<Output = anyhow::Result<()>>) -> ExitCode {
+    program::run("netguard", &mut Builder::new_current_thread(), command)
 }

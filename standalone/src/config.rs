@@ -75,6 +75,10 @@ pub struct StandaloneConfig {
     pub heartbeat: Option<HeartbeatConfig>,
     /// Events stored on disk, for `netguard-admin watch --since` and for log servers that were away.
     pub history: HistoryConfig,
+    /// The backups of each day and each upgrade.
+    pub backups: netguard_coordinator::backups::BackupConfig,
+    /// Whether `alerts` and the credentials in its files are kept out of the backups.
+    pub private_channels: bool,
     /// Files with the countries and networks of sources, as in `coordinator.yaml`. Those named `*.mmdb` are the default of `logs.geoip`.
     #[schemars(with = "Vec<PathBuf>")]
     pub geoip: Geoip,

@@ -82,6 +82,12 @@ pub(crate) fn listener_for(advertised: &HostPort) -> IpAddr {
     }
 }
 
+/// Deletes the file, and the identity of the former cluster's owner.
+pub(crate) fn remove(data_dir: &Path) {
+    // A host that was alone has no such file.
+    let _ = (fs::remove_file(data_dir.join(FILE)), fs::remove_dir_all(data_dir.join("admin")));
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,4 +1,4 @@
-//! `netguard init`, `join`, `status` and `stop`: sets a host up as a member of a fleet, and starts its roles.
+//! `netguard init`, `join`, `restore`, `status`, `stop` and `leave`: sets a host up as a member of a fleet, and starts its roles.
 //!
 //! Invariant: each step looks at what exists and adds only what is missing, so that a command can be repeated, also after an
 //! interruption.
@@ -8,9 +8,11 @@ mod health;
 mod host;
 mod init;
 mod join;
+mod leave;
 mod mail;
 mod migrate;
 mod processes;
+mod restore;
 mod service;
 mod settings_file;
 mod setup;
@@ -21,5 +23,7 @@ pub(crate) use address::of_this_host as own_address;
 pub(crate) use host::Place;
 pub(crate) use init::Init;
 pub(crate) use join::Join;
+pub(crate) use leave::Leave;
 pub(crate) use migrate::Migrate;
+pub(crate) use restore::Restore;
 pub(crate) use status::Status;

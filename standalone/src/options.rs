@@ -50,6 +50,8 @@ impl Options {
                 outputs: settings.outputs,
                 alerts: settings.alerts,
                 heartbeat: settings.heartbeat,
+                private_channels: settings.private_channels,
+                file: Some(file.clone()),
                 ..RelayConfig::default()
             },
             console: ConsoleConfig {
@@ -132,6 +134,7 @@ fn coordinator(settings: StandaloneConfig, data_dir: PathBuf) -> Config {
         per_address: settings.per_address,
         evidence_archive: settings.evidence_archive,
         history: settings.history,
+        backups: settings.backups,
         geoip: settings.geoip,
         feeds: settings.feeds,
         never_block: settings.never_block,

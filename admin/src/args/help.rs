@@ -11,7 +11,7 @@ const GROUPS: [(&str, &str); 7] = [
         "policy forget rollouts breaker content feeds decoys honeytoken models quality",
     ),
     ("Other systems", "import export outputs bouncers"),
-    ("Fleet", "token sensors responders relays consoles agents cluster"),
+    ("Fleet", "config token sensors responders relays consoles agents cluster"),
     ("Access", "people api-tokens admins ca"),
     ("Maintenance", "doctor snapshot support completions"),
 ];

@@ -1,4 +1,4 @@
-//! The filters and pages of `hosts`, `sensors` and `responders`.
+//! The changes of hosts, and the filters and pages of `hosts`, `sensors` and `responders`.
 
 use clap::Args;
 use netguard_proto::hosts::STATES;
@@ -36,4 +36,40 @@ pub struct HostArgs {
     /// Continue a list that was cut, where its last line says
     #[arg(long, global = true)]
     pub page: Option<String>,
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub enum HostCommand {
+    /// Remove a host with all its programs; its name is free at once
+    Remove {
+        /// Name of the host
+        name: String,
+    },
+    /// Give a host another name, without visiting it
+    Rename {
+        /// Name of the host
+        name: String,
+        /// Its new name
+        to: String,
+    },
+    /// Print the command with which a reinstalled machine gets the name, labels and history of a host
+    Replace {
+        /// Name of the host
+        name: String,
+        /// How long the token can be used [default: 1h]
+        #[arg(long, value_parser = super::parse_seconds, value_name = "DURATION")]
+        ttl: Option<u64>,
+        #[arg(long, hide = true)]
+        agents_only: bool,
+    },
+    /// Set or remove labels, by which groups of the policy select hosts
+    Label {
+        /// Name of the host
+        name: String,
+        /// KEY=VALUE sets a label, and KEY- removes it
+        #[arg(required_unless_present = "coordinator", value_parser = netguard_proto::hosts::parse_label)]
+        labels: Vec<(String, String)>,
+        #[arg(long, hide = true, conflicts_with = "labels")]
+        coordinator: Option<u64>,
+    },
 }

@@ -66,6 +66,9 @@ pub enum SnapshotCommand {
         /// Encrypt the backup with the key in this file, such as the output of `openssl rand -hex 32`
         #[arg(long, value_name = "FILE")]
         key_file: Option<PathBuf>,
+        /// Include the stored events, from which reports are made
+        #[arg(long, visible_alias = "history")]
+        with_history: bool,
     },
 }
 

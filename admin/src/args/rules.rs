@@ -92,7 +92,7 @@ pub enum AllowlistCommand {
     Add {
         /// Address or prefix
         #[arg(required_unless_present = "from", conflicts_with = "from")]
-        prefix: Option<String>,
+        prefix: Vec<String>,
         /// Add every entry of this list; `-` for standard input
         #[arg(long, value_name = "FILE")]
         from: Option<PathBuf>,

@@ -153,10 +153,17 @@ impl View for Hosts {
                 latest.map(|agent| ago(agent.last_seen_us, now)),
                 latest.map(|agent| agent.address.clone()),
                 latest.map(|agent| agent.version.clone()),
+                Some(
+                    host.labels
+                        .iter()
+                        .map(|(key, value)| format!("{key}={value}"))
+                        .collect::<Vec<_>>()
+                        .join(","),
+                ),
             ];
             cells.map(|cell| cell.unwrap_or_else(|| "none".to_owned()))
         });
-        table(["HOST", "SENSOR", "RESPONDER", "BACKEND", "SEEN", "ADDRESS", "VERSION"], rows)
+        table(["HOST", "SENSOR", "RESPONDER", "BACKEND", "SEEN", "ADDRESS", "VERSION", "LABELS"], rows)
     }
 }
 

@@ -64,14 +64,22 @@ pub(super) async fn execute(
             allowlist_file::add(&file, format, &AddOptions { reason, ttl, wide }, cluster, output).await
         }
         AllowlistCommand::Add { prefix, reason, ttl, wide, .. } => {
-            let prefix = prefix.unwrap_or_default();
-            parse_prefix(&prefix)?;
+            prefix.iter().try_for_each(|prefix| parse_prefix(prefix).map(drop))?;
             let expires_at = match ttl {
                 Some(ttl) => time_after(cluster_now(cluster).await?, ttl),
                 None => 0,
             };
-            let entry = v1::AllowlistEntry { prefix, reason, expires_at, wide, ..Default::default() };
-            change::make(Retry::Safe, Change::AddAllowlist(entry), cluster, output).await
+            for prefix in prefix {
+                let entry = v1::AllowlistEntry {
+                    prefix,
+                    reason: reason.clone(),
+                    expires_at,
+                    wide,
+                    ..Default::default()
+                };
+                change::make(Retry::Safe, Change::AddAllowlist(entry), cluster, output).await?;
+            }
+            Ok(())
         }
         AllowlistCommand::Remove { prefix } => {
             parse_prefix(&prefix)?;

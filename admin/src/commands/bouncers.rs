@@ -47,7 +47,8 @@ pub(super) async fn execute(
 ) -> Result<(), Failure> {
     match command {
         BouncerCommand::Add { name, ports } => {
-            let request = AddBouncerRequest { name, ports: ports.unwrap_or_default() };
+            let request =
+                AddBouncerRequest { name, ports: ports.unwrap_or_default(), key_sha256: Vec::new() };
             // A repeated request would be refused, and the key in the first answer lost.
             let added = cluster
                 .call(Retry::Never, async |mut client| client.add_bouncer(request.clone()).await)

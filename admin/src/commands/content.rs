@@ -1,7 +1,7 @@
 //! `content`: what sensors use to detect attacks.
 
 mod hub;
-mod source;
+pub(super) mod source;
 mod view;
 
 use super::change;
@@ -89,17 +89,25 @@ async fn add(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
+    output.show(&WriteResult::from(upload(name, content_type, bundle, false, cluster).await?))
+}
+
+pub(super) async fn upload(
+    name: String,
+    content_type: String,
+    bundle: &Bundle,
+    only_checks: bool,
+    cluster: &mut Cluster,
+) -> Result<netguard_proto::v1::WriteResponse, Failure> {
     let bytes: Arc<[u8]> = bundle.to_bytes().into();
     let sha256 = ContentDigest::of(&bytes).0.to_vec();
     let header = ContentHeader { name, content_type, sha256, size: bytes.len() as u64 };
     // The same bytes again are no new version.
     let upload = async |mut client: crate::cluster::Client| {
-        client.add_content(tokio_stream::iter(messages(header.clone(), bytes.clone()))).await
+        let parts = tokio_stream::iter(messages(header.clone(), bytes.clone()));
+        if only_checks { client.check_content(parts).await } else { client.add_content(parts).await }
     };
-    output.show(&WriteResult::from(
-        Progress::during("uploading and checking", cluster.call_within(UPLOAD_TIMEOUT, Retry::Safe, upload))
-            .await?,
-    ))
+    Progress::during("uploading and checking", cluster.call_within(UPLOAD_TIMEOUT, Retry::Safe, upload)).await
 }
 
 /// Returns the messages of an upload: the header, and the bytes in parts.

@@ -46,6 +46,7 @@ fn coordinators_table(coordinators: &[Coordinator]) -> String {
             coordinator.peer_address.clone(),
             coordinator.agent_address.clone(),
             coordinator.newest_version.map(|version| version.to_string()).unwrap_or_default(),
+            coordinator.host.clone(),
         ]
     });
     let header = [
@@ -57,6 +58,7 @@ fn coordinators_table(coordinators: &[Coordinator]) -> String {
         "PEER ADDRESS",
         "AGENT ADDRESS",
         "SUPPORTS VERSION",
+        "HOST",
     ];
     table(header, rows)
 }

@@ -144,6 +144,9 @@ async fn check_cluster(mut cluster: Cluster, found: &mut Findings) {
     for problem in status.attention {
         found.add(Grade::Fault, "cluster", problem, "");
     }
+    if !status.backup_warning.is_empty() {
+        found.add(Grade::Warning, "backups", status.backup_warning, "");
+    }
     for notice in status.notices {
         found.add(Grade::Notice, "cluster", notice, "");
     }

@@ -192,12 +192,26 @@ pub(super) async fn fetch(
 pub(super) async fn show(
     query: String,
     traces: Option<TraceUrl>,
-    all_hosts: bool,
+    (all_hosts, full): (bool, bool),
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let brief = !all_hosts && output.host_limit(None).is_some();
-    output.show(&fetch(query, traces, brief, cluster).await?)
+    let mut shown = fetch(query, traces, brief, cluster).await?;
+    if !full && !all_hosts && output.format == crate::output::Format::Table {
+        shown.decisions.iter_mut().for_each(shorten);
+    }
+    output.show(&shown)
+}
+
+/// Removes the details that only an investigation needs.
+fn shorten(explained: &mut ExplainedDecision) {
+    let decision = &mut explained.decision;
+    (decision.first_packet_at, decision.threshold_at) = (None, None);
+    decision.sample_flows.clear();
+    // The reason names the kinds, with what was measured.
+    decision.kinds.retain(|kind| !decision.reason.contains(kind.as_str()));
+    decision.score_parts.clear();
 }
 
 #[cfg(test)]

@@ -26,7 +26,7 @@ use netguard_proto::{
 use std::{iter::once, path::Path, sync::Arc};
 
 /// The largest file that fits into the request of a preview.
-const MAX_PREVIEWED: usize = 3 << 20;
+pub(super) const MAX_PREVIEWED: usize = 3 << 20;
 
 pub(super) async fn execute(
     command: Option<FeedCommand>,
@@ -102,7 +102,7 @@ fn set_feed(
         }
         None => {}
     }
-    Ok(Change::SetFeed(v1::SetFeedRequest { name, add, settings: Some(settings), file }))
+    Ok(Change::SetFeed(v1::SetFeedRequest { name, add, settings: Some(settings), file, complete: false }))
 }
 
 fn read_file(file: &Path) -> Result<Vec<u8>, Failure> {

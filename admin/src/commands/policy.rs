@@ -141,7 +141,7 @@ pub(super) async fn execute(
     }
 }
 
-async fn get(version: u64, cluster: &mut Cluster) -> Result<v1::PolicyDocument, Failure> {
+pub(super) async fn get(version: u64, cluster: &mut Cluster) -> Result<v1::PolicyDocument, Failure> {
     cluster.call(Retry::Safe, async |mut client| client.get_policy(GetPolicyRequest { version }).await).await
 }
 

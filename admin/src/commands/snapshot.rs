@@ -20,7 +20,7 @@ use tonic::Streaming;
 
 /// Writes the file completely or not at all. Only its owner can read it, from the first byte on.
 pub(super) async fn execute(
-    SnapshotCommand::Save { file, key_file }: SnapshotCommand,
+    SnapshotCommand::Save { file, key_file, with_history }: SnapshotCommand,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
@@ -29,7 +29,7 @@ pub(super) async fn execute(
     }
     let keys = key_file.as_deref().map(OperatorKeys::read).transpose();
     let keys = keys.map_err(|error| Failure::usage(error.to_string()))?;
-    let save = async |mut client: Client| client.save_snapshot(SaveSnapshotRequest {}).await;
+    let save = async |mut client: Client| client.save_snapshot(SaveSnapshotRequest { with_history }).await;
     let chunks = Progress::during("preparing the backup", cluster.call(Retry::Safe, save)).await?;
     let mut partial = file.clone().into_os_string();
     partial.push(".part");

@@ -93,13 +93,16 @@ impl View for Status {
         };
         let live = self.coordinators.iter().filter(|coordinator| coordinator.live).count();
         let leader = self.leader.map_or_else(
-            || "no leader".to_owned(),
-            |leader| format!("leader is coordinator {leader}, term {}", self.term),
+            || "no leader in contact".to_owned(),
+            |leader| format!("leader is coordinator {}, term {}", self.coordinator_title(leader), self.term),
         );
         let rollouts = if self.rollouts == 0 {
             String::new()
         } else {
             format!("{} in progress on their canaries (netguard-admin rollouts)", self.rollouts)
+        };
+        let if_known = |counts: String| {
+            if self.leader.is_some() { counts } else { "unknown without a leader".to_owned() }
         };
         let gone = |count: u32| if count == 0 { String::new() } else { format!(", {count} gone") };
         let decoys = format!("{} of {} connected", self.decoys_connected, self.decoys);
@@ -114,23 +117,23 @@ impl View for Status {
             ("coordinators", format!("{live} of {} live, {leader}", self.coordinators.len())),
             (
                 "sensors",
-                format!(
+                if_known(format!(
                     "{} of {} connected{}",
                     self.sensors_connected,
                     self.sensors,
                     gone(self.sensors_gone)
-                ),
+                )),
             ),
             (
                 "responders",
-                format!(
+                if_known(format!(
                     "{} of {} connected, {} effective at revision {}{}",
                     self.responders_connected,
                     self.responders,
                     self.responders_effective,
                     self.revision,
                     gone(self.responders_gone)
-                ),
+                )),
             ),
             ("decoys", if self.decoys == 0 { String::new() } else { decoys }),
             ("agents", shares),

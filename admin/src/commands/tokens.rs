@@ -87,7 +87,7 @@ pub(super) async fn execute(
 }
 
 /// Prints the command for the new host, and the line above the token.
-fn introduce(created: &NewToken, hides_secret: bool, output: &mut Output<'_>) {
+pub(super) fn introduce(created: &NewToken, hides_secret: bool, output: &mut Output<'_>) {
     let NewToken { token, id, role, uses, command, .. } = created;
     if !command.is_empty() {
         // An argument would show the token with the fleet's keys in sudo's log. `join` prompts for it.

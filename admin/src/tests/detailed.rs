@@ -249,6 +249,7 @@ pub(super) fn bouncers() -> ListBouncersResponse {
         last_seen: at(2),
         address: "10.0.0.7".into(),
         version: "crowdsec-nginx-bouncer/v1.1.3".into(),
+        key_fingerprint: Vec::new(),
     };
     ListBouncersResponse { bouncers: vec![bouncer] }
 }

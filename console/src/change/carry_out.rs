@@ -12,6 +12,8 @@ pub(crate) struct Done {
     pub(crate) notes: Vec<String>,
     /// A sign-in link for another person, which is shown only once.
     pub(crate) link: Option<String>,
+    /// The command with which a machine joins.
+    pub(crate) command: Option<String>,
     /// A honeytoken, which is shown only once too.
     pub(crate) honeytoken: Option<NewHoneytoken>,
 }
@@ -25,13 +27,18 @@ impl Change {
                     .then(|| format!("{}{SIGN_IN_LINK_PATH}{}", visitor.console.public_url, changed.link));
                 Done { outcome: changed.outcome, link, ..Done::default() }
             }
+            Answer::CreateToken(new) => Done {
+                outcome: "a token is created, which is valid for an hour and not shown again".to_owned(),
+                command: Some(new.command),
+                ..Done::default()
+            },
             other => {
                 let honeytoken = match &other {
                     Answer::CreateHoneytoken(new) => Some(new.clone().into()),
                     _ => None,
                 };
                 let WriteResponse { outcome, notes, .. } = other.into();
-                Done { outcome, notes, link: None, honeytoken }
+                Done { outcome, notes, link: None, command: None, honeytoken }
             }
         })
     }

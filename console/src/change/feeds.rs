@@ -122,6 +122,7 @@ fn set(Input { change, what: name, .. }: Input<'_>, add: bool) -> Result<Request
         add,
         settings: Some(settings),
         file: given(&form.list).map(String::into_bytes),
+        complete: false,
     }))
 }
 

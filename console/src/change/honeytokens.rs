@@ -42,6 +42,6 @@ pub(super) const REVOKE: Action = Action {
     preview,
 };
 
-fn preview(Trial { preview, .. }: Trial<'_>) -> PendingWords<'_> {
+pub(super) fn preview(Trial { preview, .. }: Trial<'_>) -> PendingWords<'_> {
     Words { effects: vec![html! { "Then " (prose(&preview.outcome)) "." }], ..Words::default() }.ready()
 }

@@ -104,7 +104,7 @@ async fn read_hosts(context: &Context, query: HostQuery) -> Result<Page<Hosts>, 
 #[serde(deny_unknown_fields)]
 pub(super) struct HostName {
     /// The name of the host.
-    name: String,
+    pub(super) name: String,
 }
 
 pub(super) async fn get_host(context: Context, HostName { name }: HostName) -> Result<Host, Failure> {

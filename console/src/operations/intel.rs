@@ -120,7 +120,13 @@ fn set(feed: FeedSettings, add: bool) -> Change {
         allow_reserved: feed.allow_reserved,
     };
     let file = feed.content.map(String::into_bytes);
-    Change::SetFeed(v1::SetFeedRequest { name: feed.name, add, settings: Some(settings), file })
+    Change::SetFeed(v1::SetFeedRequest {
+        name: feed.name,
+        add,
+        settings: Some(settings),
+        file,
+        complete: false,
+    })
 }
 
 pub(super) fn refresh_feeds(_: &Context, _: AllFeeds) -> Change {

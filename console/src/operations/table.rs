@@ -5,8 +5,8 @@
 
 use super::{
     Operation, Row, alerts, bulk, capture, change, change_person, cluster, create_honeytoken,
-    create_join_token, create_token, decisions, decoys, download, events, import, intel, join_tokens, models,
-    people, policy, preview, read, report,
+    create_join_token, create_token, decisions, decoys, download, events, hosts, import, intel, join_tokens,
+    models, people, policy, preview, read, report,
 };
 use http::Method;
 use netguard_core::identity::Role;
@@ -157,6 +157,14 @@ operations! {
         "Lists hosts with their sensors and responders."
     read GET "/hosts/{name}" get_host = cluster::get_host; ListAgents []
         "Returns a host with its sensor and responder."
+    change DELETE "/hosts/{name}" remove_host = hosts::remove; RemoveHost []
+        "Removes a host with all its programs."
+    change POST "/hosts/{name}/rename" rename_host = hosts::rename; RenameHost []
+        "Gives a host another name."
+    change PATCH "/hosts/{name}/labels" label_host = hosts::label; LabelHost []
+        "Sets or removes labels of a host."
+    create_join_token POST "/hosts/{name}/replace" replace_host = hosts::replace; ReplaceHost []
+        "Returns, once, the token with which a reinstalled machine takes the place of a host."
     read GET "/join-tokens" list_join_tokens = join_tokens::list; ListTokens []
         "Lists the tokens with which hosts join, without their secrets."
     create_join_token POST "/join-tokens" create_join_token = join_tokens::create; CreateToken []

@@ -4,6 +4,7 @@ pub(super) mod add;
 pub(super) mod capture;
 mod cluster;
 mod host;
+mod manage;
 mod rollouts;
 
 use crate::{

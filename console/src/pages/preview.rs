@@ -187,6 +187,7 @@ fn result(visitor: &Visitor, change: &Change, name: &str, done: &Done, undo: Opt
         section {
             p.done role="status" { (prose(&done.outcome)) }
             @for note in &done.notes { p.note { (prose(note)) } }
+            @if let Some(command) = &done.command { p { "Run this on the new machine:" } pre.commands.whole { (command) } }
             @if let Some(link) = &done.link {
                 p { "Send this link to " (text(&change.what)) ". It works once, within an hour, and is not shown again:" }
                 p { code { (text(link)) } }

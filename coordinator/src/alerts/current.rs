@@ -35,13 +35,24 @@ pub(super) struct CurrentState {
     since: Timestamp,
     /// When each coordinator was last reachable.
     coordinators: BTreeMap<NodeId, Timestamp>,
+    /// When each absent agent was first missed. `None` before the first comparison.
+    missed: Option<BTreeMap<String, Option<Timestamp>>>,
 }
 
 impl CurrentState {
     pub(super) fn new(consensus: Consensus, agents: Agents, events: EventHub, content: ContentHub) -> Self {
         let since = wall_clock::now();
         let standing = StandingConditions::new(since);
-        Self { consensus, agents, events, content, standing, since, coordinators: BTreeMap::new() }
+        Self {
+            consensus,
+            agents,
+            events,
+            content,
+            standing,
+            since,
+            coordinators: BTreeMap::new(),
+            missed: None,
+        }
     }
 
     /// Returns changes for agents and coordinators that were away for too long, for conditions without an event, and for
@@ -49,7 +60,7 @@ impl CurrentState {
     pub(super) async fn changes(&mut self) -> Vec<AlertChange> {
         let live = self.agents.fleet(&self.consensus).await;
         let (ledger, now) = (self.consensus.ledger(), wall_clock::now());
-        let coordinators = self.coordinator_states(now);
+        let coordinators = self.coordinator_states(&live, now);
         if !live.silent.is_empty() {
             // The agents of a coordinator that did not answer in time would seem to be away.
             return Vec::new();
@@ -69,6 +80,7 @@ impl CurrentState {
                 state
             })
             .collect();
+        self.missed = Some(date_absences(&mut states, self.missed.take(), now));
         states.extend(coordinators);
         let mut found = self.standing_conditions(&live, now);
         let mut kinds: BTreeMap<&str, Vec<String>> = BTreeMap::new();
@@ -117,14 +129,23 @@ impl CurrentState {
         expiring(ledger.alerts(), &found, now)
     }
 
-    fn coordinator_states(&mut self, now: Timestamp) -> Vec<AgentState> {
+    fn coordinator_states(&mut self, live: &Fleet, now: Timestamp) -> Vec<AgentState> {
+        let ledger = self.consensus.ledger();
         let view = self.consensus.cluster().borrow().clone();
         let members: Vec<NodeId> = view.voters.iter().chain(&view.learners).copied().collect();
         self.coordinators.retain(|node, _| members.contains(node));
         let state = |node: &NodeId| {
             let is_connected = view.live.contains(node) || *node == view.node_id;
-            let last_seen = self.coordinators.entry(*node).or_insert(self.since);
-            if is_connected {
+            let last_seen = self.coordinators.entry(*node).or_insert(now);
+            // A host that is gone as a whole has one alert, under its name.
+            let host = crate::hosts::of_coordinator(&ledger, &view, *node)
+                .and_then(|host| ledger.agent(Role::Sensor, &host));
+            let has_alert = host.is_some_and(|row| {
+                row.revoked.is_none()
+                    && !row.has_expired(now)
+                    && !live.get(row.role, &row.id).is_some_and(|it| it.connected)
+            });
+            if is_connected || has_alert {
                 *last_seen = now;
             }
             AgentState {
@@ -138,6 +159,20 @@ impl CurrentState {
         };
         members.iter().map(state).collect()
     }
+}
+
+/// Counts each absence from the comparison that first found it. The last contact of a new agent, or with a lost coordinator, is unknown.
+fn date_absences(
+    states: &mut [AgentState],
+    before: Option<BTreeMap<String, Option<Timestamp>>>,
+    now: Timestamp,
+) -> BTreeMap<String, Option<Timestamp>> {
+    let date = |state: &mut AgentState| {
+        let missed = before.as_ref().and_then(|before| before.get(&state.name).copied().unwrap_or(Some(now)));
+        state.last_seen = state.last_seen.max(missed);
+        (state.name.clone(), missed)
+    };
+    states.iter_mut().filter(|state| !state.is_connected).map(date).collect()
 }
 
 fn is_in_use(state: &OutputState, now: Timestamp) -> bool {
@@ -227,5 +262,26 @@ mod tests {
         let unknown = agent_state(row, None, at(2_000));
         assert_eq!((unknown.is_connected, unknown.is_effective, unknown.last_seen), (false, false, None));
         assert_eq!(agent_state(row, None, at(9_000)).last_seen, Some(at(9_000)));
+    }
+
+    #[test]
+    fn a_new_host_or_one_of_a_lost_coordinator_is_gone_only_after_five_minutes() {
+        for last_seen in [None, Some(Timestamp::from_secs(1))] {
+            let mut missed = Some(BTreeMap::new());
+            let alerts = [900, 903, 1_199, 1_200].map(|now| {
+                let (host, name, now) = ("web-3".into(), "sensor web-3".into(), Timestamp::from_secs(now));
+                let mut states = [AgentState {
+                    host,
+                    name,
+                    is_connected: false,
+                    last_seen,
+                    conditions: Vec::new(),
+                    is_effective: false,
+                }];
+                missed = Some(date_absences(&mut states, missed.take(), now));
+                compare(&Default::default(), &states, Timestamp::from_secs(0), now).len()
+            });
+            assert_eq!(alerts, [0, 0, 0, 1]);
+        }
     }
 }

@@ -1,9 +1,7 @@
 //! Lists the problems of the status that no event reports, for their alerts.
 
 use crate::{
-    conditions::{
-        DECISIONS_FULL, EVIDENCE_IGNORED, HostCondition, describe, of_components, of_decoy, of_ledger,
-    },
+    conditions::{DECISIONS_FULL, EVIDENCE_IGNORED, HostCondition, of_components, of_decoy, of_ledger},
     content::IncompletePack,
     enforcement::agents::Fleet,
 };
@@ -64,8 +62,11 @@ pub(super) fn of_host(agent: &AgentStatus) -> Vec<StandingCondition> {
     if agent.role == Role::Coordinator.name() {
         found.extend(agent.explained.iter().map(|it| warning(&it.name, host(), "", it.what.clone())));
     }
+    // No event reports two machines at different coordinators.
+    let copied = agent.explained.iter().filter(|it| it.name == netguard_core::alert::IDENTITY_COPIED);
+    found.extend(copied.map(|it| warning(&it.name, host(), "", it.what.clone())));
     if !agent.quarantined_for.is_empty() {
-        found.push(warning(EVIDENCE_IGNORED, host(), "", describe(EVIDENCE_IGNORED)));
+        found.push(warning(EVIDENCE_IGNORED, host(), "", Problem::describe(EVIDENCE_IGNORED)));
     }
     for log in &agent.logs {
         let Some(kind) = log.condition() else { continue };

@@ -20,9 +20,19 @@ use crate::{
     evidence::{evidence_pipeline::EvidencePipeline, flow_summaries::FlowQuery},
     redaction::Redaction,
     service::{
-        Service, alerts::parse_verdict, allowlist::AllowlistStart, blocking::Block, decisions::DecisionQuery,
-        error::ServiceError, explain::ExplainTarget, freshness::Freshness, import::BlocklistImport,
-        members::NewMember, people::PersonChange, text, tokens::parse_token_id,
+        Service,
+        alerts::parse_verdict,
+        allowlist::AllowlistStart,
+        blocking::Block,
+        decisions::DecisionQuery,
+        error::ServiceError,
+        explain::ExplainTarget,
+        freshness::Freshness,
+        import::BlocklistImport,
+        members::NewMember,
+        people::PersonChange,
+        text,
+        tokens::{TokenOrder, parse_token_id},
     },
     sign_in::SignIn,
 };
@@ -39,9 +49,6 @@ use std::{pin::Pin, sync::Arc, time::Duration};
 use tokio_stream::{Stream, StreamExt as _};
 use tonic::{Request, Response, Status as GrpcStatus, Streaming};
 
-/// Size of one message of a backup: a quarter of the largest one allowed.
-const BACKUP_MESSAGE_BYTES: usize = 1 << 20;
-
 /// The admin service, which is reached through the agents' listener.
 #[derive(Debug, Clone)]
 pub struct Admin {
@@ -51,8 +58,14 @@ pub struct Admin {
 
 impl Admin {
     #[must_use]
-    pub fn new(consensus: Consensus, node: Node, ring: Arc<KeyRing>, pipeline: EvidencePipeline) -> Self {
-        Self { service: Service::new(consensus, node, Arc::clone(&ring), pipeline), ring }
+    pub fn new(
+        consensus: Consensus,
+        node: Node,
+        ring: Arc<KeyRing>,
+        pipeline: EvidencePipeline,
+        retention: crate::backups::Retention,
+    ) -> Self {
+        Self { service: Service::new(consensus, node, Arc::clone(&ring), pipeline, retention), ring }
     }
 
     /// Returns the service with which consoles sign people in.
@@ -107,6 +120,7 @@ fn written<T>(result: Result<impl Into<T>, ServiceError>) -> RpcResult<T> {
 impl admin_service_server::AdminService for Admin {
     type WatchStream = Pin<Box<dyn Stream<Item = Result<Event, GrpcStatus>> + Send>>;
     type SavePacketsStream = Packets;
+    type ExportContentStream = crate::content::Parts;
     type SaveSnapshotStream = Pin<Box<dyn Stream<Item = Result<BackupPart, GrpcStatus>> + Send>>;
 
     async fn get_status(&self, request: Request<GetStatusRequest>) -> RpcResult<Status> {
@@ -242,11 +256,39 @@ impl admin_service_server::AdminService for Admin {
     async fn create_token(&self, request: Request<CreateTokenRequest>) -> RpcResult<CreateTokenResponse> {
         let (by, CreateTokenRequest { role, name, ttl_seconds, uses, ephemeral }) = split(request)?;
         let name = Some(name).filter(|name| !name.is_empty());
-        written(
-            self.service
-                .create_token(by, requests::joining_role(&role)?, name, ttl_seconds, uses, ephemeral)
-                .await,
-        )
+        let order = TokenOrder {
+            role: requests::joining_role(&role)?,
+            name,
+            ttl_seconds,
+            uses,
+            ephemeral,
+            replaces: false,
+        };
+        written(self.service.create_token(by, order).await)
+    }
+
+    async fn remove_host(&self, request: Request<RemoveHostRequest>) -> RpcResult<WriteResponse> {
+        let (by, RemoveHostRequest { name }) = split(request)?;
+        written(self.service.remove_host(by, name).await)
+    }
+
+    async fn rename_host(&self, request: Request<RenameHostRequest>) -> RpcResult<WriteResponse> {
+        let (by, RenameHostRequest { name, to }) = split(request)?;
+        written(self.service.rename_host(by, name, to).await)
+    }
+
+    async fn replace_host(&self, request: Request<ReplaceHostRequest>) -> RpcResult<CreateTokenResponse> {
+        let (by, request) = split(request)?;
+        written(self.service.replace_host(by, request).await)
+    }
+
+    async fn label_host(&self, request: Request<LabelHostRequest>) -> RpcResult<WriteResponse> {
+        let (by, request) = split(request)?;
+        written(self.service.label_host(by, request).await)
+    }
+
+    async fn list_labels(&self, request: Request<ListLabelsRequest>) -> RpcResult<ListLabelsResponse> {
+        read(self.freshness(&request).await, self.service.labels())
     }
 
     async fn list_tokens(&self, request: Request<ListTokensRequest>) -> RpcResult<ListTokensResponse> {
@@ -299,9 +341,12 @@ impl admin_service_server::AdminService for Admin {
     }
 
     async fn add_bouncer(&self, request: Request<AddBouncerRequest>) -> RpcResult<AddBouncerResponse> {
-        let (by, AddBouncerRequest { name, ports }) = split(request)?;
-        let key = self.service.add_bouncer(by, name.clone(), &ports).await?;
-        Ok(Response::new(AddBouncerResponse { name, key: key.as_str().to_owned() }))
+        let (by, AddBouncerRequest { name, ports, key_sha256 }) = split(request)?;
+        let key = self.service.add_bouncer(by, name.clone(), &ports, &key_sha256).await?;
+        Ok(Response::new(AddBouncerResponse {
+            name,
+            key: key.map(|key| key.as_str().to_owned()).unwrap_or_default(),
+        }))
     }
 
     async fn list_bouncers(&self, request: Request<ListBouncersRequest>) -> RpcResult<ListBouncersResponse> {
@@ -324,13 +369,9 @@ impl admin_service_server::AdminService for Admin {
         &self,
         request: Request<SaveSnapshotRequest>,
     ) -> RpcResult<Self::SaveSnapshotStream> {
-        let (by, SaveSnapshotRequest {}) = split(request)?;
-        let file = self.service.save_snapshot(by).await?;
-        let file_bytes = file.len() as u64;
-        let part = |data: &[u8]| Ok(BackupPart { data: data.to_vec(), file_bytes });
-        let parts: Vec<Result<BackupPart, GrpcStatus>> =
-            file.chunks(BACKUP_MESSAGE_BYTES).map(part).collect();
-        Ok(Response::new(Box::pin(tokio_stream::iter(parts))))
+        let (by, SaveSnapshotRequest { with_history }) = split(request)?;
+        let parts = self.service.save_snapshot(by, with_history).await?;
+        Ok(Response::new(Box::pin(parts.map(|part| part.map_err(Into::into)))))
     }
 
     async fn list_rollouts(&self, request: Request<ListRolloutsRequest>) -> RpcResult<ListRolloutsResponse> {
@@ -475,7 +516,22 @@ impl admin_service_server::AdminService for Admin {
     async fn add_content(&self, request: Request<Streaming<AddContentRequest>>) -> RpcResult<WriteResponse> {
         let (by, parts) = split(request)?;
         let (new, data) = split_upload(parts).await?;
-        written(self.service.add_content(by, new, data).await)
+        written(self.service.add_content(Some(by), new, data).await)
+    }
+
+    async fn check_content(
+        &self,
+        request: Request<Streaming<AddContentRequest>>,
+    ) -> RpcResult<WriteResponse> {
+        let (new, data) = split_upload(request.into_inner()).await?;
+        written(self.service.add_content(None, new, data).await)
+    }
+
+    async fn export_content(
+        &self,
+        request: Request<ReadContentRequest>,
+    ) -> RpcResult<Self::ExportContentStream> {
+        self.service.content().read(request.get_ref()).await.map(Response::new)
     }
 
     async fn list_contents(&self, request: Request<ListContentsRequest>) -> RpcResult<ListContentsResponse> {

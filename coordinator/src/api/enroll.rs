@@ -16,7 +16,7 @@ mod service_accounts;
 
 use crate::{
     api::refusal::{propose_status, status_of},
-    caller::Caller,
+    caller::{Caller, CertificateDetails},
     departures::Departures,
 };
 use error::EnrolmentError;
@@ -254,7 +254,9 @@ impl EnrolmentService {
                 Ok((SpiffeId { cluster: self.node.cluster.clone(), role, id: agent }, node_id))
             }
             Err(Refusal::Token) => Err(EnrolmentError::UsedConcurrently),
-            Err(Refusal::AgentExists { role, agent }) if accepted.applicant.is_some() => {
+            Err(Refusal::AgentExists { role, agent } | Refusal::Revoked { role, agent })
+                if accepted.applicant.is_some() =>
+            {
                 Err(EnrolmentError::NameTaken { role, agent })
             }
             Err(refusal) => Err(EnrolmentError::Refused(refusal)),
@@ -311,7 +313,8 @@ impl EnrolmentService {
             }
             _ => {
                 let lifetime = self.ring.lifetime(identity.role);
-                (signing.agents.issue_client_for(identity, &accepted.key, now, lifetime)?, None)
+                let generation = self.consensus.ledger().generation(&identity.id);
+                (signing.agents.issue_client_for(identity, &accepted.key, now, lifetime, generation)?, None)
             }
         };
         Ok(EnrollResponse { coordinator, ..self.response(identity, issued.pem, issued.not_after) })
@@ -324,14 +327,14 @@ impl EnrolmentService {
         signing: &Authorities,
         identity: &SpiffeId,
         key: &SubjectPublicKeyInfo,
-        presented: [u8; 32],
+        presented: CertificateDetails,
     ) -> Result<Issued, Status> {
         let (now, lifetime) = (OffsetDateTime::from(clock::now()), self.ring.lifetime(identity.role));
-        let issued = signing.agents.issue_client_for(identity, key, now, lifetime);
+        let issued = signing.agents.issue_client_for(identity, key, now, lifetime, presented.generation);
         let issued = issued.map_err(|error| EnrolmentError::from(error).status())?;
         let expires_at = timestamp(issued.not_after);
         let issued_command =
-            self.issued_command(identity, &issued.pem, expires_at.as_micros(), Some(presented));
+            self.issued_command(identity, &issued.pem, expires_at.as_micros(), Some(presented.sha256));
         let command = issued_command.map_err(|error| error.status())?.unwrap_or_else(|| Command::Renewed {
             role: identity.role,
             agent: identity.id.clone(),
@@ -444,23 +447,31 @@ impl EnrollService for EnrolmentService {
         &self,
         request: Request<v1::AwaitRotationRequest>,
     ) -> Result<Response<v1::AwaitRotationResponse>, Status> {
-        let (role, issuer) =
-            Caller::of(&request).map(|caller| (caller.spiffe.role, caller.certificate.issuer))?;
+        let (role, CertificateDetails { issuer, is_renamed, .. }) =
+            Caller::of(&request).map(|caller| (caller.spiffe.role, caller.certificate))?;
         // The headers are freed before the long wait.
         let (_, _, known) = request.into_parts();
         self.check_not_isolated()?;
         let fleet = self.fleet_agents(role);
         let is_outdated = known.fleet_agents.is_some_and(|agents| agents.abs_diff(fleet) > fleet / 4);
-        let renew = !is_outdated && self.notices.wait(&self.ring, issuer, known.trusts_two).await?;
+        let renew =
+            is_renamed || !is_outdated && self.notices.wait(&self.ring, issuer, known.trusts_two).await?;
         Ok(Response::new(v1::AwaitRotationResponse { renew, fleet_agents: self.fleet_agents(role) }))
     }
 
     async fn leave(&self, request: Request<v1::LeaveRequest>) -> Result<Response<v1::LeaveResponse>, Status> {
-        let SpiffeId { role, id, .. } = Caller::of(&request)?.spiffe;
+        let caller = Caller::of(&request)?.spiffe;
+        if request.get_ref().removes_host {
+            return crate::service::hosts::leave(&self.consensus, caller)
+                .await
+                .map(Response::new)
+                .map_err(Into::into);
+        }
+        let SpiffeId { role, id, .. } = caller;
         if let Some(departures) = &self.departures {
             departures.stop(role, &id).await.map_err(|error| propose_status(&error))?;
         }
-        Ok(Response::new(v1::LeaveResponse {}))
+        Ok(Response::new(v1::LeaveResponse::default()))
     }
 
     async fn renew(&self, request: Request<RenewRequest>) -> Result<Response<EnrollResponse>, Status> {
@@ -468,7 +479,7 @@ impl EnrollService for EnrolmentService {
         self.check_not_isolated()?;
         let key =
             public_key_of(&request.get_ref().csr).map_err(|error| EnrolmentError::from(error).status())?;
-        let (identity, presented) = (caller.spiffe, caller.certificate.sha256);
+        let (identity, presented) = (caller.spiffe, caller.certificate);
         let issued = loop {
             let signing = self.ring.signing(&self.consensus.ledger());
             let issued = self.record_renewal(&signing, &identity, &key, presented).await?;

@@ -54,6 +54,14 @@ impl RelayApi {
 impl relay_service_server::RelayService for RelayApi {
     type ReadEventsStream = Pin<Box<dyn Stream<Item = Result<v1::EventBatch, Status>> + Send>>;
 
+    async fn store_channels(
+        &self,
+        request: Request<v1::ChannelBackup>,
+    ) -> Result<Response<v1::StoreChannelsResponse>, Status> {
+        self.service.store_channels(request.into_inner())?;
+        Ok(Response::new(v1::StoreChannelsResponse {}))
+    }
+
     async fn read_events(
         &self,
         request: Request<v1::ReadEventsRequest>,

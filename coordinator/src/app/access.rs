@@ -6,6 +6,7 @@ use crate::{
         Caller, CertificateDetails, LedgerRegistry, Registry, RenewedAgents, Sessions, UnknownCertificates,
     },
     coordinator_metrics::AccessMetrics,
+    enforcement::agents::Components,
     never_block::RecentCallers,
     sign_in::uses::UseLog,
 };
@@ -33,6 +34,12 @@ pub(super) struct AccessControl {
 
 type AuthorisedServer = tonic::transport::Server<Stack<AuthoriseLayer, NoLayer>>;
 
+impl crate::caller::Problems for Components {
+    fn show(&self, host: String, kind: &'static str, duration: std::time::Duration) {
+        self.hold_problem(host, kind, duration);
+    }
+}
+
 impl AccessControl {
     /// Starts the tasks that record in the ledger which certificates and sessions are used, and end the streams of callers that lose
     /// their access.
@@ -40,6 +47,7 @@ impl AccessControl {
         consensus: &Consensus,
         node: &Node,
         ring: &Arc<KeyRing>,
+        components: Components,
         metrics: &mut Metrics,
         drain: &Drain,
     ) -> Self {
@@ -49,8 +57,14 @@ impl AccessControl {
         drain.spawn_until_drain(unknown_recorder.run(consensus.clone()));
         let (renewed, renewal_recorder) = RenewedAgents::new();
         drain.spawn_until_drain(renewal_recorder.run(consensus.clone()));
-        let registry =
-            LedgerRegistry::new(consensus.clone(), node.cluster.clone(), unknown, renewed, ring.clone());
+        let registry = LedgerRegistry::new(
+            consensus.clone(),
+            node.cluster.clone(),
+            unknown,
+            renewed,
+            ring.clone(),
+            Box::new(components),
+        );
         let registry: Arc<dyn Registry> = Arc::new(registry);
         let sessions = Sessions::default();
         drain.spawn(sessions.clone().sweep_until(registry.clone(), wall_clock::now, drain.token()));
@@ -85,6 +99,8 @@ fn presented_certificate(extensions: &http::Extensions) -> Option<(SocketAddr, P
     let details = peer.cert.as_ref().map(|cert| CertificateDetails {
         sha256: cert.fingerprint,
         issuer: cert.issuer,
+        generation: cert.generation,
+        is_renamed: false,
         expires_at: Timestamp::from(cert.not_after),
         address: Some(peer.remote.ip()),
     });

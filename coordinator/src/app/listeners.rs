@@ -79,7 +79,8 @@ impl Components<'_> {
     /// Errors: the settings of Kubernetes or of the OpenID Connect provider cannot be used.
     pub(super) async fn serve_agents(&self, listener: TlsListener, metrics: &Metrics) -> anyhow::Result<()> {
         let Self { config, consensus, node, ring, pipeline, access, drain, .. } = *self;
-        let admin = Admin::new(consensus.clone(), node.clone(), ring.clone(), pipeline.clone());
+        let admin =
+            Admin::new(consensus.clone(), node.clone(), ring.clone(), pipeline.clone(), config.into());
         drain.spawn_until_drain(admin.clone().lead());
         let sign_in = SignIn::new(consensus.clone(), config.sign_in.clone(), access.metrics.clone())?;
         drain.spawn_until_drain(sign_in.clone().record_refused());

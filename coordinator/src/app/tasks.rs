@@ -2,7 +2,7 @@
 
 use super::Components;
 use crate::{
-    audit_heads, caller::Sessions, deleted_nodes, departures::Departures, feeds,
+    audit_heads, backups::Backups, caller::Sessions, deleted_nodes, departures::Departures, feeds,
     never_block::NeverBlockPublisher,
 };
 use netguard_client::known_coordinators::KnownCoordinators;
@@ -25,6 +25,16 @@ impl Components<'_> {
             config.data_dir.clone(),
         ));
         let [_, for_peers] = own.current.clone();
+        if config.advertise.agents.is_some() && config.advertise.peers.is_some() {
+            drain.spawn_until_drain(admission::announce(consensus.clone(), node.clone(), for_peers.clone()));
+        }
+        let backups = self.backups();
+        drain.spawn_until_drain(super::replaced::watch(
+            consensus.clone(),
+            backups.components.clone(),
+            config.data_dir.clone(),
+        ));
+        drain.spawn_until_drain(backups.run());
         drain.spawn_until_drain(admission::request(
             consensus.clone(),
             node.clone(),
@@ -54,6 +64,10 @@ impl Components<'_> {
             consensus.clone(),
             self.pipeline.agents().clone(),
         ));
+    }
+
+    pub(super) fn backups(&self) -> Backups {
+        Backups::new(self.consensus, self.ring, self.pipeline, &self.config.into())
     }
 
     pub(super) fn departures(&self) -> Departures {

@@ -7,8 +7,6 @@ use netguard_ledger::NEWEST_VERSION;
 use std::time::Duration;
 
 const CHECK_EVERY: Duration = Duration::from_secs(60);
-/// The releases that know no scoped blocks and no holes.
-const OLD_RELEASES: [&str; 3] = ["0.1.", "0.2.", "0.3."];
 
 pub(super) async fn wait_for_responders(consensus: Consensus, agents: Agents) {
     let mut named = None;
@@ -18,9 +16,7 @@ pub(super) async fn wait_for_responders(consensus: Consensus, agents: Agents) {
             return;
         }
         let fleet = agents.fleet(&consensus).await;
-        let old = fleet
-            .connected_as(Role::Responder)
-            .find(|it| OLD_RELEASES.iter().any(|old| it.version.starts_with(old)));
+        let old = fleet.connected_as(Role::Responder).find(|it| crate::hosts::is_old_release(&it.version));
         consensus.hold_upgrade(old.is_some() || !fleet.silent.is_empty());
         if let Some(old) = old
             && named.replace(old.id.clone()).as_ref() != Some(&old.id)

@@ -50,6 +50,14 @@ pub trait Registry: Send + Sync + 'static {
         true
     }
 
+    /// Returns the present identity and generation of an agent whose host was renamed.
+    fn renamed(&self, _uri: &str, _generation: u64) -> Option<(SpiffeId, u64)> {
+        None
+    }
+
+    /// Records that an agent with a valid certificate was refused, because it is not enrolled.
+    fn note_unknown(&self, _identity: &SpiffeId) {}
+
     /// Returns who acts with the secret of a session or API token, if it is valid.
     fn signed_in(&self, secret: &SecretHash, now: Timestamp) -> Option<SignedIn>;
 
@@ -68,6 +76,14 @@ pub trait Registry: Send + Sync + 'static {
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_CATCHING_UP: usize = 16;
 
+/// How long a refused caller is shown. It tries again before that.
+const NOTED_FOR: Duration = Duration::from_secs(90);
+
+/// Where the problems of refused callers are shown.
+pub trait Problems: std::fmt::Debug + Send + Sync {
+    fn show(&self, host: String, kind: &'static str, duration: Duration);
+}
+
 /// The registry in the ledger of this node.
 #[derive(Debug)]
 pub struct LedgerRegistry {
@@ -78,6 +94,7 @@ pub struct LedgerRegistry {
     unknown: UnknownCertificates,
     renewed: RenewedAgents,
     ring: Arc<KeyRing>,
+    problems: Box<dyn Problems>,
 }
 
 impl LedgerRegistry {
@@ -91,15 +108,30 @@ impl LedgerRegistry {
         unknown: UnknownCertificates,
         renewed: RenewedAgents,
         ring: Arc<KeyRing>,
+        problems: Box<dyn Problems>,
     ) -> Self {
         let (catching_up, shared_wait) = (Semaphore::new(MAX_CATCHING_UP), SharedWait::default());
-        Self { ring, consensus, cluster, catching_up, shared_wait, unknown, renewed }
+        Self { ring, problems, consensus, cluster, catching_up, shared_wait, unknown, renewed }
     }
 }
 
 impl Registry for LedgerRegistry {
     fn cluster(&self) -> String {
         self.cluster.clone()
+    }
+
+    fn renamed(&self, uri: &str, generation: u64) -> Option<(SpiffeId, u64)> {
+        let (id, generation) = self.consensus.ledger().renamed(uri.rsplit('/').next()?, generation)?.clone();
+        let former = uri.parse::<SpiffeId>().ok().filter(|former| former.role.is_agent())?;
+        Some((SpiffeId { id, ..former }, generation))
+    }
+
+    fn note_unknown(&self, identity: &SpiffeId) {
+        let ledger = self.consensus.ledger();
+        // A host that an admin has removed is no problem, and a new coordinator knows no host yet.
+        if identity.role.is_agent() && ledger.generation(&identity.id) == 0 && !ledger.id().is_empty() {
+            self.problems.show(identity.id.clone(), "host.unknown", NOTED_FOR);
+        }
     }
 
     fn enrolment_status(&self, role: Role, id: &str) -> EnrolmentStatus {
@@ -111,6 +143,13 @@ impl Registry for LedgerRegistry {
                 EnrolmentStatus::Unknown
             };
         }
+        if role == Role::Coordinator && id.parse().is_ok_and(|node| ledger.is_replaced_by(node)) {
+            self.problems.show(
+                format!("this side, which coordinator {id} has replaced"),
+                "cluster.split",
+                NOTED_FOR,
+            );
+        }
         match ledger.agent(role, id) {
             None => EnrolmentStatus::Unknown,
             Some(row) if row.revoked.is_some() => EnrolmentStatus::Revoked,
@@ -121,7 +160,8 @@ impl Registry for LedgerRegistry {
     fn accepts_certificate(&self, identity: &SpiffeId, certificate: &CertificateDetails) -> bool {
         // An open connection may have the certificate of an authority that was withdrawn since.
         let (set, ledger) = (self.ring.set(), self.consensus.ledger());
-        if !set.trusts(&certificate.issuer) {
+        let is_former = identity.role.is_agent() && certificate.generation < ledger.generation(&identity.id);
+        if is_former || !set.trusts(&certificate.issuer) {
             return false;
         }
         let is_new = |next: &NextAuthorities| next.authorities.agents.name_sha256() == certificate.issuer;

@@ -100,5 +100,6 @@ pub(super) async fn execute(args: RecoverArgs) -> anyhow::Result<()> {
         say!("  netguard-coordinator run --data-dir {}", config.data_dir.display());
     }
     say!("  netguard-admin --server {} token create --role coordinator", node.advertise_agents);
+    say!("\n`netguard init` gives this host its other programs, and the alert channels of the backup.");
     Ok(())
 }

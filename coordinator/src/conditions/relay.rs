@@ -65,7 +65,7 @@ pub(super) fn condition(named: String, name: &str, what: String) -> HostConditio
     HostCondition { condition: Condition { name: name.to_owned(), what }, hosts: 1, named: vec![named] }
 }
 
-/// Describes what is not done while no relay is running, or returns `None` if none is needed.
+/// Describes what is not done while no relay is sending, or returns `None` if none is needed.
 fn describe_missing(ledger: &Ledger, outputs: usize, now: Timestamp) -> Option<String> {
     let has_notified = has_channels(ledger, now);
     // A relay that stops normally gives its lease back. One without outputs only sends alerts.
@@ -78,7 +78,7 @@ fn describe_missing(ledger: &Ledger, outputs: usize, now: Timestamp) -> Option<S
         }
         (_, _) => format!("the events for {outputs} outputs wait"),
     };
-    Some(format!("no relay is running, so {missing}: start `netguard-relay`"))
+    Some(format!("no relay is sending, so {missing}: start `netguard-relay`, and check its settings"))
 }
 
 /// Returns whether the relay that sends has channels for alerts, or the last one had. Channels count until all relays are
@@ -153,7 +153,7 @@ mod tests {
         let ledger = ledger(vec![(1_000, lease()), (1_000, progress)]);
         let paused = "output search: it is paused, and its events wait: credentials";
         assert_eq!(shown(&ledger, 1_001), [paused]);
-        let missing = "relay: no relay is running, so the events for 2 outputs wait: start `netguard-relay`";
+        let missing = "relay: no relay is sending, so the events for 2 outputs wait: start `netguard-relay`, and check its settings";
         assert_eq!(shown(&ledger, 1_100), [missing]);
         assert!(shown(&ledger, 1_000 + 8 * 86_400).is_empty());
     }
@@ -174,7 +174,7 @@ mod tests {
         let failing = "channel mail: nobody gets its alerts: `netguard-admin alerts test mail` shows why";
         assert_eq!(shown(&ledger, 1_062), [failing]);
         assert!(shown(&ledger, 1_055).is_empty(), "it may only be slow");
-        let missing = "relay: no relay is running, so nobody is notified of alerts: start `netguard-relay`";
+        let missing = "relay: no relay is sending, so nobody is notified of alerts: start `netguard-relay`, and check its settings";
         assert_eq!(shown(&ledger, 1_200), [missing]);
     }
 }

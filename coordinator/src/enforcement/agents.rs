@@ -13,6 +13,7 @@ mod fan_out;
 mod fleet;
 mod history;
 mod host_view;
+mod processes;
 mod report;
 mod reputation;
 mod state;
@@ -181,6 +182,7 @@ impl Agents {
         };
         peer::LocalState {
             node: self.node,
+            channels: request.with_channels.then(|| self.components.channels()).flatten(),
             evidence: request.with_evidence.then(|| self.evidence(&request.moved)),
             changes: request.changes_only.then(|| self.changes(&request.known)),
             agents: agents.into_iter().map(Into::into).collect(),

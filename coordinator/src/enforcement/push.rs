@@ -6,6 +6,7 @@
 
 mod deltas;
 mod feed;
+mod reasons;
 mod snapshot_messages;
 mod subscriber;
 #[cfg(test)]
@@ -265,6 +266,7 @@ impl ResponderService for PushService {
             reads: push_format,
             at_least,
             restarted,
+            process,
         } = request.into_inner();
         let agent = ConnectingAgent {
             id: caller.spiffe.id.clone(),
@@ -273,6 +275,7 @@ impl ResponderService for PushService {
             backend: convert::text("subscribe.backend", backend)?,
             reads_content: false,
             reads_models: false,
+            process,
         };
         let ledger_id = convert::text("subscribe.ledger_id", ledger_id)?;
         if from_revision == 0 || restarted || ledger_id != self.consensus.ledger().id() {

@@ -117,6 +117,9 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
             Event::Policy(PolicyEvent { version, mode: policy.mode.name().to_owned(), previous_mode })
         }
         Command::Initialise { .. } => Event::Membership(MembershipEvent::Initialise),
+        Command::Host { name, command } => {
+            Event::Membership(MembershipEvent::Changed { what: command.describe(name) })
+        }
         Command::MembershipChanged { what } => {
             Event::Membership(MembershipEvent::Changed { what: what.clone() })
         }
@@ -131,6 +134,7 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         | Command::Decoy(_)
         | Command::Capture(_)
         | Command::Forget { .. }
+        | Command::BackupFetched
         | Command::Quality(_) => return Vec::new(),
         Command::Model(command) => return Vec::from_iter(models::requested(command)),
         Command::Feed(command) => return feeds::changed(command, outcome, changes),

@@ -48,6 +48,8 @@ type Leaks = BTreeMap<String, Leak>;
 #[derive(Debug)]
 pub(crate) struct StandingHub {
     pub(super) instruction: watch::Sender<v1::StandingInstruction>,
+    /// The policy, for the settings of groups.
+    pub(super) policy: watch::Sender<netguard_core::policy::Policy>,
     leaks: Mutex<Leaks>,
 }
 
@@ -68,6 +70,7 @@ impl StandingHub {
         });
         let hub = Arc::new(Self {
             instruction: watch::Sender::new(instruction(&consensus.ledger(), &[])),
+            policy: watch::Sender::new(consensus.ledger().policy().clone()),
             leaks: Mutex::new(leaks),
         });
         tokio::spawn(stop.clone().run_until_cancelled_owned(hub.clone().run(consensus, agents, file)));
@@ -89,6 +92,9 @@ impl StandingHub {
                 std::mem::replace(&mut revision, ledger.revision()),
                 watched,
             );
+            if *self.policy.borrow() != *ledger.policy() {
+                self.policy.send_replace(ledger.policy().clone());
+            }
             let new = instruction(&ledger, &watched);
             if *self.instruction.borrow() != new {
                 self.instruction.send_replace(new);

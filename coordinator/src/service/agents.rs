@@ -80,7 +80,10 @@ impl Service {
         let now = wall_clock::now();
         let agents = rows.into_iter().map(|row| {
             let known = live.agents.remove(&(row.role.name().to_owned(), row.id.clone()));
-            with_live_state(row, known.unwrap_or_default(), now)
+            AgentStatus {
+                labels: self.ledger().labels_of(&row.id).clone(),
+                ..with_live_state(row, known.unwrap_or_default(), now)
+            }
         });
         AgentList { agents: agents.collect(), revision: self.ledger().revision(), page: None }
     }

@@ -45,18 +45,6 @@ pub(crate) enum UnblockTarget {
 }
 
 impl Service {
-    /// Erases the standing of an address on all hosts.
-    pub(crate) async fn forget(&self, by: ChangeContext, address: &str) -> Result<Written, ServiceError> {
-        let address = netguard_core::net::parse_address(address.trim().trim_end_matches("/64"))
-            .map(netguard_core::net::canonical)
-            .map_err(|_| ServiceError::invalid("name one IP address, such as 203.0.113.7"))?;
-        let erased = Prefix::containing(address, if address.is_ipv4() { 32 } else { 64 });
-        let in_words = |_: &Outcome| {
-            format!("any standing of {erased} is erased on all hosts; its decisions and events stay")
-        };
-        self.writer("forget", by).commit_and_describe(Command::Forget { address }, in_words).await
-    }
-
     pub(crate) async fn block(&self, by: ChangeContext, block: Block) -> Result<Written, ServiceError> {
         let writer = self.writer("block", by);
         let Block { prefix, ports, verb, ttl_seconds, reason, canary } = block;

@@ -34,10 +34,14 @@ impl Service {
         by: ChangeContext,
         name: String,
         ports: &str,
-    ) -> Result<ApiKey, ServiceError> {
+        chosen_sha256: &[u8],
+    ) -> Result<Option<ApiKey>, ServiceError> {
         let key = ApiKey::generate()
             .ok_or_else(|| ServiceError::internal("the operating system returned no random numbers"))?;
-        let key_sha256 = key.sha256();
+        let (key_sha256, key) = match chosen_sha256 {
+            [] => (key.sha256(), Some(key)),
+            chosen => (netguard_proto::convert::content_digest("key_sha256", chosen)?.0, None),
+        };
         let command = match ports.to_ascii_lowercase().as_str() {
             "" => Command::BouncerAdd { name, key_sha256 },
             "all" => Command::BouncerAddFor { name, key_sha256, scope: BouncerScope::AllPorts },

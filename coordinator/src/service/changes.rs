@@ -207,6 +207,8 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         | Command::BouncerAdd { .. }
         | Command::BouncerAddFor { .. }
         | Command::Forget { .. }
+        | Command::Host { .. }
+        | Command::BackupFetched
         | Command::BouncerRemove { .. }
         | Command::MembershipChanged { .. }
         | Command::Capture(_)

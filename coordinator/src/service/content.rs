@@ -62,10 +62,15 @@ pub(crate) struct ContentList {
 }
 
 impl Service {
+    pub(crate) fn content(&self) -> &crate::content::ContentHub {
+        self.shared.pipeline.content()
+    }
+
     /// Checks a version while it is received, has a majority store it and adds it to the ledger. `parts` are its bytes.
+    /// Without `by`, it is only checked.
     pub(crate) async fn add_content(
         &self,
-        by: ChangeContext,
+        by: Option<ChangeContext>,
         new: WantedContent,
         parts: impl Stream<Item = Result<Bytes, ServiceError>> + Send + Unpin,
     ) -> Result<Written, ServiceError> {
@@ -88,6 +93,14 @@ impl Service {
         }
         self.receive(&new, parts).await?;
         let problems = self.check_pack(&new, pack_type).await?;
+        let Some(by) = by else {
+            let checked = Written::without_decisions(
+                self.ledger().revision(),
+                self.ledger().log_index(),
+                "checked, not added".to_owned(),
+            );
+            return Ok(Written { notes: describe_problems(&problems), ..checked });
+        };
         let replicated = self.shared.pipeline.content().replicate(new.digest, size).await;
         replicated.map_err(|error| ServiceError::precondition(error.to_string()))?;
         let WantedContent { name, content_type, digest, size, .. } = new;

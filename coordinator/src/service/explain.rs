@@ -112,6 +112,10 @@ impl ExplainTarget {
                 prefix.is_host() && target.service().is_some_and(|service| prefix.contains(service.address))
             }
             (Self::Service(service), target) => target.service() == Some(*service),
+            (Self::Named(account @ Subject::Account(_)), _) => {
+                let word = account.to_string();
+                decision.reason.split([' ', ',', ';']).any(|it| it.eq_ignore_ascii_case(&word))
+            }
             (Self::Named(_) | Self::Indicator(_), _) => false,
         }
     }

@@ -8,7 +8,10 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Writer, Written},
 };
-use crate::feeds::{blocks, guard_of, needs_work, result_of, settings::merge};
+use crate::feeds::{
+    blocks, guard_of, needs_work, result_of,
+    settings::{merge, shown},
+};
 use netguard_cluster::wall_clock::now;
 use netguard_core::feed::{Feed, FeedAction, FeedSet, FeedSettings, Provider};
 use netguard_intel::{IndicatorSet, NamedSet, Rating, read_feed};
@@ -32,13 +35,20 @@ impl Service {
         by: ChangeContext,
         request: v1::SetFeedRequest,
     ) -> Result<Written, ServiceError> {
-        let (v1::SetFeedRequest { name, add, settings, file }, ledger) = (request, self.ledger());
+        let (v1::SetFeedRequest { name, add, settings, file, complete }, ledger) = (request, self.ledger());
         let known = if add { ledger.feed(&name) } else { Some(find_feed(&ledger, &name)?) };
-        let earlier = known.map(|feed| &feed.settings);
-        let settings = merge(&name, earlier, settings.unwrap_or_default(), file.is_some())
-            .map_err(ServiceError::invalid)?;
+        // Without its file, an uploaded feed can only be changed.
+        let earlier = known
+            .map(|feed| &feed.settings)
+            .filter(|it| !complete || (it.provider == Provider::Upload && file.is_none()));
+        let mut given = settings.unwrap_or_default();
+        // Clients know a URL only without its key.
+        if let Some(known) = known.filter(|feed| shown(&feed.settings).urls == given.urls) {
+            given.urls.clone_from(&known.settings.urls);
+        }
+        let settings = merge(&name, earlier, given, file.is_some()).map_err(ServiceError::invalid)?;
         let is_new_file = |earlier: &FeedSettings| earlier.provider == Provider::Upload && file.is_some();
-        if add && earlier.is_some_and(|earlier| *earlier != settings && !is_new_file(earlier)) {
+        if add && !complete && earlier.is_some_and(|earlier| *earlier != settings && !is_new_file(earlier)) {
             let text = format!(
                 "the feed {name} exists with other settings: change it with `netguard-admin feeds set {name}`"
             );
@@ -51,7 +61,15 @@ impl Service {
             if matches!(read, FetchResult::Set(_)) {
                 in_use = Some(set);
             }
-            result = Some(read);
+            let is_known = |set: &FeedSet| {
+                known
+                    .iter()
+                    .flat_map(|feed| feed.set.iter().chain(&feed.held))
+                    .any(|it| it.digest == set.digest)
+            };
+            let is_same =
+                matches!(&read, FetchResult::Set(set) | FetchResult::Held { set, .. } if is_known(set));
+            result = (!(complete && is_same)).then_some(read);
         }
         let blocking = to_block(&name, &settings, in_use).filter(|_| known.is_none_or(|feed| feed.enabled));
         let command =

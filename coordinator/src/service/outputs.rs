@@ -113,7 +113,7 @@ impl Service {
                 Some(file) => format!("restart netguard, which reads `alerts` and `outputs` in {file} at its start"),
                 None => "start `netguard-relay` on a host that has its configuration, or restart it after a change".to_owned(),
             };
-            return Err(ServiceError::precondition(format!("no relay is running: {remedy}")));
+            return Err(ServiceError::precondition(format!("no relay is sending: {remedy}")));
         }
         let command = Command::Relay(RelayCommand::Request { action, name });
         let (applied, outcome) = self.writer(action.name(), by).commit(command).await?;

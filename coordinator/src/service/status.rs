@@ -1,5 +1,7 @@
 //! The cluster's state in one response: decisions, agents, coordinators and conditions that need attention.
 
+mod attention;
+
 use super::{
     Service,
     host_logs::{HostLog, MAX_GROUPS, host_logs, host_services},
@@ -58,6 +60,10 @@ pub(crate) struct ClusterStatus {
     pub(crate) breaker_open: bool,
     /// Conditions that an operator has to resolve.
     pub(crate) conditions: Vec<HostCondition>,
+    /// The hosts with agents that are not connected.
+    pub(crate) absent: Vec<HostCondition>,
+    pub(crate) critical_alerts: Vec<String>,
+    pub(crate) backup_warning: String,
     /// Whether no channel for alerts is set up.
     pub(crate) no_alert_channel: bool,
     /// The cluster was upgraded, and nobody has chosen a mode for the strict thresholds since.
@@ -89,6 +95,8 @@ pub(crate) struct AgentCounts {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct CoordinatorStatus {
     pub(crate) id: NodeId,
+    /// The name of its host, or empty.
+    pub(crate) host: String,
     pub(crate) peer_address: String,
     pub(crate) agent_address: String,
     /// "voter" or "learner".
@@ -114,13 +122,16 @@ impl Service {
         let evidence = shared.pipeline.agents().query_evidence(&shared.consensus, &fleet).await;
         let may_have_relay = shared.pipeline.agents().components().may_have_relay();
         let reported = of_components(&fleet);
-        let derived = of_ledger(&ledger, &reported, may_have_relay, wall_clock::now());
+        let view = shared.consensus.cluster().borrow().clone();
+        // Without a leader, a relay that runs cannot renew its lease.
+        let derived =
+            of_ledger(&ledger, &reported, may_have_relay && view.leader.is_some(), wall_clock::now());
         let (mut logs, mut services) = (host_logs(fleet.connected()), host_services(fleet.connected()));
         let more_logs_and_services =
             logs.len().saturating_sub(MAX_GROUPS) + services.len().saturating_sub(MAX_GROUPS);
         logs.truncate(MAX_GROUPS);
         services.truncate(MAX_GROUPS);
-        let view = shared.consensus.cluster().borrow().clone();
+
         let clocks = shared.consensus.clock_differences();
         let simulated = ledger.simulated_count();
         let counts = Counts::of(&ledger, &fleet, wall_clock::now());
@@ -138,7 +149,7 @@ impl Service {
             responders_effective: counts.effective,
             leader: view.leader,
             term: view.term,
-            coordinators: coordinators(&view, &clocks, &counts, &fleet.silent),
+            coordinators: coordinators(&ledger, &view, &clocks, &counts, &fleet.silent),
             clocks_differ: !clocks.has_majority && clocks.ahead.len() * 2 > view.voters.len(),
             answered_by: view.node_id,
             rollouts: ledger.pending_rollouts().count(),
@@ -163,6 +174,9 @@ impl Service {
                 breaker_responders: u32::try_from(ledger.breaker_threshold()).unwrap_or(u32::MAX),
             },
             cluster_version: ledger.version(),
+            absent: attention::absent(&ledger, &fleet, wall_clock::now()),
+            critical_alerts: attention::critical_alerts(&ledger, wall_clock::now()),
+            backup_warning: shared.backups.warning(),
         }
     }
 }
@@ -237,7 +251,9 @@ impl Counts {
                 role.connected += 1;
                 *counts.by_coordinator.entry(agent.coordinator).or_default() += 1;
             }
-            let enforces_all = member.revision >= ledger.revision() && agent.not_effective.is_empty();
+            let enforces_all = member.revision >= ledger.revision()
+                && agent.not_effective.is_empty()
+                && !agent.conditions.iter().any(|name| name == netguard_core::alert::ENFORCEMENT_STOPPED);
             counts.effective += usize::from(enforces_all && agent.role == Role::Responder.name());
             let is_plain =
                 agent.conditions.is_empty() && agent.quarantined_for.is_empty() && agent.decoy.is_none();
@@ -256,6 +272,7 @@ impl Counts {
 }
 
 fn coordinators(
+    ledger: &Ledger,
     view: &ClusterView,
     clocks: &ClockDifferences,
     counts: &Counts,
@@ -265,6 +282,7 @@ fn coordinators(
         let (peer_address, agent_address) = view.addresses.get(id).cloned().unwrap_or_default();
         CoordinatorStatus {
             id: *id,
+            host: crate::hosts::of_coordinator(ledger, view, *id).unwrap_or_default(),
             agents: (view.live.contains(id) && !silent.contains(id))
                 .then(|| counts.by_coordinator.get(id).copied().unwrap_or_default()),
             peer_address,

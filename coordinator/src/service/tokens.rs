@@ -37,18 +37,26 @@ pub(crate) enum TokenRole {
     Only(Role),
 }
 
+/// The token to create. 0 stands for a default.
+#[derive(Debug)]
+pub(crate) struct TokenOrder {
+    pub(crate) role: TokenRole,
+    /// The id that a single host gets.
+    pub(crate) name: Option<String>,
+    pub(crate) ttl_seconds: u64,
+    pub(crate) uses: u32,
+    pub(crate) ephemeral: bool,
+    /// Whether its use removes the machine that has the name.
+    pub(crate) replaces: bool,
+}
+
 impl Service {
-    /// Creates a token with which `uses` hosts can join. `name` is the id that a single one gets; 0 stands
-    /// for the default.
     pub(crate) async fn create_token(
         &self,
         by: ChangeContext,
-        role: TokenRole,
-        name: Option<String>,
-        ttl_seconds: u64,
-        uses: u32,
-        ephemeral: bool,
+        order: TokenOrder,
     ) -> Result<NewToken, ServiceError> {
+        let TokenOrder { role, name, ttl_seconds, uses, ephemeral, replaces } = order;
         let token = JoinToken::generate(self.shared.ring.presented().agents.spki_sha256())
             .ok_or_else(|| ServiceError::internal("the operating system returned no random numbers"))?;
         let (id, secret_sha256) = (TokenId(token.id), token.secret_hash());
@@ -64,14 +72,12 @@ impl Service {
             || (role == Role::Coordinator && self.ledger().version() >= 5);
         let uses = TokenUses { limit: uses.max(1), spent: 0, with_responder, ephemeral };
         let create = if counts_hosts {
-            Command::CountedTokenCreate(Box::new(CountedToken {
-                id,
-                secret_sha256,
-                role,
-                name,
-                ttl_seconds,
-                uses,
-            }))
+            let new =
+                Box::new(CountedToken { id, secret_sha256, role, name: name.clone(), ttl_seconds, uses });
+            match name.filter(|_| replaces) {
+                Some(name) => Command::Host { name, command: netguard_ledger::HostCommand::Replace(new) },
+                None => Command::CountedTokenCreate(new),
+            }
         } else {
             Command::TokenCreate { id, secret_sha256, role, name, ttl_seconds }
         };

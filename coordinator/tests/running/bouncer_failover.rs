@@ -113,7 +113,7 @@ async fn a_bouncer_that_changes_coordinators_gets_every_change() {
 
     // A coordinator without a majority cannot know what the others have decided. A bouncer that starts gets what it
     // knows, and one that is running gets no changes.
-    let add = AddBouncerRequest { name: "web-2".into(), ports: String::new() };
+    let add = AddBouncerRequest { name: "web-2".into(), ports: String::new(), key_sha256: Vec::new() };
     let key = admin.add_bouncer(add).await.unwrap().into_inner().key;
     let alone = third.running.bouncers.unwrap();
     eventually("the new key is known", || async { get(alone, "/v1/decisions", &key).await.0 == 200 }).await;

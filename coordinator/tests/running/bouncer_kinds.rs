@@ -190,7 +190,11 @@ async fn a_key_gets_the_blocks_of_its_ports_and_the_prefixes_around_a_hole() {
     let mut key = String::new();
     for (ports, count) in [("", 3), ("web", 2), ("443", 2), ("all", 1)] {
         key = owner
-            .add_bouncer(AddBouncerRequest { name: format!("b{ports}"), ports: ports.into() })
+            .add_bouncer(AddBouncerRequest {
+                name: format!("b{ports}"),
+                ports: ports.into(),
+                key_sha256: Vec::new(),
+            })
             .await
             .unwrap()
             .into_inner()

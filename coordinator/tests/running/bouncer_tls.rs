@@ -183,7 +183,7 @@ async fn a_certificate_allows_what_its_role_may_read() {
     let stranger = Cluster::start().await;
     let foreign =
         setup::issue_bouncer(&stranger.data_dir(), "web-1", &stranger.dir.path().join("b")).unwrap();
-    let add = AddBouncerRequest { name: "web-1".into(), ports: String::new() };
+    let add = AddBouncerRequest { name: "web-1".into(), ports: String::new(), key_sha256: Vec::new() };
     let key = cluster.owner().await.add_bouncer(add).await.unwrap().into_inner().key;
     let headers = format!("X-Api-Key: {key}\r\n");
     assert_eq!(Client::with_certificate(&cluster, &foreign).status(address, &headers).await, None);

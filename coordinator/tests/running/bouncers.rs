@@ -74,7 +74,7 @@ pub(crate) async fn add_bouncer(cluster: &Cluster, name: &str) -> String {
     cluster
         .owner()
         .await
-        .add_bouncer(AddBouncerRequest { name: name.into(), ports: String::new() })
+        .add_bouncer(AddBouncerRequest { name: name.into(), ports: String::new(), key_sha256: Vec::new() })
         .await
         .unwrap()
         .into_inner()
@@ -172,7 +172,7 @@ async fn a_bouncer_gets_the_current_decisions_and_other_clients_nothing() {
     assert_eq!(get(address, "/v1/decisions", &key).await.0, 403, "a deleted bouncer's key was accepted");
     assert_eq!(cluster.owner().await.remove_bouncer(delete).await.unwrap_err().code(), Code::NotFound);
     let operator = cluster.issue_admin(Role::AdminOperator, "carol");
-    let add = AddBouncerRequest { name: "x".into(), ports: String::new() };
+    let add = AddBouncerRequest { name: "x".into(), ports: String::new(), key_sha256: Vec::new() };
     assert_eq!(
         cluster.admin(&operator).await.add_bouncer(add).await.unwrap_err().code(),
         Code::PermissionDenied

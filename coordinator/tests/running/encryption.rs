@@ -100,7 +100,13 @@ fn no_private_key_is_on_a_disk_in_clear_if_the_operator_provides_a_key() {
 async fn an_encrypted_backup_restores_a_cluster_only_with_its_key() {
     let cluster = Cluster::start().await;
     let key_file = operator_key(cluster.dir.path());
-    let mut parts = cluster.owner().await.save_snapshot(SaveSnapshotRequest {}).await.unwrap().into_inner();
+    let mut parts = cluster
+        .owner()
+        .await
+        .save_snapshot(SaveSnapshotRequest { with_history: false })
+        .await
+        .unwrap()
+        .into_inner();
     let mut backup = Vec::new();
     while let Some(part) = tokio::time::timeout(TIMEOUT, parts.message()).await.unwrap().unwrap() {
         backup.extend(part.data);

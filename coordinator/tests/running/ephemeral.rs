@@ -10,7 +10,7 @@ async fn leave(cluster: &Cluster, identity: &Identity) {
     let endpoints = Endpoints::new(vec![cluster.address()]).unwrap();
     until("the coordinator accepts the call", async || {
         let (_, channel) = endpoints.connect(identity).await.ok()?;
-        EnrollServiceClient::new(channel).leave(LeaveRequest {}).await.ok()
+        EnrollServiceClient::new(channel).leave(LeaveRequest { removes_host: false }).await.ok()
     })
     .await;
 }

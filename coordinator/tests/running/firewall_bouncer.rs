@@ -119,7 +119,7 @@ async fn unblock(admin: &mut AdminServiceClient<tonic::transport::Channel>, what
 }
 
 async fn api_key(cluster: &Cluster) -> String {
-    let add = AddBouncerRequest { name: "web-1".into(), ports: String::new() };
+    let add = AddBouncerRequest { name: "web-1".into(), ports: String::new(), key_sha256: Vec::new() };
     cluster.owner().await.add_bouncer(add).await.unwrap().into_inner().key
 }
 
@@ -297,7 +297,7 @@ async fn across_coordinators() {
 
     // The last coordinator has no majority and cannot know the current decisions. The bouncer gets no changes and keeps
     // its sources.
-    let add = AddBouncerRequest { name: "web-2".into(), ports: String::new() };
+    let add = AddBouncerRequest { name: "web-2".into(), ports: String::new(), key_sha256: Vec::new() };
     let other = admin.add_bouncer(add).await.unwrap().into_inner().key;
     let alone = third.running.bouncers.unwrap();
     eventually("the new key is known", || async { get(alone, "/v1/decisions", &other).await.0 == 200 }).await;

@@ -241,7 +241,10 @@ async fn a_report_has_campaigns_techniques_and_matches_and_only_a_feed_names_an_
     ]});
     let settings = Some(v1::FeedSettings { allow_reserved: Some(true), ..Default::default() });
     let file = Some(bundle.to_string().into());
-    admin.set_feed(v1::SetFeedRequest { name: "cert".into(), add: true, settings, file }).await.unwrap();
+    admin
+        .set_feed(v1::SetFeedRequest { name: "cert".into(), add: true, settings, file, complete: false })
+        .await
+        .unwrap();
     let listing = until("the actor is named", async || {
         admin
             .clone()

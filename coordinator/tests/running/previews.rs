@@ -167,10 +167,28 @@ async fn changes(cluster: &Cluster) -> Vec<(bool, Change)> {
                 networks: vec!["10.0.0.0/8".into()],
             }),
         ),
+        (
+            MADE,
+            Change::LabelHost(LabelHostRequest {
+                name: "web-2".into(),
+                labels: [("role".into(), "web".into())].into(),
+                ..Default::default()
+            }),
+        ),
+        (REFUSED, Change::RenameHost(RenameHostRequest { name: "web-2".into(), to: "web-1".into() })),
+        (MADE, Change::ReplaceHost(ReplaceHostRequest { name: "web-2".into(), ..Default::default() })),
+        (MADE, Change::RemoveHost(RemoveHostRequest { name: "web-2".into() })),
         (MADE, Change::RevokeAgent(agent)),
         (MADE, Change::PruneAgents(PruneAgentsRequest { dry_run: false })),
-        (MADE, Change::Forget(netguard_proto::v1::ForgetRequest { address: "203.0.113.7".into() })),
-        (MADE, Change::AddBouncer(AddBouncerRequest { name: "nginx".into(), ports: String::new() })),
+        (MADE, Change::Forget(ForgetRequest { address: "203.0.113.7".into() })),
+        (
+            MADE,
+            Change::AddBouncer(AddBouncerRequest {
+                name: "nginx".into(),
+                ports: String::new(),
+                key_sha256: Vec::new(),
+            }),
+        ),
         (MADE, Change::RemoveBouncer(RemoveBouncerRequest { name: "nginx".into() })),
         (REFUSED, Change::PromoteContent(content())),
         (REFUSED, Change::RollBackContent(content())),
@@ -182,6 +200,7 @@ async fn changes(cluster: &Cluster) -> Vec<(bool, Change)> {
                 add: true,
                 settings: Some(FeedSettings { action: Some("block".into()), ..FeedSettings::default() }),
                 file: Some(b"45.9.20.1\n10.0.0.1\nbad-name.net\n".to_vec()),
+                complete: false,
             }),
         ),
         (REFUSED, FeedChange::Refresh.of("bad".into())),
@@ -215,6 +234,7 @@ fn previewed_changes() -> usize {
 async fn every_change_does_what_its_preview_says() {
     let cluster = Cluster::start().await;
     cluster.enrol("responder", "web-1").await;
+    cluster.enrol("responder", "web-2").await;
     let mut owner = cluster.owner().await;
     let changes = changes(&cluster).await;
     let covered: HashSet<_> = changes.iter().map(|(_, change)| discriminant(change)).collect();

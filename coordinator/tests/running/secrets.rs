@@ -52,7 +52,13 @@ async fn viewers_see_digests_in_place_of_passwords_keys_and_places() {
         ..Default::default()
     };
     owner
-        .set_feed(SetFeedRequest { name: "paid".into(), add: true, settings: Some(settings), file: None })
+        .set_feed(SetFeedRequest {
+            name: "paid".into(),
+            add: true,
+            settings: Some(settings),
+            file: None,
+            complete: false,
+        })
         .await
         .unwrap();
     owner

@@ -100,6 +100,7 @@ pub async fn enrol_client(
     }
     known_coordinators::remember_enrolment(directory, server, &answer.coordinators);
     Pacing::beside_identity(directory).set_fleet_agents(answer.fleet_agents);
+    machine::claim(directory);
     store.store(&identity)?;
     remove_pending_key(directory);
     Ok(identity)
@@ -144,6 +145,19 @@ fn request_enrolment<'a>(
 /// Errors: the coordinator's refusal.
 pub async fn request_renewal(channel: Channel, csr: Vec<u8>) -> Result<EnrollResponse, EnrollError> {
     Ok(EnrollServiceClient::new(channel).renew(RenewRequest { csr }).await?.into_inner())
+}
+
+/// Returns whether the coordinator at `server` still accepts an identity.
+///
+/// Errors: it cannot be reached, or belongs to another fleet.
+pub async fn is_accepted(identity: &Identity, server: &str) -> anyhow::Result<bool> {
+    if identity.not_after + renewal::RENEWAL_GRACE < crate::clock::now() {
+        return Ok(false);
+    }
+    let (_, channel) = Endpoints::new(vec![server.to_owned()])?.connect(identity).await?;
+    // An expired certificate may only renew. Without a key the call changes nothing.
+    let answer = timeout(ANSWER_TIMEOUT, Box::pin(request_renewal(channel, Vec::new()))).await?;
+    Ok(!answer.is_err_and(|refusal| refusal.0.code() == tonic::Code::Unauthenticated))
 }
 
 /// Keeps the identity in `directory` renewed until `stop`, at any coordinator that can be reached. The returned

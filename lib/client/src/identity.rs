@@ -137,7 +137,8 @@ impl Identity {
         ca_pem: Option<&str>,
     ) -> Result<Self, IdentityError> {
         let new = Self::from_pem(cert_chain_pem, key_pem, ca_pem.unwrap_or(&self.ca_pem))?;
-        if new.spiffe != self.spiffe {
+        // The fleet may have renamed the host.
+        if (&new.spiffe.cluster, &new.spiffe.role) != (&self.spiffe.cluster, &self.spiffe.role) {
             return Err(IdentityError::ChangedIdentity {
                 expected: self.spiffe.uri.clone(),
                 got: new.spiffe.uri,

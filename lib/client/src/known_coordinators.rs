@@ -70,7 +70,7 @@ impl KnownCoordinators {
 }
 
 /// Remembers the address at which a host enrolled, and those that the cluster `sent`.
-pub(crate) fn remember_enrolment(directory: &Path, server: &str, sent: &[String]) {
+pub fn remember_enrolment(directory: &Path, server: &str, sent: &[String]) {
     KnownCoordinators::beside_identity(directory).remember(sent);
     let file = directory.join(SERVER_FILE);
     if sent.iter().any(|address| address == server) {

@@ -17,6 +17,24 @@ pub fn leave_on_stop(endpoints: &Endpoints, stop: CancellationToken) -> BoxFutur
         let Some(last) = connections.borrow().clone() else { return };
         let mut client = EnrollServiceClient::new(last.channel);
         // After a failure the agent leaves an hour later. Coordinators of 0.2.0 refuse the call.
-        let _ = timeout(TIMEOUT, Box::pin(client.leave(LeaveRequest {}))).await;
+        let _ = timeout(TIMEOUT, Box::pin(client.leave(LeaveRequest { removes_host: false }))).await;
+    })
+}
+
+/// Removes the host of a responder from its fleet, unless the fleet no longer knows it.
+///
+/// Errors: no coordinator has confirmed that.
+pub fn remove_host(
+    identity: crate::identity::Identity,
+    endpoints: Endpoints,
+) -> BoxFuture<'static, anyhow::Result<()>> {
+    Box::pin(async move {
+        let (server, channel) = endpoints.connect(&identity).await?;
+        if crate::enrolment::is_accepted(&identity, &server).await? {
+            let answer = EnrollServiceClient::new(channel).leave(LeaveRequest { removes_host: true }).await;
+            let answer = answer.map_err(crate::enrolment::EnrollError::from)?;
+            anyhow::ensure!(answer.get_ref().is_removed, "{server} needs an upgrade for this");
+        }
+        Ok(())
     })
 }

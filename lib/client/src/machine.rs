@@ -2,7 +2,7 @@
 
 use netguard_core::identity::is_name;
 use ring::hmac;
-use std::fs;
+use std::{fs, path::Path};
 
 /// Maximum length of the name of an agent.
 const MAX_LENGTH: usize = 63;
@@ -34,4 +34,35 @@ pub fn agent_name(name: &str) -> Option<String> {
 pub(crate) fn digest() -> Vec<u8> {
     let id = fs::read("/etc/machine-id").unwrap_or_default();
     hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &id), b"netguard enrolment").as_ref().to_vec()
+}
+
+/// The file beside an identity with digests of the ids that its machine had, one a line. An id that is unknown has an empty line.
+const MACHINE_FILE: &str = "machine";
+
+/// A cloned virtual machine often keeps the first id, and gets another second one.
+const MACHINE_IDS: [&str; 2] = ["/etc/machine-id", "/sys/class/dmi/id/product_uuid"];
+
+fn ids() -> [String; 2] {
+    MACHINE_IDS.map(|file| match fs::read_to_string(file).unwrap_or_default().trim() {
+        "" | "uninitialized" => String::new(),
+        id => netguard_core::content::ContentDigest::of(
+            format!("netguard identity {}", id.to_lowercase()).as_bytes(),
+        )
+        .to_string(),
+    })
+}
+
+/// Records that the identity in `directory` belongs to this machine.
+pub(crate) fn claim(directory: &Path) {
+    // Without the file, a copy is still noticed while both machines run.
+    let _ = crate::replace::file(&directory.join(MACHINE_FILE), ids().join("\n").as_bytes(), 0o644);
+}
+
+/// Returns whether the identity in `directory` was enrolled on another machine. One without a record is claimed for this one.
+#[must_use]
+pub fn is_copy(directory: &Path) -> bool {
+    let recorded = fs::read_to_string(directory.join(MACHINE_FILE))
+        .inspect_err(|_| claim(directory))
+        .unwrap_or_default();
+    recorded.lines().zip(ids()).any(|(then, now)| !then.is_empty() && !now.is_empty() && then != now)
 }

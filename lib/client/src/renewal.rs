@@ -1,6 +1,6 @@
 //! Renews certificates long before they expire, each time with a new key.
 //!
-//! Invariants: a renewed identity is stored before it is used, and names the same holder. If a renewal fails, the
+//! Invariants: a renewed identity is stored before it is used, and has the same cluster and role. If a renewal fails, the
 //! old identity stays in use and the renewal is tried again, even after the certificate expired: a host that was
 //! off for some days recovers by itself.
 
@@ -311,7 +311,7 @@ mod tests {
         let first = ca.agent("web-1");
         first.store(directory.path()).unwrap();
         let store = IdentityDir::at(directory.path());
-        let other = async |csr: Vec<u8>| Ok(ca.certify(&csr, testing::agent("web-2")));
+        let other = async |csr: Vec<u8>| Ok(ca.certify(&csr, testing::responder("web-2")));
         let error = renew_once(&first, &store, &other).await.unwrap_err();
         assert!(format!("{error:#}").contains("web-2"), "{error:#}");
         let foreign = Ca::new();

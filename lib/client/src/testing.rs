@@ -92,6 +92,11 @@ pub fn agent(id: &str) -> CertificateParams {
     leaf(vec![uri(&format!("spiffe://test/sensor/{id}"))], vec![ExtendedKeyUsagePurpose::ClientAuth])
 }
 
+/// Returns the certificate of a responder.
+pub fn responder(id: &str) -> CertificateParams {
+    leaf(vec![uri(&format!("spiffe://test/responder/{id}"))], vec![ExtendedKeyUsagePurpose::ClientAuth])
+}
+
 /// Returns the certificate of a host that sends logs.
 pub fn host(name: &str) -> CertificateParams {
     leaf(vec![dns(name)], vec![ExtendedKeyUsagePurpose::ClientAuth])

@@ -12,5 +12,5 @@ mod setting_line;
 mod strict;
 mod tree;
 
-pub(crate) use setting_line::line_of;
+pub use setting_line::line_of;
 pub use strict::{Fault, parse};

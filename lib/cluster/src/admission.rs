@@ -1,4 +1,4 @@
-//! Lets a new coordinator add itself to the cluster, with its own certificate.
+//! Lets a new coordinator add itself to the cluster, and a member change its address, with its own certificate.
 //!
 //! Invariant: a coordinator that is no member can add only itself, and only if it has spent a token for that.
 
@@ -58,6 +58,41 @@ pub fn request(
     })
 }
 
+/// Requests that the cluster uses the addresses of `node`, until it does. A member can dial the others before they can dial it.
+pub fn announce(
+    consensus: Consensus,
+    node: Node,
+    identity: watch::Receiver<Arc<Identity>>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let wanted = (node.advertise_peers.to_string(), node.advertise_agents.to_string());
+        let mut backoff = Backoff::between(PAUSES.0, PAUSES.1);
+        for attempt in 0_usize.. {
+            backoff.wait().await;
+            let view = consensus.cluster().borrow().clone();
+            match view.addresses.get(&node.node_id) {
+                Some(known) if *known == wanted => return,
+                Some(_) => {}
+                None => continue,
+            }
+            let peers: Vec<_> = view
+                .addresses
+                .iter()
+                .map(|(id, (peer, _))| if *id == node.node_id { &wanted.0 } else { peer })
+                .collect();
+            let (Some(peer), identity) = (peers.get(attempt % peers.len()), identity.borrow().clone()) else {
+                continue;
+            };
+            if view.leader.is_none() && **peer == wanted.0 {
+                continue;
+            }
+            if let Err(error) = request_at(peer, &identity, &node).await {
+                tracing::warn!(peer, "the cluster does not use the new address yet: {error:#}");
+            }
+        }
+    })
+}
+
 async fn request_at(peer: &str, identity: &Identity, node: &Node) -> anyhow::Result<()> {
     let add = AddCoordinatorRequest {
         id: node.node_id,
@@ -85,7 +120,8 @@ pub fn own_request(
     let ledger = consensus.ledger();
     let enrolled = ledger.agent(Role::Coordinator, &caller.id)?;
     let is_own = enrolled.node_id == Some(add.id) && request.actor == caller.to_string();
-    (is_own && enrolled.applicant.is_some()).then(|| add.clone())
+    let is_member = consensus.cluster().borrow().addresses.contains_key(&add.id);
+    (is_own && (is_member || enrolled.applicant.is_some())).then(|| add.clone())
 }
 
 /// Carries out such a request, on any member.

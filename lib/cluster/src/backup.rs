@@ -2,12 +2,17 @@
 //!
 //! Anybody who has the file can issue certificates for any role, as with a coordinator's data directory.
 
+mod archive;
+
+pub use archive::{CHANNELS_FILE, write_to};
+
 use crate::{
     authority::{Authorities, AuthoritySet, CertificateAuthority, NextAuthorities},
     raft::ClusterState,
 };
 use anyhow::Context as _;
 use netguard_core::shard::NodeId;
+use netguard_daemon::encryption;
 use netguard_ledger::Ledger;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -25,7 +30,11 @@ const DIGEST_BYTES: usize = 32;
 pub(crate) struct Backup {
     pub(crate) cluster_state: ClusterState,
     pub(crate) authorities: AuthoritySet,
+    /// Further files by their paths in the data directory.
+    pub(crate) files: Files,
 }
+
+pub(crate) type Files = Vec<(String, Vec<u8>)>;
 
 /// The header before the ledger's bytes, in JSON.
 #[derive(Serialize, Deserialize)]
@@ -72,7 +81,7 @@ impl Authority {
 /// Encodes a backup.
 ///
 /// Errors: those of the encoders, none in practice.
-pub fn write(cluster_state: &ClusterState, authorities: &AuthoritySet) -> anyhow::Result<Vec<u8>> {
+fn write(cluster_state: &ClusterState, authorities: &AuthoritySet) -> anyhow::Result<Vec<u8>> {
     let addresses = cluster_state
         .addresses
         .iter()
@@ -101,10 +110,32 @@ pub fn write(cluster_state: &ClusterState, authorities: &AuthoritySet) -> anyhow
     Ok(bytes)
 }
 
+/// Reads a backup, and decrypts it if necessary.
+pub(crate) fn load(file: &std::path::Path) -> anyhow::Result<Backup> {
+    read(&encryption::decrypt_if_needed(
+        "the backup",
+        std::fs::read(file)?,
+        encryption::key_file().as_deref(),
+    )?)
+}
+
+/// Returns the name of the cluster in a backup, the addresses of its coordinators for agents, and its mode.
+///
+/// Errors: the backup cannot be used.
+pub fn inspect(file: &std::path::Path) -> anyhow::Result<(String, Vec<String>, netguard_core::policy::Mode)> {
+    let ClusterState { ledger, addresses, .. } = load(file)?.cluster_state;
+    Ok((
+        ledger.cluster().to_owned(),
+        addresses.into_values().map(|(_, agents)| agents).collect(),
+        ledger.policy().mode,
+    ))
+}
+
 /// Decodes a backup.
 ///
 /// Errors: the file is not a backup, is incomplete or damaged, or was written by a newer program.
 pub(crate) fn read(bytes: &[u8]) -> anyhow::Result<Backup> {
+    let (bytes, files) = archive::unpack(bytes)?;
     anyhow::ensure!(bytes.starts_with(MAGIC), "it is not a backup, or one of a newer version");
     let split = bytes.len().checked_sub(DIGEST_BYTES).and_then(|at| bytes.split_at_checked(at));
     let verified = split.filter(|(content, digest)| Sha256::digest(content).as_slice() == *digest);
@@ -124,6 +155,7 @@ pub(crate) fn read(bytes: &[u8]) -> anyhow::Result<Backup> {
     });
     let addresses = head.addresses.into_iter().map(|(id, place)| (id, (place.peers, place.agents)));
     Ok(Backup {
+        files,
         authorities: AuthoritySet {
             current: both(&head.agents_authority, &head.peers_authority)?,
             next: next.transpose()?,

@@ -12,7 +12,7 @@ mod install;
 mod source;
 
 pub use at_start::{RecoveryRequest, recover_at_start};
-pub use install::finish;
+pub use install::{NODE_FILES, finish};
 use netguard_daemon::BoxFuture;
 
 use crate::{
@@ -32,6 +32,12 @@ use std::{
     path::{Path, PathBuf},
 };
 use tokio::task::JoinSet;
+
+/// The file in a recovered data directory with the addresses of the former coordinators, by their ids.
+pub const REPLACED_FILE: &str = "replaced.json";
+
+/// The alert channels of the source, until `netguard init` has given them to the relay.
+pub const RESTORED_CHANNELS_FILE: &str = "channels.restored";
 
 /// The source and the destination of a recovery.
 #[derive(Debug, Clone)]
@@ -127,8 +133,17 @@ impl RecoveryPlan {
     pub fn execute(self) -> BoxFuture<'static, anyhow::Result<Node>> {
         Box::pin(async move {
             let Self { recover, source, agents, peers, .. } = self;
-            let Source { cluster_state, authorities, description, .. } = source;
+            let Source { cluster_state, authorities, description, files, .. } = source;
             let place = install::StagedNode::new(&recover.data_dir)?;
+            for (name, content) in files {
+                place.add(&name, &content)?;
+                if name == crate::backup::CHANNELS_FILE {
+                    place.add(RESTORED_CHANNELS_FILE, &content)?;
+                }
+            }
+            let replaced: BTreeMap<_, _> =
+                cluster_state.addresses.iter().map(|(id, (peer, _))| (id, peer)).collect();
+            place.add(REPLACED_FILE, &serde_json::to_vec(&replaced)?)?;
             let cluster = cluster_state.ledger.cluster().to_owned();
             let raft = place.path().join("raft");
             let addresses = (peers.to_string(), agents.to_string());

@@ -33,7 +33,7 @@ pub async fn identity(data_dir: &Path) -> Result<PathBuf, SetupError> {
     if valid_issuer(&directory, &authorities) == Some(authorities.signing().agents.name_sha256()) {
         return Ok(directory);
     }
-    let name = format!("{ROOT_ADMIN_PREFIX}{}", Node::load(data_dir)?.node_id);
+    let name = format!("{ROOT_ADMIN_PREFIX}{}{}", Node::load(data_dir)?.node_id, sudo_suffix());
     let issue = || setup::issue_admin(data_dir, Role::AdminOwner, &name, &directory);
     let issued = match issue() {
         // It is damaged, or from before a rotation or a recovery.
@@ -56,10 +56,17 @@ pub async fn identity(data_dir: &Path) -> Result<PathBuf, SetupError> {
 pub fn directory_for(data_dir: &Path) -> PathBuf {
     match fs::metadata(data_dir) {
         Ok(found) if found.uid() != 0 && rustix::process::geteuid().is_root() => {
-            format!("/run/netguard-admin/{}-{}", found.dev(), found.ino()).into()
+            format!("/run/netguard-admin/{}-{}{}", found.dev(), found.ino(), sudo_suffix()).into()
         }
-        _ => data_dir.join("root"),
+        _ => data_dir.join(format!("root{}", sudo_suffix())),
     }
+}
+
+/// Returns `.NAME` for the person behind `sudo`, so that the audit trail names them.
+fn sudo_suffix() -> String {
+    let user = std::env::var("SUDO_USER").unwrap_or_default().to_ascii_lowercase();
+    let name = user.replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
+    if matches!(name.as_str(), "" | "root") { String::new() } else { format!(".{name:.32}") }
 }
 
 /// Returns whether the identity in `directory` is valid in the cluster of the coordinator in `data_dir`.

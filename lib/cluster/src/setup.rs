@@ -153,10 +153,27 @@ pub fn client_identity(
     role: Role,
     id: &str,
 ) -> Result<Identity, SetupError> {
+    agent_identity(authorities, cluster, role, id, 0)
+}
+
+/// Does the same for a generation of the name.
+pub fn agent_identity(
+    authorities: &Authorities,
+    cluster: &str,
+    role: Role,
+    id: &str,
+    generation: u64,
+) -> Result<Identity, SetupError> {
     let key = new_key()?;
     let public_key = public_key_of(&key.csr_der).map_err(AuthorityError::from)?;
     let identity = SpiffeId { cluster: cluster.to_owned(), role, id: id.to_owned() };
-    let issued = authorities.agents.issue_client(&identity, &public_key, OffsetDateTime::now_utc())?;
+    let issued = authorities.agents.issue_client_for(
+        &identity,
+        &public_key,
+        OffsetDateTime::now_utc(),
+        crate::authority::lifetime_of(role),
+        generation,
+    )?;
     Ok(Identity::from_pem(&issued.pem, &key.key_pem, authorities.agents.certificate_pem())?)
 }
 

@@ -31,7 +31,10 @@ pub use collect::Collector;
 pub use compare::{ABSENCE, AgentState, compare, expiring, lifted};
 pub use concern::Concern;
 pub use due::{DueMessage, Schedule, due};
-pub use problem::{AGENT_GONE, FIREWALL_BYPASSED, FIREWALL_CHANGED, NOT_EFFECTIVE, Problem, is_known_kind};
+pub use problem::{
+    AGENT_GONE, ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, FIREWALL_CHANGED, IDENTITY_COPIED, NOT_EFFECTIVE,
+    Problem, is_known_kind,
+};
 pub use route::Route;
 pub use sent::{
     AlertSent, Delivery, GROUP_INTERVAL, MAX_CHANNELS, MAX_MESSAGE_ALERTS, MessageAlert, MessageResult,

@@ -15,7 +15,7 @@ mod suppression;
 mod table;
 
 pub use blind_spots::blind_spots;
-pub use groups::HostGroup;
+pub use groups::{GroupMembers, HostGroup, Labels};
 pub use limits::Limits;
 pub use models::{Activation, FalseAlarms, ModelSettings, TrainingInterval};
 pub use reference::{detection_markdown, format_threshold, pack_markdown, policy_schema};

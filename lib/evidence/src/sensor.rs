@@ -17,6 +17,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(24 * 3_600);
 #[derive(Debug)]
 pub struct SensorLink {
     pub standing: watch::Sender<v1::StandingInstruction>,
+    pub settings: watch::Sender<v1::GroupSettings>,
     pub learning: watch::Sender<v1::LearningInstruction>,
     /// The end of the pause of the capture. It stays when that time has passed.
     pub paused_until: watch::Sender<Option<Instant>>,

@@ -416,6 +416,11 @@ impl Uplink {
                     sensor.standing.send_replace(instruction);
                 }
             }
+            Some(sensor_instruction::Of::Settings(settings)) => {
+                if let Some(sensor) = &self.sensor {
+                    sensor.settings.send_replace(settings);
+                }
+            }
             Some(sensor_instruction::Of::PausedFor(micros)) => {
                 if let Some(sensor) = &self.sensor {
                     sensor.pause_for(micros);

@@ -109,6 +109,9 @@ impl Planner<'_> {
             match parse_network(entry) {
                 // These are never blocked.
                 Some(network) if network.addr().is_loopback() => {}
+                Some(network) if network.prefix_len() < 8 => self
+                    .notes
+                    .push(format!("ignoreip {entry}: a network this large needs `allowlist add --wide`")),
                 Some(network) => self.plan.allowlist.extend([network]),
                 None => self.notes.push(format!(
                     "ignoreip {entry}: the allowlist takes IP addresses and prefixes, no DNS names"

@@ -302,6 +302,7 @@ pub(super) fn reason_of(
         peer: &state.rare().last_peers,
     };
     let mut sentence = reason::sentence(&assessment.measurements, names);
+    sentence.push_str(&state.rare().logs.accounts());
     sentence.push_str(&state.rare().logs.sources());
     assessment.supported_by.iter().for_each(|support| sentence.extend(["; ", support]));
     sentence

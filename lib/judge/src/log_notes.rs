@@ -90,6 +90,19 @@ impl LogNotes {
         all.into_iter().filter(|workload| !workload.is_empty()).collect()
     }
 
+    /// Names the accounts in the samples, by which people search decisions. Names with unusual characters are left out.
+    pub(super) fn accounts(&self) -> String {
+        let notes = self.read();
+        let fields = notes.iter().flat_map(|note| &note.summary.samples).flat_map(|sample| sample.split(' '));
+        let is_plain = |name: &&str| {
+            (1..=40).contains(&name.len())
+                && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-@+".contains(&byte))
+        };
+        let names: std::collections::BTreeSet<&str> =
+            fields.filter_map(|field| field.strip_prefix("user=")).filter(is_plain).collect();
+        names.into_iter().take(LogSummary::MAX_SAMPLES).flat_map(|name| [", account:", name]).collect()
+    }
+
     /// Returns the end of a reason, such as `; in journal of web-1`. Empty if no log says anything.
     pub(super) fn sources(&self) -> String {
         let (notes, mut text) = (self.read(), String::new());

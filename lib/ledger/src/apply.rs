@@ -76,6 +76,7 @@ impl Ledger {
         let outcome = self.execute(&mut context, request);
         if self.version() >= 6 {
             self.publish_holes(&mut context);
+            self.follow_hosts(&request.command);
         }
         let Context { changes, audit_note: note, .. } = context;
         if !changes.is_empty() {
@@ -173,6 +174,11 @@ impl Ledger {
             }
             Command::BouncerAddFor { name, key_sha256, scope } => {
                 self.bouncer_add(context, name, *key_sha256, *scope)
+            }
+            Command::Host { name, command } => self.change_host(context, name, command),
+            Command::BackupFetched => {
+                self.backup_fetched_at = Some(context.now);
+                Ok(Outcome::Done)
             }
             Command::Forget { address } => Ok(self.forget(*address, context.now)),
             Command::BouncerRemove { name } => self.bouncer_remove(name),

@@ -180,6 +180,8 @@ impl Command {
             Self::NotEnrolled(_) => "enrol.refused",
             Self::Import(_) => "import",
             Self::Forget { .. } => "forget",
+            Self::Host { command, .. } => command.action(),
+            Self::BackupFetched => "snapshot.fetched",
             Self::BouncerAdd { .. } | Self::BouncerAddFor { .. } => "bouncer.add",
             Self::BouncerRemove { .. } => "bouncer.remove",
             Self::RolloutStage { .. } => "rollout.stage",
@@ -225,6 +227,8 @@ impl Command {
             Self::Quality(command) => command.is_audited(),
             // An entry about a head would need the next head.
             Self::AuditHead { .. } => false,
+            // The request for the backup has an entry.
+            Self::BackupFetched => false,
             _ => true,
         }
     }
@@ -254,7 +258,7 @@ impl Command {
             Self::Release { id, imported_for, .. } => format!("{id}, imported for {imported_for}"),
             Self::UnblockDecision { id, .. } => id.to_string(),
             Self::UnblockDecisions { ids, .. } => format!("{} decisions", ids.len()),
-            Self::Expire | Self::AgentsPrune { .. } => String::new(),
+            Self::BackupFetched | Self::Expire | Self::AgentsPrune { .. } => String::new(),
             Self::SensorNetworks { sensor, from, .. } => format!("{sensor} from {from}"),
             Self::NetworksAccept { sensor, .. } => sensor.clone(),
             Self::NeverBlockSet { owner, entries } => format!("{owner}: {} entries", entries.len()),
@@ -279,6 +283,7 @@ impl Command {
                 entries => format!("{} entries", entries.len()),
             },
             Self::Import(import) => format!("{} of {} entries", import.verb, import.entries.len()),
+            Self::Host { name, command } => command.describe(name),
             Self::Forget { address } => address.to_string(),
             Self::BouncerAdd { name, .. }
             | Self::BouncerAddFor { name, .. }

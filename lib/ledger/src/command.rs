@@ -286,6 +286,13 @@ pub enum Command {
     Forget {
         address: IpAddr,
     },
+    /// Changes a host with all its agents. Since version 6.
+    Host {
+        name: String,
+        command: crate::HostCommand,
+    },
+    /// Records that a backup went to another machine. Since version 6.
+    BackupFetched,
 }
 
 /// The result of a command.

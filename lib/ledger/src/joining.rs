@@ -103,6 +103,7 @@ impl Ledger {
         if token.name.is_none() && role != Role::Coordinator {
             self.check_name_is_own(join, context.now)?;
         }
+        self.make_room_for(context.now, join);
         let (agent, node_id) =
             self.add_agent(context, join.token, role, &join.agent, expires_at, Some(join.applicant))?;
         self.authorities.record_renewal(role, &agent, context.now);

@@ -34,6 +34,7 @@ mod detections;
 mod feeds;
 mod forgotten;
 mod holes;
+mod hosts;
 mod import;
 mod joining;
 mod models;
@@ -103,6 +104,7 @@ pub use decoys::{DecoyCommand, Honeytoken, RequestedPort};
 pub use detections::MAX_DETECTIONS;
 pub use feeds::{FeedBlock, FeedCommand, FeedOutcome, FetchResult};
 use forgotten::Forgotten;
+pub use hosts::HostCommand;
 pub use import::{Import, ImportEntry, Imported, MAX_IMPORT};
 pub use joining::{Applicant, CountedToken, Join};
 pub use models::{
@@ -127,6 +129,7 @@ pub use people_changes::{
 };
 pub use policies::{MAX_POLICY_VERSIONS, PolicyVersion};
 pub use quality::{QUALITY_DAYS, Quality, QualityCommand, QualityDays, QualityFigure, QualityMeasure};
+pub use recover::IDS_PER_INCARNATION;
 pub use refused_enrolments::{EnrolmentRefusal, RefusedEnrolments};
 pub use relay::{
     COORDINATOR_OUTPUTS, Lease, MAX_OUTPUTS, MAX_REFUSED_EVENTS, MAX_RELAY_REQUESTS, OutputProgress,

@@ -72,7 +72,7 @@ impl Offences {
         self.index();
     }
 
-    fn forget(&mut self, source: &Prefix) {
+    pub(super) fn forget(&mut self, source: &Prefix) {
         if let Some(offence) = self.by_source.get(source).copied() {
             self.by_source.remove_mut(source);
             self.by_end.remove_mut(&(offence.until, *source));

@@ -1,7 +1,11 @@
 //! The versions of the policy.
 
-use super::{Change, Ledger, Outcome, Refusal, apply::Context};
-use netguard_core::{policy::Policy, time::Timestamp};
+use super::{Change, Command, Ledger, Outcome, Refusal, apply::Context};
+use netguard_core::{
+    identity::Role,
+    policy::{GroupMembers, HostGroup, Policy},
+    time::Timestamp,
+};
 use rpds::RedBlackTreeMapSync;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -46,12 +50,49 @@ impl Policies {
 impl Ledger {
     /// Returns a policy as it would be in force here: with the defaults that depend on when the installation began.
     #[must_use]
-    pub fn complete_policy(&self, policy: Policy) -> Policy {
+    pub fn complete_policy(&self, mut policy: Policy) -> Policy {
+        for group in policy.groups.values_mut().filter(|group| group.needs_members()) {
+            group.members = Arc::new(self.members_of(group));
+        }
         Policy {
             reports_web_scanners: self.first_version.is_none(),
             lacks_scopes: self.version() < 6,
             simulates_strictness: self.first_version < Some(6),
             ..policy
+        }
+    }
+
+    fn members_of(&self, group: &HostGroup) -> GroupMembers {
+        let mut members = GroupMembers::default();
+        for sensor in self.agents_of(Role::Sensor) {
+            let own =
+                sensor.place.iter().flat_map(|place| place.pinned.addresses.union(&place.learned.addresses));
+            let mut own = own.copied().filter(|address| !address.is_loopback());
+            if group.selects(&sensor.id, self.labels_of(&sensor.id)) {
+                members.addresses.extend(own);
+            } else if !own.any(|address| group.hosts.iter().any(|prefix| prefix.contains(address))) {
+                continue;
+            }
+            members.names.insert(sensor.id.clone());
+        }
+        members
+    }
+
+    /// Finds the members of groups again after a command that can change them.
+    pub(super) fn follow_hosts(&mut self, command: &Command) {
+        let changes_hosts = matches!(
+            command,
+            Command::Host { .. }
+                | Command::Enrol { .. }
+                | Command::Join(_)
+                | Command::AgentsPrune { .. }
+                | Command::AgentLeft { .. }
+                | Command::HostDeleted { .. }
+                | Command::SensorNetworks { .. }
+                | Command::NetworksAccept { .. }
+        );
+        if changes_hosts && self.policy().groups.values().any(HostGroup::needs_members) {
+            self.derive_policy();
         }
     }
 

@@ -5,9 +5,21 @@ use netguard_core::{identity::Role, shard::NodeId};
 
 /// The ids of coordinators continue at the next multiple of this, so that none is used again that the old
 /// cluster gave after this ledger was written.
-const IDS_PER_INCARNATION: u64 = 100;
+pub const IDS_PER_INCARNATION: u64 = 100;
 
 impl Ledger {
+    /// Returns when a backup last went to another machine.
+    #[must_use]
+    pub fn backup_fetched_at(&self) -> Option<netguard_core::time::Timestamp> {
+        self.backup_fetched_at
+    }
+
+    /// Returns whether a coordinator got its id from a recovery of this cluster that this ledger does not know.
+    #[must_use]
+    pub fn is_replaced_by(&self, node: NodeId) -> bool {
+        !self.id.is_empty() && node % IDS_PER_INCARNATION == 1 && node > self.registry.next_node_id
+    }
+
     /// Starts a new incarnation of the cluster with a single coordinator, and returns the id of that. All
     /// previous coordinators are revoked. Everything else in the ledger stays as it is.
     ///

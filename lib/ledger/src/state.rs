@@ -101,6 +101,8 @@ pub struct Ledger {
     pub(crate) pauses: Pauses,
     pub(crate) quotas: Quotas,
     pub(crate) forgotten: crate::Forgotten,
+    pub(crate) hosts: crate::hosts::Hosts,
+    pub(crate) backup_fetched_at: Option<Timestamp>,
     pub(crate) quality: Quality,
     /// The version with which the installation began, on which defaults depend. `None`: one before 5. Stored since
     /// version 5.

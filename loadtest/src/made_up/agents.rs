@@ -86,6 +86,7 @@ impl Agents {
                 paused_until: watch::Sender::default(),
                 packet_requests: mpsc::channel(1).0,
                 messages,
+                settings: Default::default(),
             };
             agents.samples.push(samples);
             let updates = start_sensor(sensor, host, Some(link), None, drain).await?;

@@ -11,7 +11,7 @@ const LAYERS: &[&[&str]] = &[
     &["config", "local_agents"],
     &["api"],
     &["service"],
-    &["models"],
+    &["models", "backups"],
     &["evidence", "sign_in", "never_block", "audit_heads", "deleted_nodes", "departures"],
     &["alerts"],
     &["conditions"],
@@ -24,6 +24,7 @@ const LAYERS: &[&[&str]] = &[
     &[
         "caller",
         "coalesce",
+        "hosts",
         "installation",
         "log_budget",
         "pipeline_metrics",

@@ -40,3 +40,10 @@ fn format_cell(text: &str) -> String {
 fn format_list(values: impl IntoIterator<Item = impl AsRef<str>>) -> String {
     values.into_iter().map(|value| format!("`{}`", value.as_ref())).collect::<Vec<_>>().join(", ")
 }
+
+#[tokio::test]
+async fn the_schema_of_the_fleet_file_matches_the_code() {
+    let mut schema = Vec::new();
+    netguard_admin::run(["netguard-admin", "config", "schema"], &mut schema, &mut Vec::new()).await;
+    check_page("fleet.schema.json", &String::from_utf8(schema).unwrap());
+}

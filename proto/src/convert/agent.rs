@@ -60,6 +60,10 @@ pub struct AgentStatus {
     pub digest_equal: bool,
     /// Whether a responder answers the requests of reverse proxies.
     pub serves_proxies: bool,
+    pub labels: BTreeMap<String, String>,
+    /// Identifies the process of a responder, or is 0.
+    pub process: u64,
+    pub connected_at: Timestamp,
     pub probe: Option<Probe>,
     pub canary_reports: Vec<CanaryReport>,
     pub known_peers: Option<KnownPeersReport>,
@@ -84,6 +88,9 @@ impl From<AgentStatus> for v1::Agent {
             not_effective: agent.not_effective,
             digest_equal: agent.digest_equal,
             serves_proxies: agent.serves_proxies,
+            labels: agent.labels.into_iter().collect(),
+            process: agent.process,
+            connected_at: agent.connected_at.as_micros(),
             acknowledged: agent.acknowledged,
             losses: agent.losses.into_iter().collect(),
             certificate_expires_at: agent.certificate_expires_at.as_micros(),
@@ -148,6 +155,9 @@ impl From<v1::Agent> for AgentStatus {
             not_effective: wire.not_effective,
             digest_equal: wire.digest_equal,
             serves_proxies: wire.serves_proxies,
+            labels: wire.labels.into_iter().collect(),
+            process: wire.process,
+            connected_at: Timestamp::from_micros(wire.connected_at),
             probe: wire.probe.map(|probe| Probe {
                 probed_at: (probe.probed_at > 0).then(|| time(probe.probed_at)),
                 met: probe.met,
@@ -212,6 +222,9 @@ mod tests {
             not_effective: text("block 203.0.113.7: set full"),
             digest_equal: true,
             serves_proxies: true,
+            labels: [("role".into(), "web".into())].into(),
+            process: 7,
+            connected_at: Timestamp::from_secs(5),
             probe: Some(Probe { probed_at: Some(at(11)), met: false, why: "no hook".into() }),
             canary_reports: vec![CanaryReport {
                 rollout: netguard_core::rollout::RolloutId(12),

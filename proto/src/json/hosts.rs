@@ -9,6 +9,7 @@ use serde::Serialize;
 #[derive(Debug, Default, Serialize, JsonSchema)]
 pub struct Host {
     pub name: String,
+    pub labels: std::collections::BTreeMap<String, String>,
     pub sensor: Option<Sensor>,
     pub responder: Option<Responder>,
 }
@@ -30,6 +31,7 @@ impl From<v1::ListAgentsResponse> for Hosts {
         for agent in found.agents {
             let mut host = hosts.pop_if(|host| host.name == agent.id).unwrap_or_default();
             host.name.clone_from(&agent.id);
+            host.labels.extend(agent.labels.clone());
             if agent.role == "sensor" {
                 host.sensor = Some(agent.into());
             } else {

@@ -56,6 +56,9 @@ pub struct Status {
     pub alert_kinds: BTreeSet<String>,
     /// What is worth knowing although it is no problem, each with what to do.
     pub notices: Vec<String>,
+    /// What is missing for a restore.
+    #[serde(skip)]
+    pub backup_warning: String,
 }
 
 /// A log, and the hosts on which it is in the same state.
@@ -77,6 +80,9 @@ pub struct HostLog {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Coordinator {
     pub id: u64,
+    /// The name of its host, if that is known.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub host: String,
     pub membership: String,
     pub leader: bool,
     pub live: bool,
@@ -102,7 +108,18 @@ pub struct Coordinators {
     pub common_version: Option<u32>,
 }
 
+/// Names a coordinator by its number, with its host if that is known.
+fn title(id: u64, host: &str) -> String {
+    if host.is_empty() { id.to_string() } else { format!("{id} ({host})") }
+}
+
 impl Status {
+    /// Names a coordinator for people.
+    #[must_use]
+    pub fn coordinator_title(&self, id: u64) -> String {
+        title(id, self.coordinators.iter().find(|it| it.id == id).map_or("", |it| &it.host))
+    }
+
     /// Whether the fleet has more hosts than people are shown one by one.
     #[must_use]
     pub fn is_large(&self) -> bool {
@@ -124,7 +141,13 @@ impl From<v1::Status> for Status {
     fn from(status: v1::Status) -> Self {
         let (coordinators, others) = (find_coordinator_problems(&status), find_other_problems(&status));
         Self {
-            attention: [coordinators.clone(), find_agent_problems(&status), others.clone()].concat(),
+            attention: [
+                coordinators.clone(),
+                find_agent_problems(&status),
+                others.clone(),
+                status.critical_alerts.clone(),
+            ]
+            .concat(),
             attention_besides_agents: [coordinators, others].concat(),
             alert_kinds: find_alert_kinds(&status),
             notices: find_notices(&status),
@@ -133,6 +156,7 @@ impl From<v1::Status> for Status {
             // NetGuard 0.1.0 does not send its version, which is 3.
             cluster_version: if status.cluster_version == 0 { 3 } else { status.cluster_version },
             locations: status.locations.unwrap_or_default().into(),
+            backup_warning: status.backup_warning,
             cluster: status.cluster,
             version: status.version,
             mode: status.mode,
@@ -201,12 +225,16 @@ fn find_alert_kinds(status: &v1::Status) -> BTreeSet<String> {
 fn find_coordinator_problems(status: &v1::Status) -> Vec<String> {
     let mut found = Vec::new();
     if status.leader == 0 {
-        found.push(
-            "there is no leader, so no new decisions are made: start the coordinators that are down, since a majority has to run".to_owned(),
-        );
+        let (own, live) = (status.answered_by, status.coordinators.iter().filter(|it| it.live).count());
+        let cause = if live * 2 > status.coordinators.len() {
+            "The others do not reach it, or an election is under way. If its address has changed, run `netguard join --address NEW` on it"
+        } else {
+            "If the others are down, no new decisions are made: start them, since a majority has to run"
+        };
+        found.push(format!("there is no leader in contact with coordinator {own}, so the state of hosts and relays is unknown. {cause}"));
     }
     let down = status.coordinators.iter().filter(|coordinator| !coordinator.live);
-    let down: Vec<String> = down.map(|coordinator| coordinator.id.to_string()).collect();
+    let down: Vec<String> = down.map(|coordinator| title(coordinator.id, &coordinator.host)).collect();
     if let [id] = down.as_slice() {
         found.push(format!(
             "coordinator {id} is down: run `systemctl status netguard-coordinator` on its host"
@@ -235,7 +263,10 @@ fn find_coordinator_problems(status: &v1::Status) -> Vec<String> {
 
 /// Lists missing sensors and responders, and those that do not enforce everything.
 fn find_agent_problems(status: &v1::Status) -> Vec<String> {
-    let mut found = Vec::new();
+    if status.leader == 0 {
+        return Vec::new();
+    }
+    let mut found: Vec<_> = status.absent.iter().filter_map(describe_condition).collect();
     for (role, enrolled, connected, gone) in [
         ("sensor", status.sensors, status.sensors_connected, status.sensors_gone),
         ("responder", status.responders, status.responders_connected, status.responders_gone),
@@ -250,7 +281,7 @@ fn find_agent_problems(status: &v1::Status) -> Vec<String> {
             found.push(format!(
                 "no {role} has joined yet: run `netguard-admin token create --role {role}`, and enrol a host with the token"
             ));
-        } else if connected < enrolled {
+        } else if connected < enrolled && status.absent.is_empty() {
             let away = enrolled - connected;
             found.push(format!(
                 "{away} of {enrolled} {role}s are not connected: `netguard-admin {role}s` shows which"
@@ -279,7 +310,7 @@ fn find_other_problems(status: &v1::Status) -> Vec<String> {
             "{off} {are} off in the pack {name}, such as {example} (`netguard-admin content show {name}`)"
         )
     }));
-    if status.decoys_connected < status.decoys {
+    if status.decoys_connected < status.decoys && status.absent.is_empty() && status.leader != 0 {
         let (away, all) = (status.decoys - status.decoys_connected, status.decoys);
         found.push(format!("{away} of {all} decoys are not connected: `netguard-admin decoys` shows which"));
     }
@@ -343,6 +374,7 @@ impl From<v1::Coordinator> for Coordinator {
     fn from(coordinator: v1::Coordinator) -> Self {
         Self {
             id: coordinator.id,
+            host: coordinator.host,
             agents: coordinator.agents,
             membership: coordinator.membership,
             leader: coordinator.leader,
@@ -371,7 +403,7 @@ mod tests {
     #[test]
     fn a_missing_channel_is_a_notice_and_no_problem() {
         for (cluster, file) in [("prod", "relay.yaml"), (SINGLE_HOST, "standalone.yaml")] {
-            let with = v1::Status { cluster: cluster.to_owned(), ..v1::Status::default() };
+            let with = v1::Status { cluster: cluster.to_owned(), leader: 1, ..v1::Status::default() };
             let without = Status::from(v1::Status { no_alert_channel: true, ..with.clone() });
             let with = Status::from(with);
             assert!(with.notices.is_empty() && without.notices[0].contains(file), "{:?}", without.notices);

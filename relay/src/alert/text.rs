@@ -47,7 +47,8 @@ fn describe(text: &mut String, alert: &NoticeAlert) {
         (host, _) => host.to_owned(),
     };
     let over = if alert.is_over { "over: " } else { "" };
-    let _ = writeln!(text, "{over}{concern}: {}", alert.summary);
+    let summary = alert.summary.strip_prefix(&format!("{concern}: ")).unwrap_or(&alert.summary);
+    let _ = writeln!(text, "{over}{concern}: {summary}");
     if alert.sources > 0 {
         let others = if alert.sources > alert.named_sources.len() as u64 { " and others" } else { "" };
         let unit = if alert.sources == 1 { "attacker" } else { "attackers" };

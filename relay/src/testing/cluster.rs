@@ -174,6 +174,13 @@ fn caller<T>(request: &Request<T>) -> String {
 impl RelayService for Service {
     type ReadEventsStream = ReceiverStream<Result<v1::EventBatch, Status>>;
 
+    async fn store_channels(
+        &self,
+        _: Request<v1::ChannelBackup>,
+    ) -> Result<Response<v1::StoreChannelsResponse>, Status> {
+        Ok(Response::new(v1::StoreChannelsResponse {}))
+    }
+
     async fn read_events(
         &self,
         request: Request<v1::ReadEventsRequest>,

@@ -35,7 +35,7 @@ impl Directories {
     }
 
     /// Returns the directory in which the running responder looks for a mark after a reboot.
-    fn data_dir(&self) -> &Path {
+    pub(super) fn data_dir(&self) -> &Path {
         self.data_dir.as_deref().unwrap_or_else(|| data_dir_of_host(DATA_DIRS.map(Path::new)))
     }
 

@@ -21,6 +21,9 @@ impl<B: Backend> Enforcer<B> {
 
     /// Like [`Self::refusal_reason`], but independent of what the firewall supports.
     pub(super) fn exclusion_reason(&self, element: &Element) -> Option<String> {
+        if self.is_lifted(element) {
+            return Some(super::lifts::LIFTED.to_owned());
+        }
         let rolled_back = || {
             let (revision, why) = self.rolled_back.0.get(element)?;
             let entry = self.mirror.desired().entry_behind(element)?;

@@ -33,8 +33,12 @@ impl<B: Backend> Service<B> {
         let before = std::mem::replace(&mut self.coverage, self.enforcer.backend().coverage());
         let bypassed = self.coverage.bypassed.clone().map(firewall_bypassed);
         let failing = self.coverage.failure.clone().map(ebpf_failing);
-        let current: Vec<Condition> =
-            [sessions, clock, old, unloadable, bypassed, failing].into_iter().flatten().collect();
+        let is_stopped = self.local.emergency_stop.as_mut().is_some_and(|switch| switch.is_stopped());
+        let current: Vec<Condition> = [sessions, clock, old, unloadable, bypassed, failing]
+            .into_iter()
+            .flatten()
+            .chain(crate::conditions::of_host(is_stopped, self.local.is_copy))
+            .collect();
         if before != self.coverage {
             self.probe_schedule.probe_soon(Instant::now());
         } else if current == self.conditions {

@@ -76,6 +76,7 @@ impl<B: Backend> Service<B> {
 
     /// Writes the decisions in the background, if they have changed.
     pub(super) fn save_decisions(&mut self) -> Option<JoinHandle<()>> {
+        self.save_notes();
         let mirror = &self.enforcer.mirror;
         let (path, position) = (self.stored.path.clone()?, mirror.position()?);
         // After an upgrade, the responder has to receive again what this version has ignored.

@@ -12,6 +12,7 @@ pub const RING_TOTAL: usize = 32 << 20;
 /// What is captured, and how.
 #[derive(Debug, Clone)]
 pub struct CaptureOptions {
+    pub alternative: Option<Alternative>,
     /// Names, patterns and exclusions of interfaces: see [`InterfaceSelection`](super::InterfaceSelection).
     pub interfaces: Vec<String>,
     pub live: LiveOptions,
@@ -52,6 +53,7 @@ impl CaptureOptions {
             interfaces: interfaces.iter().map(|name| (*name).to_owned()).collect(),
             live: LiveOptions::default(),
             workers: 1,
+            alternative: None,
             ring_total: RING_TOTAL,
             networks: Vec::new(),
             logged_networks: Vec::new(),
@@ -63,4 +65,12 @@ impl CaptureOptions {
             content: watch::channel(LoadedContent::default()).1,
         }
     }
+}
+
+/// The settings to which the capture changes when `payloads` changes.
+#[derive(Debug, Clone)]
+pub struct Alternative {
+    pub(crate) payloads: crate::payloads::Payloads,
+    pub(crate) snap_length: u32,
+    pub(crate) application: Option<netguard_detect::application::ApplicationLimits>,
 }

@@ -22,6 +22,7 @@ use super::{
     wake::Wake,
     worker::{WorkerCommand, WorkerReport},
 };
+use crate::pipeline::PipelineSettings;
 use budget::RingBudget;
 use link_events::LinkEvents;
 use monitored::MonitoredAddressTracker;
@@ -80,6 +81,8 @@ struct OpenInterface {
 
 #[derive(Debug)]
 pub(super) struct Supervisor {
+    /// For all workers together.
+    settings: PipelineSettings,
     selection: InterfaceSelection,
     sources: CaptureOptions,
     budget: RingBudget,
@@ -107,6 +110,7 @@ pub(super) struct Supervisor {
 /// Everything that a supervisor is created from.
 #[derive(Debug)]
 pub(super) struct SupervisorParts {
+    pub(super) settings: PipelineSettings,
     pub(super) selection: InterfaceSelection,
     pub(super) sources: CaptureOptions,
     pub(super) workers: Vec<WorkerHandle>,
@@ -119,8 +123,17 @@ pub(super) struct SupervisorParts {
 
 impl Supervisor {
     pub(super) fn new(parts: SupervisorParts) -> Self {
-        let SupervisorParts { selection, mut sources, workers, reports, wake, stop, metrics, watched } =
-            parts;
+        let SupervisorParts {
+            settings,
+            selection,
+            mut sources,
+            workers,
+            reports,
+            wake,
+            stop,
+            metrics,
+            watched,
+        } = parts;
         let links = LinkEvents::open()
             .inspect_err(
                 |error| tracing::warn!(%error, "the kernel sends no notifications of interface changes: checking every second"),
@@ -131,6 +144,7 @@ impl Supervisor {
         Self {
             budget: RingBudget::new(sources.ring_total, sources.live.ring.bytes, named),
             monitored: MonitoredAddressTracker::new(sources.networks.clone()),
+            settings,
             selection,
             sources,
             workers,
@@ -182,12 +196,31 @@ impl Supervisor {
             self.handle_reports();
             follow_wall_clock();
             self.update_coordinators();
+            self.follow_payloads();
             if self.sources.pause.is_active() {
                 self.pause();
             } else {
                 self.reconcile(pnet_datalink::interfaces());
             }
         }
+    }
+
+    /// Starts or stops the parsers. Interfaces are then opened again, since frames need another length.
+    fn follow_payloads(&mut self) {
+        let differs =
+            |other: &&mut super::Alternative| other.payloads.are_parsed() == other.application.is_some();
+        let Some(other) = self.sources.alternative.as_mut().filter(differs) else { return };
+        std::mem::swap(&mut other.application, &mut self.settings.application);
+        std::mem::swap(&mut other.snap_length, &mut self.sources.live.ring.snap_length);
+        tracing::info!(
+            application = self.settings.application.is_some(),
+            "a group of the policy has changed a setting"
+        );
+        self.open.keys().cloned().collect::<Vec<_>>().iter().for_each(|name| self.close(name));
+        let settings = self.settings.clone().divided_among(self.workers.len());
+        self.workers
+            .iter()
+            .for_each(|worker| worker.send(WorkerCommand::SetParsers(Box::new(settings.clone()))));
     }
 
     /// Closes all interfaces. Their addresses stay monitored, since evidence from logs names them.

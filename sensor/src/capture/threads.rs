@@ -51,7 +51,7 @@ impl Capture {
         let (report_sender, reports) = std_mpsc::channel();
         let supervisor_wake = capture.wake()?;
         let count = sources.workers.max(1);
-        let settings = settings.clone().divided_among(count);
+        let (whole, settings) = (settings.clone(), settings.clone().divided_among(count));
         let (mut handles, mut workers) = (Vec::new(), Vec::new());
         for number in 0..count {
             let (command_sender, commands) = std_mpsc::channel();
@@ -79,6 +79,7 @@ impl Capture {
         }
         let mut supervisor = Supervisor::new(SupervisorParts {
             selection,
+            settings: whole,
             sources: sources.clone(),
             workers: handles,
             reports,

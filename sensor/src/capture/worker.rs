@@ -61,6 +61,8 @@ const LOSS_CHECK_EVERY: Duration = Duration::from_secs(1);
 /// A command from the supervisor to a worker.
 #[derive(Debug)]
 pub(super) enum WorkerCommand {
+    /// Starts or stops the parsers of payloads.
+    SetParsers(Box<crate::pipeline::PipelineSettings>),
     /// Capture an interface. This replaces the source with the same ID, if there is one.
     Capture(Box<CapturedInterface>),
     Release(u32),
@@ -231,6 +233,11 @@ impl Worker {
             match command {
                 WorkerCommand::Capture(new) => self.add_source(*new),
                 WorkerCommand::Release(id) => self.remove(id),
+                WorkerCommand::SetParsers(settings) => {
+                    self.pipeline.interrupt();
+                    self.pipeline.set_parsers(&settings);
+                    self.pipeline.set_content(self.connections.content.borrow().clone());
+                }
                 WorkerCommand::Interrupt => {
                     self.pipeline.interrupt();
                     self.flush_at = Some(now());

@@ -66,7 +66,7 @@ pub struct LogsConfig {
     pub is_only_sensor: bool,
     /// Whether the sensor has `application: on`, so that packets protect more services.
     #[serde(skip)]
-    pub parses_payloads: bool,
+    pub payloads: crate::payloads::Payloads,
 }
 
 /// Certificate of the listeners on which other hosts send their logs.
@@ -112,7 +112,7 @@ impl Default for LogsConfig {
             tls: None,
             accept_unprotected: Vec::new(),
             is_only_sensor: false,
-            parses_payloads: false,
+            payloads: Default::default(),
         }
     }
 }

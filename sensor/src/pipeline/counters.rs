@@ -78,8 +78,9 @@ impl Pipeline {
             let reported = self.reported.entry(name).or_default();
             if count > *reported {
                 new.push((name, count - *reported, is_loss));
-                *reported = count;
             }
+            // New parsers count from 0.
+            *reported = count;
         }
         new
     }

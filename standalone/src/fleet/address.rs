@@ -49,6 +49,16 @@ pub(crate) fn of_this_host() -> Option<IpAddr> {
     best.map(|network| network.ip())
 }
 
+/// Returns that address without a port.
+pub(super) fn guess() -> Option<HostPort> {
+    parse(&of_this_host()?.to_string()).ok()
+}
+
+/// Returns whether a name or an address is one of this host.
+pub(super) fn is_own(address: &HostPort) -> bool {
+    std::net::UdpSocket::bind((address.host(), 0)).is_ok()
+}
+
 /// Returns the first coordinator that accepts a connection, and the address from which this host reaches it.
 pub(super) async fn reach(servers: &[String]) -> anyhow::Result<(&str, IpAddr)> {
     anyhow::ensure!(

@@ -9,26 +9,33 @@ use super::{
 use crate::{admin::Admin, first_host::Invocation};
 use anyhow::Context as _;
 use clap::Args;
+use netguard_client::{endpoints::Endpoints, known_coordinators, machine};
 use netguard_cluster::{node::DataDir, root_admin};
 use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::config::Config;
-use netguard_core::identity::Role;
+use netguard_core::{
+    alert::{ENFORCEMENT_STOPPED, Problem},
+    identity::Role,
+};
 use netguard_daemon::{
     identity::{Identity, IdentityDir},
     ownership::check_only_root_writes,
     say,
 };
 use netguard_relay::config::RelayConfig;
-use netguard_responder::config::ResponderConfig;
+use netguard_responder::{config::ResponderConfig, emergency_stop::EmergencyStop};
 use netguard_sensor::config::SensorConfig;
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
 };
 
-/// The roles that `init` and `join` set up, in the order of their start.
-pub(super) const ROLES: [Role; 5] =
-    [Role::Coordinator, Role::Responder, Role::Sensor, Role::Relay, Role::Console];
+/// The roles of a host, in the order of their start.
+pub(super) const ROLES: [Role; 6] =
+    [Role::Coordinator, Role::Responder, Role::Sensor, Role::Relay, Role::Console, Role::Decoy];
+
+pub(super) const IS_COPY: &str = "this machine has the identity of another one: run `netguard join TOKEN --name NAME`, with a token from \
+    `netguard-admin token create`, or from `netguard-admin hosts replace` if the other one is gone";
 
 #[derive(Debug, Args)]
 pub(crate) struct Place {
@@ -38,6 +45,11 @@ pub(crate) struct Place {
 }
 
 impl Place {
+    /// Sends a request to the responder of this host.
+    pub(crate) async fn send(self, request: netguard_responder::local::Request) -> anyhow::Result<()> {
+        request.send(&Host::find(&self, None)?.directory(Role::Responder)?).await
+    }
+
     pub(crate) async fn stop(self) -> anyhow::Result<()> {
         let host = Host::find(&self, None)?;
         host.require_roles()?;
@@ -116,6 +128,7 @@ impl Host {
         let mut roles = Vec::new();
         for role in ROLES {
             let is_set_up = match &self.single {
+                Some(single) if role == Role::Decoy => !single.options.decoy.decoys.is_empty(),
                 Some(single) => role != Role::Relay || single.options.needs_relay(),
                 None => self.settings_file(role).exists() && self.identity(role)?.is_some(),
             };
@@ -137,8 +150,7 @@ impl Host {
     /// Returns the refusal to take this host out of its fleet.
     pub(super) fn belongs_to(&self, cluster: &str) -> anyhow::Error {
         anyhow::anyhow!(
-            "this host belongs to the fleet {cluster} already, and nothing was changed. To leave that, run `netguard stop`, and empty the directories in {}",
-            self.data_dir.display()
+            "this host belongs to the fleet {cluster} already, and nothing was changed. To leave that, run `netguard leave`"
         )
     }
 
@@ -175,6 +187,70 @@ impl Host {
         }
     }
 
+    pub(super) fn relay(&self) -> anyhow::Result<RelayConfig> {
+        match &self.single {
+            Some(single) => Ok(single.options.relay.clone()),
+            None => settings_file::load(&self.settings_file(Role::Relay)),
+        }
+    }
+
+    pub(super) fn responder(&self) -> anyhow::Result<ResponderConfig> {
+        match &self.single {
+            Some(single) => Ok(single.options.responder.clone()),
+            None => settings_file::load(&self.settings_file(Role::Responder)),
+        }
+    }
+
+    pub(super) fn emergency_stop(&self) -> anyhow::Result<EmergencyStop> {
+        Ok(EmergencyStop::new(self.responder()?.run_dir, self.directory(Role::Responder)?))
+    }
+
+    /// Returns the coordinators that the responder tries.
+    pub(super) fn endpoints(&self) -> anyhow::Result<Endpoints> {
+        let (mut configured, identity) =
+            (self.responder()?.coordinators, self.directory(Role::Responder)?.join("identity"));
+        known_coordinators::fill_in(&mut configured, &identity);
+        Ok(Endpoints::new(Endpoints::new(configured)?.remembering(&identity).addresses())?)
+    }
+
+    /// Returns whether the identities were enrolled on another machine.
+    pub(super) fn is_copy(&self) -> anyhow::Result<bool> {
+        Ok(self.single.is_none()
+            && self.identity(Role::Responder)?.is_some()
+            && machine::is_copy(&self.directory(Role::Responder)?.join("identity")))
+    }
+
+    /// Errors: a person has to act before this host is protected, although its programs run.
+    pub(super) fn check_enforcement(&self) -> anyhow::Result<()> {
+        anyhow::ensure!(!self.emergency_stop()?.is_stopped(), Problem::describe(ENFORCEMENT_STOPPED));
+        anyhow::ensure!(!self.is_copy()?, IS_COPY);
+        Ok(())
+    }
+
+    /// Stops a role for good, and deletes its data. Its directory stays, since that has the right owner.
+    pub(super) async fn remove(&self, role: Role) -> anyhow::Result<()> {
+        self.service(role).disable().await?;
+        let directory = self.directory(role)?;
+        // A directory with another name was chosen by a person, and may have other files.
+        let is_ours = |name: &std::ffi::OsStr| {
+            directory.ends_with(role.name())
+                || ["identity", "node.json", "ca", "raft", "raft.begun", "history", "backups", "channels"]
+                    .iter()
+                    .any(|own| name == *own)
+        };
+        for entry in std::fs::read_dir(&directory)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .filter(|entry| is_ours(&entry.file_name()))
+        {
+            let remove =
+                if entry.file_type()?.is_dir() { std::fs::remove_dir_all } else { std::fs::remove_file };
+            remove(entry.path()).with_context(|| format!("cannot delete {}", entry.path().display()))?;
+        }
+        Ok(())
+    }
+
     /// Returns root as an owner, on a coordinator.
     pub(super) async fn admin(&self) -> anyhow::Result<Admin> {
         let config = self.coordinator()?;
@@ -191,8 +267,9 @@ impl Host {
             (Role::Sensor, None) => settings_file::load::<SensorConfig>(&file)?.metrics,
             (Role::Responder, Some(single)) => single.options.responder.metrics,
             (Role::Responder, None) => settings_file::load::<ResponderConfig>(&file)?.metrics,
-            (_, Some(single)) => single.options.relay.metrics,
-            (_, None) => settings_file::load::<RelayConfig>(&file)?.metrics,
+            (Role::Decoy, Some(single)) => single.options.decoy.metrics,
+            (Role::Decoy, None) => settings_file::load::<netguard_decoy::config::DecoyConfig>(&file)?.metrics,
+            _ => self.relay()?.metrics,
         })
     }
 

@@ -27,15 +27,21 @@ pub(crate) struct Init {
     cluster: Option<String>,
     /// Enforce automatic decisions. Without this option, a new fleet only shows them
     #[arg(long)]
-    enforce: bool,
+    pub(super) enforce: bool,
     /// Print a sign-in link for this person; a new person becomes an owner [default: admin, until somebody has an account]
     #[arg(long, value_name = "NAME")]
     sign_in: Option<String>,
     /// Configuration file of a single host that does not run now [default: /etc/netguard/standalone.yaml]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
+    /// Never block this address or network, such as your own; can be given several times
+    #[arg(long, value_name = "ADDRESS")]
+    allow: Vec<netguard_core::net::Prefix>,
+    /// Print new lines that add hosts and coordinators [default: only the first time]
+    #[arg(long)]
+    tokens: bool,
     #[command(flatten)]
-    options: SetupOptions,
+    pub(super) options: SetupOptions,
 }
 
 impl Init {
@@ -43,19 +49,30 @@ impl Init {
         let mut setup =
             Setup::begin(Host::find(&self.options.place, self.config.as_deref())?, &self.options)?;
         self.check(&setup.host)?;
-        let addresses = setup.choose_addresses(address::of_this_host()).await?;
+        let addresses = setup.choose_addresses(address::guess()).await?;
         setup.prepare(Role::Sensor).await?;
         let data_dir = setup.host.directory(Role::Coordinator)?;
         if setup.host.identity(Role::Coordinator)?.is_none() {
             set_unfinished_aside(&data_dir)?;
             create_cluster(self.cluster.as_deref().unwrap_or("netguard"), &data_dir, addresses.clone())?;
         }
+        setup.restore_channels().await?;
         setup.start_coordinator(Node::load(&data_dir)?.first).await?;
 
         let admin = setup.host.admin().await?;
         let mut enforces = admin.json(&["status"]).await?["mode"] == "enforce";
+        let allowed = self.allow(&admin, &mut setup).await?;
+        let mut notes = String::new();
         if self.enforce && !enforces {
-            admin.run(&["policy", "apply", "--mode", "enforce"]).await?;
+            let applied = admin.json(&["policy", "apply", "--mode", "enforce"]).await?;
+            notes.extend(
+                applied["notes"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(|note| note.as_str())
+                    .flat_map(|note| ["\n  ", note]),
+            );
             (enforces, setup.has_changed) = (true, true);
         }
         let mut text = String::from(if enforces {
@@ -63,8 +80,9 @@ impl Init {
         } else {
             " Decisions are only shown until you run `sudo netguard init --enforce`."
         });
+        text += &(notes + allowed.as_str());
         let [agents, peers] = addresses;
-        let mut report = json!({ "address": agents, "enforces": enforces, "sign_in": null });
+        let mut report = json!({ "address": agents, "enforces": enforces, "sign_in": null, "host_token": null, "coordinator_token": null });
         if setup.host.check(Role::Console).await.is_ok() {
             let console = setup.host.console()?;
             let url = address::console_url(&console, &agents)?;
@@ -79,6 +97,12 @@ impl Init {
                     &format!("\nFrom another machine, first run `ssh -L {}:{listen} {host}`.", listen.port());
             }
             report["sign_in"] = json!(link);
+        }
+        let listed = admin.json(&["token", "list"]).await?;
+        if !self.tokens
+            && listed["tokens"].as_array().into_iter().flatten().any(|token| token["role"] == "coordinator")
+        {
+            return setup.finish(&(text + "\n\n`sudo netguard init --tokens` prints new lines that add hosts and coordinators."), report).await;
         }
         for (role, (uses, ttl), option, needs) in [
             ("host", HOSTS, "", format!("They connect to {agents}")),
@@ -101,8 +125,34 @@ impl Init {
         setup.finish(&text, report).await
     }
 
+    /// Adds the addresses of `--allow` to the allowlist. Returns the offer to do that for the address of the user, if it can be blocked.
+    async fn allow(&self, admin: &crate::admin::Admin, setup: &mut Setup<'_>) -> anyhow::Result<String> {
+        let listed = admin.json(&["allowlist", "list"]).await?;
+        let entries = listed["entries"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter(|it| it["never_block"] == false && it["expires_at_us"] == 0);
+        let known: Vec<netguard_core::net::Prefix> =
+            entries.filter_map(|entry| entry["prefix"].as_str()?.parse().ok()).collect();
+        for prefix in self.allow.iter().filter(|prefix| !known.contains(prefix)) {
+            admin.run(&["allowlist", "add", &prefix.to_string(), "--reason", "an admin"]).await?;
+            setup.has_changed = true;
+        }
+        let own = super::processes::ssh_client().filter(|own| {
+            !own.is_loopback() && !known.iter().chain(&self.allow).any(|prefix| prefix.contains(*own))
+        });
+        let offer = |own| {
+            format!(
+                "\n\nYou are logged in from {own}. This keeps that address from being blocked:\n  sudo netguard init --allow {own}"
+            )
+        };
+        Ok(own.map(offer).unwrap_or_default())
+    }
+
     /// Errors: the options contradict what this host is already.
     fn check(&self, host: &Host) -> anyhow::Result<()> {
+        anyhow::ensure!(!host.is_copy()?, super::host::IS_COPY);
         anyhow::ensure!(
             self.config.is_none() || host.single.is_some(),
             "--config is for a single host that has run before, but its data was not found: name it with --data-dir"

@@ -15,6 +15,7 @@ use netguard_cluster::{
 };
 use netguard_core::identity::Role;
 use netguard_daemon::{config::read_group_secret, identity::EnrolmentCredential};
+use netguard_ledger::IDS_PER_INCARNATION;
 use serde_json::json;
 use std::{
     io::{BufRead as _, IsTerminal as _, Read as _, stdin},
@@ -23,7 +24,7 @@ use std::{
 
 /// A token that names seven coordinators has less than half of this.
 const MAX_TOKEN_BYTES: u64 = 8_192;
-const NO_TOKEN: &str = "a token is missing: `sudo netguard init` on the first host prints it. Without a terminal, pass it with --token-file FILE, or on standard input with `-`";
+const NO_TOKEN: &str = "a token is missing: `sudo netguard init --tokens` on the first host prints it. Without a terminal, pass it with --token-file FILE, or on standard input with `-`";
 
 #[derive(Debug, Args)]
 pub(crate) struct Join {
@@ -48,7 +49,8 @@ impl Join {
         let mut host = Host::find(&self.options.place, None)?;
         let mut text = self.token_file.as_deref().map(read_group_secret).transpose()?.or(self.token.clone());
         let role = if self.coordinator { Role::Coordinator } else { Role::Responder };
-        let needs_token = text.is_none() && (host.is_alone() || host.identity(role)?.is_none());
+        let needs_token =
+            text.is_none() && (host.is_alone() || host.is_copy()? || host.identity(role)?.is_none());
         if text.as_deref() == Some("-") || needs_token && stdin().is_terminal() {
             text = Some(read_token()?);
         }
@@ -59,34 +61,73 @@ impl Join {
             text.filter(|text| !text.is_empty()).map(|text| text.parse()).transpose()?;
         match &token {
             Some(token) => self.check_fleet(&mut host, token)?,
+            None if host.is_copy()? => anyhow::bail!(super::host::IS_COPY),
             None => anyhow::ensure!(!host.is_alone() && !host.roles()?.is_empty(), NO_TOKEN),
         }
-        let is_coordinator = self.coordinator || host.identity(Role::Coordinator)?.is_some();
-        anyhow::ensure!(
-            is_coordinator || !self.options.need_coordinator(),
-            "--address, --listen-console and --mail are for coordinators: add --coordinator, or give them to `netguard init`"
-        );
+
         let servers = match &self.server {
             Some(server) => vec![server.clone().with_bound_port(7443).to_string()],
             None => token.iter().flat_map(|token| token.servers().to_vec()).collect(),
         };
+        let is_former = token.is_some() && is_former_coordinator(&host, &servers).await?;
+        let is_coordinator = self.coordinator || (host.identity(Role::Coordinator)?.is_some() && !is_former);
+        anyhow::ensure!(
+            is_coordinator || !self.options.need_coordinator(),
+            "--address, --listen-console and --mail are for coordinators: add --coordinator, or give them to `netguard init`"
+        );
         let mut setup = Setup::begin(host, &self.options)?;
         setup.prepare(Role::Sensor).await?;
         setup.prepare(Role::Responder).await?;
         if is_coordinator {
-            join_coordinator(&mut setup, token, &servers).await?;
+            if is_former {
+                rejoin_coordinator(&mut setup, token, &servers).await?;
+            } else {
+                join_coordinator(&mut setup, token, &servers).await?;
+            }
+            setup.start_coordinator(false).await?;
             return setup.finish(" It is one of its coordinators.", json!({})).await;
         }
-        for role in [Role::Sensor, Role::Responder] {
-            if setup.host.identity(role)?.is_none() {
-                let token = token.clone().context(NO_TOKEN)?;
-                setup.enrol(role, address::reach(&servers).await?.0, token).await.map_err(with_remedies)?;
-            }
-        }
+        self.join_agents(&mut setup, token, &servers, is_former).await?;
         for role in setup.host.roles()? {
             setup.start(role).await?;
         }
         setup.finish("", json!({})).await
+    }
+
+    /// Enrols the sensor and the responder where that is needed, and makes them use the typed coordinator.
+    async fn join_agents(
+        &self,
+        setup: &mut Setup<'_>,
+        token: Option<EnrolmentCredential>,
+        servers: &[String],
+        was_coordinator: bool,
+    ) -> anyhow::Result<()> {
+        setup.take_typed_name(token.is_some());
+        let is_cut_off = was_coordinator || setup.host.check(Role::Responder).await.is_err();
+        let server = match address::reach(servers).await {
+            Ok((server, _)) => Some(server),
+            // The addresses in an old token do not matter to a member.
+            Err(_) if self.server.is_none() && !setup.needs_identity(Role::Responder, None).await? => None,
+            Err(error) => return Err(error),
+        };
+        let mut was_another = false;
+        for role in [Role::Sensor, Role::Responder] {
+            if setup.needs_identity(role, server).await? {
+                was_another |= setup.host.identity(role)?.is_some();
+                let (token, server) = token.clone().zip(server).context(NO_TOKEN)?;
+                setup.enrol(role, server, token).await.map_err(with_remedies)?;
+            }
+        }
+        if was_another {
+            setup.give_up(&[Role::Relay, Role::Console, Role::Decoy]).await?;
+        }
+        if was_coordinator {
+            setup.give_up(&[Role::Coordinator]).await?;
+        }
+        match server.filter(|_| self.server.is_some() || is_cut_off) {
+            Some(server) => setup.point_to(server).await,
+            None => Ok(()),
+        }
     }
 
     /// Errors: this host belongs to another fleet than the token, or protects itself alone.
@@ -131,8 +172,57 @@ fn read_token() -> anyhow::Result<String> {
 
 fn with_remedies(refusal: anyhow::Error) -> anyhow::Error {
     anyhow::anyhow!(
-        "{refusal:#}\n`sudo netguard init` on a coordinator prints new lines to paste, one for hosts and one for coordinators. --name NAME gives this host another name."
+        "{refusal:#}\n`sudo netguard init --tokens` on a coordinator prints new lines to paste, one for hosts and one for coordinators. --name NAME gives this host another name."
     )
+}
+
+/// Returns whether this host has a coordinator that is a copy, or that the fleet at `servers` has removed or replaced.
+async fn is_former_coordinator(host: &Host, servers: &[String]) -> anyhow::Result<bool> {
+    if host.single.is_some() || host.identity(Role::Coordinator)?.is_none() {
+        return Ok(false);
+    }
+    let (data_dir, mut admin) = (host.directory(Role::Coordinator)?, host.admin().await?);
+    let id = netguard_cluster::node::Node::load(&data_dir)?.node_id;
+    admin.server = servers.join(",");
+    // A fleet of an earlier incarnation was itself replaced.
+    let has_left = |status: serde_json::Value| {
+        status["leader"]
+            .as_u64()
+            .is_some_and(|leader| leader / IDS_PER_INCARNATION >= id / IDS_PER_INCARNATION)
+            && super::setup::member(&status, id).is_none()
+    };
+    Ok(host.is_copy()?
+        || (!data_dir.join("joining").exists() && admin.json(&["status"]).await.is_ok_and(has_left)))
+}
+
+/// Joins in place of such a coordinator. Its files are kept, and are in use again after a refusal.
+async fn rejoin_coordinator(
+    setup: &mut Setup<'_>,
+    token: Option<EnrolmentCredential>,
+    servers: &[String],
+) -> anyhow::Result<()> {
+    let (data_dir, service) =
+        (setup.host.directory(Role::Coordinator)?, setup.host.service(Role::Coordinator));
+    let aside = data_dir.join(format!("former-{}", uuid::Uuid::new_v4().simple()));
+    let move_files = |from: &PathBuf, to: &PathBuf| {
+        let mut present =
+            netguard_cluster::recover::NODE_FILES.iter().filter(|name| from.join(name).exists());
+        present.try_for_each(|name| std::fs::rename(from.join(name), to.join(name)))
+    };
+    service.stop().await?;
+    netguard_daemon::ownership::create_private_dir(&aside)?;
+    move_files(&data_dir, &aside)?;
+    if let Err(refusal) = join_coordinator(setup, token, servers).await {
+        move_files(&aside, &data_dir)?;
+        std::fs::remove_dir(aside)?;
+        service.start().await?;
+        return Err(refusal);
+    }
+    if setup.host.is_copy()? {
+        setup.give_up(&[Role::Relay, Role::Console, Role::Decoy]).await?;
+    }
+    // The agents may be connected to other former coordinators.
+    setup.host.stop().await
 }
 
 async fn join_coordinator(
@@ -143,7 +233,8 @@ async fn join_coordinator(
     if setup.host.identity(Role::Coordinator)?.is_none() {
         let ticket = token.context(NO_TOKEN)?;
         let (server, own) = address::reach(servers).await?;
-        let [advertise_agents, advertise_peers] = setup.choose_addresses(Some(own)).await?;
+        let [advertise_agents, advertise_peers] =
+            setup.choose_addresses(Some(address::parse(&own.to_string())?)).await?;
         let data_dir = setup.host.directory(Role::Coordinator)?;
         join_as_member(&JoinSettings {
             data_dir,
@@ -157,5 +248,5 @@ async fn join_coordinator(
     } else {
         setup.choose_addresses(None).await?;
     }
-    setup.start_coordinator(false).await
+    Ok(())
 }

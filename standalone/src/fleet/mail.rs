@@ -1,17 +1,11 @@
 //! The options that set up a channel for alerts by mail.
 
-use anyhow::Context as _;
 use clap::Args;
-use netguard_daemon::{
-    config::{self, read_group_secret},
-    ownership, replace,
-};
+use netguard_daemon::config::{self, read_group_secret};
 use netguard_relay::config::check_targets;
 use serde_json::{Value, json};
 use std::{
-    fs,
     net::IpAddr,
-    os::unix::fs::{MetadataExt as _, chown},
     path::{Path, PathBuf},
 };
 
@@ -64,10 +58,7 @@ impl Mail {
     pub(super) fn add_to(&self, alerts: Value, secrets: &Path) -> anyhow::Result<Value> {
         let copy = secrets.join(PASSWORD_FILE);
         if let Some(file) = &self.smtp_password_file {
-            ownership::create_private_dir(secrets)?;
-            replace::file(&copy, read_group_secret(file)?.as_bytes(), 0o640)
-                .with_context(|| copy.display().to_string())?;
-            chown(&copy, None, Some(fs::metadata(secrets)?.gid()))?;
+            super::restore::store_secret(&copy, read_group_secret(file)?.as_bytes())?;
         }
         let password = self.smtp_password_file.is_some().then_some(copy.as_path());
         let mut channels = match alerts {

@@ -51,3 +51,34 @@ pub(super) fn has_ended(pid: Pid) -> bool {
     };
     status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n")
 }
+
+/// Returns a field of `/proc/PID/stat` by its number in proc(5).
+fn stat(pid: u64, field: usize) -> Option<u64> {
+    fs::read_to_string(format!("/proc/{pid}/stat"))
+        .ok()?
+        .rsplit_once(") ")?
+        .1
+        .split(' ')
+        .nth(field - 3)?
+        .parse()
+        .ok()
+}
+
+/// Returns whether a file was changed after the start of a process.
+pub(super) fn is_older_than(pid: Pid, file: &Path) -> bool {
+    let started = |pid: u32| stat(pid.into(), 22).map(|ticks| std::time::Duration::from_millis(ticks * 10));
+    let age =
+        || started(std::process::id())?.checked_sub(started(pid.as_raw_nonzero().get().unsigned_abs())?);
+    let changed = file.metadata().ok().and_then(|found| found.modified().ok()?.elapsed().ok());
+    changed.zip(age()).is_some_and(|(changed, age)| changed.as_secs() + 1 < age.as_secs())
+}
+
+/// Returns the address from which the user is logged in by SSH. sudo removes the variable, but a parent still has it.
+pub(super) fn ssh_client() -> Option<std::net::IpAddr> {
+    std::iter::successors(Some(u64::from(std::process::id())), |pid| stat(*pid, 4)).find_map(|pid| {
+        let variables = fs::read(format!("/proc/{pid}/environ")).ok()?;
+        String::from_utf8_lossy(&variables)
+            .split('\0')
+            .find_map(|it| it.strip_prefix("SSH_CONNECTION=")?.split(' ').next()?.parse().ok())
+    })
+}

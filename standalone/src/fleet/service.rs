@@ -112,6 +112,14 @@ impl Service {
         anyhow::bail!("process {} does not end", pid.as_raw_nonzero())
     }
 
+    /// Stops the program, also for the next boot.
+    pub(super) async fn disable(&self) -> anyhow::Result<()> {
+        match self {
+            Self::Unit(unit) => systemctl(&["disable", "--quiet", "--now", unit]).map(drop),
+            Self::Process { .. } => self.stop().await,
+        }
+    }
+
     /// Returns the place and the last lines of its log.
     pub(super) fn end_of_log(&self) -> String {
         let (place, bytes) = match self {

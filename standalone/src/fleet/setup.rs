@@ -1,8 +1,11 @@
 //! The steps that `init` and `join` share: settings, identities, and the start of each role.
 
 mod coordinator;
+mod membership;
+mod moving;
 mod options;
 
+pub(super) use membership::member;
 pub(super) use options::SetupOptions;
 
 use super::{
@@ -13,9 +16,8 @@ use super::{
 };
 use crate::console::check_port;
 use anyhow::Context as _;
-use netguard_client::enrolment::enrol_client;
 use netguard_core::identity::Role;
-use netguard_daemon::{drain::Drain, identity::EnrolmentCredential, ownership, remark, say};
+use netguard_daemon::{drain::Drain, ownership, remark, say};
 use netguard_sensor::{capture::InterfaceSelection, config::SensorConfig, interfaces::default_selection};
 use serde_json::{Value, json};
 use std::{
@@ -71,7 +73,7 @@ impl<'a> Setup<'a> {
 
     /// Changes a setting, and returns whether it had another value. The role is stopped first, so that it cannot go on with the old one
     /// after an interruption.
-    async fn set(&mut self, role: Role, key: &str, value: Value) -> anyhow::Result<bool> {
+    pub(super) async fn set(&mut self, role: Role, key: &str, value: Value) -> anyhow::Result<bool> {
         let (file, service) = (self.host.settings_file(role), self.host.service(role));
         if settings_file::get(&file, key)? == value {
             return Ok(false);
@@ -145,20 +147,6 @@ impl<'a> Setup<'a> {
         Ok(())
     }
 
-    pub(super) async fn enrol(
-        &mut self,
-        role: Role,
-        server: &str,
-        token: EnrolmentCredential,
-    ) -> anyhow::Result<()> {
-        let directory = self.host.directory(role)?.join("identity");
-        let enrolled = enrol_client(server, token, role, Some(&self.name), &directory).await;
-        // The token may prescribe the name.
-        self.name = enrolled.with_context(|| format!("this host cannot join as {}", self.name))?.spiffe.id;
-        self.has_changed = true;
-        Ok(())
-    }
-
     /// Starts a role unless it runs, and waits until it works.
     pub(super) async fn start(&mut self, role: Role) -> anyhow::Result<()> {
         let service = self.host.service(role);
@@ -168,6 +156,10 @@ impl<'a> Setup<'a> {
         }
         if let Err(error) = service.start().await {
             anyhow::bail!("the {role} does not start: {error:#}\n{}", service.end_of_log());
+        }
+        // It waits for `resume`, as `finish` reports.
+        if role == Role::Responder && self.host.emergency_stop()?.is_stopped() {
+            return Ok(());
         }
         self.wait_for(role, async || self.host.check(role).await).await
     }
@@ -205,6 +197,7 @@ impl<'a> Setup<'a> {
     pub(super) async fn finish(self, text: &str, mut report: Value) -> anyhow::Result<()> {
         let Self { host, name, has_changed, options, warnings, lock } = self;
         drop(lock);
+        host.check_enforcement()?;
         let drain = Drain::new();
         drain.on_signals()?;
         let cluster = host.identity(Role::Sensor)?.context("the sensor has no identity")?.spiffe.cluster;

@@ -1,61 +1,14 @@
 //! `netguard init` and `netguard join` on hosts without systemd. `make package-test` runs them with it.
 
 mod long {
-    use crate::one_host::{eventually, wait_for_output};
+    use crate::{
+        machine::{ATTACKER, Machine, NETGUARD},
+        one_host::{eventually, wait_for_output},
+    };
     use anyhow::Context as _;
-    use netguard_lab::world::{World, in_world, namespace::Namespace, process::Process};
+    use netguard_lab::world::{in_world, process::Process};
     use netguard_testkit::requirements::has_root;
-    use serde_json::Value;
-    use std::{fs, path::PathBuf, time::Duration};
-
-    const NETGUARD: &str = env!("CARGO_BIN_EXE_netguard");
-    const ATTACKER: &str = "203.0.113.7";
-
-    /// A network namespace with a host name and a directory of its own.
-    struct Machine<'a> {
-        network: &'a Namespace,
-        name: &'a str,
-        directory: PathBuf,
-    }
-
-    impl<'a> Machine<'a> {
-        fn new(world: &World, network: &'a Namespace, name: &'a str) -> Self {
-            Self { network, name, directory: world.scratch().join(network.name()) }
-        }
-
-        fn run(&self, arguments: &str) -> anyhow::Result<String> {
-            let (name, directory) = (self.name, self.directory.display());
-            let script =
-                format!("hostname {name} && NETGUARD_DATA_DIR='{directory}' exec '{NETGUARD}' {arguments}");
-            self.network.run("unshare", &["--uts", "sh", "-c", &script])
-        }
-
-        fn set_up(&self, arguments: &str) -> anyhow::Result<Value> {
-            Ok(serde_json::from_str(&self.run(&format!("{arguments} --wait 10m -o json"))?)?)
-        }
-
-        #[track_caller]
-        fn refuses(&self, arguments: &str, reason: &str) {
-            let result = format!("{:?}", self.set_up(arguments));
-            assert!(result.starts_with("Err") && result.contains(reason), "{result}");
-        }
-
-        /// Waits until the attacker is in the firewall.
-        async fn blocks(&self) -> anyhow::Result<()> {
-            let listed = async {
-                while !self
-                    .network
-                    .run("nft", &["list", "ruleset"])
-                    .is_ok_and(|rules| rules.contains(ATTACKER))
-                {
-                    tokio::time::sleep(Duration::from_millis(50)).await;
-                }
-            };
-            tokio::time::timeout(Duration::from_secs(600), listed)
-                .await
-                .with_context(|| format!("{:?}", self.run("status")))
-        }
-    }
+    use std::fs;
 
     #[tokio::test]
     async fn a_fleet_takes_one_command_for_each_machine_and_each_can_be_repeated() -> anyhow::Result<()> {

@@ -82,7 +82,7 @@ fn invalid_name(name: &str) -> Failure {
 
 /// Returns the files of a pack: one file, a directory, or standard input. `data` is the directory of the data files
 /// of a hub.
-pub(super) fn read(source: &Path, name: &str, data: Option<&Path>) -> Result<Bundle, Failure> {
+pub(in crate::commands) fn read(source: &Path, name: &str, data: Option<&Path>) -> Result<Bundle, Failure> {
     let mut bundle = Bundle::default();
     let mut left = MAX_CONTENT_BYTES;
     if source.is_dir() {
@@ -144,7 +144,7 @@ fn advice_for_other_format(content: &[u8]) -> Option<&'static str> {
 }
 
 /// Returns the type of a pack, by the keys at the start of its lines.
-pub(super) fn type_of(bundle: &Bundle) -> &'static str {
+pub(in crate::commands) fn type_of(bundle: &Bundle) -> &'static str {
     let is_key = |line: &str, key: &&str| {
         line.strip_prefix(*key).is_some_and(|rest| rest.trim_start().starts_with(':'))
     };

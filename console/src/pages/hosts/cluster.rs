@@ -9,7 +9,7 @@ use netguard_proto::json::Status;
 
 pub(super) fn coordinators(status: &Status) -> Markup {
     const COLUMNS: [Column; 5] = [
-        Column::new("Number", "", ""),
+        Column::new("Coordinator", "", ""),
         Column::new("State", "", ""),
         Column::new("Address", "", ""),
         Column::new("Agents", "", "number"),
@@ -18,7 +18,7 @@ pub(super) fn coordinators(status: &Status) -> Markup {
     let rows = html! {
         @for coordinator in &status.coordinators {
             tr {
-                th scope="row" { (coordinator.id) }
+                th scope="row" { (text(&status.coordinator_title(coordinator.id))) }
                 td {
                     @if !coordinator.live { (badge(Tone::Bad, "down")) }
                     @else if coordinator.leader { (badge(Tone::Good, "leader")) }

@@ -89,7 +89,8 @@ pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Resul
         section #capture data-part {
             @if let (Some(sensor), Ok(listed)) = (sensor, &pauses) { (capture::card(visitor, sensor, &listed.get_ref().pauses)) }
         }
-        section #services data-part { @if let Some(sensor) = sensor { (services(&sensor.services)) } }
+        section #manage { (super::manage::card(visitor, name, &agents)) }
+        section #listening data-part { @if let Some(sensor) = sensor { (services(&sensor.services)) } }
         section #logs data-part { @for agent in &host.agents { @if !agent.logs.is_empty() { (logs(&agent.logs)) } } }
         @if let Ok(report) = &report { (location_credit(&report.locations)) }
     };

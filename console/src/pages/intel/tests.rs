@@ -109,7 +109,13 @@ async fn a_feed_is_added_with_the_settings_that_its_preview_names() {
         action: Some("block".into()),
         ..v1::FeedSettings::default()
     };
-    let request = v1::SetFeedRequest { name: "own".into(), add: true, settings: Some(settings), file: None };
+    let request = v1::SetFeedRequest {
+        name: "own".into(),
+        add: true,
+        settings: Some(settings),
+        file: None,
+        complete: false,
+    };
     assert_eq!(
         fake.requests::<v1::PreviewRequest>("Preview").pop().unwrap().change,
         Some(Change::SetFeed(request))

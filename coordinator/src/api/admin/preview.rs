@@ -151,7 +151,8 @@ mod tests {
     use std::collections::BTreeSet;
 
     /// The calls without a preview.
-    const WITHOUT_PREVIEW: [&str; 13] = [
+    const WITHOUT_PREVIEW: [&str; 14] = [
+        "CheckContent",
         "AddContent",
         "AddCoordinator",
         "ChangeAdmins",

@@ -251,6 +251,7 @@ impl From<ListedBouncer> for v1::Bouncer {
         });
         Self {
             name: bouncer.name,
+            key_fingerprint: bouncer.key_sha256.into_iter().take(4).collect(),
             ports: match bouncer.scope {
                 BouncerScope::EveryBlock => String::new(),
                 BouncerScope::AllPorts => "all".to_owned(),
@@ -396,6 +397,7 @@ impl From<CoordinatorStatus> for v1::Coordinator {
     fn from(coordinator: CoordinatorStatus) -> Self {
         Self {
             id: coordinator.id,
+            host: coordinator.host,
             agents: coordinator.agents.map(to_u32),
             peer_address: coordinator.peer_address,
             membership: coordinator.membership.to_owned(),
@@ -458,6 +460,9 @@ impl From<ClusterStatus> for v1::Status {
             clocks_differ: status.clocks_differ,
             conditions: status.conditions.into_iter().map(Into::into).collect(),
             no_alert_channel: status.no_alert_channel,
+            absent: status.absent.into_iter().map(Into::into).collect(),
+            critical_alerts: status.critical_alerts,
+            backup_warning: status.backup_warning,
             simulates_strict_thresholds: status.simulates_strict_thresholds,
             settings_file: status.settings_file,
             incomplete_packs: status.incomplete_packs.into_iter().map(Into::into).collect(),

@@ -129,7 +129,7 @@ pub enum Denied {
     NotEnrolled { identity: SpiffeId },
     #[error("{identity} is revoked")]
     Revoked { identity: SpiffeId },
-    #[error("the certificate of {identity} is unknown, or of an authority that was replaced")]
+    #[error("the certificate of {identity} is unknown, or of a machine or an authority that was replaced")]
     RefusedCertificate { identity: SpiffeId },
     #[error("a console called without a valid session or API token")]
     NotSignedIn,
@@ -285,14 +285,15 @@ mod tests {
                 | "PromoteRollout" | "RevertRollout" | "ResetBreaker" | "AddContent" | "PromoteContent"
                 | "RollBackContent" | "RemoveContent" | "TestOutput" | "RetryOutput" | "ReplayOutput"
                 | "SetDecoyPort" | "CreateHoneytoken" | "RevokeHoneytoken" | "TrainModel"
-                | "ActivateModel" | "SwitchModels" | "ImportQuality" | "Forget" => {
+                | "ActivateModel" | "SwitchModels" | "ImportQuality" | "Forget" | "CheckContent" => {
                     matches!(role, AdminOperator | AdminOwner)
                 }
                 "ApplyPolicy" | "RevokeAgent" | "CreateToken" | "ListTokens" | "RevokeToken"
                 | "AddCoordinator" | "RemoveCoordinator" | "ReplaceCoordinator" | "AddBouncer"
                 | "RemoveBouncer" | "PruneAgents" | "AcceptNetworks" | "UpgradeCluster" | "SaveSnapshot"
                 | "SetPerson" | "RemovePerson" | "ChangeAdmins" | "RotateAuthorities" | "SetFeed"
-                | "UploadFeed" | "ChangeFeed" | "SetCapture" | "SavePackets" => role == AdminOwner,
+                | "UploadFeed" | "ChangeFeed" | "SetCapture" | "SavePackets" | "RemoveHost"
+                | "RenameHost" | "ReplaceHost" | "LabelHost" | "ExportContent" => role == AdminOwner,
                 _ => matches!(role, AdminViewer | AdminOperator | AdminOwner),
             },
             "grpc.health.v1.Health" => true,

@@ -154,6 +154,16 @@ struct IncomingCall {
 async fn admit(shared: &LayerState, call: &IncomingCall) -> Result<Option<Caller>, Denied> {
     let (remote, presented) = call.presented.as_ref().ok_or(Denied::NoCertificate)?;
     let registry = shared.registry.as_ref();
+    let renamed = presented.certificate.as_ref().and_then(|(uri, not_after)| {
+        let (identity, generation) = registry.renamed(uri, presented.details.generation)?;
+        let details = crate::caller::CertificateDetails { generation, is_renamed: true, ..presented.details };
+        Some(PresentedCertificate {
+            certificate: Some((identity.to_string(), *not_after)),
+            details,
+            ..*presented
+        })
+    });
+    let presented = renamed.as_ref().unwrap_or(presented);
     let ConsoleHeaders { secret, client_address, is_background } = call.console;
     let check = || check_access(&call.method, presented, secret.as_ref(), registry, (shared.clock)());
     let mut access = check();
@@ -165,6 +175,9 @@ async fn admit(shared: &LayerState, call: &IncomingCall) -> Result<Option<Caller
     if may_be_new {
         registry.catch_up().await;
         access = check();
+    }
+    if let Err(Denied::NotEnrolled { identity }) = &access {
+        registry.note_unknown(identity);
     }
     Ok(access?.map(|Admitted { identity, not_after, person }| {
         let is_console = identity.role == Role::Console;

@@ -118,10 +118,11 @@ impl BouncerApi {
             ));
         }
         let ledger = self.consensus.ledger();
-        let of_key = key.filter(|key| key.len() == ApiKey::LEN).and_then(|key| {
-            let bouncer = ledger.bouncer_with_key(&ApiKey::sha256_of(key.as_bytes()))?;
-            Some(bouncer.name.clone())
-        });
+        let of_key =
+            key.filter(|key| (ApiKey::LEN / 2..=2 * ApiKey::LEN).contains(&key.len())).and_then(|key| {
+                let bouncer = ledger.bouncer_with_key(&ApiKey::sha256_of(key.as_bytes()))?;
+                Some(bouncer.name.clone())
+            });
         let name = of_key.or_else(|| self.name_from_certificate(peer.cert.as_deref()?));
         let Some(name) = name else {
             return Err(error_response(StatusCode::FORBIDDEN, "access forbidden"));
@@ -143,6 +144,8 @@ impl BouncerApi {
             issuer: cert.issuer,
             expires_at: end,
             address: None,
+            generation: 0,
+            is_renamed: false,
         };
         if identity.role == Role::Bouncer {
             let is_valid = identity.cluster == self.registry.cluster() && begin <= now && now < end;

@@ -27,8 +27,8 @@ pub(super) enum EnrolmentError {
     #[error("this host sent no name of its own: set its host name, or choose a name for it")]
     NoName,
     #[error(
-        "the name {agent} belongs to a {role} that is enrolled already: choose another name. To add another role to that host, \
-         use a token that was created with `--name {agent}`"
+        "the name {agent} belongs to a {role} that is enrolled already: choose another name. If this machine takes its place, \
+         use the token that `netguard-admin hosts replace {agent}` prints"
     )]
     NameTaken { role: Role, agent: String },
     #[error("the requested id is not a valid name")]

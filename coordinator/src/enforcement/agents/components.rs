@@ -2,7 +2,11 @@
 //!
 //! Invariant: a condition ends unless it is reported again, so that a relay that has stopped leaves none behind.
 
-use netguard_proto::convert::{AgentStatus, Condition};
+use netguard_core::alert::Problem;
+use netguard_proto::{
+    convert::{AgentStatus, Condition},
+    v1::ChannelBackup,
+};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -30,6 +34,9 @@ pub struct Components(Arc<Mutex<Reports>>);
 struct Reports {
     by_reporter: BTreeMap<String, (Instant, Vec<ComponentCondition>)>,
     is_without_relay: bool,
+    /// Conditions that this coordinator has found, by component, each until a time.
+    held: BTreeMap<String, (Instant, Condition)>,
+    channels: Option<ChannelBackup>,
     settings_file: Option<String>,
 }
 
@@ -42,6 +49,29 @@ impl Components {
             conditions.truncate(MAX_CONDITIONS);
             reports.by_reporter.insert(reporter.to_owned(), (Instant::now(), conditions));
         }
+    }
+
+    /// Shows a condition of a component for some time.
+    pub(crate) fn hold(&self, component: String, condition: Condition, time: Duration) {
+        let (held, now) = (&mut self.reports().held, Instant::now());
+        held.retain(|name, (until, _)| *until > now && *name != component);
+        if held.len() < MAX_CONDITIONS {
+            held.insert(component, (now + time, condition));
+        }
+    }
+
+    /// Does the same with the usual text of a problem.
+    pub(crate) fn hold_problem(&self, component: String, kind: &str, time: Duration) {
+        self.hold(component, Condition { name: kind.to_owned(), what: Problem::describe(kind) }, time);
+    }
+
+    /// Returns the alert channels that a relay has sent since this coordinator started.
+    pub(crate) fn channels(&self) -> Option<ChannelBackup> {
+        self.reports().channels.clone()
+    }
+
+    pub(crate) fn set_channels(&self, channels: ChannelBackup) {
+        self.reports().channels = Some(channels);
     }
 
     /// Records that the settings of a single host need no relay, whatever earlier ones have left in the ledger.
@@ -74,7 +104,9 @@ impl Components {
             explained: vec![condition.clone()],
             ..AgentStatus::default()
         };
-        valid.flat_map(|(_, conditions)| conditions).map(describe).collect()
+        let held = reports.held.iter().filter(|(_, (until, _))| *until > Instant::now());
+        let held = held.map(|(component, (_, condition))| describe(&(component.clone(), condition.clone())));
+        valid.flat_map(|(_, conditions)| conditions).map(describe).chain(held).collect()
     }
 
     fn reports(&self) -> MutexGuard<'_, Reports> {

@@ -40,6 +40,8 @@ pub struct ConnectingAgent {
     /// Whether a sensor reads which content it is to use.
     pub reads_content: bool,
     pub reads_models: bool,
+    /// Identifies the process of a responder, or is 0.
+    pub process: u64,
 }
 
 impl Agents {
@@ -64,6 +66,7 @@ impl Agents {
         if role == Role::Responder {
             agent.stopped.add_to(&self.stopped);
         }
+        agent.processes.record(arriving.process, agent.last_seen);
         agent.version = arriving.version;
         agent.address = arriving.address;
         agent.backend = arriving.backend;

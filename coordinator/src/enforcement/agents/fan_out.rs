@@ -60,6 +60,9 @@ impl DecisionEffect {
     pub(super) fn with_absence(mut self) -> Self {
         if !self.connected && !self.effective {
             self.why_not = format!("not connected; its last report: {}", self.why_not);
+        } else if !self.connected {
+            (self.effective, self.effective_at) = (false, None);
+            "unknown, since it is not connected; it had the rule before".clone_into(&mut self.why_not);
         }
         self
     }

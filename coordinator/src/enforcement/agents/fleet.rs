@@ -139,9 +139,18 @@ impl Agents {
         let contact = |member: &Member| Reverse((member.agent.connected, member.agent.last_seen));
         fleet.members.sort_by(|a, b| a.key().cmp(&b.key()).then_with(|| contact(a).cmp(&contact(b))));
         let mut moved = HashSet::new();
+        let is_large = fleet.members.len() > netguard_client::pacing::SMALL_FLEET as usize;
         fleet.members.dedup_by(|older, newer| {
             let is_same = older.key() == newer.key();
             if is_same && older.agent.connected {
+                if let Some(marked) = super::processes::beside(
+                    &newer.agent,
+                    &older.agent,
+                    is_large,
+                    netguard_cluster::wall_clock::now(),
+                ) {
+                    newer.agent = Arc::new(marked);
+                }
                 let (id, role) = (older.agent.id.clone(), older.agent.role.clone());
                 fleet.moved.push(v1::Agent {
                     id,

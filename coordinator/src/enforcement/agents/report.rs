@@ -70,7 +70,7 @@ fn failure_key(not: &NotEffective) -> impl Ord {
 impl Agents {
     /// Stores a responder's report and returns what has changed.
     #[must_use]
-    pub fn report(&self, id: &str, report: Report) -> ReportChanges {
+    pub fn report(&self, id: &str, mut report: Report) -> ReportChanges {
         let at = now();
         let mut changes = ReportChanges::default();
         let mut table = self.table();
@@ -122,6 +122,9 @@ impl Agents {
         agent.canary_reports = report.canary_reports;
         changes.tripped = (!report.known_peers.tripped.is_empty()).then(|| report.known_peers.clone());
         agent.known_peers = report.known_peers;
+        report
+            .conditions
+            .extend(agent.processes.condition(at).filter(|copied| !report.conditions.contains(copied)));
         let current: BTreeSet<String> =
             report.conditions.iter().map(|condition| condition.name.clone()).collect();
         let with_action = |name: &String, action| (name.clone(), action);

@@ -6,7 +6,7 @@ use super::{
 };
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
-    alert::FIREWALL_BYPASSED,
+    alert::{ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED, Problem},
     content::UsedContent,
     decision::{DecisionId, Target, Verb},
     identity::Role,
@@ -69,6 +69,7 @@ pub(super) struct AgentState {
     /// What became of the records of a sensor or decoy, while it is connected.
     pub(super) totals: Option<Box<EvidenceTotals>>,
     pub(super) scanned: Scanned,
+    pub(super) processes: super::processes::Processes,
 }
 
 impl AgentState {
@@ -81,6 +82,8 @@ impl AgentState {
         AgentStatus {
             quarantined_until,
             quarantined_for,
+            process: self.processes.current,
+            connected_at: self.processes.connected_at,
             id: id.clone(),
             role: role.name().to_owned(),
             connected: self.connection.is_some(),
@@ -141,7 +144,11 @@ impl AgentState {
         let since = self.effective.effective_since(revision);
         let too_old = self.unsupported_decisions.contains(&decision);
         let may_be_bypassed = self.conditions.contains(FIREWALL_BYPASSED);
-        let is_certain = failed.is_none() && !too_old && !may_be_bypassed;
+        let doubt = [ENFORCEMENT_STOPPED, IDENTITY_COPIED]
+            .into_iter()
+            .find(|name| self.conditions.contains(*name))
+            .and_then(Problem::of_kind);
+        let is_certain = failed.is_none() && doubt.is_none() && !too_old && !may_be_bypassed;
         let why_not = match (failed, since) {
             _ if too_old => UNSUPPORTED.to_owned(),
             (Some(not), _) => not.why.clone(),
@@ -149,7 +156,7 @@ impl AgentState {
                 format!("at revision {}, but the decision needs {revision}", self.effective.latest())
             }
             (None, Some(_)) if may_be_bypassed => MAY_BE_BYPASSED.to_owned(),
-            (None, Some(_)) => String::new(),
+            (None, Some(_)) => doubt.map_or("", |problem| problem.meaning).to_owned(),
         };
         DecisionEffect {
             responder: id.to_owned(),

@@ -277,7 +277,9 @@ impl Subscriber {
         };
         // Reports arrive after a tick has reached everybody, and before the next one.
         let report_after_ms = self.ticks.borrow().pause.subsec_millis() / 2;
-        let message = v1::Push { of: Some(of), time, coordinators, report_after_ms, ..v1::Push::default() };
+        let reasons = super::reasons::of(&of, &self.consensus.ledger());
+        let message =
+            v1::Push { reasons, of: Some(of), time, coordinators, report_after_ms, ..v1::Push::default() };
         match self.outbound.send_timeout(Ok(message.into()), SEND_TIMEOUT).await {
             Ok(()) => Ok(()),
             Err(mpsc::error::SendTimeoutError::Closed(_)) => Err(None),

@@ -131,7 +131,10 @@ async fn fifty_rotations_lose_no_call_of_any_client() {
 async fn a_rotation_continues_after_a_crash_and_withdraws_what_was_stolen() {
     let cluster = Cluster::start().await;
     let mut owner = cluster.owner().await;
-    owner.add_bouncer(AddBouncerRequest { name: "nginx".into(), ports: String::new() }).await.unwrap();
+    owner
+        .add_bouncer(AddBouncerRequest { name: "nginx".into(), ports: String::new(), key_sha256: Vec::new() })
+        .await
+        .unwrap();
     owner.rotate_authorities(RotateAuthoritiesRequest::default()).await.unwrap();
     let cluster = cluster.restart().await;
     let channel = cluster.connect(&cluster.owner).await;

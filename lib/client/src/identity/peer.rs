@@ -22,6 +22,8 @@ pub struct PeerCert {
     pub public_key: Vec<u8>,
     /// SHA-256 of the name of its CA. No two CAs of a cluster have the same name.
     pub issuer: [u8; 32],
+    /// Distinguishes the machines that had a name one after the other. It is the organisational unit of the subject, or 0.
+    pub generation: u64,
 }
 
 impl PeerCert {
@@ -104,7 +106,9 @@ pub fn peer_identity_from_cert(der: &[u8]) -> Result<PeerCert, PeerCertError> {
         let digest = ring::digest::digest(&ring::digest::SHA256, data);
         digest.as_ref().try_into().map_err(|_| PeerCertError::NotACertificate)
     };
+    let unit = certificate.subject().iter_organizational_unit().next();
     Ok(PeerCert {
+        generation: unit.and_then(|unit| unit.as_str().ok()?.parse().ok()).unwrap_or_default(),
         uri: uri.to_owned(),
         spiffe,
         not_before: to_time(validity.not_before.timestamp())?,

@@ -14,7 +14,7 @@ struct Entry<'a> {
 /// `suppressions[2].reason` (items from 0). If the setting is missing or inside braces, it returns the line of the
 /// setting that contains it.
 #[must_use]
-pub(crate) fn line_of(text: &str, setting: &str) -> Option<usize> {
+pub fn line_of(text: &str, setting: &str) -> Option<usize> {
     let entries: Vec<_> = text.lines().zip(1..).flat_map(|(text, line)| entries(text, line)).collect();
     let (mut inside, mut found) = (entries.as_slice(), None);
     for part in setting.split(['.', '[']) {

@@ -44,10 +44,10 @@ impl CertificateAuthority {
         public_key: &SubjectPublicKeyInfo,
         now: OffsetDateTime,
     ) -> Result<Issued, AuthorityError> {
-        self.issue_client_for(identity, public_key, now, lifetime_of(identity.role))
+        self.issue_client_for(identity, public_key, now, lifetime_of(identity.role), 0)
     }
 
-    /// Issues the same certificate with another lifetime.
+    /// Issues the same certificate with another lifetime, for a generation of its name.
     ///
     /// Errors: see [`AuthorityError`].
     pub fn issue_client_for(
@@ -56,9 +56,13 @@ impl CertificateAuthority {
         public_key: &SubjectPublicKeyInfo,
         now: OffsetDateTime,
         lifetime: Duration,
+        generation: u64,
     ) -> Result<Issued, AuthorityError> {
         let mut parameters = parameters_for(identity, None)?;
         parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+        if generation > 0 {
+            parameters.distinguished_name.push(rcgen::DnType::OrganizationalUnitName, generation.to_string());
+        }
         self.sign(parameters, public_key, now, lifetime)
     }
 

@@ -8,7 +8,7 @@ use super::{
 use netguard_core::{identity::Role, shard::NodeId, trace::TraceParent};
 use netguard_daemon::telemetry::LateSpan;
 use netguard_ledger::{Actor, Command, RequestId};
-use netguard_proto::{peer::change_membership_request::Of, v1::ReplaceCoordinatorRequest};
+use netguard_proto::{peer, peer::change_membership_request::Of, v1::ReplaceCoordinatorRequest};
 use openraft::{
     ChangeMembers, EffectiveMembership, Raft,
     error::{ChangeMembershipError, ClientWriteError, Fatal, RaftError},
@@ -167,7 +167,17 @@ impl Consensus {
         let is_voter = members.voter_ids().any(|voter| voter == id);
         if let Some(known) = members.get_node(&id) {
             if *known != member {
-                return Err(MembershipError::AlreadyMember { id, address: known.peer.clone() }.into());
+                if !replaced.is_empty() || !self.answers_at(id, &member.peer).await {
+                    return Err(MembershipError::AlreadyMember { id, address: known.peer.clone() }.into());
+                }
+                self.record_change(actor, format!("move coordinator {id} to {}", member.peer)).await?;
+                let _lock = self.inner.membership_lock.lock().await;
+                let moved = self
+                    .inner
+                    .raft
+                    .change_membership(ChangeMembers::SetNodes([(id, member)].into()), false)
+                    .await?;
+                return Ok(moved.log_id.index);
             }
             if is_voter && replaced.is_empty() && members.get_joint_config().len() == 1 {
                 return Ok(members.log_id().map_or(0, |log_id| log_id.index));
@@ -194,6 +204,41 @@ impl Consensus {
             self.record_change(actor, format!("add coordinator {id} at {address}")).await?;
         }
         Ok(index)
+    }
+
+    async fn answers_at(&self, id: NodeId, address: &str) -> bool {
+        let Ok(channel) = self.inner.peers.dial(id, address) else { return false };
+        let request = peer::GetLocalStateRequest { counts_only: true, ..Default::default() };
+        let answer = timeout(
+            ANSWER_TIMEOUT,
+            peer::cluster_service_client::ClusterServiceClient::new(channel).get_local_state(request),
+        )
+        .await;
+        matches!(answer, Ok(Ok(state)) if state.get_ref().node == id)
+    }
+
+    /// Returns whether a coordinator that a recovery has replaced runs at its address. The attempt reports the recovery to it.
+    pub fn finds_replaced<'a>(
+        &'a self,
+        id: NodeId,
+        address: &'a str,
+    ) -> netguard_daemon::BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let Ok(channel) = self.inner.peers.dial(id, address) else { return false };
+            let request = peer::PingRequest {
+                cluster: self.ledger().cluster().to_owned(),
+                from: self.inner.node_id,
+                to: id,
+                ..Default::default()
+            };
+            let answer = timeout(
+                ANSWER_TIMEOUT,
+                peer::raft_service_client::RaftServiceClient::new(channel).ping(request),
+            )
+            .await;
+            // Only that node gets as far as checking the membership of the sender.
+            matches!(answer, Ok(Err(status)) if status.code() == tonic::Code::PermissionDenied)
+        })
     }
 
     /// Adds a node as a learner and waits until it has the log.

@@ -45,6 +45,11 @@ impl PeerChannels {
         Ok(channel)
     }
 
+    /// Opens a channel that is not kept.
+    pub(super) fn dial(&self, node: NodeId, address: &str) -> anyhow::Result<Channel> {
+        self.dialer.dial(node, address)
+    }
+
     /// Drops all channels, because this node has a new identity. Calls in progress go on.
     pub(super) fn drop_all(&self) {
         self.channels.lock().unwrap_or_else(PoisonError::into_inner).clear();

@@ -218,7 +218,7 @@ pub enum MembershipError {
     LastVoter(NodeId),
     #[error("node {id} is not enrolled in this cluster: join it with a token first")]
     NotEnrolled { id: NodeId },
-    #[error("node {id} is already a member, at {address}")]
+    #[error("node {id} is already a member, at {address}, and does not answer at the new address")]
     AlreadyMember { id: NodeId, address: String },
     #[error("{0} is not a valid host:port")]
     Address(String),

@@ -18,7 +18,18 @@ use std::{
 };
 
 /// The files of a node, in the order in which the old ones are moved away. The new ones are moved in the reverse order.
-const NODE_FILES: [&str; 5] = ["node.json", "raft.begun", "raft", "identity", "ca"];
+pub const NODE_FILES: [&str; 10] = [
+    "node.json",
+    "raft.begun",
+    "raft",
+    "identity",
+    "ca",
+    "content",
+    "history",
+    crate::backup::CHANNELS_FILE,
+    super::RESTORED_CHANNELS_FILE,
+    super::REPLACED_FILE,
+];
 const STAGING_DIR: &str = "recovery.new";
 const RECOVERY_DIR: &str = "recovery";
 /// The file that contains the name of the directory for the old files.
@@ -41,6 +52,12 @@ impl StagedNode {
 
     pub(super) fn path(&self) -> &Path {
         &self.path
+    }
+
+    pub(super) fn add(&self, name: &str, content: &[u8]) -> anyhow::Result<()> {
+        let path = self.path.join(name);
+        path.parent().map(create_private_dir).transpose()?;
+        Ok(io::Write::write_all(&mut ownership::create_anew(&path, 0o600)?, content)?)
     }
 
     /// Moves the node into the data directory.

@@ -8,13 +8,13 @@ use crate::{
     raft::ClusterState,
 };
 use anyhow::Context as _;
-use netguard_daemon::encryption;
 use std::{fs, path::Path};
 
 #[derive(Debug)]
 pub(super) struct Source {
     pub(super) cluster_state: ClusterState,
     pub(super) authorities: AuthoritySet,
+    pub(super) files: backup::Files,
     /// The coordinator to which the directory belongs; `None` for a backup.
     pub(super) node: Option<Node>,
     /// Names the source in messages.
@@ -56,14 +56,21 @@ impl Source {
         let cluster_state = read.await;
         let _ = fs::remove_dir_all(&copy);
         let description = format!("the disk of coordinator {} ({})", node.node_id, from.display());
-        Ok(Self { cluster_state: cluster_state?, authorities, node: Some(node), description })
+        let channels =
+            fs::read(from.join(backup::CHANNELS_FILE)).map(|bytes| (backup::CHANNELS_FILE.to_owned(), bytes));
+        Ok(Self {
+            cluster_state: cluster_state?,
+            files: channels.into_iter().collect(),
+            authorities,
+            node: Some(node),
+            description,
+        })
     }
 
     fn of_backup(from: &Path) -> anyhow::Result<Self> {
-        let key_file = encryption::key_file();
-        let file = encryption::decrypt_if_needed("the backup", fs::read(from)?, key_file.as_deref())?;
-        let backup::Backup { cluster_state, authorities } = backup::read(&file)?;
+        let backup::Backup { cluster_state, authorities, files } = backup::load(from)?;
         Ok(Self {
+            files,
             cluster_state,
             authorities,
             node: None,

@@ -58,6 +58,7 @@ impl Connection {
             fingerprint: [0; 32],
             public_key: Vec::new(),
             issuer: [0; 32],
+            generation: 0,
         };
         let remote = ([192, 0, 2, 1], 7444).into();
         Self { stream, peer: PeerInfo { remote, cert: Some(Arc::new(certificate)) } }

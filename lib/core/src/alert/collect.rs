@@ -182,6 +182,10 @@ impl Gathered {
 
 /// Describes the problem in an event. The event of a condition has only its name, which says little to a person on call.
 fn summary(record: &EventRecord) -> String {
+    // The alert has its own state, so this text also has to be true after the repair.
+    if let Event::Drift(event) = &record.event {
+        return crate::escape::one_line(&event.what).into_owned();
+    }
     let Event::Condition(event) = &record.event else { return record.describe() };
     let Some(Problem { meaning, .. }) = Problem::of_kind(&event.condition) else { return record.describe() };
     let networks: Vec<_> = event.networks.iter().flatten().map(ToString::to_string).collect();

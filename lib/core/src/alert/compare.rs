@@ -37,7 +37,7 @@ pub struct AgentState {
 }
 
 /// Returns changes for agents that were away for [`ABSENCE`], and for problems of agents that ended. `agents` are
-/// all enrolled agents. `since` is used if the time of an agent's last connection is unknown.
+/// all enrolled agents. No absence counts from before `since`: a lost coordinator may have seen the agent until then.
 #[must_use]
 pub fn compare(alerts: &Alerts, agents: &[AgentState], since: Timestamp, now: Timestamp) -> Vec<AlertChange> {
     let mut by_host: BTreeMap<&str, Vec<&AgentState>> = BTreeMap::new();
@@ -64,7 +64,7 @@ fn absence(
     since: Timestamp,
     now: Timestamp,
 ) -> Option<AlertChange> {
-    let left_at = |agent: &AgentState| agent.last_seen.unwrap_or(since);
+    let left_at = |agent: &AgentState| agent.last_seen.unwrap_or_default().max(since);
     let is_away = |agent: &&&AgentState| !agent.is_connected && now.since(left_at(agent)) >= ABSENCE;
     let agent = agents.iter().filter(is_away).min_by_key(|agent| left_at(agent))?;
     let sighting = Sighting {

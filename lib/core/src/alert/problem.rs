@@ -10,6 +10,8 @@ pub(super) const ENROLMENT_REFUSED: &str = "enrolment_refused";
 pub(super) const EVENTS_EXPIRING: &str = "events_expiring";
 /// The condition of a responder on whose host packets may be delivered or forwarded without the firewall.
 pub const FIREWALL_BYPASSED: &str = "firewall.bypassed";
+pub const ENFORCEMENT_STOPPED: &str = "enforcement.stopped";
+pub const IDENTITY_COPIED: &str = "identity.copied";
 pub const FIREWALL_CHANGED: &str = "firewall_changed";
 pub(super) const MODEL_WITHDRAWN: &str = "model_withdrawn";
 pub const NOT_EFFECTIVE: &str = "not_effective";
@@ -31,6 +33,11 @@ impl Problem {
             kind: AGENT_GONE,
             meaning: "a sensor, responder, decoy or coordinator has not been connected for 5 minutes",
             remedy: "check its service and its network; `netguard-admin status` names all that are missing",
+        },
+        Self {
+            kind: "backup.failing",
+            meaning: "a coordinator cannot write its daily backup",
+            remedy: "`netguard-admin status` gives the reason; check the free space",
         },
         Self {
             kind: "block.ineffective",
@@ -66,6 +73,11 @@ impl Problem {
             kind: "clock.off",
             meaning: "the clock of the host is wrong",
             remedy: "check its time synchronisation: `timedatectl set-ntp true`",
+        },
+        Self {
+            kind: "cluster.split",
+            meaning: "coordinators that a recovery has replaced are running, so hosts can miss decisions",
+            remedy: "on each of them, run `netguard join --coordinator -` with a token of the recovered fleet, or `netguard leave --force`",
         },
         Self {
             kind: "connections.full",
@@ -116,6 +128,11 @@ impl Problem {
             kind: "ebpf.failing",
             meaning: "the eBPF program is not in place, so only the firewall enforces decisions",
             remedy: "`netguard-admin status` gives the reason and what to change",
+        },
+        Self {
+            kind: ENFORCEMENT_STOPPED,
+            meaning: "`panic` has switched enforcement off, so nothing is blocked on this host",
+            remedy: "run `netguard-responder resume` there",
         },
         Self {
             kind: ENFORCEMENT_OFF,
@@ -203,6 +220,16 @@ impl Problem {
             remedy: "check its disk, and its log for the reason",
         },
         Self {
+            kind: "host.unknown",
+            meaning: "a host has a certificate of this fleet, but is not in the restored backup, so it is not protected",
+            remedy: "run `netguard join TOKEN` there, with a token from `netguard-admin token create`",
+        },
+        Self {
+            kind: IDENTITY_COPIED,
+            meaning: "a copy of this host's disk runs on another machine, so the state of the original is unknown",
+            remedy: "run `netguard join TOKEN --name NAME` on the copy; if the original is gone, take the token from `netguard-admin hosts replace HOST`",
+        },
+        Self {
             kind: "log.hides_clients",
             meaning: "a log names a proxy instead of its clients, so their attacks are not stopped",
             remedy: "`netguard-admin status` names the log and the setting",
@@ -279,7 +306,7 @@ impl Problem {
         },
         Self {
             kind: "relay.missing",
-            meaning: "no relay is running, so events wait and nobody is notified",
+            meaning: "no relay is sending, so events wait and nobody is notified",
             remedy: "start `netguard-relay`",
         },
         Self {
@@ -327,6 +354,15 @@ impl Problem {
     #[must_use]
     pub fn of_kind(kind: &str) -> Option<&'static Self> {
         Self::ALL.iter().find(|problem| problem.kind == kind)
+    }
+
+    /// Returns the meaning and the remedy of a condition.
+    #[must_use]
+    pub fn describe(kind: &str) -> String {
+        match Self::of_kind(kind) {
+            Some(Self { meaning, remedy, .. }) => format!("{meaning}: {remedy}"),
+            None => format!("it reports {kind}: see its log"),
+        }
     }
 }
 

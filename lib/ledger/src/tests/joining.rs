@@ -96,3 +96,34 @@ fn the_number_of_uses_is_limited_and_excludes_a_name() {
         assert!(matches!(test.refused(create(2, Sensor, limit, name)), Refusal::BadValue { .. }));
     }
 }
+
+fn host(name: &str, command: crate::HostCommand) -> Command {
+    Command::Host { name: name.into(), command }
+}
+
+#[test]
+fn a_certificate_follows_a_renaming_but_not_that_of_a_later_holder() {
+    let mut test = with_token(Sensor, 5);
+    test.accepted(join(1, Sensor, "web-1", (1, 1)));
+    test.accepted(host("web-1", crate::HostCommand::Remove));
+    test.accepted(join(1, Sensor, "web-1", (2, 2)));
+    let second = test.ledger.generation("web-1");
+    test.accepted(host("web-1", crate::HostCommand::Rename { to: "shop".into() }));
+    assert_eq!(test.ledger.renamed("web-1", second), Some(&("shop".to_owned(), 0)));
+    assert_eq!(test.ledger.renamed("web-1", 0), None);
+}
+
+#[test]
+fn a_host_is_replaced_only_when_the_token_for_that_is_used() {
+    let mut test = with_token(Sensor, 5);
+    test.accepted(join(1, Sensor, "web-1", (1, 1)));
+    let Command::CountedTokenCreate(token) = create(2, Sensor, 1, Some("web-1")) else { panic!() };
+    test.accepted(host("web-1", crate::HostCommand::Replace(token)));
+    test.refused(join(1, Sensor, "web-1", (2, 2)));
+    assert_eq!(test.ledger.generation("web-1"), 0);
+    for role in [Sensor, Responder] {
+        test.accepted(join(2, role, "web-1", (2, 2)));
+    }
+    assert!(test.ledger.generation("web-1") > 0);
+    assert_eq!(test.ledger.host_agents("web-1").count(), 2);
+}

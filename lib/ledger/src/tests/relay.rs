@@ -131,7 +131,7 @@ fn an_output_that_the_running_relay_does_not_report_was_removed() {
         let relay = test.ledger.relay();
         relay.may_serve(name, relay.output(name).unwrap(), Timestamp::from_secs(test.now))
     };
-    assert!(may_serve(&test, "search"), "no relay is running");
+    assert!(may_serve(&test, "search"), "no relay is sending");
     test.accepted(lease("a"));
     assert!(!may_serve(&test, "search") && may_serve(&test, "coordinator.syslog"));
     test.accepted(progress(Some("a"), "search", "2.0"));

@@ -30,6 +30,8 @@ use std::{
 
 /// From this stage on, parsers only add to lines whose fields are already known.
 const FIRST_ENRICHING_STAGE: &str = "s02";
+/// The stage in which each converted jail sees a line. Parsers of other packs need no `next_stage` because of it.
+const JAILS_STAGE: &str = "s02-all-jails";
 /// Most programs for which the selected parsers are remembered.
 const MAX_PROGRAMS: usize = 256;
 
@@ -168,7 +170,7 @@ impl Parsers {
         mut tried: impl FnMut(&str, &str, bool, &Event),
     ) -> bool {
         for (number, stage) in self.stages.iter().enumerate() {
-            let is_last = number + 1 == self.stages.len();
+            let is_last = self.stages.iter().skip(number + 1).all(|later| later.name == JAILS_STAGE);
             let mut run = Run::default();
             let (mut is_parsed, mut next) = (false, 0);
             let mut program = event.parsed("program").to_owned();

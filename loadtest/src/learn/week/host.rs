@@ -65,6 +65,7 @@ impl Host {
                 paused_until: watch::Sender::default(),
                 packet_requests: mpsc::channel(1).0,
                 messages: outgoing,
+                settings: Default::default(),
             }),
         };
         let monitored = MonitoredAddresses {

@@ -78,6 +78,7 @@ pub(super) fn start(
             paused_until: watch::Sender::default(),
             packet_requests: mpsc::channel(1).0,
             messages: mpsc::channel(1).1,
+            settings: Default::default(),
         }),
     };
     let (endpoints, (updates, received)) = (producer.endpoints().for_short_calls(), mpsc::channel(16));

@@ -50,7 +50,10 @@ const ENDLESS: [&str; 2] = ["netguard-admin top", "netguard-admin watch"];
 /// These commands need a dead coordinator and a new one, a relay, an alert, or a witness of the audit trail.
 /// `an_owner_replaces_a_dead_coordinator_in_one_step` and the tests of the relay, the ledger and the audit trail
 /// cover them.
-const TESTED_ELSEWHERE: [&str; 14] = [
+const TESTED_ELSEWHERE: [&str; 16] = [
+    // The other examples need the host.
+    "netguard-admin hosts remove ",
+    "netguard-admin hosts rename ",
     // No test fetches from a publisher.
     "netguard-admin feeds add spamhaus-drop",
     "netguard-admin cluster replace ",

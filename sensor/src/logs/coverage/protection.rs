@@ -100,7 +100,7 @@ impl Comparison<'_> {
         let mut ports = listener.ports.iter();
         match listener.services.first() {
             Some(service) if service.is_web() => {
-                self.config.parses_payloads && ports.all(|port| HTTP_PORTS.contains(port))
+                self.config.payloads.are_parsed() && ports.all(|port| HTTP_PORTS.contains(port))
             }
             Some(service) if service.is_database() => ports.any(|port| self.judged_protocol(*port).is_some()),
             Some(service) => service.reader() == Some(Program::Sshd),
@@ -109,7 +109,7 @@ impl Comparison<'_> {
     }
 
     fn judged_protocol(&self, port: u16) -> Option<&'static str> {
-        judged_login_service(Protocol::TCP, port, self.config.parses_payloads)
+        judged_login_service(Protocol::TCP, port, self.config.payloads.are_parsed())
     }
 }
 

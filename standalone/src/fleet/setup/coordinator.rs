@@ -1,18 +1,11 @@
 //! The steps on a host that is a coordinator, which needs no token for its other roles.
 
 use super::Setup;
-use crate::{
-    console::check_port,
-    first_host::{FirstHost, listener_for},
-    fleet::{address, mail, settings_file, single},
-};
-use anyhow::Context as _;
-use netguard_client::known_coordinators::KnownCoordinators;
+use crate::fleet::{address, mail, settings_file};
 use netguard_cluster::node::{HostPort, Node};
 use netguard_core::identity::Role;
 use netguard_daemon::remark;
 use serde_json::json;
-use std::net::{IpAddr, SocketAddr};
 
 const ROLE: Role = Role::Coordinator;
 
@@ -20,7 +13,7 @@ impl Setup<'_> {
     /// Settles and returns the addresses for agents and for coordinators: those of `--address`, or the present ones, or `guess`.
     pub(in crate::fleet) async fn choose_addresses(
         &mut self,
-        guess: Option<IpAddr>,
+        guess: Option<HostPort>,
     ) -> anyhow::Result<[HostPort; 2]> {
         self.prepare(ROLE).await?;
         let config = self.host.coordinator()?;
@@ -29,11 +22,15 @@ impl Setup<'_> {
         let (agents, peers) = node.map(|node| (node.advertise_agents, node.advertise_peers)).unzip();
         let present =
             config.advertise.agents.or(agents).zip(config.advertise.peers.or(peers)).map(<[_; 2]>::from);
+        // The settings of a copy, or of a host that has left, can have addresses of another machine.
+        let exists = self.host.identity(ROLE)?.is_some();
+        let present =
+            present.filter(|[agents, _]| exists || agents.address().is_none() || address::is_own(agents));
         let ports = [config.listen.agents.port(), config.listen.peers.port()];
         let chosen = match (&self.options.address, &present, guess) {
             (Some(named), ..) => address::pair(named, ports)?,
             (None, Some(present), _) => present.clone(),
-            (None, None, Some(guess)) => address::pair(&address::parse(&guess.to_string())?, ports)?,
+            (None, None, Some(guess)) => address::pair(&guess, ports)?,
             (None, None, None) => {
                 anyhow::bail!("this host has no address that others could reach: name one with --address")
             }
@@ -41,63 +38,16 @@ impl Setup<'_> {
         if present.as_ref() == Some(&chosen) {
             return Ok(chosen);
         }
-        if present.is_some() {
-            self.refuse_move_of_member().await?;
-        }
-        let [agents, peers] = chosen.clone();
-        if let Some(single) = &mut self.host.single {
-            remark!("This single host becomes the first of a fleet, with its data and settings.");
-            single.service().stop().await?;
-            single.name_places()?;
-            FirstHost { agents, peers, invocation: single.invocation.clone() }
-                .store(&single.options.data_dir)?;
-            single.options = single::options_of(&single.invocation)?;
-            return Ok(chosen);
-        }
-        let listen =
-            [(config.listen.agents, &agents), (config.listen.peers, &peers)].map(|(listener, advertised)| {
-                let is_chosen = !listener.ip().is_unspecified() && !listener.ip().is_loopback();
-                SocketAddr::new(
-                    if is_chosen { listener.ip() } else { listener_for(advertised) },
-                    advertised.port(),
-                )
-            });
-        self.host.service(ROLE).stop().await?;
-        listen
-            .into_iter()
-            .try_for_each(check_port)
-            .context("stop the program that has this port, or choose another one with --address HOST:PORT")?;
-        if listen != [config.listen.agents, config.listen.peers] {
-            self.set(
-                ROLE,
-                "listen",
-                json!({ "agents": listen[0], "peers": listen[1], "health": config.listen.health }),
-            )
-            .await?;
-        }
-        if present.is_some() {
-            self.set(ROLE, "advertise", json!({ "agents": agents, "peers": peers })).await?;
-            // The other roles of this host may know only the former port.
-            for role in self.host.roles()?.into_iter().filter(|role| *role != ROLE) {
-                self.host.service(role).stop().await?;
-                let identity = self.host.directory(role)?.join("identity");
-                KnownCoordinators::beside_identity(&identity).remember(&[agents.to_string()]);
+        match present.filter(|_| exists) {
+            Some(present) => self.move_coordinator(&present, &chosen).await?,
+            None => {
+                if self.host.single.is_some() {
+                    remark!("This single host becomes the first of a fleet, with its data and settings.");
+                }
+                self.use_addresses(&chosen, false).await?;
             }
         }
         Ok(chosen)
-    }
-
-    /// Errors: other coordinators know this one by its present address.
-    async fn refuse_move_of_member(&self) -> anyhow::Result<()> {
-        if self.host.check(ROLE).await.is_ok() {
-            let status = self.host.admin().await?.json(&["status"]).await?;
-            let is_alone = status["coordinators"].as_array().is_some_and(|members| members.len() == 1);
-            anyhow::ensure!(
-                is_alone,
-                "other coordinators know this one by another address: leave out --address, or replace it (`netguard-admin cluster replace`)"
-            );
-        }
-        Ok(())
     }
 
     /// Starts the coordinator, waits until it votes, and then sets up the other roles. The first host gets a relay and a console without
@@ -112,33 +62,77 @@ impl Setup<'_> {
         let admin = self.host.admin().await?;
         let votes = async || {
             let status = admin.json(&["status"]).await?;
-            let mut members = status["coordinators"].as_array().into_iter().flatten();
             anyhow::ensure!(
-                members.any(|member| member["id"] == id && member["membership"] == "voter"),
+                super::member(&status, id).is_some_and(|own| own["membership"] == "voter"),
                 "it is no voter"
             );
-            Ok(())
+            Ok(status)
         };
-        self.wait_for(ROLE, votes).await?;
+        let status = self.wait_for(ROLE, votes).await?;
+        self.take_typed_name(false);
+        self.take_over_name(&admin).await?;
         self.add_role(Role::Sensor).await?;
         self.add_role(Role::Responder).await?;
+        self.claim_host(&admin, &status, id).await?;
 
         let (present, is_default) = (self.host.roles()?, is_first && self.host.single.is_none());
         let requested = [
             (Role::Relay, !self.options.mail.recipients.is_empty()),
             (Role::Console, self.options.listen_console.is_some()),
+            (Role::Decoy, false),
         ];
         for (role, is_requested) in requested {
-            if (is_requested || is_default || present.contains(&role))
+            if (is_requested || (is_default && role != Role::Decoy) || present.contains(&role))
                 && let Err(error) = self.add_role(role).await
             {
                 self.warnings.push(format!("there is no {role}: {error:#}"));
             }
         }
         if has_new_channel {
-            match admin.run(&["alerts", "test", mail::CHANNEL]).await {
+            match netguard_relay::app::test_channel(self.host.relay()?, mail::CHANNEL, &self.name).await {
                 Ok(_) => remark!("Sent a test message to {}.", self.options.mail.recipients.join(", ")),
                 Err(error) => self.warnings.push(format!("the test message was not sent: {error:#}\nRepeat this command with another --smtp, or with --smtp-user, --smtp-fingerprint or --smtp-no-tls.")),
+            }
+        }
+        Ok(())
+    }
+
+    /// Replaces the agents of a machine that had the name of this one, and is away.
+    async fn take_over_name(&mut self, admin: &crate::admin::Admin) -> anyhow::Result<()> {
+        if self.host.single.is_some() || !self.needs_identity(Role::Sensor, Some(&admin.server)).await? {
+            return Ok(());
+        }
+        let listed = admin.json(&["hosts", "--search", &self.name]).await?;
+        let holder =
+            listed["hosts"].as_array().into_iter().flatten().find(|host| host["name"] == self.name.as_str());
+        if holder.is_some_and(|host| {
+            host["sensor"]["connected"] == false && host["responder"]["connected"] != true
+        }) {
+            remark!("This machine takes the place of the former {}.", self.name);
+            let token = admin.run(&["hosts", "replace", &self.name, "--agents-only", "--ttl", "10m"]).await?;
+            for role in [Role::Sensor, Role::Responder] {
+                self.prepare(role).await?;
+                self.enrol(role, &admin.server, token.parse()?).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Records the host of this coordinator, and removes the dead coordinator that it had before a reinstallation.
+    async fn claim_host(
+        &self,
+        admin: &crate::admin::Admin,
+        status: &serde_json::Value,
+        id: u64,
+    ) -> anyhow::Result<()> {
+        if !self.has_changed || status["cluster_version"].as_u64() < Some(6) {
+            return Ok(());
+        }
+        admin.run(&["hosts", "label", &self.name, "--coordinator", &id.to_string()]).await?;
+        let status = admin.json(&["status"]).await?;
+        for other in status["coordinators"].as_array().into_iter().flatten() {
+            if other["host"] == self.name.as_str() && other["live"] == false {
+                admin.run(&["cluster", "remove", &other["id"].to_string()]).await?;
             }
         }
         Ok(())
@@ -180,8 +174,8 @@ impl Setup<'_> {
 
     async fn add_role(&mut self, role: Role) -> anyhow::Result<()> {
         self.prepare(role).await?;
-        if self.host.single.is_none() && self.host.identity(role)?.is_none() {
-            let admin = self.host.admin().await?;
+        let admin = self.host.admin().await?;
+        if self.host.single.is_none() && self.needs_identity(role, Some(&admin.server)).await? {
             let mut create = vec!["token", "create", "--role", role.name(), "--uses", "1", "--ttl", "10m"];
             // The sensor has proven that the name is this host's, perhaps before the cluster recognised machines.
             if role != Role::Sensor {

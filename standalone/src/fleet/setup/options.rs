@@ -11,14 +11,14 @@ use clap::Args;
 use netguard_cluster::node::HostPort;
 use netguard_coordinator::single_host::LOCAL;
 use netguard_core::identity::{Role, is_name};
-use netguard_daemon::{config::parse_duration, remark};
+use netguard_daemon::config::parse_duration;
 use std::{net::SocketAddr, time::Duration};
 
 #[derive(Debug, Args)]
 pub(in crate::fleet) struct SetupOptions {
     /// Name of this host in the fleet [default: its host name, without the domain]
     #[arg(long, alias = "id", value_parser = parse_name)]
-    name: Option<String>,
+    pub(super) name: Option<String>,
     /// Name or address at which other hosts reach this coordinator; coordinators use the next port [default: its own address, port 7443]
     #[arg(long, value_name = "HOST[:PORT]", value_parser = address::parse)]
     pub(super) address: Option<HostPort>,
@@ -54,16 +54,11 @@ impl SetupOptions {
             Some(single) => return Ok(self.name.clone().unwrap_or_else(|| single.options.host_name.clone())),
             None => host.identity(Role::Sensor)?.or(host.identity(Role::Responder)?),
         };
-        let Some(known) = known.map(|identity| identity.spiffe.id) else {
-            let name = self.name.clone().or_else(netguard_client::machine::host_name);
-            return name.filter(|name| name != LOCAL).context(
-                "this machine has no name that distinguishes it from others: give it one with --name",
-            );
-        };
-        if self.name.as_ref().is_some_and(|name| *name != known) {
-            remark!("This host keeps the name {known}, with which it has joined.");
-        }
-        Ok(known)
+        let is_copy = host.is_copy()?;
+        let known = known.filter(|_| !is_copy).map(|identity| identity.spiffe.id);
+        let name = known.or(self.name.clone()).or_else(netguard_client::machine::host_name);
+        name.filter(|name| name != LOCAL)
+            .context("this machine has no name that distinguishes it from others: give it one with --name")
     }
 }
 

@@ -130,7 +130,9 @@ impl Sensor {
         loop {
             match self.next().await.unwrap().expect("the stream continues") {
                 sensor_instruction::Of::Acknowledged(acknowledged) if acknowledged >= sequence => return,
-                sensor_instruction::Of::Acknowledged(_) | sensor_instruction::Of::FlowBudget(_) => {}
+                sensor_instruction::Of::Acknowledged(_)
+                | sensor_instruction::Of::FlowBudget(_)
+                | sensor_instruction::Of::Settings(_) => {}
                 sensor_instruction::Of::Resend(_) => self.resends += 1,
                 other @ (sensor_instruction::Of::Honeytokens(_)
                 | sensor_instruction::Of::Decoy(_)

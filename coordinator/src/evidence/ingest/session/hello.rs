@@ -56,6 +56,9 @@ pub(super) async fn open_session(
     };
     let (settled, reads_standing) = (hello.settled, hello.reads_standing);
     let mut hello = Hello::try_from(hello)?;
+    if caller.certificate.is_renamed {
+        hello.sensor_id.clone_from(&caller.spiffe.id);
+    }
     let mut filter = BatchFilter::from_hello(&hello, &caller.spiffe.id).map_err(|error| {
         shared.metrics.count_dropped("ingest", "bad_hello", 1);
         tracing::warn!(sensor = %caller.spiffe, remote = %caller.remote, %error, "refused a sensor's hello");
@@ -74,6 +77,7 @@ pub(super) async fn open_session(
             version: hello.version.clone(),
             address: caller.remote.to_string(),
             backend: String::new(),
+            process: 0,
             reads_content,
             reads_models,
         },
@@ -103,6 +107,11 @@ pub(super) async fn open_session(
         instructions.push(Box::pin(request_resends(shared.clone(), outbound.clone())));
     }
     if reads_standing && role == Role::Sensor {
+        instructions.push(Box::pin(super::instructions::send_settings(
+            shared.standing.policy.subscribe(),
+            sensor.clone(),
+            outbound.clone(),
+        )));
         let standing = shared.standing.instruction.subscribe();
         instructions.push(Box::pin(send_changes(
             standing,

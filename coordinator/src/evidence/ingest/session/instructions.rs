@@ -67,3 +67,24 @@ pub(super) async fn send_decoy_instructions(decoys: Arc<DecoyHub>, decoy: Arc<st
         (survey, max_age) = (decoys.survey(max_age).await, SURVEY_INTERVAL);
     }
 }
+
+/// Sends a sensor the settings of its groups, now and after each change. The first group with a setting counts.
+pub(super) async fn send_settings(
+    mut policy: watch::Receiver<netguard_core::policy::Policy>,
+    sensor: Arc<str>,
+    outbound: Outbound,
+) {
+    let mut sent = None;
+    policy.mark_changed();
+    while policy.changed().await.is_ok() {
+        let application = policy
+            .borrow_and_update()
+            .groups
+            .values()
+            .filter(|group| group.members.names.contains(&*sensor))
+            .find_map(|group| group.application);
+        if sent.replace(application) != Some(application) {
+            send(&outbound, || Of::Settings(v1::GroupSettings { application })).await;
+        }
+    }
+}

@@ -114,10 +114,10 @@ fn the_stored_format_of_version_6_is_unchanged() {
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "651794255a25573f881dfdf64f5bf4ff441e8b81334d68fd87773ae70d27602a",
+        "10334374450474ccc101f28974d3d2c32bb5043ff64b674d56e4e3cb0969802c",
         "5a079abe021fdc43bcb90b5b3010c97600230175888150ac37f42e13a45c06e0",
-        "67bee15fcae20dc8b1c53a17f9d277a510b95a7514b4b0ecbf5424cb375656fe",
-        "2337a528d728f1499f95776db1d41db9f881bdb15fa6dd56452361ff2909579a",
+        "3f1db399d3220cfbb3bd0069b21d407bad9865e5271c56ac83486ee2df36b80a",
+        "d8f0c850d1ea26b7ccffd30cf9f0e6115e95c0bbec2945279d2db4ab716edf6f",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");

@@ -51,6 +51,8 @@ stored! {
         pauses = parts::Pauses::default(),
         quotas = parts::Quotas::default(),
         forgotten = ledger::Forgotten::default(),
+        hosts = ledger::hosts::Hosts::default(),
+        backup_fetched_at = None,
         quality = ledger::Quality::default(),
     }
     derived { version, derived }

@@ -63,6 +63,8 @@ stored! {
         kinds: BTreeMap<String, KindSettings>,
         limits: Limits,
     }
+    without { names = Vec::<String>::new(), labels = policy::Labels::new(), application = None }
+    derived { members }
 }
 
 stored! {

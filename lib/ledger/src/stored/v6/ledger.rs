@@ -47,6 +47,8 @@ stored! {
         quality: Quality,
         quotas: Quotas,
         forgotten: Map<IpAddr, Timestamp>,
+        hosts: super::hosts::Hosts,
+        backup_fetched_at: Option<Timestamp>,
     }
     derived { version, derived }
 }

@@ -4,7 +4,7 @@ use crate::{
     self as ledger,
     stored::{
         Map,
-        v3::{CanarySettings, HostGroup, KindSettings, Mode, Suppression, Timestamp, Trusted},
+        v3::{CanarySettings, KindSettings, Limits, Mode, Prefix, Suppression, Timestamp, Trusted},
         v5::ModelSettings,
     },
 };
@@ -50,4 +50,17 @@ stored! {
         applied_by: String,
         applied_at: Timestamp,
     }
+}
+
+stored! {
+    pub struct HostGroup for policy::HostGroup {
+        hosts: Vec<Prefix>,
+        names: Vec<String>,
+        labels: BTreeMap<String, String>,
+        application: Option<bool>,
+        mode: Option<Mode>,
+        kinds: BTreeMap<String, KindSettings>,
+        limits: Limits,
+    }
+    derived { members }
 }

@@ -101,6 +101,8 @@ stored! {
         AdminBlockAt { id: DecisionId, ports: Ports, prefix: Prefix, ttl_seconds: u64, reason: String, canary: bool },
         BouncerAddFor { name: String, key_sha256: [u8; 32], scope: BouncerScope },
         Forget { address: IpAddr },
+        Host { name: String, command: super::hosts::HostCommand },
+        BackupFetched,
     }
 }
 

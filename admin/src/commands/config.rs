@@ -1,0 +1,173 @@
+//! `config`: exports, compares and applies the file that declares a fleet.
+//!
+//! Invariant: the cluster has previewed every step before the first one is carried out.
+
+mod current;
+mod file;
+mod plan;
+
+use super::{content, request::new_request_id};
+use crate::{
+    Failure,
+    args::{ConfigCommand, ConfigFile},
+    cluster::{Cluster, Retry},
+    output::{Format, Output, View, json},
+};
+use current::Current;
+use file::{FleetFile, Source};
+use netguard_core::escape;
+use netguard_proto::{
+    change::Answer,
+    v1::{PreviewRequest, preview_request::Change},
+};
+use plan::{Action, Operation, Step};
+use serde::Serialize;
+
+#[derive(Serialize)]
+struct Report {
+    applied: bool,
+    /// Whether the fleet was changed, or would be.
+    changed: bool,
+    changes: Vec<Step>,
+    /// The number of entries that only `--prune` removes.
+    undeclared: usize,
+}
+
+impl View for Report {
+    fn text(&self, _: u64) -> String {
+        let mut lines = Vec::new();
+        for Step { action, section, name, details, .. } in &self.changes {
+            let sign = match action {
+                Action::Add => '+',
+                Action::Change => '~',
+                Action::Remove => '-',
+            };
+            lines.push(format!("{sign} {section} {}", escape::one_line(name)).trim_end().to_owned());
+            lines.extend(details.iter().map(|detail| format!("    {}", escape::one_line(detail))));
+        }
+        lines.push(match (self.changes.len(), self.applied) {
+            (0, _) => "nothing changes".to_owned(),
+            (count, true) => format!("changes made: {count}"),
+            (count, false) => format!("changes to make: {count}"),
+        });
+        lines.extend(
+            (self.undeclared > 0).then(|| {
+                format!("entries that the file lacks, and that --prune removes: {}", self.undeclared)
+            }),
+        );
+        lines.join("\n")
+    }
+}
+
+pub(super) async fn execute(
+    command: ConfigCommand,
+    cluster: &mut Cluster,
+    output: &mut Output<'_>,
+) -> Result<(), Failure> {
+    match command {
+        ConfigCommand::Schema => show_schema(output),
+        ConfigCommand::Export { file } => {
+            let exported = Current::read(cluster).await?.export(cluster, output).await?;
+            let text = if output.format == Format::Json {
+                json(&exported, serde_json::to_string_pretty)?
+            } else {
+                serde_norway::to_string(&exported).map_err(std::io::Error::other)?
+            };
+            match file.filter(|file| file.as_os_str() != "-") {
+                Some(file) if file.is_file() => Err(Failure::usage(format!(
+                    "{} exists, and an export lacks its comments and references: name a new file",
+                    file.display()
+                ))),
+                Some(file) => Ok(std::fs::write(file, text)?),
+                None => output.bytes(text.as_bytes()),
+            }
+        }
+        ConfigCommand::Diff(file) => {
+            let report = compare(&file, cluster).await?;
+            output.show(&report)?;
+            if report.changed {
+                Err(Failure::NeedsAttention("the fleet differs from the file".to_owned()))
+            } else {
+                Ok(())
+            }
+        }
+        ConfigCommand::Apply(file) => {
+            let mut report = Report { applied: !output.is_preview, ..compare(&file, cluster).await? };
+            let result = if report.applied { apply(&mut report.changes, cluster).await } else { Ok(()) };
+            output.show(&report).and(result)
+        }
+    }
+}
+
+pub(crate) fn show_schema(output: &mut Output<'_>) -> Result<(), Failure> {
+    output.write(&json(&schemars::schema_for!(FleetFile), serde_json::to_string_pretty)?)
+}
+
+async fn compare(ConfigFile { file, prune }: &ConfigFile, cluster: &mut Cluster) -> Result<Report, Failure> {
+    let source = Source::read(file)?;
+    let wanted = source.parse()?;
+    let mut steps = plan::steps(&source, wanted, &Current::read(cluster).await?)?;
+    let undeclared = steps.extract_if(.., |step| !prune && step.action == Action::Remove).count();
+    let mut changes = Vec::new();
+    for mut step in steps {
+        match preview(&mut step, cluster).await {
+            Ok(has_effect) => changes.extend(has_effect.then_some(step)),
+            Err(Failure::Refused(why)) => {
+                return Err(source.fault(&step.place, format!("{} {}: {why}", step.section, step.name)));
+            }
+            Err(other) => return Err(other),
+        }
+    }
+    Ok(Report { applied: false, changed: !changes.is_empty(), changes, undeclared })
+}
+
+/// Returns whether a step would change something.
+async fn preview(step: &mut Step, cluster: &mut Cluster) -> Result<bool, Failure> {
+    let change = match &step.operation {
+        Operation::Pack(content_type, bundle) => {
+            step.details =
+                content::upload(step.name.clone(), content_type.clone(), bundle, true, cluster).await?.notes;
+            return Ok(true);
+        }
+        Operation::Changes(changes) => changes.first().cloned(),
+    };
+    let request = PreviewRequest { change };
+    let found = cluster.call(Retry::Safe, async |mut client| client.preview(request.clone()).await).await?;
+    if !found.refused.is_empty() {
+        return Err(Failure::Refused(found.refused));
+    }
+    if matches!(request.change, Some(Change::ApplyPolicy(_))) {
+        step.details.extend(found.outcome.lines().skip(1).map(str::to_owned).chain(found.notes));
+    } else if step.section == "labels" {
+        step.details.extend(found.notes);
+    }
+    for (verb, decisions) in [("made", found.made), ("lifted", found.ended)] {
+        step.details
+            .extend(decisions.filter(|it| it.count > 0).map(|it| format!("decisions {verb}: {}", it.count)));
+    }
+    Ok(!found.unchanged || matches!(&step.operation, Operation::Changes(changes) if changes.len() > 1))
+}
+
+/// Carries the steps out, and keeps those that are done.
+async fn apply(steps: &mut Vec<Step>, cluster: &mut Cluster) -> Result<(), Failure> {
+    for mut step in std::mem::take(steps) {
+        match &step.operation {
+            Operation::Pack(content_type, bundle) => {
+                drop(content::upload(step.name.clone(), content_type.clone(), bundle, false, cluster).await?)
+            }
+            Operation::Changes(changes) => {
+                for change in changes {
+                    let id = new_request_id()?;
+                    let answer = cluster.call(Retry::Safe, |client| change.clone().send(client, &id)).await?;
+                    if let Answer::AddBouncer(added) = answer
+                        && !added.key.is_empty()
+                    {
+                        step.details.push(format!("its API key, which is shown only once: {}", added.key));
+                    }
+                }
+            }
+        }
+        steps.push(step);
+    }
+    Ok(())
+}

@@ -1,0 +1,37 @@
+//! The labels of a host, and the buttons that change it as a whole.
+
+use crate::{
+    change::{Act, Change},
+    session::Visitor,
+    untrusted::text,
+};
+use maud::{Markup, html};
+use netguard_proto::v1::Agent;
+use std::collections::BTreeMap;
+
+pub(super) fn card(visitor: &Visitor, name: &str, agents: &[Agent]) -> Markup {
+    let labels: BTreeMap<_, _> = agents.iter().flat_map(|agent| &agent.labels).collect();
+    let forms = [
+        (Act::LabelHost, "Labels: KEY=VALUE sets one, KEY- removes it", "Label …"),
+        (Act::RenameHost, "New name", "Rename …"),
+    ];
+    html! {
+        h2 { "Labels and membership" }
+        @if labels.is_empty() { p.empty { "It has no labels." } }
+        @else { p { @for (key, value) in labels { code { (text(key)) "=" (text(value)) } " " } } }
+        @if visitor.is_owner() {
+            @for (act, label, button) in forms {
+                form.filter action="/ui/preview" {
+                    input type="hidden" name="act" value=(act.name());
+                    input type="hidden" name="what" value=(name);
+                    label { (label) input name="host" maxlength="200" spellcheck="false" required; }
+                    button { (button) }
+                }
+            }
+            p.actions {
+                a.button href=(Change::new(Act::ReplaceHost, name).preview_link()) { "Replace its machine …" }
+                a.button href=(Change::new(Act::RemoveHost, name).preview_link()) { "Remove …" }
+            }
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! Looks for coordinators that a recovery has replaced, so that both sides report the split when they return.
+
+use crate::enforcement::agents::Components;
+use netguard_cluster::{raft::Consensus, recover::REPLACED_FILE};
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+
+const EVERY: Duration = Duration::from_secs(5);
+
+/// After this time their addresses probably belong to other machines.
+const AT_MOST_FOR: Duration = Duration::from_secs(90 * 86_400);
+
+pub(super) async fn watch(consensus: Consensus, components: Components, data_dir: PathBuf) {
+    let file = data_dir.join(REPLACED_FILE);
+    let Ok(replaced) =
+        serde_json::from_slice::<BTreeMap<u64, String>>(&std::fs::read(&file).unwrap_or_default())
+    else {
+        return;
+    };
+    let Ok(recovered_at) = file.metadata().and_then(|found| found.modified()) else { return };
+    while recovered_at.elapsed().unwrap_or_default() < AT_MOST_FOR {
+        for (id, address) in &replaced {
+            let is_reused = consensus.cluster().borrow().addresses.values().any(|(peer, _)| peer == address);
+            if !is_reused && consensus.finds_replaced(*id, address).await {
+                components.hold_problem(
+                    format!("former coordinator {id} at {address}"),
+                    "cluster.split",
+                    4 * EVERY,
+                );
+            }
+        }
+        tokio::time::sleep(EVERY).await;
+    }
+}

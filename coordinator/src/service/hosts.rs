@@ -1,0 +1,210 @@
+//! Removes, renames, replaces and labels hosts, with all their programs.
+
+use super::{
+    Service,
+    error::ServiceError,
+    text::escape_input,
+    tokens::{NewToken, TokenOrder, TokenRole},
+    writer::{ChangeContext, Written},
+};
+use crate::{hosts, single_host};
+use netguard_cluster::raft::Consensus;
+use netguard_core::{
+    identity::{Role, SpiffeId},
+    trace::TraceParent,
+};
+use netguard_ledger::{Actor, Command, HostCommand, Outcome, RequestId};
+use netguard_proto::v1;
+
+impl Service {
+    pub(crate) async fn remove_host(&self, by: ChangeContext, name: String) -> Result<Written, ServiceError> {
+        let (coordinators, mut notes) = (self.coordinators_on(&name), Vec::new());
+        if coordinators.is_empty() && self.ledger().generation(&name) == 0 {
+            self.check_exists(&name)?;
+        }
+        self.refuse_single_host(&name).await?;
+        // A refusal must come before a coordinator is removed.
+        self.on_copy().change_host(by.clone(), &name, HostCommand::Remove).await?;
+        for id in coordinators {
+            self.check_removal(id, &name)?;
+            if self.copy.is_none() {
+                self.remove_coordinator(by.clone(), id).await?;
+            }
+            notes.push(format!("its coordinator {id} is removed too"));
+        }
+        notes.push("its name is free. If the machine still exists, `netguard leave` there removes its rules and data".to_owned());
+        Ok(Written { notes, ..self.change_host(by, &name, HostCommand::Remove).await? })
+    }
+
+    fn check_removal(&self, id: u64, name: &str) -> Result<(), ServiceError> {
+        let view = self.shared.consensus.cluster().borrow().clone();
+        let others = || view.voters.iter().filter(|voter| **voter != id);
+        if others().filter(|voter| view.live.contains(voter)).count() * 2 <= others().count() {
+            return Err(ServiceError::precondition(format!(
+                "without {name}, no majority of the coordinators would run: add one, or remove those that are down first"
+            )));
+        }
+        if id == view.node_id {
+            return Err(ServiceError::precondition(format!(
+                "{name} has the coordinator that answers: run `netguard leave` there, or this command on another coordinator"
+            )));
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn rename_host(
+        &self,
+        by: ChangeContext,
+        name: String,
+        to: String,
+    ) -> Result<Written, ServiceError> {
+        let (ledger, fleet) = (self.ledger(), self.fleet().await);
+        let is_repeated = ledger
+            .renamed(&name, ledger.generation(&name).saturating_sub(1))
+            .is_some_and(|(new, _)| *new == to);
+        if !is_repeated {
+            self.check_exists(&name)?;
+        }
+        self.refuse_single_host(&name).await?;
+        for agent in ledger.agents_named(&name).filter(|agent| agent.revoked.is_none()) {
+            let why = match fleet.get(agent.role, &name).filter(|live| live.connected) {
+                _ if crate::deleted_nodes::joined_as_pod(&ledger, agent) => {
+                    "has the name of its Kubernetes node"
+                }
+                None => "has to be connected for this",
+                Some(live) if hosts::is_old_release(&live.version) => "needs an upgrade for this",
+                Some(_) => continue,
+            };
+            return Err(ServiceError::precondition(format!("the {} of {name} {why}", agent.role)));
+        }
+        let notes = vec![format!(
+            "earlier events keep the name {name}: change it in groups, silences, channels and the fleet's file"
+        )];
+        Ok(Written { notes, ..self.change_host(by, &name, HostCommand::Rename { to }).await? })
+    }
+
+    pub(crate) async fn replace_host(
+        &self,
+        by: ChangeContext,
+        request: v1::ReplaceHostRequest,
+    ) -> Result<NewToken, ServiceError> {
+        let v1::ReplaceHostRequest { name, ttl_seconds, agents_only } = request;
+        self.check_exists(&name)?;
+        self.refuse_single_host(&name).await?;
+        let order = TokenOrder {
+            role: TokenRole::Host,
+            name: Some(name.clone()),
+            ttl_seconds,
+            uses: 1,
+            ephemeral: false,
+            replaces: true,
+        };
+        if agents_only || self.coordinators_on(&name).is_empty() {
+            return self.create_token(by, order).await;
+        }
+        // A coordinator replaces the agents of its host by itself.
+        let new = self
+            .create_token(
+                by,
+                TokenOrder { role: TokenRole::Only(Role::Coordinator), name: None, replaces: false, ..order },
+            )
+            .await?;
+        Ok(NewToken { command: format!("{} --name {name}", new.command), ..new })
+    }
+
+    pub(crate) async fn label_host(
+        &self,
+        by: ChangeContext,
+        request: v1::LabelHostRequest,
+    ) -> Result<Written, ServiceError> {
+        let name = single_host::resolve(&self.ledger(), request.name);
+        let absent = self.check_exists(&name).is_err().then(|| format!("no host has the name {name} yet"));
+        if !request.ahead && self.ledger().labels_of(&name).is_empty() {
+            self.check_exists(&name)?;
+        }
+        let command = match request.coordinator {
+            0 => HostCommand::Label(request.labels.into_iter().collect()),
+            node if self.shared.consensus.cluster().borrow().addresses.contains_key(&node) => {
+                HostCommand::Coordinator { node }
+            }
+            node => return Err(ServiceError::not_found(format!("there is no coordinator {node}"))),
+        };
+        Ok(Written { notes: Vec::from_iter(absent), ..self.change_host(by, &name, command).await? })
+    }
+
+    pub(crate) fn labels(&self) -> v1::ListLabelsResponse {
+        let ledger = self.ledger();
+        let hosts = ledger.labels().map(|(name, labels)| v1::HostLabels {
+            name: name.clone(),
+            labels: labels.clone().into_iter().collect(),
+        });
+        v1::ListLabelsResponse { hosts: hosts.collect() }
+    }
+
+    async fn change_host(
+        &self,
+        by: ChangeContext,
+        name: &str,
+        command: HostCommand,
+    ) -> Result<Written, ServiceError> {
+        let name = netguard_proto::convert::name("the name of a host", name.to_owned())?;
+        let done = command.describe(&name);
+        let in_words = |outcome: &Outcome| {
+            if *outcome == Outcome::Unchanged { format!("nothing changes: {done}") } else { done }
+        };
+        self.writer("host.change", by).commit_and_describe(Command::Host { name, command }, in_words).await
+    }
+
+    fn coordinators_on(&self, name: &str) -> Vec<u64> {
+        coordinators_on(&self.shared.consensus, name)
+    }
+
+    fn check_exists(&self, name: &str) -> Result<(), ServiceError> {
+        let missing = || {
+            ServiceError::not_found(format!(
+                "there is no host {}: `netguard-admin hosts` lists them",
+                escape_input(name)
+            ))
+        };
+        self.ledger().host_agents(name).next().map(drop).ok_or_else(missing)
+    }
+
+    /// Errors: `netguard run` runs there, and would enrol its agents again at its next start.
+    async fn refuse_single_host(&self, name: &str) -> Result<(), ServiceError> {
+        if single_host::own_name(&self.ledger()) == Some(name)
+            && self.fleet().await.get(Role::Sensor, name).is_some_and(|it| it.connected)
+        {
+            return Err(ServiceError::precondition(format!(
+                "{name} runs all programs as `netguard run`: `host_name` in its settings renames it, and `netguard leave` removes it"
+            )));
+        }
+        Ok(())
+    }
+}
+
+fn coordinators_on(consensus: &Consensus, name: &str) -> Vec<u64> {
+    let (ledger, view) = (consensus.ledger(), consensus.cluster().borrow().clone());
+    view.addresses
+        .keys()
+        .copied()
+        .filter(|id| hosts::of_coordinator(&ledger, &view, *id).as_deref() == Some(name))
+        .collect()
+}
+
+/// Removes the host of the caller. Only a responder may, since only root can read its key.
+pub(crate) async fn leave(
+    consensus: &Consensus,
+    caller: SpiffeId,
+) -> Result<v1::LeaveResponse, ServiceError> {
+    if caller.role != Role::Responder || !coordinators_on(consensus, &caller.id).is_empty() {
+        return Err(ServiceError::precondition(
+            "only the responder of a host without a coordinator can remove it",
+        ));
+    }
+    let command = Command::Host { name: caller.id.clone(), command: HostCommand::Remove };
+    consensus
+        .propose(RequestId(rand::random()), Actor::Identity(caller), TraceParent::default(), command)
+        .await?
+        .outcome?;
+    Ok(v1::LeaveResponse { is_removed: true })
+}

@@ -1,0 +1,160 @@
+//! The socket on which root explains and lifts the blocks of this host, without a coordinator. One line of JSON goes each way.
+
+use anyhow::Context as _;
+use netguard_core::{
+    escape,
+    time::{Timestamp, format_rounded},
+};
+use netguard_daemon::say;
+use serde::{Deserialize, Serialize};
+use std::{
+    fs,
+    net::IpAddr,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::{UnixListener, UnixStream},
+    sync::{mpsc, oneshot},
+    time::timeout,
+};
+
+pub(crate) const SOCKET_FILE: &str = "socket";
+pub(crate) const NOTES_FILE: &str = "local.json";
+
+/// Longer than a transaction with a million elements.
+const TIMEOUT: Duration = Duration::from_secs(30);
+const MAX_REQUEST_BYTES: u64 = 1_024;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Request {
+    Explain(IpAddr),
+    Lift(IpAddr),
+    /// Enforces again what was lifted.
+    Restore(IpAddr),
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Address {
+    /// IP address
+    address: IpAddr,
+}
+
+#[derive(Debug, clap::Args)]
+#[group(skip)]
+pub struct Unblock {
+    /// IP address; the block of a network that contains it is lifted as a whole
+    address: IpAddr,
+    /// Enforce them again
+    #[arg(long)]
+    undo: bool,
+}
+
+impl Address {
+    #[must_use]
+    pub const fn request(&self) -> Request {
+        Request::Explain(self.address)
+    }
+}
+
+impl Unblock {
+    #[must_use]
+    pub const fn request(&self) -> Request {
+        if self.undo { Request::Restore(self.address) } else { Request::Lift(self.address) }
+    }
+}
+
+/// A decision about the address, as this host knows it.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Found {
+    pub(crate) rule: String,
+    pub(crate) decision: Option<String>,
+    pub(crate) reason: Option<String>,
+    pub(crate) expires_at: Timestamp,
+    pub(crate) why_not: Option<String>,
+}
+
+pub(crate) type Answer = Result<Vec<Found>, String>;
+pub(crate) type Call = (Request, oneshot::Sender<Answer>);
+
+/// Deletes the socket when the responder stops.
+struct SocketFile(PathBuf);
+
+impl Drop for SocketFile {
+    fn drop(&mut self) {
+        // The next start replaces one that remains.
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+pub(crate) async fn serve(data_dir: PathBuf, calls: mpsc::Sender<Call>) {
+    drop(SocketFile(data_dir.join(SOCKET_FILE)));
+    let file = SocketFile(data_dir.join(SOCKET_FILE));
+    let listener = match UnixListener::bind(&file.0) {
+        Ok(listener) => listener,
+        Err(error) => {
+            return tracing::warn!(%error, file = %file.0.display(), "`explain` and `unblock` do not work on this host");
+        }
+    };
+    loop {
+        match listener.accept().await {
+            Ok((stream, _)) => drop(timeout(TIMEOUT, answer(stream, &calls)).await),
+            // The process has no free file.
+            Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
+        }
+    }
+}
+
+async fn answer(mut stream: UnixStream, calls: &mpsc::Sender<Call>) -> anyhow::Result<()> {
+    anyhow::ensure!([0, rustix::process::geteuid().as_raw()].contains(&stream.peer_cred()?.uid()));
+    let (mut request, (sender, answer)) = (Vec::new(), oneshot::channel());
+    (&mut stream).take(MAX_REQUEST_BYTES).read_to_end(&mut request).await?;
+    calls.send((serde_json::from_slice(&request)?, sender)).await?;
+    Ok(stream.write_all(&serde_json::to_vec(&answer.await?)?).await?)
+}
+
+impl Request {
+    pub(crate) const fn address(self) -> IpAddr {
+        let (Self::Explain(address) | Self::Lift(address) | Self::Restore(address)) = self;
+        address.to_canonical()
+    }
+
+    /// Sends the request to the responder with this data directory, and prints the answer.
+    ///
+    /// Errors: it does not run, or cannot change the firewall.
+    pub async fn send(self, data_dir: &Path) -> anyhow::Result<()> {
+        let mut stream = UnixStream::connect(data_dir.join(SOCKET_FILE)).await.context("the responder does not answer: run this as root, and start it; or lift all blocks with `netguard-responder panic`")?;
+        stream.write_all(&serde_json::to_vec(&self)?).await?;
+        stream.shutdown().await?;
+        let mut answer = Vec::new();
+        timeout(TIMEOUT, stream.read_to_end(&mut answer))
+            .await
+            .context("the responder does not answer")??;
+        let (found, address) =
+            (serde_json::from_slice::<Answer>(&answer)?.map_err(anyhow::Error::msg)?, self.address());
+        if found.is_empty() {
+            say!("{address} is not blocked on this host");
+        }
+        for Found { rule, decision, reason, expires_at, why_not } in &found {
+            say!("{rule}, for another {}", format_rounded(expires_at.since(crate::clock::now())));
+            say!(
+                "  state     {}",
+                why_not
+                    .as_ref()
+                    .map_or("enforced".to_owned(), |why| format!("not enforced: {}", escape::one_line(why)))
+            );
+            say!(
+                "  reason    {}",
+                escape::one_line(reason.as_deref().unwrap_or("unknown here: see `netguard-admin explain`"))
+            );
+            decision.iter().for_each(|id| say!("  decision  {id}"));
+        }
+        if matches!(self, Self::Lift(_)) && !found.is_empty() {
+            say!(
+                "Other hosts keep it until `netguard-admin unblock DECISION`. The fleet shows that it was lifted here; --undo takes that back."
+            );
+        }
+        Ok(())
+    }
+}

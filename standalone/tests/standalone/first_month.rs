@@ -1,0 +1,83 @@
+//! Hosts that come and go, without systemd. `make package-test` also clones, moves and loses coordinators.
+
+mod long {
+    use crate::machine::{ATTACKER, Machine};
+    use netguard_lab::world::in_world;
+    use netguard_testkit::requirements::has_root;
+    use std::fs;
+
+    #[tokio::test]
+    async fn a_host_is_renamed_replaced_and_removed_as_one_thing() -> anyhow::Result<()> {
+        if !has_root() {
+            return Ok(());
+        }
+        in_world(async |world| {
+            let first = Machine::new(world, &world.coordinators[0], "c1");
+            let old = Machine::new(world, &world.hosts[0], "web-1");
+            let new = Machine::new(world, &world.hosts[1], "shop");
+            let join = format!("join {}", first.set_up("init")?["host_token"]);
+            assert!(first.set_up("init")?["host_token"].is_null());
+            old.set_up(&join)?;
+            for wrong in ["127.0.0.1", "192.0.2.99"] {
+                first.refuses(&format!("join --address {wrong}"), "nothing was changed");
+            }
+            first.run("admin hosts label web-1 role=till")?;
+            assert!(first.run("admin hosts rename web-1 c1").is_err());
+            first.run("admin hosts rename web-1 shop")?;
+            first.run(&format!("admin block {ATTACKER} --reason test"))?;
+            old.blocks().await?;
+
+            old.run("stop")?;
+            first.shows("admin status", "shop: sensor and responder not connected").await?;
+            first.shows(&format!("admin explain {ATTACKER}"), "unknown").await?;
+            new.refuses(&join, "hosts replace");
+            new.set_up(&format!("join {}", first.run("admin hosts replace shop")?.trim()))?;
+            new.blocks().await?;
+            first.shows("admin hosts", "role=till").await?;
+            assert!(old.run("join --wait 5s").is_err());
+            old.run("leave --force")?;
+            new.run("status")?;
+
+            assert!(first.output("leave").contains("the only coordinator"));
+            new.run("leave")?;
+            assert!(!new.has_rule() && !first.run("admin hosts")?.contains("shop"));
+            assert_eq!(new.set_up(&join)?["name"], "shop");
+            Ok(())
+        })
+        .await
+    }
+
+    #[tokio::test]
+    async fn root_lifts_a_block_without_a_coordinator_and_a_backup_restores_the_fleet() -> anyhow::Result<()>
+    {
+        if !has_root() {
+            return Ok(());
+        }
+        in_world(async |world| {
+            let first = Machine::new(world, &world.coordinators[0], "c1");
+            let web = Machine::new(world, &world.hosts[0], "web-1");
+            web.set_up(&format!("join {}", first.set_up("init --mail ops@example.org")?["host_token"]))?;
+            first.run(&format!("admin block {ATTACKER} --reason guessing"))?;
+            web.blocks().await?;
+            let backup = world.scratch().join("fleet.backup");
+            assert!(first.output("admin doctor").contains("no backup"));
+            first.shows("admin events", ATTACKER).await?;
+            first.run(&format!("admin snapshot save --with-history {backup:?}"))?;
+            first.run("stop")?;
+            fs::remove_dir_all(&first.directory)?;
+
+            assert!(web.run(&format!("explain {ATTACKER}"))?.contains("guessing"));
+            web.run(&format!("unblock {ATTACKER}"))?;
+            assert!(!web.has_rule());
+
+            first.set_up(&format!("restore {backup:?}"))?;
+            assert!(fs::read_to_string(first.directory.join("relay.yaml"))?.contains("ops@example.org"));
+            first.shows("admin events", ATTACKER).await?;
+            first.shows(&format!("admin explain {ATTACKER}"), "lifted").await?;
+            assert!(!web.has_rule());
+            web.run(&format!("unblock {ATTACKER} --undo"))?;
+            web.blocks().await
+        })
+        .await
+    }
+}
