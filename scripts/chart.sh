@@ -41,6 +41,7 @@ coordinator.replicas=2
 coordinator.replica=3
 clusterName=Prod
 policy.mode=observe
+policy.mode=enforce,fleet.file=allowlist:
 sensor.interfaces={}
 neverBlock={office}
 geoip.files={location.db}

@@ -39,6 +39,15 @@ policy:
   # empty, the mode does not change, and a new cluster simulates. Decisions of admins are always enforced
   mode: ""
 
+fleet:
+  # -- The text of a file for `netguard-admin config apply`, which runs at every install and upgrade. Give it with
+  # `--set-file fleet.file=fleet.yaml`. It replaces `policy.mode`
+  file: ""
+  # -- Also remove the entries that a section of the file no longer has
+  prune: false
+  # -- A Secret whose keys become files beside that file, for `key_file`, `url_file`, `file` and `source`
+  secret: ""
+
 # -- Addresses and prefixes that must never be blocked, in addition to those that NetGuard detects: your offices, load
 # balancers and monitoring, and the networks of pods and Services if no pod may ever be blocked
 neverBlock: []

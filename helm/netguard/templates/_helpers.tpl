@@ -218,7 +218,17 @@ containers:
     volumeMounts:
       - name: admin
         mountPath: /var/lib/netguard/admin
+      {{- if .fleet }}
+      - name: fleet
+        mountPath: /fleet
+        readOnly: true
+      {{- end }}
 volumes:
+  {{- with .fleet }}
+  - name: fleet
+    projected:
+      sources: {{ toJson . }}
+  {{- end }}
   - name: admin
     emptyDir:
       medium: Memory

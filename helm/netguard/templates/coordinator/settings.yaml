@@ -1,6 +1,22 @@
 {{- $name := include "netguard.name" . }}
-{{- if .Values.policy.mode }}
+{{- $fleet := .Values.fleet | default dict }}
+{{- if and .Values.policy.mode $fleet.file }}
+{{- fail "policy.mode and fleet.file are both set: put the mode into the policy of that file" }}
+{{- end }}
+{{- if or .Values.policy.mode $fleet.file }}
 {{- $labels := include "netguard.labels" (dict "root" . "component" "settings") }}
+{{- with $fleet.file }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-fleet
+  namespace: {{ $.Release.Namespace }}
+  labels:
+    {{- $labels | nindent 4 }}
+data:
+  fleet.yaml: {{ toJson . }}
+---
+{{- end }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -29,5 +45,10 @@ spec:
     spec:
       {{- $settings := dict "root" . "account" "settings" "role" "admin:owner" "restartPolicy" "OnFailure" }}
       {{- $args := list "policy" "apply" (printf "--mode=%s" .Values.policy.mode) }}
+      {{- if $fleet.file }}
+      {{- $args = compact (list "config" "apply" "/fleet/fleet.yaml" (and $fleet.prune "--prune")) }}
+      {{- $secret := and $fleet.secret (dict "secret" (dict "name" $fleet.secret)) }}
+      {{- $_ := set $settings "fleet" (compact (list (dict "configMap" (dict "name" (print $name "-fleet"))) $secret)) }}
+      {{- end }}
       {{- include "netguard.admin" (set $settings "args" $args) | nindent 6 }}
 {{- end }}

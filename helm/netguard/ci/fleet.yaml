@@ -1,0 +1,6 @@
+fleet:
+  file: |
+    allowlist:
+      - { prefix: 192.0.2.77, reason: office }
+  prune: true
+  secret: fleet-keys
