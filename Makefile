@@ -164,8 +164,8 @@ package:
 
 package-test:
 	$(CARGO) build --locked --workspace --bins
-	which debootstrap systemd-nspawn ip >/dev/null || \
-		scripts/as-root.sh apt-get install -y -qq debootstrap systemd-container iproute2
+	which debootstrap systemd-nspawn ip ansible-playbook >/dev/null || \
+		scripts/as-root.sh apt-get install -y -qq debootstrap systemd-container iproute2 ansible-core
 	scripts/as-root.sh scripts/package-test.sh debug
 
 verify:

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Installs the package on two hosts, and runs every command of docs/install-debian.md there: scripts/package-test.sh
 # [debug|release]. A third host has sshd and web servers, which are attacked. Each host is a Debian with its own systemd,
-# and virtual networks connect them. Needs root, the Debian packages debootstrap, iproute2 and systemd-container, and a
+# and virtual networks connect them. Needs root, the Debian packages ansible-core, debootstrap, iproute2 and systemd-container, and a
 # Debian mirror (DEBIAN_MIRROR). The Debian system is kept for the next run in target/package/debian (or DEBIAN_ROOT) and
 # is not modified. The network and the firewall of this machine are not changed.
-# Five more hosts form the fleet of the README. NETGUARD_LAB_BIN names a directory with programs that are built already, and further
+# Five more hosts form the fleet of the README, and go through its first month.
+# NETGUARD_LAB_BIN names a directory with programs that are built already, and further
 # arguments select some of the stages first_day, role_by_role and single_host.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -15,7 +16,9 @@ shared=$out/shared
 packages=systemd,systemd-sysv,libpam-systemd,dbus,nftables,iproute2,procps,sudo,openssh-server,nginx,apache2,rsyslog,curl,openssl,ca-certificates
 # The hosts reach no mirror, so they already have what the package recommends.
 packages+=,libloc-database,dovecot-imapd
-for tool in debootstrap systemd-nspawn ip; do
+# For Ansible.
+packages+=,python3,python3-apt,xz-utils
+for tool in debootstrap systemd-nspawn ip ansible-playbook; do
     command -v "$tool" >/dev/null || { echo "scripts/package-test.sh: $tool is missing" >&2; exit 1; }
 done
 rm -rf "$shared"
@@ -47,7 +50,7 @@ commands() {
 }
 commands docs/install-debian.md >"$shared/commands"
 # loadtest/tests/commands runs the commands that do not need root.
-for page in operations outputs console; do commands docs/$page.md | grep '^sudo ' >>"$shared/commands"; done
+for page in hosts recovery outputs console; do commands docs/$page.md | grep '^sudo ' >>"$shared/commands"; done
 commands README.md | grep '^sudo netguard ' >>"$shared/commands"
 # The packages above were built in the same way as by this command.
 echo 'make package' >"$shared/executed"
@@ -91,13 +94,15 @@ start() {
     exit 1
 }
 on() { nsenter --target "$1" --all /usr/bin/env -i bash "/test/$2" "${@:3}"; }
+# shellcheck source=scripts/package-test/month.sh
+. scripts/package-test/month.sh
 
 first_day() {
     local outside name host hosts=()
     start outside
     outside=$leader
     printf '%s\n' 'link add fleet up type bridge' 'address add 10.2.0.25/24 dev fleet' | nsenter --target "$outside" --net ip -batch -
-    for name in first second third web-1 mail-1; do
+    for name in first second third web-1 mail-1 web-2; do
         start "$name"
         hosts+=("$leader")
         nsenter --target "$outside" --net ip link add "$name" up master fleet type veth peer name eth0 netns "$leader"
@@ -106,10 +111,11 @@ first_day() {
     on "$outside" first-day.sh mail-server
     on "${hosts[0]}" first-day.sh init
     for host in "${hosts[@]:1:2}"; do on "$host" first-day.sh coordinator; done
-    for host in "${hosts[@]:3}"; do on "$host" first-day.sh host; done
+    for host in "${hosts[@]:3:2}"; do on "$host" first-day.sh host; done
     on "$outside" first-day.sh guess
-    for host in "${hosts[@]}"; do on "$host" first-day.sh blocked; done
+    for host in "${hosts[@]:0:5}"; do on "$host" first-day.sh blocked; done
     on "${hosts[2]}" first-day.sh reported
+    first_month "$outside" "${hosts[@]}"
 }
 
 role_by_role() {

@@ -1,0 +1,6 @@
+# Protects every host of the inventory: see docs/fleet-file.md.
+- name: Protect the fleet with NetGuard
+  hosts: all
+  become: true
+  gather_facts: false
+  roles: [netguard]
