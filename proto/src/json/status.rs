@@ -414,12 +414,18 @@ mod tests {
     #[test]
     fn only_a_fleet_is_advised_to_create_tokens() {
         let problems_of = |cluster: &str| {
-            let status = v1::Status { cluster: cluster.to_owned(), ..v1::Status::default() };
+            let status = v1::Status { cluster: cluster.to_owned(), leader: 1, ..v1::Status::default() };
             find_agent_problems(&status).join("\n")
         };
         let (fleet, single_host) = (problems_of("prod"), problems_of(SINGLE_HOST));
         assert!(fleet.contains("netguard-admin token create --role sensor"), "{fleet}");
         assert!(single_host.contains("the sensor of this host"), "{single_host}");
         assert!(!single_host.contains("token create"), "{single_host}");
+    }
+
+    #[test]
+    fn without_a_leader_the_agents_are_unknown_and_not_missing() {
+        let problems = Status::from(v1::Status::default()).attention.join("\n");
+        assert!(problems.contains("is unknown") && !problems.contains("token create"), "{problems}");
     }
 }
