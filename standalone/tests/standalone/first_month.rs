@@ -26,6 +26,7 @@ mod long {
             first.run("admin hosts rename web-1 shop")?;
             first.run(&format!("admin block {ATTACKER} --reason test"))?;
             old.blocks().await?;
+            first.shows(&format!("admin explain {ATTACKER}"), "effective on 2 of 2").await?;
 
             old.run("stop")?;
             first.shows("admin status", "shop: sensor and responder not connected").await?;

@@ -55,11 +55,10 @@ impl DecisionEffect {
         }
     }
 
-    /// Notes that the responder is disconnected, if the decision is not effective there. If it is, the kernel enforces
-    /// it until its own timeout.
+    /// Marks the effect as unknown if the responder is disconnected: its rules may have changed since its last report.
     pub(super) fn with_absence(mut self) -> Self {
         if !self.connected && !self.effective {
-            self.why_not = format!("not connected; its last report: {}", self.why_not);
+            self.why_not = format!("unknown, since it is not connected; its last report: {}", self.why_not);
         } else if !self.connected {
             (self.effective, self.effective_at) = (false, None);
             "unknown, since it is not connected; it had the rule before".clone_into(&mut self.why_not);
