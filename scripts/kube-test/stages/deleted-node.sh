@@ -5,7 +5,7 @@ source scripts/kube-test/stage.sh
 quietly kubectl drain node-2 --ignore-daemonsets --delete-emptydir-data --timeout 10m
 wait_for_fleet
 kill -KILL "$(<"$work/node-2/pid")"
-eventually "a node that is off but not deleted is a problem" prints "1 of 2 sensors are not connected" admin status
+eventually "a node that is off but not deleted is a problem" prints "node-2: sensor and responder not connected" admin status
 
 quietly kubectl delete node node-2
 # Alerts and metrics about missing agents come from these lists, so that none can come later.
