@@ -110,19 +110,27 @@ fn claims_table(decision: &Decision, now: u64) -> String {
     )
 }
 
+fn effect_name(is_effective: bool, is_disconnected: bool) -> &'static str {
+    match (is_effective, is_disconnected) {
+        (true, _) => "yes",
+        (false, true) => "unknown",
+        (false, false) => "NO",
+    }
+}
+
 fn hosts_table(explained: &ExplainedDecision) -> String {
     let (effective, all) = explained.host_counts();
     let rows = explained.hosts.iter().map(|host| {
         [
             host.responder.clone(),
-            if host.effective { "yes" } else { "NO" }.to_owned(),
+            effect_name(host.effective, host.disconnected).to_owned(),
             explained.effective_after(host).map_or_else(String::new, format_duration),
             host.packets.to_string(),
             host.why_not.clone(),
         ]
     });
     let others = explained.other_hosts.iter().map(|others| {
-        let effective = if others.effective { "yes" } else { "NO" }.to_owned();
+        let effective = effect_name(others.effective, others.disconnected).to_owned();
         [
             format!("{} more", others.count),
             effective,

@@ -145,6 +145,7 @@ pub(super) fn explanation() -> Explanation {
         effective: effective_at > 0,
         effective_at,
         why_not: why_not.into(),
+        disconnected: false,
         packets: 17,
         bytes: 1_020,
     };

@@ -293,6 +293,7 @@ pub(super) const FIELDS: &[(&str, Content)] = &[
     // sensors and responders
     ("role", Known),
     ("connected", Known),
+    ("disconnected", Known),
     ("revoked", Known),
     ("address", Known),
     ("last_seen", Known),

@@ -52,6 +52,9 @@ pub struct HostEffect {
     pub effective_at: Option<String>,
     pub effective_at_us: u64,
     pub why_not: String,
+    /// The host is not connected, so it may or may not have the rule.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub disconnected: bool,
     pub packets: u64,
     pub bytes: u64,
 }
@@ -89,6 +92,7 @@ impl From<v1::HostEffect> for HostEffect {
             effective_at: format_iso(host.effective_at),
             effective_at_us: host.effective_at,
             why_not: host.why_not,
+            disconnected: host.disconnected,
             packets: host.packets,
             bytes: host.bytes,
         }

@@ -193,7 +193,7 @@ pub(super) fn enforcement(shown: Option<&ExplainedDecision>) -> Markup {
                     @if host.effective {
                         (badge(Tone::Good, "yes"))
                         @if let Some(after) = explained.effective_after(host) { " after " (format_length(after)) }
-                    } @else { (badge(Tone::Bad, "no")) " " (prose(&host.why_not)) }
+                    } @else { (not_effective(host.disconnected, &host.why_not)) }
                 }
                 td.number { (count(host.packets)) }
             }
@@ -201,7 +201,7 @@ pub(super) fn enforcement(shown: Option<&ExplainedDecision>) -> Markup {
         @for others in &explained.other_hosts {
             tr {
                 th scope="row" { a href="/ui/hosts" { (count(others.count.into())) " more" } }
-                td { @if others.effective { (badge(Tone::Good, "yes")) } @else { (badge(Tone::Bad, "no")) " " (prose(&others.why_not)) } }
+                td { @if others.effective { (badge(Tone::Good, "yes")) } @else { (not_effective(others.disconnected, &others.why_not)) } }
                 td.number { (count(others.packets)) }
             }
         }
@@ -215,4 +215,9 @@ pub(super) fn enforcement(shown: Option<&ExplainedDecision>) -> Markup {
             }
         }
     }
+}
+
+fn not_effective(is_disconnected: bool, reason: &str) -> Markup {
+    let (tone, word) = if is_disconnected { (Tone::Warning, "unknown") } else { (Tone::Bad, "no") };
+    html! { (badge(tone, word)) " " (prose(reason)) }
 }

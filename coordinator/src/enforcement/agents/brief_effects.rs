@@ -111,9 +111,9 @@ fn sort(effects: &mut [DecisionEffect]) {
 pub(crate) fn sum_up(effects: &mut Vec<DecisionEffect>, (packets, bytes): (u64, u64)) -> Vec<OtherHosts> {
     sort(effects);
     let mut groups = BTreeMap::new();
-    groups.insert((true, String::new()), (0, OtherHosts { packets, bytes, ..OtherHosts::default() }));
+    groups.insert((true, String::new(), false), (0, OtherHosts { packets, bytes, ..OtherHosts::default() }));
     effects.retain(|effect| {
-        let mut key = (effect.effective, effect.why_not.clone());
+        let mut key = (effect.effective, effect.why_not.clone(), !effect.connected);
         if groups.len() > MAX_REASONS && !groups.contains_key(&key) {
             key.1 = "other reasons".to_owned();
         }
@@ -126,7 +126,11 @@ pub(crate) fn sum_up(effects: &mut Vec<DecisionEffect>, (packets, bytes): (u64, 
         }
         *hosts <= EXAMPLES
     });
-    let groups =
-        groups.into_iter().map(|((effective, why_not), (_, sums))| OtherHosts { effective, why_not, ..sums });
+    let groups = groups.into_iter().map(|((effective, why_not, disconnected), (_, sums))| OtherHosts {
+        effective,
+        why_not,
+        disconnected,
+        ..sums
+    });
     groups.filter(|others| others.count > 0).collect()
 }

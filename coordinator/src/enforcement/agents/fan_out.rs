@@ -58,10 +58,10 @@ impl DecisionEffect {
     /// Marks the effect as unknown if the responder is disconnected: its rules may have changed since its last report.
     pub(super) fn with_absence(mut self) -> Self {
         if !self.connected && !self.effective {
-            self.why_not = format!("unknown, since it is not connected; its last report: {}", self.why_not);
+            self.why_not = format!("not connected; its last report: {}", self.why_not);
         } else if !self.connected {
             (self.effective, self.effective_at) = (false, None);
-            "unknown, since it is not connected; it had the rule before".clone_into(&mut self.why_not);
+            "not connected; it had the rule before".clone_into(&mut self.why_not);
         }
         self
     }
@@ -86,6 +86,7 @@ impl From<DecisionEffect> for v1::HostEffect {
             effective: effect.effective,
             effective_at: convert::wire_time(effect.effective_at),
             why_not: effect.why_not,
+            disconnected: !effect.connected,
             packets: effect.stopped.0,
             bytes: effect.stopped.1,
         }

@@ -69,6 +69,25 @@ fn effects_show_where_a_decision_is_effective_since_when_and_why_not() {
 }
 
 #[test]
+fn the_effect_on_a_host_that_stopped_is_unknown_whether_or_not_it_reported_the_rule() {
+    let agents = Agents::new(1, PipelineMetrics::default());
+    let shown = [4, 5].map(|effective_revision| {
+        let effective_at = Some(Timestamp::from_secs(1_700_000_000));
+        let _ = agents.report("web-1", Report { effective_revision, effective_at, ..Report::default() });
+        let last = agents.effects(DecisionId(7), None, 5).remove(0);
+        let stopped = DecisionEffect { connected: false, ..last }.with_absence();
+        let host = netguard_proto::v1::HostEffect::from(stopped);
+        (host.effective, host.disconnected, host.why_not)
+    });
+
+    let reasons = [
+        "not connected; its last report: at revision 4, but the decision needs 5",
+        "not connected; it had the rule before",
+    ];
+    assert_eq!(shown, reasons.map(|reason| (false, true, reason.to_owned())));
+}
+
+#[test]
 fn reports_return_changes_once_and_stopped_packets_are_summed() {
     let agents = Agents::new(1, PipelineMetrics::default());
     let decision = DecisionId(7);
