@@ -35,7 +35,8 @@ async fn a_user_from_an_old_log_keeps_the_host_after_a_scan_and_a_decoy_until_it
         host.wait_for(&["status"], "/var/log/auth.log", true).await?;
         host.wait_for(&["decoys"], "ftp", true).await?;
         let line = |when, source| format!("cd {}; echo $(date -Is -d {when}) web 'sshd[7]: Accepted password for ann from {source} port 4000 ssh2'", logs.display());
-        host.shell(&format!("{} | gzip >auth.log.2.gz; {} >>auth.log", line("-15days", user.as_str()), line("now", "203.0.113.9")))?;
+        // With the time of today, the sensor could take the file for a rotation that has just happened.
+        host.shell(&format!("{} | gzip >old; touch -d -15days old; mv old auth.log.2.gz; {} >>auth.log", line("-15days", user.as_str()), line("now", "203.0.113.9")))?;
         host.wait_for(&["explain", &user], "is a user", true).await?;
 
         let _open = host.namespace.within(|| [22, 25].map(|port| TcpListener::bind(("0.0.0.0", port)).unwrap()))?;
