@@ -165,6 +165,8 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
         "netguard-coordinator",
         Builder::new_multi_thread()
             .worker_threads(workers)
+            // A decision wakes thousands of tasks, which overflow into the global queue. By default, evidence passes them.
+            .global_queue_interval(1)
             .max_blocking_threads(MAX_BLOCKING_THREADS)
             .thread_name("netguard-coordinator"),
         async {

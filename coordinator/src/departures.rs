@@ -9,12 +9,13 @@ use netguard_cluster::{
     wall_clock::now,
 };
 use netguard_core::{identity::Role, net::Prefix, time::Timestamp, trace::TraceParent};
+use netguard_daemon::ticks;
 use netguard_ledger::{Actor, Agent, Command, Join, Ledger, RequestId};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 const LEAVE_AFTER: Duration = Duration::from_secs(3600);
 /// Time in which the agents of a host connect after they enrolled, or stop one after the other.
@@ -38,7 +39,7 @@ impl Departures {
         let mut absences = Absences::default();
         loop {
             let sensors = u32::try_from(self.consensus.ledger().sensor_count()).unwrap_or_default();
-            sleep(INTERVAL + INTERVAL_PER_SENSOR * sensors).await;
+            ticks::pause(INTERVAL + INTERVAL_PER_SENSOR * sensors).await;
             let ledger = self.consensus.ledger();
             let is_leader = self.consensus.cluster().borrow().leader == Some(self.consensus.node_id());
             if !is_leader

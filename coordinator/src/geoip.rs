@@ -2,13 +2,11 @@
 
 use crate::enforcement::agents::Components;
 use netguard_core::shard::NodeId;
+use netguard_daemon::ticks;
 use netguard_intel::{Geoip, Locations};
 use netguard_proto::convert::Condition;
 use std::time::Duration;
-use tokio::{
-    task::spawn_blocking,
-    time::{sleep, timeout},
-};
+use tokio::{task::spawn_blocking, time::timeout};
 
 const UNREADABLE: &str = "geoip.unreadable";
 /// How long a start waits for the files. Protection does not wait for a slow disk.
@@ -36,7 +34,7 @@ pub(crate) async fn follow(locations: Locations, setting: Geoip, components: Com
         let condition =
             |what| (format!("coordinator {node}"), Condition { name: UNREADABLE.to_owned(), what });
         components.report(UNREADABLE, fault.map(condition).into_iter().collect());
-        sleep(CHECK_EVERY).await;
+        ticks::pause(CHECK_EVERY).await;
         refresh(&locations, &setting).await;
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::enforcement::agents::Components;
 use netguard_core::shard::NodeId;
-use netguard_daemon::config::HumanSize;
+use netguard_daemon::{config::HumanSize, ticks};
 use netguard_proto::convert::Condition;
 use serde::Deserialize;
 use std::{fs, path::Path, str::FromStr, time::Duration};
@@ -91,7 +91,7 @@ impl MemoryLimit {
                 fs::read_to_string("/proc/self/status").ok().and_then(|status| self.condition(&status));
             let named = condition.map(|condition| (format!("coordinator {node}"), condition));
             components.report(NEARLY_FULL, named.into_iter().collect());
-            tokio::time::sleep(CHECK_INTERVAL).await;
+            ticks::pause(CHECK_INTERVAL).await;
         }
     }
 

@@ -21,6 +21,7 @@ use netguard_core::{
     policy::{Activation, FalseAlarms},
     trace::TraceParent,
 };
+use netguard_daemon::ticks;
 use netguard_learn::Digests;
 use netguard_ledger::{Actor, Command, ModelCommand, ModelState, RequestId, TrainingRequest};
 use std::{collections::BTreeMap, time::Duration};
@@ -65,7 +66,7 @@ impl Job<'_> {
     async fn step(&mut self) -> anyhow::Result<()> {
         match self.next_command().await? {
             Some(command) => self.commit(command).await?,
-            None => sleep(INTERVAL).await,
+            None => ticks::pause(INTERVAL).await,
         }
         Ok(())
     }

@@ -18,6 +18,7 @@ use crate::events::EventHub;
 use indexer::{Indexer, body_of};
 use netguard_cluster::store::run_blocking;
 use netguard_core::event::DecisionEvent;
+use netguard_daemon::ticks;
 use netguard_report::Index;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,7 +28,7 @@ use std::{
 use tokio::{
     sync::{Notify, watch},
     task::{JoinError, yield_now},
-    time::timeout,
+    time::{timeout, timeout_at},
 };
 use tokio_util::sync::CancellationToken;
 
@@ -82,7 +83,7 @@ impl Past {
             }
             self.next.send_replace(reader.next());
             if reader.next() >= end {
-                let _ = timeout(INTERVAL, self.wanted.notified()).await;
+                let _ = timeout_at(ticks::after(INTERVAL), self.wanted.notified()).await;
             }
         }
     }

@@ -2,13 +2,11 @@
 //! read, or a feed is of no use.
 
 use crate::{capture::Pause, content::LoadedContent, logs::check_database};
+use netguard_daemon::ticks;
 use netguard_evidence::{UplinkUpdate, WatchedInterfaces, now};
 use netguard_intel::NamedSet;
 use std::{mem, path::PathBuf, time::Duration};
-use tokio::{
-    sync::{mpsc, watch},
-    time::sleep,
-};
+use tokio::sync::{mpsc, watch};
 
 /// Interval of the checks. An interface that is only restarted is back before the second one.
 const CHECK_EVERY: Duration = Duration::from_secs(5);
@@ -47,7 +45,7 @@ pub(crate) async fn report(
             }
         }
         tokio::select! {
-            () = sleep(CHECK_EVERY) => {}
+            () = ticks::pause(CHECK_EVERY) => {}
             Ok(()) = watched.changed(), if !has_none => {}
         }
     }

@@ -2,6 +2,7 @@
 
 use crate::enforcement::agents::Components;
 use netguard_cluster::{raft::Consensus, recover::REPLACED_FILE};
+use netguard_daemon::ticks;
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 const EVERY: Duration = Duration::from_secs(5);
@@ -28,6 +29,6 @@ pub(super) async fn watch(consensus: Consensus, components: Components, data_dir
                 );
             }
         }
-        tokio::time::sleep(EVERY).await;
+        ticks::pause(EVERY).await;
     }
 }

@@ -3,6 +3,7 @@
 use crate::enforcement::agents::Agents;
 use netguard_cluster::raft::Consensus;
 use netguard_core::identity::Role;
+use netguard_daemon::ticks;
 use netguard_ledger::NEWEST_VERSION;
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ const CHECK_EVERY: Duration = Duration::from_secs(60);
 pub(super) async fn wait_for_responders(consensus: Consensus, agents: Agents) {
     let mut named = None;
     loop {
-        tokio::time::sleep(CHECK_EVERY).await;
+        ticks::pause(CHECK_EVERY).await;
         if consensus.ledger().version() >= NEWEST_VERSION {
             return;
         }

@@ -224,7 +224,7 @@ impl Sessions {
             let pause = if self.agents() > SMALL_FLEET { SLOW_SWEEP_INTERVAL } else { SWEEP_INTERVAL };
             tokio::select! {
                 () = stop.cancelled() => return,
-                () = tokio::time::sleep(pause) => { self.sweep(registry.as_ref(), clock()); }
+                () = netguard_daemon::ticks::pause(pause) => { self.sweep(registry.as_ref(), clock()); }
             }
         }
     }

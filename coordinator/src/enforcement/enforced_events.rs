@@ -9,17 +9,18 @@ use crate::{
 };
 use netguard_cluster::raft::{Consensus, RevisionChanges};
 use netguard_core::{decision::DecisionId, time::Timestamp};
+use netguard_daemon::ticks;
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
-use tokio::time::{Instant, sleep};
+use tokio::{sync::Notify, time::Instant};
 use tokio_util::sync::CancellationToken;
 
 const INTERVAL: Duration = Duration::from_millis(250);
 /// How long an event waits for the last responder after the first one. Later ones are in a further event.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PATIENCE: Duration = Duration::from_secs(8);
 
 /// The responders that enforce the revisions after the first number, up to the second.
 type Ranges = BTreeMap<(u64, u64), Tally>;
@@ -28,7 +29,10 @@ type Incomplete = BTreeMap<u64, (Arc<RevisionChanges>, Tally, Instant)>;
 
 /// Clones add to the same events.
 #[derive(Debug, Clone, Default)]
-pub(super) struct EnforcedEvents(Arc<Mutex<Ranges>>);
+pub(super) struct EnforcedEvents {
+    ranges: Arc<Mutex<Ranges>>,
+    added: Arc<Notify>,
+}
 
 #[derive(Debug, Default)]
 struct Tally {
@@ -52,9 +56,12 @@ impl EnforcedEvents {
         let emitter = this.clone();
         tokio::spawn(async move {
             let mut incomplete = Incomplete::new();
-            while stop.run_until_cancelled(sleep(INTERVAL)).await.is_some() {
+            while stop.run_until_cancelled(ticks::pause(INTERVAL)).await.is_some() {
                 let connected = metrics.responders_connected.get().unsigned_abs();
                 emitter.emit(&consensus, &events, &mut incomplete, connected);
+                if incomplete.is_empty() {
+                    stop.run_until_cancelled(emitter.added.notified()).await;
+                }
             }
             emitter.emit(&consensus, &events, &mut incomplete, 0);
         });
@@ -67,6 +74,7 @@ impl EnforcedEvents {
         let failed = failed.iter().filter_map(|id| ledger.decision(*id));
         let failed: Vec<_> = failed.filter(|it| after < it.revision && it.revision <= revision).collect();
         let mut ranges = self.ranges();
+        self.added.notify_one();
         ranges.entry((after, revision)).or_default().add(1, failed.is_empty(), at, responder);
         for decision in failed {
             let tally = ranges.entry((decision.revision - 1, decision.revision)).or_default();
@@ -104,7 +112,7 @@ impl EnforcedEvents {
     }
 
     fn ranges(&self) -> MutexGuard<'_, Ranges> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.ranges.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

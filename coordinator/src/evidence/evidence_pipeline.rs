@@ -37,7 +37,7 @@ use netguard_core::{
     shard::{self, NodeId},
     subject::Subject,
 };
-use netguard_daemon::metrics::Metrics;
+use netguard_daemon::{metrics::Metrics, ticks::Ticks};
 use netguard_intel::Locations;
 use netguard_proto::{
     MAX_MESSAGE_BYTES, convert,
@@ -329,8 +329,7 @@ impl EvidencePipeline {
 }
 
 async fn update_sensor_count(pipeline: EvidencePipeline) {
-    let mut ticks = tokio::time::interval(SENSOR_COUNT_INTERVAL);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut ticks = Ticks::every(SENSOR_COUNT_INTERVAL);
     loop {
         ticks.tick().await;
         pipeline.sensor_count.record_own(pipeline.agents.query_sensor_count(&pipeline.consensus).await);

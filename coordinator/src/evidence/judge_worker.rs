@@ -34,6 +34,7 @@ use netguard_core::{
     subject::Subject,
     time::Timestamp,
 };
+use netguard_daemon::ticks::Ticks;
 use netguard_judge::{
     self as judge, CopyPage, CopyRequest, DecisionChange, Excerpt, Explanation, Judge, PolicyPreview,
     PreviewedDecision,
@@ -163,8 +164,7 @@ impl JudgeHandle {
             .context("no thread for the judge: check the limit of processes (ulimit -u)")?;
         let commands = handle.commands.downgrade();
         tokio::spawn(stop.run_until_cancelled_owned(async move {
-            let mut ticks = tokio::time::interval(TICK_INTERVAL);
-            ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
+            let mut ticks = Ticks::every(TICK_INTERVAL);
             loop {
                 ticks.tick().await;
                 let Some(work) = commands.upgrade() else { return };

@@ -8,7 +8,7 @@ use netguard_core::{
     net::Prefix,
     time::Timestamp,
 };
-use netguard_daemon::replace;
+use netguard_daemon::{replace, ticks};
 use netguard_ledger::{Change, Ledger};
 use netguard_proto::{convert::address_bytes, v1};
 use serde::{Deserialize, Serialize};
@@ -110,7 +110,7 @@ impl StandingHub {
                 }
             }
             let sensors = u32::try_from(agents.connected_count(Role::Sensor)).unwrap_or(u32::MAX);
-            tokio::time::sleep(PAUSE.max(PAUSE_PER_SENSOR * sensors)).await;
+            ticks::pause(PAUSE.max(PAUSE_PER_SENSOR * sensors)).await;
         }
     }
 }

@@ -10,13 +10,14 @@ use netguard_core::{
     rollout::RolloutState,
     time::Timestamp,
 };
+use netguard_daemon::ticks;
 use netguard_intel::NamedSet;
 use netguard_ledger::{FeedCommand, Ledger, MAX_IMPORT, Outcome};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
-use tokio::{task::spawn_blocking, time::sleep};
+use tokio::task::spawn_blocking;
 
 /// Blocks are compared with their set this number of times within their duration: daily, unless the policy shortens them.
 const CHECKS_IN_DURATION: u64 = 7;
@@ -108,7 +109,7 @@ pub(super) async fn run(consensus: &Consensus, sets: &FeedSets) {
     // The number of changes of the feeds after which the blocks of those that no longer block were released.
     let mut released_at = 0;
     loop {
-        sleep(CHECK_INTERVAL).await;
+        ticks::pause(CHECK_INTERVAL).await;
         if let Err(error) = update_all(consensus, sets, &mut released_at).await {
             tracing::warn!(%error, "cannot update the blocks of feeds; trying again");
         }

@@ -3,7 +3,7 @@
 use super::{FAILING, commit, settings::merge};
 use crate::enforcement::agents::Components;
 use netguard_cluster::raft::{Consensus, ProposeError};
-use netguard_daemon::config::HumanDuration;
+use netguard_daemon::{config::HumanDuration, ticks};
 use netguard_feeds::{FetchSettings, Fetcher};
 use netguard_ledger::FeedCommand;
 use netguard_proto::{convert::Condition, v1};
@@ -105,7 +105,7 @@ impl FeedsConfig {
                 (declared_at, refused) = (version, found);
             }
             components.report(FAILING, refused.clone());
-            tokio::time::sleep(REPORT_EVERY).await;
+            ticks::pause(REPORT_EVERY).await;
         }
     }
 }

@@ -8,6 +8,7 @@ use netguard_core::{
     feed::{Feed, FeedSet, Provider},
     time::Timestamp,
 };
+use netguard_daemon::ticks;
 use netguard_feeds::{Fetch, FetchError, Fetcher, next_try};
 use netguard_intel::{Day, IndicatorSet, Rating};
 use netguard_ledger::{FeedCommand, FetchResult};
@@ -29,7 +30,7 @@ pub(super) async fn run(consensus: &Consensus, sets: &FeedSets, fetcher: Fetcher
     // By the revision of the feed, which no other feed and no later state has.
     let (mut tasks, mut running) = (JoinSet::new(), HashMap::<u64, AbortHandle>::new());
     loop {
-        sleep(CHECK_INTERVAL).await;
+        ticks::pause(CHECK_INTERVAL).await;
         while tasks.try_join_next().is_some() {}
         let ledger = consensus.ledger();
         running.retain(|revision, task| {

@@ -4,6 +4,7 @@
 
 use netguard_cluster::raft::Consensus;
 use netguard_core::trace::TraceParent;
+use netguard_daemon::ticks::Ticks;
 use netguard_ledger::{Actor, Command, PeopleCommand, RefusedSignIn, RequestId};
 use std::{
     collections::BTreeMap,
@@ -11,7 +12,6 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
-use tokio::time::{MissedTickBehavior, interval};
 
 const WRITE_INTERVAL: Duration = Duration::from_secs(60);
 /// Maximum number of names and addresses in an entry. All others are counted together.
@@ -48,8 +48,7 @@ impl RefusedAttempts {
 
     /// Writes the attempts to the audit trail until the coordinator stops.
     pub(super) async fn record(&self, consensus: Consensus) {
-        let mut tick = interval(WRITE_INTERVAL);
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut tick = Ticks::every(WRITE_INTERVAL);
         loop {
             tick.tick().await;
             let refused = self.take();

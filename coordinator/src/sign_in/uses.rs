@@ -6,6 +6,7 @@
 use crate::caller::Caller;
 use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::{identity::Role, time::Timestamp, trace::TraceParent};
+use netguard_daemon::ticks::Ticks;
 use netguard_ledger::{
     Actor, Command, MAX_USES, PeopleCommand, RequestId, SecretUse,
     people::{API_TOKEN_USE_INTERVAL, People, SESSION_USE_INTERVAL, SecretHash},
@@ -15,7 +16,6 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
-use tokio::time::{MissedTickBehavior, interval};
 
 /// Interval at which uses are recorded that are due.
 const RECORD_INTERVAL: Duration = Duration::from_secs(5);
@@ -38,8 +38,7 @@ impl UseLog {
 
     /// Records uses until the coordinator stops.
     pub(crate) async fn run(self, consensus: Consensus) {
-        let mut tick = interval(RECORD_INTERVAL);
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut tick = Ticks::every(RECORD_INTERVAL);
         loop {
             tick.tick().await;
             let uses = self.due(consensus.ledger().people(), wall_clock::now());

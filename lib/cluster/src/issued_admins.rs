@@ -7,7 +7,10 @@ use crate::{
     raft::{Consensus, ProposeError},
 };
 use netguard_core::{identity::Role, time::Timestamp, trace::TraceParent};
-use netguard_daemon::identity::{Identity, IdentityError, peer_identity_from_pem};
+use netguard_daemon::{
+    identity::{Identity, IdentityError, peer_identity_from_pem},
+    ticks,
+};
 use netguard_ledger::{Actor, Applied, Command, IdentityCommand, RequestId};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -16,7 +19,7 @@ use std::{
     sync::Arc,
     time::{Duration, SystemTime},
 };
-use tokio::{task::spawn_blocking, time::sleep};
+use tokio::task::spawn_blocking;
 
 /// The directory with the notes.
 const DIRECTORY: &str = "issued";
@@ -80,7 +83,7 @@ pub(crate) fn note_file(data_dir: &Path, identity: &Identity) -> PathBuf {
 pub async fn record(consensus: Consensus, ring: Arc<KeyRing>, data_dir: PathBuf) {
     let directory = data_dir.join(DIRECTORY);
     loop {
-        sleep(INTERVAL).await;
+        ticks::pause(INTERVAL).await;
         // An older cluster cannot store them. The notes stay until it is upgraded.
         if consensus.ledger().version() < 4 {
             continue;

@@ -9,6 +9,8 @@
 pub mod blobs;
 pub mod config;
 pub mod drain;
+#[cfg(target_env = "gnu")]
+mod free_memory;
 pub mod host;
 pub mod joining;
 pub mod metrics;
@@ -20,6 +22,7 @@ pub mod server;
 pub mod service_manager;
 pub mod telemetry;
 pub mod terminal;
+pub mod ticks;
 pub mod tls;
 
 pub use netguard_client::{

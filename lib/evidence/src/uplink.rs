@@ -278,7 +278,8 @@ impl Uplink {
                     None => anyhow::bail!("it ended the stream"),
                     Some(instruction) => self.handle_instruction(instruction),
                 },
-                permit = outgoing.reserve(), if has_totals => {
+                // Totals leave in one write with the evidence that is being gathered.
+                permit = outgoing.reserve(), if has_totals && gathers_until.is_none() => {
                     (reported_totals, has_totals) = (self.outbox.totals.sums.clone(), false);
                     let of = Some(Of::Totals(reported_totals.clone()));
                     permit.context("the stream ended")?.send(SensorMessage { of });

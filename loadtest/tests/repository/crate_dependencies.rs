@@ -230,9 +230,10 @@ fn tests_of_sibling_crates_do_not_depend_on_each_other() {
     }
 }
 
-/// The only files that may contain unsafe code: attaching eBPF programs, the random numbers of a simulated cluster,
+/// The only files that may contain unsafe code: the allocator's settings, attaching eBPF programs, the random numbers of a simulated cluster,
 /// memory shared with the kernel, and the time zone.
-const FILES_WITH_UNSAFE_CODE: [&str; 4] = [
+const FILES_WITH_UNSAFE_CODE: [&str; 5] = [
+    "lib/daemon/src/free_memory.rs",
     "lib/ebpf/src/tcx.rs",
     "loadtest/src/simulate/randomness.rs",
     "sensor/src/capture/live/ring/sys.rs",
@@ -241,7 +242,7 @@ const FILES_WITH_UNSAFE_CODE: [&str; 4] = [
 
 /// The lints reject unsafe code, and unsafe code without a reason, unless a file permits it.
 #[test]
-fn unsafe_code_is_allowed_in_four_files() {
+fn unsafe_code_is_allowed_in_five_files() {
     let root = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.."));
     let lints = fs::read_to_string(root.join("Cargo.toml")).unwrap();
     assert!(

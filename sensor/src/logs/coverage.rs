@@ -27,6 +27,8 @@ use tokio::sync::watch;
 
 /// Shortest interval between two checks.
 const CHECK_EVERY: Duration = Duration::from_secs(2);
+/// Interval at which units and processes are read although the same ports are open.
+const READ_HOST_EVERY: Duration = Duration::from_secs(30);
 /// A check is followed by a pause of this many times its duration, which grows with the number of processes.
 const PAUSE_FACTOR: u32 = 200;
 /// How long a program may be silent at a source that has lines of any program. Scanners reach a port on the internet
@@ -44,6 +46,8 @@ pub(super) struct Coverage {
     content: watch::Receiver<LoadedContent>,
     started_at: Instant,
     check_at: Instant,
+    host: HostView,
+    host_read_at: Instant,
     /// When the access logs last seemed to have the requests of all clients.
     logged_at: Instant,
     /// The gaps of the last check.
@@ -69,6 +73,8 @@ impl Coverage {
             content,
             started_at: now,
             check_at: now,
+            host: HostView::default(),
+            host_read_at: now,
             logged_at: now,
             found,
             confirmed,
@@ -100,7 +106,11 @@ impl Coverage {
         }
         let rules = self.content.borrow_and_update().log_rules.clone();
         let rules = rules.as_deref();
-        let host = HostView::read().unwrap_or_else(|error| {
+        let is_stale = self.host_read_at.elapsed() >= READ_HOST_EVERY;
+        if is_stale {
+            self.host_read_at = Instant::now();
+        }
+        let host = std::mem::take(&mut self.host).refresh(is_stale).unwrap_or_else(|error| {
             tracing::debug!(%error, "the listening sockets could not be read");
             HostView::default()
         });
@@ -146,5 +156,6 @@ impl Coverage {
         let was_found = |gap: &&LogStatus| self.found.iter().any(|before| before.log == gap.log);
         self.confirmed = found.iter().filter(was_found).cloned().collect();
         self.found = found;
+        self.host = host;
     }
 }

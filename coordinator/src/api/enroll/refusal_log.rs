@@ -15,7 +15,7 @@ use netguard_core::{
     shard::NodeId,
     trace::TraceParent,
 };
-use netguard_daemon::{identity::JoinToken, metrics::DropCounters};
+use netguard_daemon::{identity::JoinToken, metrics::DropCounters, ticks::Ticks};
 use netguard_ledger::{Actor, Command, EnrolmentRefusal, RefusedEnrolments, RequestId, TokenId};
 use netguard_proto::v1::EnrollRequest;
 use std::{
@@ -89,15 +89,14 @@ impl RefusalLog {
 
     /// Writes entries until all handles of [`Refusals`] are dropped.
     pub async fn run(mut self, consensus: Consensus, node: NodeId) {
-        let mut look = tokio::time::interval(WRITE_INTERVAL);
-        look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut look = Ticks::every(WRITE_INTERVAL);
         loop {
             tokio::select! {
                 note = self.notes.recv() => match note {
                     Some(note) => self.pending.add(note),
                     None => return,
                 },
-                _ = look.tick() => for entry in self.pending.due(Instant::now()) {
+                () = look.tick() => for entry in self.pending.due(Instant::now()) {
                     let command = Command::NotEnrolled(entry.clone());
                     let id = RequestId(rand::random());
                     let written = consensus.propose(id, Actor::Leader(node), TraceParent::default(), command);

@@ -98,6 +98,10 @@ impl Subscriber {
                 }
                 NextPush::Deltas(changes) if is_packed && (turn.is_some() || !tick.pause.is_zero()) => {
                     feed.postpone_digest();
+                    // A digest that follows at once leaves in the same write.
+                    if digest_due.deadline() < Instant::now() + DIGEST_INTERVAL / 4 {
+                        feed.request_digest();
+                    }
                     Box::pin(in_turn(turn, self.send_merged(changes, tick))).await?;
                 }
                 NextPush::Deltas(changes) => {
@@ -275,8 +279,8 @@ impl Subscriber {
             push::Of::Digest(_) => self.consensus.cluster().borrow().agent_addresses(),
             push::Of::Snapshot(_) | push::Of::Delta(_) => Vec::new(),
         };
-        // Reports arrive after a tick has reached everybody, and before the next one.
-        let report_after_ms = self.ticks.borrow().pause.subsec_millis() / 2;
+        // Earlier reports would delay the pushes to the last responders.
+        let report_after_ms = self.ticks.borrow().pause.subsec_millis();
         let reasons = super::reasons::of(&of, &self.consensus.ledger());
         let message =
             v1::Push { reasons, of: Some(of), time, coordinators, report_after_ms, ..v1::Push::default() };

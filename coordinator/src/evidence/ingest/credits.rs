@@ -3,8 +3,9 @@
 //! Invariants: sensors that wait for credit take turns, with equal amounts; less is given while evidence waits for the
 //! judges, while other tasks wait for the processor, and while agents connect, since their hosts get no decisions until then.
 
+use netguard_daemon::ticks;
 use std::{sync::Arc, time::Duration};
-use tokio::{sync::Semaphore, time::Instant};
+use tokio::sync::Semaphore;
 
 /// Up to this number of sensors, their windows alone keep the queues short.
 const SMALL_FLEET: usize = 100;
@@ -63,7 +64,7 @@ impl Credits {
     pub(super) async fn supply(&self, sensors: impl Fn() -> usize) {
         let mut supply = self.max_bytes;
         loop {
-            let due = Instant::now() + if is_small_fleet(sensors()) { 25 * TICK } else { TICK };
+            let due = ticks::after(if is_small_fleet(sensors()) { 25 * TICK } else { TICK });
             let connected = sensors();
             tokio::time::sleep_until(due).await;
             // A task that a timer wakes may pass those that wait.
@@ -99,7 +100,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_greedy_sensor_delays_another_by_one_turn_and_a_small_fleet_never_waits() {
-        let (credits, began) = (Credits::new(1 << 20), Instant::now());
+        let (credits, began) = (Credits::new(1 << 20), tokio::time::Instant::now());
         credits.take(u64::MAX, SMALL_FLEET).await;
         tokio::select! {
             biased;

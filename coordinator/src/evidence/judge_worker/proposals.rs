@@ -11,7 +11,10 @@ use netguard_core::{
     shard::NodeId,
     trace::TraceParent,
 };
-use netguard_daemon::telemetry::{set_parent, traceparent_of};
+use netguard_daemon::{
+    telemetry::{set_parent, traceparent_of},
+    ticks::Ticks,
+};
 use netguard_judge::Proposal;
 use netguard_ledger::{Actor, Command, Detection, Outcome, Refusal, RequestId};
 use std::{
@@ -228,8 +231,7 @@ impl ProposalSender {
     }
 
     async fn release_refused(self) {
-        let mut checks = tokio::time::interval(CHECK_INTERVAL);
-        checks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut checks = Ticks::every(CHECK_INTERVAL);
         loop {
             checks.tick().await;
             while let Some((verb, target)) = self.next_due() {

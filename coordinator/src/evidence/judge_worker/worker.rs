@@ -147,6 +147,7 @@ impl JudgeThread {
                     turns.add(&task.sensor().clone(), JudgeTask::Evidence(task), now);
                 }
             }
+            let has_work = !turns.is_empty();
             while let Some((sender, turn)) = turns.take(self.began.elapsed()) {
                 let began = self.began.elapsed();
                 let rest = match turn {
@@ -173,7 +174,7 @@ impl JudgeThread {
             self.metrics.judge_subjects.set(i64::try_from(self.judge.len()).unwrap_or(i64::MAX));
             let waiting = queue.len() + turns.len();
             self.metrics.judge_queue.set(i64::try_from(waiting + self.held.len()).unwrap_or(i64::MAX));
-            if waiting == 0 {
+            if has_work && waiting == 0 {
                 wait_for_more(COALESCE_FOR.max(self.sensor_count.gather_for() / 2));
             }
         }

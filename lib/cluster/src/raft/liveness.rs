@@ -23,6 +23,7 @@ use netguard_core::shard::NodeId;
 use netguard_daemon::{
     metrics::prometheus_client::metrics::{counter::Counter, histogram::Histogram},
     telemetry::LateSpan,
+    ticks,
 };
 use netguard_ledger::{Command, OLDEST_VERSION};
 use netguard_proto::peer::{PingRequest, PingResponse, raft_service_client::RaftServiceClient};
@@ -40,6 +41,8 @@ use tokio::{
 
 /// Interval at which every member pings every other.
 const PING_INTERVAL: Duration = Duration::from_millis(200);
+/// Interval at which the only member checks its clock.
+pub(super) const CHECK_ALONE_INTERVAL: Duration = Duration::from_secs(1);
 /// Time without an answer after which the connection to a member is opened again.
 const RECONNECT_AFTER: Duration = Duration::from_secs(2);
 /// Interval at which this node decides whether to stand for election while there is no leader.
@@ -98,10 +101,12 @@ impl ClusterMonitor {
         let (mut term, mut last_leader) = (Term::default(), None);
         let mut is_leaderless = false;
         loop {
+            let is_alone = self.view.borrow().leads_alone();
             tokio::select! {
                 changed = metrics.changed() => if changed.is_err() { return },
                 () = sleep(ELECTION_CHECK_INTERVAL), if is_leaderless => {}
-                _ = ticks.tick() => {
+                () = ticks::pause(CHECK_ALONE_INTERVAL), if is_alone => {}
+                _ = ticks.tick(), if !is_alone => {
                     for (node, address) in self.other_members(&metrics) {
                         let silent_since = last_answers.get(&node).or(redialled.get(&node)).copied();
                         if silent_since.is_none_or(|since| since.elapsed() > RECONNECT_AFTER) {

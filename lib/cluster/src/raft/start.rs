@@ -16,6 +16,7 @@ use super::{
     peer_channels::PeerChannels,
     peer_guard::PeerGuard,
     rollback_detector::RollbackDetector,
+    runtime::CLUSTER,
     types::{ClusterView, ProposeError, RaftSettings},
     writer::CommandWriter,
 };
@@ -83,7 +84,9 @@ impl Consensus {
             let others = others.map(|(id, member)| (*id, member.peer.clone()));
             check_for_rollback(&network, others, timing.ping_timeout()).await?;
             let contact = Arc::new(LeaderContact::new());
-            let raft = Raft::new(node_id, configuration, network.clone(), log, machine)
+            let (view_sender, view) = watch::channel(ClusterView { node_id, ..ClusterView::default() });
+            let raft = CLUSTER
+                .scope(Some(view.clone()), Raft::new(node_id, configuration, network.clone(), log, machine))
                 .await
                 .context("Raft cannot start")?;
 
@@ -91,7 +94,6 @@ impl Consensus {
             let writer =
                 CommandWriter::new(node_id, raft.clone(), Arc::clone(&clock), syncs.clone(), log_at_start);
             let peer_guard = Arc::new(PeerGuard::new(cluster.clone(), raft.metrics()));
-            let (view_sender, view) = watch::channel(ClusterView { node_id, ..ClusterView::default() });
             let (failovers, leader_changes) = (Histogram::new(failover::BUCKETS), Counter::default());
             let (isolated_sender, isolated) = watch::channel(false);
             let agent_counts = AgentCounts::default();

@@ -1,9 +1,10 @@
 //! Reports wrong clocks, and replaces a leader that has one.
 
-use super::{clock::ClockDifferences, consensus::Consensus};
+use super::{clock::ClockDifferences, consensus::Consensus, liveness::CHECK_ALONE_INTERVAL};
 use netguard_core::shard::NodeId;
+use netguard_daemon::ticks::Ticks;
 use std::{collections::BTreeSet, time::Duration};
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::Instant;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Time that a leader with a wrong clock waits for another member to take over.
@@ -12,15 +13,17 @@ const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(3);
 const HAND_OVER_PAUSE: Duration = Duration::from_secs(10);
 
 impl Consensus {
-    /// Logs which clocks are wrong, and hands the leadership over while this node's clock is. Calls `follow` every 200
-    /// ms with the cluster's time, as microseconds ahead of the machine's steady clock. Returns when the node stops.
+    /// Logs which clocks are wrong, and hands the leadership over while this node's clock is. Calls `follow` regularly
+    /// with the cluster's time, as microseconds ahead of the machine's steady clock. Returns when the node stops.
     pub async fn monitor_clocks(&self, follow: impl Fn(i64)) {
         let keeping = async {
-            let mut ticks = interval(CHECK_INTERVAL);
-            ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            let mut ticks = Ticks::every(CHECK_INTERVAL);
             let (mut wrong, mut stepped_aside) = (BTreeSet::new(), None::<Instant>);
             loop {
                 ticks.tick().await;
+                if self.cluster().borrow().leads_alone() {
+                    ticks.reset_after(CHECK_ALONE_INTERVAL);
+                }
                 follow(self.time_ahead());
                 let clocks = self.clock_differences();
                 log_wrong_clocks(&clocks, &mut wrong);

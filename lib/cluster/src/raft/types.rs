@@ -150,6 +150,11 @@ pub struct ClusterView {
 }
 
 impl ClusterView {
+    /// Whether this node is the leader and the only member, so that it needs no heartbeats, pings or elections.
+    pub(crate) fn leads_alone(&self) -> bool {
+        self.leader == Some(self.node_id) && self.addresses.keys().eq([&self.node_id])
+    }
+
     /// Returns the addresses of all members for agents, `host:port`.
     #[must_use]
     pub fn agent_addresses(&self) -> Vec<String> {

@@ -38,13 +38,17 @@ pub(super) struct Listener {
 }
 
 impl HostView {
-    /// Looks at the host.
+    /// Looks at the host again. Reading all units and processes takes milliseconds, so it is done only if the sockets
+    /// have changed, or if `is_stale`.
     ///
     /// Errors: its sockets cannot be listed.
-    pub(super) fn read() -> io::Result<Self> {
+    pub(super) fn refresh(self, is_stale: bool) -> io::Result<Self> {
         let sockets = sockets::listening()?;
         if sockets.is_empty() {
             return Ok(Self::default());
+        }
+        if sockets == self.sockets && !is_stale {
+            return Ok(self);
         }
         Ok(Self { sockets, units: units(), running: running_services() })
     }

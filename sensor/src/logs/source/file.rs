@@ -95,7 +95,7 @@ impl FileSource {
     /// Reads until the sensor stops.
     pub(in crate::logs) fn run(mut self) {
         let (mut discover_at, mut check_at) = (Instant::now(), Instant::now());
-        let mut containers_at = check_at;
+        let (mut containers_at, mut is_active) = (check_at, false);
         while !self.stop.is_stopped() {
             let now = Instant::now();
             let has_new_names = self.watches.have_names_changed() | self.discovery.take_change();
@@ -114,8 +114,8 @@ impl FileSource {
                 check_at = now + CHECK_INTERVAL;
             }
             match self.read(now) {
-                Ok(true) => {}
-                Ok(false) => self.wait(now.elapsed(), check_at),
+                Ok(true) => is_active = true,
+                Ok(false) => is_active = self.wait(now.elapsed(), check_at, is_active),
                 Err(Stopped) => return,
             }
         }
@@ -242,13 +242,17 @@ impl FileSource {
         Ok(has_more)
     }
 
-    /// Waits until a log changes, or until the engine may be able to take more.
-    fn wait(&self, worked: Duration, check_at: Instant) {
+    /// Waits until a log changes, or until the engine may be able to take more. Pauses first if logs were active.
+    /// Returns whether they are active now.
+    fn wait(&self, worked: Duration, check_at: Instant, was_active: bool) -> bool {
         let shortest = if self.waiting.is_some() { PAUSE_FOR_ENGINE } else { PAUSES.0 };
-        self.stop.wait((worked * PAUSE_FACTOR).clamp(shortest, PAUSES.1), &[]);
+        if was_active || self.waiting.is_some() {
+            self.stop.wait((worked * PAUSE_FACTOR).clamp(shortest, PAUSES.1), &[]);
+        }
         if self.waiting.is_none() {
             let changes: Vec<_> = self.watches.as_fd().into_iter().collect();
             self.stop.wait(check_at.saturating_duration_since(Instant::now()), &changes);
         }
+        Instant::now() < check_at
     }
 }

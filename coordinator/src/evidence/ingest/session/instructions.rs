@@ -2,9 +2,10 @@
 
 use super::{IngestState, Outbound};
 use crate::evidence::decoys::{DecoyHub, REFRESH_INTERVAL};
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use netguard_daemon::BoxFuture;
 use netguard_proto::v1::{self, sensor_instruction::Of};
-use std::{future::poll_fn, sync::Arc, task::Poll, time::Duration};
+use std::{future::pending, sync::Arc, time::Duration};
 use tokio::sync::watch;
 
 /// How often the attacked ports are computed while a decoy is connected.
@@ -17,13 +18,11 @@ pub(super) async fn send(outbound: &Outbound, instruction: impl FnOnce() -> Of) 
     }
 }
 
-/// Runs the senders of instructions within the session's task. Never completes.
-pub(super) async fn run_all(mut senders: Vec<BoxFuture<'static, ()>>) {
-    poll_fn(|context| {
-        senders.retain_mut(|sender| sender.as_mut().poll(context).is_pending());
-        Poll::Pending
-    })
-    .await
+/// Runs the senders of instructions within the session's task. Never completes. Only those with news are polled, since
+/// each poll takes a lock that all sessions share.
+pub(super) async fn run_all(senders: Vec<BoxFuture<'static, ()>>) {
+    FuturesUnordered::from_iter(senders).collect::<()>().await;
+    pending().await
 }
 
 /// Requests a sensor without credits to send its recent evidence again whenever subjects have moved to other owners. Also
