@@ -13,6 +13,7 @@ use netguard_core::{
     known_peers::{ConnectionSample, MAX_CONNECTIONS},
     time::Timestamp,
 };
+use netguard_daemon::ticks;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
@@ -54,7 +55,7 @@ pub(crate) fn start_sampling(
             if samples.send(sample).await.is_err() {
                 return;
             }
-            tokio::time::sleep(SAMPLE_EVERY.max(took * MAX_SHARE)).await;
+            ticks::pause(SAMPLE_EVERY.max(took * MAX_SHARE)).await;
         }
     };
     (looking, taken)

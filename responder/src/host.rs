@@ -13,11 +13,14 @@ mod management;
 pub(crate) mod parse;
 mod sessions;
 
-use crate::{backend::MAX_MANAGEMENT_CONNECTIONS, decoys::DecoySockets};
+use crate::{backend::MAX_MANAGEMENT_CONNECTIONS, connections::diag, decoys::DecoySockets};
 pub use management::Management;
 use netguard_client::known_coordinators::KnownCoordinators;
 use netguard_core::net::{NeverBlockEntry, Prefix, canonical};
-use netguard_daemon::host::{DHCP_SERVER, Files, NameCache, TIME_SERVER, resolve_all, servers};
+use netguard_daemon::{
+    host::{DHCP_SERVER, Files, NameCache, TIME_SERVER, resolve_all, servers},
+    ticks,
+};
 use parse::{
     Connection, TcpSocket, TcpState, gateways_ipv4, gateways_ipv6, nameservers, tcp_sockets, udp_servers,
 };
@@ -27,12 +30,10 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     env,
     net::{IpAddr, SocketAddr},
+    path::Path,
     time::{Duration, SystemTime},
 };
-use tokio::{
-    sync::watch,
-    time::{MissedTickBehavior, interval},
-};
+use tokio::sync::watch;
 
 /// How often the whole list is read.
 const READ_EVERY: Duration = Duration::from_secs(10);
@@ -109,12 +110,11 @@ impl Host {
     /// Sends the list whenever it changes, until the receiver is closed. Runs beside the event loop, which
     /// must not wait for names or files.
     pub async fn watch(mut self, list: watch::Sender<HostView>) {
-        let mut every = interval(READ_EVERY);
-        every.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut every = ticks::Ticks::every(READ_EVERY);
         let mut logins_changed_at = changed_at(&self.files);
         while !list.is_closed() {
             tokio::select! {
-                _ = every.tick() => {}
+                () = every.tick() => {}
                 () = wait_for_login_change(&self.files, logins_changed_at) => {}
             }
             // Reading may wait for names to be resolved. A login during that time is noticed soon after it.
@@ -198,7 +198,7 @@ fn all_gateways(files: &Files) -> Vec<IpAddr> {
 /// Returns when a user logs in or out after `before`.
 async fn wait_for_login_change(files: &Files, before: [Option<SystemTime>; 2]) {
     loop {
-        tokio::time::sleep(CHECK_LOGINS_EVERY).await;
+        ticks::pause(CHECK_LOGINS_EVERY).await;
         if changed_at(files) != before {
             return;
         }
@@ -225,6 +225,19 @@ struct LocalState {
     sessions_seen: SessionsSeen,
 }
 
+/// Returns the established and listening TCP sockets. The tables in /proc also print every closed connection of the last
+/// minute, so they are read only without the module `tcp_diag`, or for another root directory.
+fn open_sockets(files: &Files) -> Vec<TcpSocket> {
+    if files.path("/") == Path::new("/")
+        && let Ok(sockets) = diag::open_sockets()
+        && !sockets.is_empty()
+    {
+        return sockets;
+    }
+    let tables = ["tcp", "tcp6"].map(|name| files.network_table(name));
+    tables.iter().flat_map(|table| tcp_sockets(table)).collect()
+}
+
 fn read_local_state(files: &Files, decoys: &DecoySockets) -> LocalState {
     let mut found = BTreeSet::new();
     for interface in pnet_datalink::interfaces() {
@@ -241,8 +254,7 @@ fn read_local_state(files: &Files, decoys: &DecoySockets) -> LocalState {
     }
     let logins = Logins::read(files);
     // Connections are read after the logins, so that each login's connection is among them.
-    let tables = ["tcp", "tcp6"].map(|name| files.network_table(name));
-    let sockets: Vec<TcpSocket> = tables.iter().flat_map(|table| tcp_sockets(table)).collect();
+    let sockets = open_sockets(files);
     let with = |state| sockets.iter().filter(move |socket| socket.state == state);
     let of_root = |state| with(state).filter(|socket| socket.user == 0).map(|socket| socket.connection);
     let listening: BTreeSet<u16> = of_root(TcpState::Listening).map(|socket| socket.local_port).collect();

@@ -30,7 +30,7 @@ use crate::{
 use cluster_time::ClockOffset;
 use commit_confirm::{Disconnected, Unconfirmed};
 use netguard_core::{plan::Element, time::Timestamp};
-use netguard_daemon::{drain::Drain, metrics::DropCounters, readiness::Blocker};
+use netguard_daemon::{drain::Drain, metrics::DropCounters, readiness::Blocker, ticks::Ticks};
 use netguard_proto::{
     convert::{Condition, ConvertError, Delta, Digest, LeftOut, SnapshotPart},
     v1::{self, push},
@@ -41,7 +41,7 @@ use std::{collections::BTreeSet, time::Duration};
 use stored_decisions::StoredDecisions;
 use tokio::{
     sync::{mpsc, watch},
-    time::{Instant, MissedTickBehavior, interval, sleep_until},
+    time::{Instant, sleep_until},
 };
 use tracing::{Instrument as _, Span};
 use verify_schedule::VerifySchedule;
@@ -202,10 +202,8 @@ impl<B: Backend> Service<B> {
     }
 
     async fn run_loop(&mut self, drain: Drain) {
-        let mut change_checks = interval(CHECK_CHANGES_EVERY);
-        change_checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut canary_reports = interval(CANARY_REPORT_EVERY);
-        canary_reports.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut change_checks = Ticks::every(CHECK_CHANGES_EVERY);
+        let mut canary_reports = Ticks::every(CANARY_REPORT_EVERY);
         self.host.mark_changed();
         let mut received = Vec::new();
         loop {
@@ -234,12 +232,12 @@ impl<B: Backend> Service<B> {
                 () = sleep_until(self.probe_schedule.due()), if self.enforcer.effective().is_some() => self.probe().await,
                 () = sleep_until(self.save_peers_at) => drop((self.save_known_peers(), self.save_decisions())),
                 () = sleep_until(self.count_at) => self.read_counters().await,
-                _ = change_checks.tick() => {
+                () = change_checks.tick() => {
                     let began = Instant::now();
                     self.check_for_changes().await;
                     change_checks.reset_after(CHECK_CHANGES_EVERY.max(began.elapsed() * CHECK_PAUSE_FACTOR));
                 }
-                _ = canary_reports.tick() => {
+                () = canary_reports.tick() => {
                     self.update_conditions();
                     self.report_as_canary();
                 }

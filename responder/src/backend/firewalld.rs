@@ -111,9 +111,6 @@ impl super::Layer for Firewalld {
     }
 
     async fn wait_for_change(&mut self) {
-        tokio::select! {
-            () = self.bus.wait_for_signal() => {}
-            () = Backend::wait_for_change(&mut self.table) => {}
-        }
+        self.bus.wait_for_signal().await;
     }
 }

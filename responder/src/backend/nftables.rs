@@ -12,11 +12,11 @@ mod batch;
 mod capabilities;
 mod capacity;
 mod check;
+mod counters;
 mod legacy;
 mod listing;
 mod management;
 mod netlink;
-mod probe_counters;
 mod read;
 mod repair;
 mod ruleset;
@@ -48,12 +48,8 @@ use std::{
     ffi::OsString,
     io,
     net::SocketAddr,
-    time::Duration,
 };
-use tokio::time::{Instant, sleep_until};
 
-/// How often to check the ruleset's generation number. One check takes 10 µs, however large the ruleset is.
-const CHECK_GENERATION_EVERY: Duration = Duration::from_millis(200);
 /// Error code in asm-generic/errno.h of a kernel without nfnetlink.
 const EPROTONOSUPPORT: i32 = 93;
 
@@ -78,14 +74,13 @@ pub struct Nftables {
     /// program may have changed our table since.
     generation: Option<u32>,
     counters: Counters,
+    last_counted: Option<read::Counted>,
     kernel: Kernel,
     /// Write elements with `nft` instead of netlink.
     writes_through_nft: bool,
     capacity: SetCapacity,
     /// Remote endpoints of connections that are kept open; `None` until the caller has set them.
     management_peers: Option<BTreeSet<SocketAddr>>,
-    /// When to check the ruleset's generation number next.
-    check_generation_at: Instant,
 }
 
 /// The `nft` program.
@@ -133,11 +128,11 @@ impl Nftables {
             outside_shards: BTreeSet::new(),
             generation: None,
             counters: Counters::default(),
+            last_counted: None,
             kernel: Kernel::running(),
             writes_through_nft: false,
             capacity: SetCapacity::default(),
             management_peers: None,
-            check_generation_at: Instant::now(),
         }
     }
 
@@ -294,6 +289,9 @@ impl Backend for Nftables {
         unshieldable_reason(element)
     }
 
+    /// Polls the generation number instead of subscribing to the kernel's notifications: while any program is
+    /// subscribed, the kernel builds a message of one page for every element of every transaction on the host
+    /// (`docs/adr/0005-kernel-rules.md`). One check takes 10 µs, however large the ruleset is.
     async fn changed_by_others(&mut self) -> bool {
         let known = self.generation;
         match self.netlink().and_then(|netlink| netlink.generation().map_err(netlink_error)) {
@@ -301,20 +299,6 @@ impl Backend for Nftables {
             Err(error) => {
                 tracing::warn!(%error, "the generation number of the nftables ruleset could not be read");
                 true
-            }
-        }
-    }
-
-    /// Polls the generation number instead of subscribing to the kernel's notifications: while any program is
-    /// subscribed, the kernel builds a message of one page for every element of every transaction on the host
-    /// (`docs/adr/0005-kernel-rules.md`).
-    async fn wait_for_change(&mut self) {
-        loop {
-            // The future may be dropped at any time, so the time of the next check is a field.
-            sleep_until(self.check_generation_at).await;
-            self.check_generation_at = Instant::now() + CHECK_GENERATION_EVERY;
-            if self.changed_by_others().await {
-                return;
             }
         }
     }
@@ -328,7 +312,7 @@ impl Backend for Nftables {
     }
 
     async fn probes_stopped(&mut self) -> Result<Option<[u64; 2]>, BackendError> {
-        self.read_probe_counters().map(Some)
+        self.read_counters(ruleset::PROBE_COUNTERS).map(Some)
     }
 
     async fn keep_open(&mut self, endpoints: &BTreeSet<SocketAddr>) -> Result<(), BackendError> {

@@ -1,7 +1,10 @@
 //! Reads the established TCP connections and their byte counts over the kernel's sock_diag interface
 //! (linux/sock_diag.h, linux/inet_diag.h, `struct tcp_info` in linux/tcp.h).
 
-use crate::decoys::DecoySockets;
+use crate::{
+    decoys::DecoySockets,
+    host::parse::{Connection, TcpSocket, TcpState},
+};
 use netguard_core::{known_peers::ConnectionSample, net::canonical};
 use rustix::net::{
     AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink,
@@ -18,21 +21,24 @@ use std::{
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 const RECEIVE_BYTES: usize = 64 << 10;
 
-const SOCK_DIAG_BY_FAMILY: u16 = 20;
+/// The kernel walks its whole table for each request. Unlike `SOCK_DIAG_BY_FAMILY`, this one covers both IP versions.
+const TCPDIAG_GETSOCK: u16 = 18;
 const MESSAGE_ERROR: u16 = 2;
 const MESSAGE_DONE: u16 = 3;
 const FLAGS_REQUEST_DUMP: u16 = 0x301;
-const TCP: u8 = 6;
 /// Requests the extension `INET_DIAG_INFO` (2).
 const REQUEST_INFO: u8 = 1 << 1;
 /// State mask `1 << TCP_ESTABLISHED`.
 const ESTABLISHED: u32 = 1 << 1;
+/// State mask `1 << TCP_LISTEN`.
+const LISTENING: u32 = 1 << 10;
 const INET: u8 = 2;
 const INET6: u8 = 10;
 const ATTRIBUTE_INFO: u16 = 2;
-/// Offsets in `struct inet_diag_msg`: the local port, both addresses, the socket's cookie and user, and the first
+/// Offsets in `struct inet_diag_msg`: both ports, both addresses, the socket's cookie and user, and the first
 /// attribute.
 const SOURCE_PORT: usize = 4;
+const DESTINATION_PORT: usize = 6;
 const SOURCE: usize = 4 + 4;
 const DESTINATION: usize = 4 + 4 + 16;
 const COOKIE: usize = 4 + 4 + 32 + 4;
@@ -64,19 +70,17 @@ impl SocketDiagnosis {
     /// Returns at most `limit` connections with other hosts, except those of decoys.
     pub(super) fn established(&mut self, limit: usize) -> io::Result<Vec<ConnectionSample>> {
         let mut found = Vec::new();
-        for family in [INET, INET6] {
-            self.dump(family, |message| {
-                if found.len() < limit {
-                    found.extend(parse_connection(message).filter(|seen| !seen.peer.is_loopback()));
-                }
-            })?;
-        }
+        self.dump(ESTABLISHED, |message| {
+            if found.len() < limit {
+                found.extend(parse_connection(message).filter(|seen| !seen.peer.is_loopback()));
+            }
+        })?;
         Ok(found)
     }
 
-    fn dump(&mut self, family: u8, mut each: impl FnMut(&[u8])) -> io::Result<()> {
+    fn dump(&mut self, states: u32, mut each: impl FnMut(&[u8])) -> io::Result<()> {
         self.sequence = self.sequence.wrapping_add(1);
-        rustix::net::send(&self.socket, &request(family, self.sequence), SendFlags::empty())?;
+        rustix::net::send(&self.socket, &request(states, self.sequence), SendFlags::empty())?;
         loop {
             let (length, _) = rustix::net::recv(&self.socket, &mut self.buffer[..], RecvFlags::empty())?;
             let mut rest = self.buffer.get(..length).unwrap_or_default();
@@ -99,18 +103,42 @@ impl SocketDiagnosis {
     }
 }
 
-/// Builds a request (`struct nlmsghdr` and `struct inet_diag_req_v2`) for all established TCP sockets of an
-/// address family.
-fn request(family: u8, sequence: u32) -> Vec<u8> {
-    let mut message = Vec::with_capacity(72);
-    message.extend_from_slice(&72_u32.to_ne_bytes());
-    message.extend_from_slice(&SOCK_DIAG_BY_FAMILY.to_ne_bytes());
+/// Returns the established and listening sockets in the network namespace of this thread.
+pub(crate) fn open_sockets() -> io::Result<Vec<TcpSocket>> {
+    let mut found = Vec::new();
+    SocketDiagnosis::open(DecoySockets::default())?
+        .dump(ESTABLISHED | LISTENING, |message| found.extend(parse_socket(message)))?;
+    Ok(found)
+}
+
+fn parse_socket(message: &[u8]) -> Option<TcpSocket> {
+    let state = match 1_u32.checked_shl((*message.get(1)?).into())? {
+        ESTABLISHED => TcpState::Established,
+        LISTENING => TcpState::Listening,
+        _ => return None,
+    };
+    let ((local, user), remote) = (local_end(message)?, address_at(message, DESTINATION)?);
+    let remote_port = u16::from_be_bytes(*message.get(DESTINATION_PORT..)?.first_chunk()?);
+    Some(TcpSocket {
+        connection: Connection { remote, remote_port, local_port: local.port() },
+        state,
+        local,
+        user,
+    })
+}
+
+/// Builds a request (`struct nlmsghdr` and `struct inet_diag_req`) for all TCP sockets in some states.
+fn request(states: u32, sequence: u32) -> Vec<u8> {
+    let mut message = Vec::with_capacity(76);
+    message.extend_from_slice(&76_u32.to_ne_bytes());
+    message.extend_from_slice(&TCPDIAG_GETSOCK.to_ne_bytes());
     message.extend_from_slice(&FLAGS_REQUEST_DUMP.to_ne_bytes());
     message.extend_from_slice(&sequence.to_ne_bytes());
     message.extend_from_slice(&[0; 4]);
-    message.extend_from_slice(&[family, TCP, REQUEST_INFO, 0]);
-    message.extend_from_slice(&ESTABLISHED.to_ne_bytes());
-    message.resize(72, 0);
+    message.extend_from_slice(&[0, 0, 0, REQUEST_INFO]);
+    message.resize(68, 0);
+    message.extend_from_slice(&states.to_ne_bytes());
+    message.resize(76, 0);
     message
 }
 
@@ -196,7 +224,7 @@ mod tests {
         let deadline = std::time::Instant::now() + Duration::from_secs(10);
         loop {
             let mut found = Vec::new();
-            diag.dump(INET, |message| found.extend(parse_connection(message))).unwrap();
+            diag.dump(ESTABLISHED, |message| found.extend(parse_connection(message))).unwrap();
             // The kernel also counts the SYN as one acknowledged byte.
             let ends = |(sent, received): (u64, u64)| {
                 found.iter().any(|seen| {
@@ -221,16 +249,35 @@ mod tests {
             let files = netguard_daemon::host::Files::with_root(root.path());
             let decoys = DecoySockets::new(&[SocketAddr::from((address, local.port())).into()], &files);
             let mut found = Vec::new();
-            SocketDiagnosis::open(decoys).unwrap().dump(INET, |it| found.extend(local_end(it))).unwrap();
+            SocketDiagnosis::open(decoys)
+                .unwrap()
+                .dump(ESTABLISHED, |it| found.extend(local_end(it)))
+                .unwrap();
             found.contains(&(local, rustix::process::geteuid().as_raw()))
         };
         assert_eq!([[127, 0, 0, 3], [127, 0, 0, 2], [0; 4]].map(is_sampled), [true, false, false]);
     }
 
+    #[test]
+    fn sockets_of_both_ip_versions_are_the_same_as_in_proc() {
+        let listener = TcpListener::bind("[::]:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let _ends = ["127.0.0.1", "::1"]
+            .map(|host| (TcpStream::connect((host, port)).unwrap(), listener.accept().unwrap()));
+
+        let mut found = open_sockets().unwrap();
+        found.retain(|socket| [socket.local.port(), socket.connection.remote_port].contains(&port));
+
+        let files = netguard_daemon::host::Files::with_root("/");
+        let tables = ["tcp", "tcp6"].map(|name| files.network_table(name)).concat();
+        let rows: Vec<_> = crate::host::parse::tcp_sockets(&tables).collect();
+        assert_eq!(found.iter().filter(|socket| rows.contains(socket)).count(), 5, "{found:?}");
+    }
+
     proptest! {
         #[test]
         fn arbitrary_messages_cause_no_panic(bytes in prop::collection::vec(any::<u8>(), 0..400), family in prop_oneof![Just(2_u8), Just(10)]) {
-            let _ = split_message(&bytes);
+            let _ = (split_message(&bytes), parse_socket(&bytes));
             let _ = parse_connection(&[&[family], bytes.as_slice()].concat());
         }
     }

@@ -21,7 +21,7 @@ use tokio_stream::Stream;
 
 /// The shortest time between two reports of success in a large fleet, and their longest delay.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// A report costs as much as a push. This many delays lie between two reports: 3 s with 10,000 responders.
+/// A report costs as much as a push. This many delays lie between two reports: 6 s with 10,000 responders.
 const DELAYS_BETWEEN: u32 = 8;
 
 /// The state that outlasts a subscription.

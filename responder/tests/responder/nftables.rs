@@ -162,7 +162,7 @@ fn changes_by_other_programs_are_noticed_and_repaired() {
         let faults = [
             ("delete table inet netguard", "table inet netguard was missing"),
             ("flush chain inet netguard input", "the rules of chain input were altered"),
-            ("insert rule inet netguard sources accept", "the rules of chain sources were altered"),
+            ("insert rule inet netguard sources6 accept", "the rules of chain sources6 were altered"),
             ("delete chain inet netguard output", "chain output was missing"),
             ("flush ruleset", "table inet netguard was missing"),
         ];
@@ -170,7 +170,7 @@ fn changes_by_other_programs_are_noticed_and_repaired() {
             assert!(!backend.changed_by_others().await);
             run(&["nft", damage]);
             // The change is reported until the next survey.
-            backend.wait_for_change().await;
+            assert!(backend.changed_by_others().await, "{damage}");
             assert!(backend.changed_by_others().await, "{damage}");
             if fault.contains("table") {
                 // A write before the repair is refused completely, with the reason.
@@ -251,12 +251,10 @@ fn a_table_of_the_first_schema_is_replaced_and_its_elements_are_kept() {
         );
         assert_eq!(survey.actual.throttle_per_minute, Some(33));
         assert!(!run(&["nft", "list", "table", "inet", "netguard"]).contains("interval"));
-        // A second survey repairs nothing. Sets for unused prefix lengths are removed with the next change of
-        // the rules.
+        // A second survey repairs nothing. Sets for unused prefix lengths are removed with the next survey.
         assert_eq!(Nftables::default().survey(now()).await.unwrap().repaired, [""; 0]);
         let mut backend = Nftables::default();
         apply_desired(&mut backend, &desired(&[(block("10.77.1.2/31"), seconds_from_now(60))])).await;
-        run(&["nft", "flush chain inet netguard input"]);
         apply_desired(&mut backend, &desired(&[(block("10.77.1.2/31"), seconds_from_now(60))])).await;
         let sets = run(&["nft", "list", "sets"]);
         assert!(
@@ -318,15 +316,14 @@ fn only_transactions_of_other_programs_count_as_changes() {
             backend.apply(&[Action::Add { element, expires_at: seconds_from_now(60) }], now()).await.unwrap();
             assert!(!backend.changed_by_others().await, "rules and elements of /{len}");
         }
-        let quiet = tokio::time::timeout(Duration::from_secs(1), backend.wait_for_change()).await;
-        assert!(quiet.is_err(), "our own transactions were reported as a change");
+
         run(&["nft", "add table inet other"]);
-        backend.wait_for_change().await;
+        assert!(backend.changed_by_others().await);
         // A transaction of ours in between succeeds, and does not hide the change.
         let element = block("192.0.2.2");
         backend.apply(&[Action::Add { element, expires_at: seconds_from_now(60) }], now()).await.unwrap();
         assert!(backend.read(&[element].into(), now()).await.unwrap().contains_key(&element));
-        backend.wait_for_change().await;
+        assert!(backend.changed_by_others().await);
         assert_eq!(backend.survey(now()).await.unwrap().repaired, [""; 0]);
         assert!(!backend.changed_by_others().await);
     });

@@ -63,7 +63,7 @@ fn a_table_without_effect_is_found() {
 
         // One of our rules does something else under the same comment.
         let listing = run(&["nft", "-a", "list", "chain", "inet", "netguard", "input"]);
-        let line = listing.lines().find(|line| line.contains("jump sources")).unwrap();
+        let line = listing.lines().find(|line| line.contains("@block4")).unwrap();
         let handle = line.rsplit(' ').next().unwrap();
         let comment = line.split('"').nth(1).unwrap();
         nft(&format!("replace rule inet netguard input handle {handle} accept comment \"{comment}\""));

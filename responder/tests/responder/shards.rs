@@ -225,7 +225,7 @@ fn changes_by_other_programs_to_shards_are_repaired() {
         let all: Vec<_> = (0..MANY).map(ipv4).map(add).collect();
         backend.apply(&all, now()).await.unwrap();
         for (damage, fault) in [
-            ("flush chain inet netguard sources", "the rules of chain sources were altered"),
+            ("flush chain inet netguard input", "the rules of chain input were altered"),
             ("flush chain inet netguard block4_h2a", "the rules of chain block4_h2a were altered"),
             // The rules do not look here for elements of a sharded set.
             (

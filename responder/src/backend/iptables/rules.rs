@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 /// Prefix of all our chains' names.
 pub(super) const CHAIN_PREFIX: &str = "NETGUARD-";
 /// Incremented with every change of the rules below. Rules of another schema are replaced at the next start.
-const SCHEMA: u32 = 6;
+const SCHEMA: u32 = 7;
 
 /// Size of most sets and hashlimit tables that packets fill. If one is full, throttled sources lose
 /// connections and returning clients have to answer `SYNPROXY` again. Other clients are not affected.
@@ -76,6 +76,8 @@ const CHAINS: &[Chain] = &[
     chain(Table::Filter, "NETGUARD-FWD", Some("FORWARD")),
     chain(Table::Filter, "NETGUARD-OUT", Some("OUTPUT")),
     chain(Table::Filter, "NETGUARD-SOURCES", None),
+    chain(Table::Filter, "NETGUARD-FWD-SOURCES", None),
+    chain(Table::Filter, "NETGUARD-BLOCKED", None),
     chain(Table::Filter, "NETGUARD-STOP", None),
     chain(Table::Filter, "NETGUARD-THROTTLE", None),
     chain(Table::Filter, "NETGUARD-RATE", None),
@@ -187,10 +189,16 @@ impl RulesetConfig {
             "NETGUARD-IN" => self.input_rules(family),
             "NETGUARD-FWD" => self.forward_rules(family),
             "NETGUARD-OUT" => self.output_rules(family),
-            "NETGUARD-SOURCES" => hooks::source_rules(family),
+            "NETGUARD-SOURCES" => hooks::source_rules(family, "-g NETGUARD-BLOCKED"),
+            "NETGUARD-FWD-SOURCES" => hooks::source_rules(family, "-g NETGUARD-STOP"),
+            "NETGUARD-BLOCKED" => {
+                vec![hooks::management_rule(family), Rule::new("stop", "", "-g NETGUARD-STOP")]
+            }
             "NETGUARD-DECOYS" => self.decoy_rules(family),
             "NETGUARD-STOP" => self.stop_rules(self.treatment.action, family),
-            "NETGUARD-STOP-SCOPED" => self.stop_rules(Refusal::Drop, family),
+            "NETGUARD-STOP-SCOPED" => {
+                [vec![hooks::management_rule(family)], self.stop_rules(Refusal::Drop, family)].concat()
+            }
             "NETGUARD-SCOPED" => self.scoped_rules(family),
             "NETGUARD-THROTTLE" => rates::throttle_rules(family),
             "NETGUARD-RATE" => rates::rate_rules(self.throttle_per_minute, family),

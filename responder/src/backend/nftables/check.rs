@@ -3,6 +3,7 @@
 
 use super::{Nftables, kernel, ruleset::RulesetConfig};
 use crate::backend::{BackendError, Treatment};
+use std::collections::BTreeSet;
 
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,7 +40,7 @@ pub async fn check(nftables: &mut Nftables) -> Vec<Finding> {
         },
     );
     if present {
-        let config = RulesetConfig::default();
+        let config = RulesetConfig { idle_sets: BTreeSet::new(), ..RulesetConfig::default() };
         let takes = nftables.nft.check(&config.script()).await;
         add(
             "kernel",
@@ -80,6 +81,7 @@ fn table_state(nftables: &mut Nftables) -> Result<String, String> {
         on_demand_sets: listing.on_demand_sets(),
         flood_sets: listing.flood_sets(),
         sharded: listing.sharded_sets(),
+        idle_sets: listing.idle_sets(),
         treatment: Treatment { decoys: listing.decoys(), ..nftables.config.treatment.clone() },
         ..nftables.config.clone()
     };

@@ -8,7 +8,8 @@ use super::{
     message::{attribute, be32, be64, text},
     netlink::{Netlink, Objects},
     ruleset::{
-        Chain, RulesetConfig, TABLE, flood_set_of_comment, has_other_schema, hook_number, rate_of_comment,
+        Chain, RulesetConfig, TABLE, flood_set_of_comment, has_other_schema, hook_number, optional_lookups,
+        rate_of_comment, rule_comment,
     },
     sets::Set,
     shards::{KernelSet, ShardedSets},
@@ -117,6 +118,14 @@ impl Listing {
             .values()
             .flat_map(|chain| &chain.rules)
             .filter_map(|comment| flood_set_of_comment(comment))
+            .collect()
+    }
+
+    /// Returns the sets that can be idle and have no rule.
+    pub(super) fn idle_sets(&self) -> BTreeSet<Set> {
+        let comments: BTreeSet<_> = self.chains.values().flat_map(|chain| &chain.rules).collect();
+        optional_lookups(&self.sharded_sets())
+            .filter(|set| !comments.contains(&rule_comment(&set.name())))
             .collect()
     }
 

@@ -19,6 +19,14 @@ use std::{
 /// request for each.
 const READ_WHOLE_SET_FROM: usize = 512;
 
+/// The elements that stopped most packets. Reading 10,000 takes 10 ms, so they are kept while nothing changes.
+#[derive(Debug)]
+pub(super) struct Counted {
+    /// The ruleset's generation, the number of all blocked packets, and the most elements that were requested.
+    state: (u32, u64, usize),
+    most: Vec<(Element, Stopped)>,
+}
+
 impl Nftables {
     /// Returns all elements of the table. Remembers which sharded sets have elements outside their shards, so
     /// that these are moved.
@@ -106,6 +114,11 @@ impl Nftables {
 
     /// Returns the `limit` elements that stopped most packets.
     pub(super) fn read_top_stopped(&mut self, limit: usize) -> Result<Vec<(Element, Stopped)>, BackendError> {
+        let [blocked] = self.read_counters(["blocked"])?;
+        let state = (self.netlink()?.generation().map_err(netlink_error)?, blocked, limit);
+        if let Some(last) = self.last_counted.as_ref().filter(|last| last.state == state) {
+            return Ok(last.most.clone());
+        }
         let places: Vec<KernelSet> =
             self.config.kernel_sets().filter(|place| place.set.verb() == Verb::Block).collect();
         let mut most = Vec::new();
@@ -120,6 +133,7 @@ impl Nftables {
             });
             most.truncate(limit);
         }
+        self.last_counted = Some(Counted { state, most: most.clone() });
         Ok(most)
     }
 

@@ -6,7 +6,7 @@ use super::{
     management::management_peers_script,
     on_demand_sets,
     read::oversized_sets,
-    ruleset::{RulesetConfig, TABLE, UNTRACK},
+    ruleset::{RulesetConfig, TABLE, UNTRACK, optional_lookups},
     script,
     sets::Set,
 };
@@ -71,6 +71,7 @@ impl Nftables {
             }
         }
         repaired.extend(self.move_into_shards(now).await?);
+        self.change_rules(RulesetConfig { idle_sets: self.idle_sets(), ..self.config.clone() }).await?;
         for set in self.capacity.sets_with_exclusions() {
             let held = self.counts.get(&set).copied().unwrap_or(0);
             self.capacity.admit(set, self.config.set_size(), held);
@@ -99,11 +100,12 @@ impl Nftables {
         self.config.on_demand_sets = listing.on_demand_sets();
         self.config.sharded = listing.sharded_sets();
         self.config.flood_sets = listing.flood_sets();
+        self.config.idle_sets = listing.idle_sets();
         let shielded = self.shielded.clone();
         self.config.synproxy = self.needs_synproxy(&shielded).await;
         let faults = listing.faults(&self.config);
-        // The rules for a flood that has ended only cost time.
-        let is_over = |set: &Set| set.is_for_floods() && !self.counts.contains_key(set);
+        // The rules for an empty set only cost time.
+        let is_over = |set: &Set| !self.counts.contains_key(set);
         let has_unused = (!self.config.synproxy && listing.has_chain(&UNTRACK))
             || listing.has_other_schema()
             || self.config.flood_sets != floods
@@ -115,6 +117,13 @@ impl Nftables {
             self.build(Some(listing), elements, now).await?;
         }
         Ok(needs_repair.then_some(faults))
+    }
+
+    /// Returns the sets that need no rule, according to the elements that were just read.
+    fn idle_sets(&self) -> BTreeSet<Set> {
+        let sharded = &self.config.sharded;
+        let is_in_shards = |set: &Set| sharded.contains(*set) && !self.outside_shards.contains(set);
+        optional_lookups(sharded).filter(|set| is_in_shards(set) || !self.counts.contains_key(set)).collect()
     }
 
     /// Returns the script for everything except elements.
@@ -135,6 +144,9 @@ impl Nftables {
             on_demand_sets: found.on_demand_sets(),
             flood_sets: found.flood_sets(),
             sharded: found.sharded_sets(),
+            idle_sets: optional_lookups(&found.sharded_sets())
+                .filter(|set| self.config.idle_sets.contains(set))
+                .collect(),
             ..self.config.clone()
         };
         let faults = found.faults(&config);
@@ -173,6 +185,7 @@ impl Nftables {
     ) -> Result<(), BackendError> {
         self.config.on_demand_sets = on_demand_sets(held.keys());
         self.config.sharded.0.retain(|set| self.counts.contains_key(set));
+        self.config.idle_sets = self.idle_sets();
         let script = self.rules_script();
         let Some(found) = found else { return self.write_through_nft(&script).await };
         if !found.has_other_schema() {

@@ -28,7 +28,7 @@ use super::{
 };
 use crate::backend::{MAX_MANAGEMENT_CONNECTIONS, Treatment, kernel::MIN_REMEMBERED_SOURCES};
 use dynamic_sets::dynamic_sets;
-use netguard_core::policy::Policy;
+use netguard_core::{decision::Verb, policy::Policy};
 use rule::Rule;
 use set_matches::shard_chains;
 use std::{borrow::Cow, collections::BTreeSet, fmt::Write as _};
@@ -38,7 +38,7 @@ pub(super) const TABLE: &str = "netguard";
 /// Name of the table that exists while enforcement is switched off on this host (`netguard-responder flush`).
 pub(super) const OFF_TABLE: &str = "netguard_off";
 /// Incremented with every change of the rules below. A table of another schema is replaced at the next start.
-const SCHEMA: u32 = 9;
+const SCHEMA: u32 = 10;
 
 /// A chain, with its hook if it is a base chain.
 #[derive(Debug, Clone)]
@@ -59,12 +59,15 @@ const FORWARD: Chain = Chain::new("forward", Some(("forward", -10)));
 const OUTPUT: Chain = Chain::new("output", Some(("output", -10)));
 /// Ends the packets of blocked sources.
 const STOP: Chain = Chain::new("stop", None);
-/// Accepts all traffic over loopback except the responder's own probes.
-const LOOPBACK: Chain = Chain::new("loopback", None);
-/// Counts and drops the responder's own probes.
+/// Accepts the open connections that manage this host.
+const MANAGEMENT: Chain = Chain::new("management", None);
+/// Counts and drops the responder's own probes, and accepts all other traffic over loopback.
 const PROBES: Chain = Chain::new("probes", None);
-const SOURCES: Chain = Chain::new("sources", None);
-/// Skips `sources` for packets to decoys. Exists only while these are open to blocked sources.
+/// Looks up IPv6 sources. Those of IPv4, which most packets have, are looked up without a jump.
+const SOURCES6: Chain = Chain::new("sources6", None);
+/// Remembers the destinations of sent data.
+const RECORD_SERVED: Chain = Chain::new("record_served", None);
+/// Skips the lookup of sources for packets to decoys. Exists only while these are open to blocked sources.
 const DECOY_CHAINS: &[Chain] = &[Chain::new("decoys", None)];
 /// Hooked in before DNAT (priority -100), where a packet still has the port that its client chose. Exists only while
 /// there are scoped blocks.
@@ -112,12 +115,14 @@ const CALLED_CHAINS: &[Chain] = &[
     FRAGMENT_RATE,
     SYN_PROXY,
     RECORD_SENT,
+    RECORD_SERVED,
+    MANAGEMENT,
     THROTTLE,
     PROBES,
     STOP,
     STOP_SCOPED,
 ];
-const TOP_LEVEL_CHAINS: &[Chain] = &[SOURCES, LOOPBACK, INPUT, FORWARD, OUTPUT];
+const TOP_LEVEL_CHAINS: &[Chain] = &[SOURCES6, INPUT, FORWARD, OUTPUT];
 
 pub(super) const COUNTERS: &[&str] =
     &["blocked", "throttled", "shielded", "proxied", PROBE_COUNTERS[0], PROBE_COUNTERS[1]];
@@ -142,6 +147,8 @@ pub(super) struct RulesetConfig {
     pub flood_sets: BTreeSet<Set>,
     /// Sets that are divided into shards.
     pub sharded: ShardedSets,
+    /// Sets that no rule looks up, because they are empty or all their elements are in shards.
+    pub idle_sets: BTreeSet<Set>,
     /// Maximum number of elements of each set; `None`: unlimited. There is no limit by default because the
     /// number of decisions is limited elsewhere, and a kernel may allocate memory for the stated size in
     /// advance.
@@ -160,6 +167,7 @@ impl Default for RulesetConfig {
             on_demand_sets: BTreeSet::new(),
             flood_sets: BTreeSet::new(),
             sharded: ShardedSets::default(),
+            idle_sets: optional_lookups(&ShardedSets::default()).collect(),
             set_size: None,
             remembered_sources: MIN_REMEMBERED_SOURCES,
             treatment: Treatment::default(),
@@ -280,12 +288,21 @@ impl RulesetConfig {
         text
     }
 
-    /// Returns the script that changes the rate of throttled sources. It resets the rates used so far.
-    pub(super) fn rate_script(&self) -> String {
+    /// Returns the script that changes a complete table with the rules of `before`. Another rate of throttled sources
+    /// resets the rates used so far.
+    pub(super) fn update_script(&self, before: &Self) -> String {
+        let (throttle_per_minute, idle_sets) = (before.throttle_per_minute, before.idle_sets.clone());
+        if (Self { throttle_per_minute, idle_sets, ..self.clone() }) != *before {
+            return self.script();
+        }
         let mut text = String::new();
-        self.replace_rules(&THROTTLE, &mut text);
-        for set in ["rate4", "rate6", "retry_rate4", "retry_rate6"] {
-            let _ = writeln!(text, "flush set inet {TABLE} {set}");
+        for chain in self.chains().filter(|chain| self.rules(chain) != before.rules(chain)) {
+            self.replace_rules(&chain, &mut text);
+        }
+        if self.throttle_per_minute != throttle_per_minute {
+            for set in ["rate4", "rate6", "retry_rate4", "retry_rate6"] {
+                let _ = writeln!(text, "flush set inet {TABLE} {set}");
+            }
         }
         text
     }
@@ -314,6 +331,11 @@ impl RulesetConfig {
     }
 }
 
+/// Returns the sets that can be idle. The first block must not wait for a new rule, so unsharded sets of blocks cannot.
+pub(super) fn optional_lookups(sharded: &ShardedSets) -> impl Iterator<Item = Set> {
+    Set::ALWAYS.iter().filter(|set| set.verb() != Verb::Block).chain(&sharded.0).copied()
+}
+
 /// Returns the kernel's number of a hook of the inet family (linux/netfilter.h).
 pub(super) fn hook_number(hook: &str) -> u32 {
     match hook {
@@ -325,7 +347,7 @@ pub(super) fn hook_number(hook: &str) -> u32 {
     }
 }
 
-fn rule_comment(name: &str) -> String {
+pub(super) fn rule_comment(name: &str) -> String {
     format!("netguard {SCHEMA}: {name}")
 }
 

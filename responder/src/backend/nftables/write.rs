@@ -42,6 +42,11 @@ impl Nftables {
         }
         config.on_demand_sets.extend(on_demand_sets(written_elements(actions)));
         add_flood_sets(&mut config.flood_sets, written_elements(actions), flood_set);
+        for set in written_elements(actions).filter_map(Set::for_element) {
+            if !config.sharded.contains(set) {
+                config.idle_sets.remove(&set);
+            }
+        }
         let large = self.sets_to_shard(actions);
         if !large.is_empty() && self.supports_sharding().await {
             tracing::info!(
@@ -50,16 +55,19 @@ impl Nftables {
             );
             config.sharded.0.extend(&large);
         }
+        self.change_rules(config).await?;
+        self.shielded = shielded;
+        Ok(())
+    }
+
+    /// Writes the rules of `config`, if they differ from the current ones.
+    pub(super) async fn change_rules(&mut self, config: RulesetConfig) -> Result<(), BackendError> {
         if config != self.config {
-            let rate =
-                RulesetConfig { throttle_per_minute: config.throttle_per_minute, ..self.config.clone() };
-            let script = if rate == config { config.rate_script() } else { config.script() };
-            self.write_through_nft(&script).await?;
+            self.write_through_nft(&config.update_script(&self.config)).await?;
             // The next transaction moves these sets' elements into the shards.
             self.outside_shards.extend(config.sharded.0.difference(&self.config.sharded.0));
             self.config = config;
         }
-        self.shielded = shielded;
         Ok(())
     }
 

@@ -16,8 +16,9 @@ impl RulesetConfig {
         let f = family.digit();
         let shielded = format!("{NEW_TCP} {}", in_set(&format!("shield{f}"), "dst,dst"));
         let sources = if self.treatment.decoys.is_empty() { "SOURCES" } else { "DECOYS" };
-        let mut rules = exempt_rules(family);
+        let mut rules = vec![loopback_rule(family)];
         rules.push(Rule::new("sources", "", &format!("-j NETGUARD-{sources}")));
+        rules.extend((!self.floods.is_empty()).then(|| management_rule(family)));
         rules.extend(self.flood_rules(family));
         rules.extend([Rule::new("shield", &shielded, ""), datagram_rule(family)]);
         rules
@@ -41,7 +42,7 @@ impl RulesetConfig {
     }
 
     pub(super) fn scoped_rules(&self, family: Family) -> Vec<Rule> {
-        let mut rules = exempt_rules(family);
+        let mut rules = vec![loopback_rule(family)];
         rules.extend(self.open_endpoints(family, " -m addrtype --dst-type LOCAL"));
         for set in self.scoped.iter().filter(|set| set.family == family) {
             let (name, ports) = (set.name(), set.ports.map(Ports::list).unwrap_or_default());
@@ -55,7 +56,7 @@ impl RulesetConfig {
     }
 
     pub(super) fn forward_rules(&self, family: Family) -> Vec<Rule> {
-        let mut rules = vec![Rule::new("sources", "", "-j NETGUARD-SOURCES")];
+        let mut rules = vec![Rule::new("sources", "", "-j NETGUARD-FWD-SOURCES")];
         rules.extend(sent_data_rules(family));
         rules.extend(self.query_recording_rules(family));
         rules.extend(self.flood_rules(family));
@@ -112,29 +113,30 @@ impl RulesetConfig {
     }
 }
 
-/// Returns the rules for incoming packets that no decision stops.
-fn exempt_rules(family: Family) -> Vec<Rule> {
-    let f = family.digit();
+fn loopback_rule(family: Family) -> Rule {
     // Only the responder's own probes are filtered on loopback.
     let probe_source = match family {
         Family::V4 => format!("{SOURCE4}/32"),
         Family::V6 => format!("{SOURCE6}/128"),
     };
-    let management = format!("{OPEN_TCP} {}", in_set(&format!("kept{f}"), "src,src"));
-    vec![
-        Rule::new("own traffic", &format!("-i lo ! -s {probe_source}"), "-j RETURN"),
-        // Comes before any rule that can drop. It matches open connections only, never new ones.
-        Rule::new("management", &management, "-j RETURN"),
-    ]
+    Rule::new("own traffic", &format!("-i lo ! -s {probe_source}"), "-j RETURN")
+}
+
+/// Returns the rule that comes before any that can drop a segment of an open connection to this host.
+pub(super) fn management_rule(family: Family) -> Rule {
+    let endpoints = in_set(&format!("kept{}", family.digit()), "src,src");
+    Rule::new("management", &format!("{OPEN_TCP} {endpoints}"), "-j RETURN")
 }
 
 /// Returns the rules that look up the source of a packet.
-pub(super) fn source_rules(family: Family) -> Vec<Rule> {
+pub(super) fn source_rules(family: Family, if_blocked: &str) -> Vec<Rule> {
     let f = family.digit();
     let (throttle, throttle_net) = (format!("throttle{f}"), format!("throttle{f}-net"));
     vec![
-        Rule::new("block", &in_set(&format!("block{f}"), "src"), "-g NETGUARD-STOP"),
-        Rule::new("block prefixes", &in_set(&format!("block{f}-net"), "src"), "-g NETGUARD-STOP"),
+        Rule::new("block", &in_set(&format!("block{f}"), "src"), if_blocked),
+        Rule::new("block prefixes", &in_set(&format!("block{f}-net"), "src"), if_blocked),
+        // No throttle limits these, and most packets are such.
+        Rule::new("open tcp", "-p tcp -m tcp --tcp-flags ACK ACK", "-j RETURN"),
         Rule::new("throttle", &in_set_uncounted(&throttle, "src"), "-g NETGUARD-THROTTLE"),
         Rule::new("throttle prefixes", &in_set_uncounted(&throttle_net, "src"), "-g NETGUARD-THROTTLE"),
     ]
@@ -162,5 +164,7 @@ fn sent_to_throttled_rules(family: Family) -> [Rule; 2] {
         ("sent to throttled", format!("throttle{f}")),
         ("sent to throttled prefixes", format!("throttle{f}-net")),
     ]
-    .map(|(name, set)| Rule::new(name, &in_set_uncounted(&set, "dst"), "-g NETGUARD-RECORD-SENT"))
+    .map(|(name, set)| {
+        Rule::new(name, &format!("! -p tcp {}", in_set_uncounted(&set, "dst")), "-g NETGUARD-RECORD-SENT")
+    })
 }

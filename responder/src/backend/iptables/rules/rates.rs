@@ -58,7 +58,6 @@ pub(super) fn record_sent_rules(family: Family) -> Vec<Rule> {
         Family::V6 => "-p ipv6-icmp",
     };
     vec![
-        Rule::new("tcp", "-p tcp", "-j RETURN"),
         Rule::new("icmp", icmp, "-j RETURN"),
         Rule::new("sent to", "", &format!("-j SET --add-set netguard-sent{f} dst,dst --exist")),
         Rule::new("sent from", "", &format!("-j SET --add-set netguard-asked{f} dst,src --exist")),

@@ -13,6 +13,9 @@ const DYNAMIC_SETS: &[(&str, &str)] = &[
     // The services that sent them this data.
     ("served4", "type ipv4_addr . inet_service; flags dynamic, timeout; timeout 1h;"),
     ("served6", "type ipv6_addr . inet_service; flags dynamic, timeout; timeout 1h;"),
+    // Those that were renewed a moment ago, so that further segments cost one lookup and write nothing.
+    ("just_served4", "type ipv4_addr . inet_service; flags dynamic, timeout; timeout 10s;"),
+    ("just_served6", "type ipv6_addr . inet_service; flags dynamic, timeout; timeout 10s;"),
     ("served_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10m;"),
     ("served_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10m;"),
     // Dropped connection attempts of throttled sources. A TCP stack repeats the same SYN after 1, 3 and 7 s

@@ -45,6 +45,11 @@ impl Rules {
         self
     }
 
+    /// Adds rules only while they are needed.
+    pub(super) fn rules_if(self, are_needed: bool, others: Self) -> Self {
+        if are_needed { self.rules(others) } else { self }
+    }
+
     /// Adds rules that are complete.
     pub(super) fn rules(mut self, others: impl IntoIterator<Item = Rule>) -> Self {
         self.0.extend(others);

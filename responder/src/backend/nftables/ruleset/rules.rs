@@ -6,11 +6,14 @@ use super::{
     set_matches::{BLOCKED, SCOPED, SENT_TO_THROTTLED, THROTTLED},
 };
 use crate::{
-    backend::{Log, Refusal},
+    backend::{Log, Refusal, nftables::sets::Set},
     probe::{SOURCE4, SOURCE6},
 };
+use netguard_core::decision::Verb;
 use std::net::IpAddr;
 
+/// The index of the loopback interface in every network namespace. It is faster to compare than the name.
+pub(super) const LOOPBACK: u32 = 1;
 pub(super) const OPEN_TCP: &str = "tcp flags & (syn | ack) != syn";
 pub(super) const NEW_TCP: &str = "tcp flags & (syn | ack) == syn";
 /// Data on an open connection. The kernel sends data only after a handshake, which no spoofed packet
@@ -29,14 +32,17 @@ impl RulesetConfig {
             "input" => self.input_rules(),
             "forward" => self.forward_rules(),
             "output" => self.output_rules(),
-            "sources" => self.lookup_rules(BLOCKED).rules(self.lookup_rules(THROTTLED)),
-            "decoys" => self.decoy_rules("").rule("sources", "jump sources"),
+            "sources6" => self.source_lookups(false),
+            "decoys" => self.decoy_rules("").rules(self.source_rules()),
+            "management" => Rules::default()
+                .rule("forwarded", "meta oif != 0 return")
+                .rule("management$v", "$ip saddr . th sport @management$v accept"),
+            "record_served" => Self::record_served_rules(),
             "scoped" => self.scoped_rules(),
             "stop_scoped" => self.stop_rules(Refusal::Drop),
-            "loopback" => Rules::default()
-                .rule("own traffic4", format!("ip saddr != {SOURCE4} accept"))
-                .rule("own traffic6", format!("ip6 saddr != {SOURCE6} accept")),
             "probes" => Rules::default()
+                .rule("own traffic4", format!("ip saddr != {SOURCE4} accept"))
+                .rule("own traffic6", format!("ip6 saddr != {SOURCE6} accept"))
                 .rule("probed4", "meta nfproto ipv4 counter name \"probed4\" drop")
                 .rule("probed6", "counter name \"probed6\" drop"),
             "stop" => self.stop_rules(self.treatment.action),
@@ -59,15 +65,41 @@ impl RulesetConfig {
     }
 
     fn input_rules(&self) -> Rules {
-        let sources = if self.treatment.decoys.is_empty() { "sources" } else { "decoys" };
-        Rules::default()
-            .rule("own traffic", "iifname \"lo\" jump loopback")
-            // Comes before any rule that can drop. It matches open connections only, never new ones.
-            .rule("management$v", format!("{OPEN_TCP} $ip saddr . th sport @management$v accept"))
-            .rule(sources, format!("jump {sources}"))
-            .rules(self.flood_rules())
+        // Decoys are exempted before the lookup, which counts a packet as stopped.
+        let sources = if self.treatment.decoys.is_empty() {
+            self.source_rules()
+        } else {
+            Rules::default().rule("decoys", "jump decoys")
+        };
+        if !self.has_shields() && self.flood_sets.is_empty() {
+            return sources;
+        }
+        let shields = Rules::default()
             .rule("shield$v", format!("{NEW_TCP} {TO_SHIELDED} counter name \"shielded\""))
-            .rule("datagrams$v", format!("{UDP} {TO_SHIELDED} jump udp_challenge"))
+            .rule("datagrams$v", format!("{UDP} {TO_SHIELDED} jump udp_challenge"));
+        sources
+            .rules(Self::exemption_rules("accept"))
+            .rules(self.flood_rules())
+            .rules_if(self.has_shields(), shields)
+    }
+
+    fn has_shields(&self) -> bool {
+        Set::ALWAYS.iter().any(|set| set.verb() == Verb::Shield && !self.idle_sets.contains(set))
+    }
+
+    /// Returns the rules for packets that no decision stops: those of open management connections, and those over loopback.
+    fn exemption_rules(on_loopback: &str) -> Rules {
+        Rules::default()
+            .rule("management", format!("{OPEN_TCP} jump management"))
+            .rule("own traffic", format!("iif {LOOPBACK} {on_loopback}"))
+    }
+
+    fn source_rules(&self) -> Rules {
+        self.source_lookups(true).rule("sources6", "meta nfproto ipv6 jump sources6")
+    }
+
+    fn source_lookups(&self, is_ipv4: bool) -> Rules {
+        self.family_lookup_rules(BLOCKED, is_ipv4).rules(self.family_lookup_rules(THROTTLED, is_ipv4))
     }
 
     /// Returns the rules that exempt packets to decoys from blocks and throttles. Shields still apply to them.
@@ -88,40 +120,49 @@ impl RulesetConfig {
     fn scoped_rules(&self) -> Rules {
         Rules::default()
             .rule("without ports", "meta l4proto != { 6, 17 } accept")
-            .rule("own traffic", "iifname \"lo\" jump loopback")
-            .rule("management$v", format!("{OPEN_TCP} $ip saddr . th sport @management$v accept"))
             .rules(self.decoy_rules("fib daddr type local "))
             .rules(self.lookup_rules(SCOPED))
     }
 
     fn forward_rules(&self) -> Rules {
-        Rules::default()
-            .rule("sources", "jump sources")
-            .rules(self.sent_packet_rules())
-            .rules(self.flood_rules())
+        let shields = Rules::default()
             .rule("datagrams$v", format!("{UDP} {TO_SHIELDED} jump udp_challenge"))
-            .rule("shield$v", format!("{TCP} {TO_SHIELDED} jump syn_proxy"))
+            .rule("shield$v", format!("{TCP} {TO_SHIELDED} jump syn_proxy"));
+        self.source_rules()
+            .rules(self.sent_packet_rules("jump"))
+            .rules(self.flood_rules())
+            .rules_if(self.has_shields(), shields)
     }
 
     fn output_rules(&self) -> Rules {
-        Rules::default().rule("own traffic", "oifname \"lo\" accept").rules(self.sent_packet_rules())
+        Rules::default()
+            .rule("own traffic", format!("oif {LOOPBACK} accept"))
+            .rules(self.sent_packet_rules("goto"))
     }
 
-    /// Returns the rules that remember what was sent, so that replies and proven sources are recognised. A
-    /// destination that is sent data has completed a handshake, and the port that sends it is a service that
-    /// it uses.
-    fn sent_packet_rules(&self) -> Rules {
+    /// Returns the rules that remember what was sent, so that replies and proven sources are recognised. Only the
+    /// first one concerns TCP data, so `verdict` may be `goto` if no other rules follow.
+    fn sent_packet_rules(&self, verdict: &str) -> Rules {
         Rules::default()
-            .rule("proven$v", format!("{DATA} update @proven$v {{ $destination }}"))
-            .rule("served$v", format!("{DATA} update @served$v {{ $destination . th sport }}"))
+            .rule("data", format!("{DATA} {verdict} record_served"))
             .rules(self.lookup_rules(SENT_TO_THROTTLED))
             .rules(self.query_recording_rules())
+    }
+
+    /// Returns the rules for sent data. Its destination has completed a handshake, and the port that sends it is a
+    /// service that the destination uses.
+    fn record_served_rules() -> Rules {
+        Rules::default()
+            .rule("recorded$v", "$destination . th sport @just_served$v return")
+            .rule("proven$v", "update @proven$v { $destination }")
+            .rule("served$v", "update @served$v { $destination . th sport }")
+            .rule("just served$v", "add @just_served$v { $destination . th sport }")
     }
 
     /// Returns the rules that end blocked packets.
     fn stop_rules(&self, action: Refusal) -> Rules {
         const COUNTED: &str = "counter name \"blocked\"";
-        let mut rules = Rules::default().rule("probes", "iifname \"lo\" goto probes");
+        let mut rules = Self::exemption_rules("goto probes");
         if let Some(Log { prefix, per_second }) = &self.treatment.log {
             rules = rules.rule(
                 format!("log {per_second}/second {prefix}"),

@@ -14,6 +14,8 @@ pub(super) struct SetMatch {
     is_scoped: bool,
     /// Prefix of the rules' names.
     name: &'static str,
+    /// Spares packets the lookup if its result would not matter.
+    condition: &'static str,
     address: &'static str,
     statement: &'static str,
     /// Suffix of the names of the shards' chains.
@@ -24,6 +26,7 @@ pub(super) const SENT_TO_THROTTLED: SetMatch = SetMatch {
     verb: Verb::Throttle,
     is_scoped: false,
     name: "sent to ",
+    condition: "meta l4proto != 6 ",
     address: "daddr",
     statement: "jump record_sent",
     suffix: "_sent",
@@ -32,6 +35,7 @@ pub(super) const BLOCKED: SetMatch = SetMatch {
     verb: Verb::Block,
     is_scoped: false,
     name: "",
+    condition: "",
     address: "saddr",
     statement: "goto stop",
     suffix: "",
@@ -40,6 +44,7 @@ pub(super) const THROTTLED: SetMatch = SetMatch {
     verb: Verb::Throttle,
     is_scoped: false,
     name: "",
+    condition: "",
     address: "saddr",
     statement: "jump throttle",
     suffix: "",
@@ -77,16 +82,24 @@ impl RulesetConfig {
 
     /// Returns one rule for each set of a verb, which handles packets whose `address` is in the set. A
     /// sharded set has a second rule, which jumps to the chain of the address' shard; the set itself is then
-    /// empty, except while it is being sharded.
+    /// empty, and loses its rule once it is idle.
     pub(super) fn lookup_rules(&self, matched: SetMatch) -> Rules {
-        let SetMatch { verb, name, address, statement, .. } = matched;
+        self.family_lookup_rules(matched, true).rules(self.family_lookup_rules(matched, false))
+    }
+
+    /// Returns those of [`Self::lookup_rules`] that are for one IP version.
+    pub(super) fn family_lookup_rules(&self, matched: SetMatch, is_ipv4: bool) -> Rules {
+        let SetMatch { verb, name, condition, address, statement, .. } = matched;
         let mut rules = Rules::default();
-        for set in self.sets_of_verb(verb).filter(|set| matched.applies_to(*set)) {
+        for set in self.sets_of_verb(verb).filter(|set| matched.applies_to(*set) && set.is_ipv4() == is_ipv4)
+        {
             let ports = set.ports.map(|it| format!("th dport {{ {} }} ", it.list())).unwrap_or_default();
-            rules = rules.rule(
-                format!("{name}{}", set.name()),
-                format!("{ports}{} {statement}", KernelSet::unsharded(set).lookup(address)),
-            );
+            if !self.idle_sets.contains(&set) {
+                rules = rules.rule(
+                    format!("{name}{}", set.name()),
+                    format!("{condition}{ports}{} {statement}", KernelSet::unsharded(set).lookup(address)),
+                );
+            }
             if self.sharded.contains(set) {
                 let jumps: Vec<String> = shards_of(set)
                     .enumerate()
@@ -94,7 +107,11 @@ impl RulesetConfig {
                     .collect();
                 rules = rules.rule(
                     format!("{name}{} in shards", set.name()),
-                    format!("{ports}{} vmap {{ {} }}", shard_expression(set, address), jumps.join(", ")),
+                    format!(
+                        "{condition}{ports}{} vmap {{ {} }}",
+                        shard_expression(set, address),
+                        jumps.join(", ")
+                    ),
                 );
             }
         }

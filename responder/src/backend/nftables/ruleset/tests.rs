@@ -19,6 +19,7 @@ fn the_rules_are_those_of_this_schema() {
         synproxy: true,
         on_demand_sets: &sets(&["block4_24", "throttle6_64"]) | &flood_sets,
         flood_sets,
+        idle_sets: BTreeSet::new(),
         treatment: Treatment { action: Refusal::Reject, log: Some(Log::default()), ..Treatment::default() },
         ..RulesetConfig::default()
     };

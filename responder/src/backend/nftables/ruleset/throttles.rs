@@ -3,7 +3,7 @@
 use super::{
     RulesetConfig,
     rule::Rules,
-    rules::{OPEN_TCP, TCP},
+    rules::{LOOPBACK, OPEN_TCP, TCP},
 };
 use crate::backend::limits::{FIRST_ATTEMPT_DIVISOR, SERVED_BURST, SERVED_PER_MINUTE, THROTTLE_BURST};
 
@@ -24,6 +24,7 @@ impl RulesetConfig {
         let repeated = within_rate("retry_rate$v", rate, THROTTLE_BURST);
         let first = within_rate("rate$v", rate.div_ceil(FIRST_ATTEMPT_DIVISOR), THROTTLE_BURST);
         Rules::default()
+            .rule("own traffic", format!("iif {LOOPBACK} accept"))
             // NULL, FIN and XMAS probes: every segment of a connection has SYN, RST or ACK (RFC 9293 section
             // 3.10.7).
             .rule(
