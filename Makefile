@@ -23,10 +23,10 @@ DEMO_PROGRAMS ?= target/demo
 BUILD = MALLOC_CONF=thp:always $(CARGO) build --locked
 BUILD_DEMO = $(BUILD) --profile demo --workspace
 BUILD_LAB = $(BUILD) --release --workspace --bins
-MEASUREMENTS := logs relay console intel decoys learn simulate fleet
+MEASUREMENTS := logs relay console intel decoys learn simulate fleet host
 TIMED := scripts/timed.sh
 
-.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
+.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
 
 help:
 	@echo "To use NetGuard (most need root or sudo):"
@@ -151,6 +151,13 @@ fleet-test:
 	$(BUILD_LAB)
 	scripts/install-tools.sh
 	scripts/as-root.sh scripts/fleet-test.sh target/release/netguard-lab $(HOSTS)
+
+host-test:
+	$(BUILD_LAB)
+	scripts/install-tools.sh
+	scripts/install-crowdsec.sh
+	scripts/as-root.sh target/release/netguard-lab bench drop --json
+	scripts/as-root.sh target/release/netguard-lab bench host --json
 
 upgrade-test: FROM ?= 0.3.0
 upgrade-test:

@@ -8,6 +8,7 @@ pub mod fairness;
 pub mod flood;
 pub mod forward_auth;
 mod history;
+mod host;
 pub mod judge;
 pub(crate) mod sensor;
 pub mod tracing;
@@ -15,7 +16,10 @@ pub mod tracing;
 pub use coordinator::CoordinatorArgs;
 pub use history::{HistoryArgs, HistoryFigures};
 
-use crate::figures::{conclude, write_section};
+use crate::{
+    figures::{conclude, write_section},
+    world::become_root,
+};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use std::{
@@ -43,6 +47,8 @@ pub enum Benchmark {
     /// Measure the processor time for a packet of a blocked source and of an innocent one, with nftables, the
     /// eBPF program and CrowdSec's firewall bouncer.
     Drop(drop::DropArgs),
+    /// Measure what a web server pays for NetGuard, fail2ban and CrowdSec, at rest and under load.
+    Host(host::HostArgs),
     /// Measure how many records per second one judge processes on one core.
     Judge {
         /// Number of records in each workload.
@@ -105,6 +111,10 @@ pub fn run(args: &BenchArgs) -> anyhow::Result<ExitCode> {
         Benchmark::Flood(args) => flood::run(args),
         Benchmark::Capture(args) => capture::run(args),
         Benchmark::Drop(args) => drop::run(args),
+        Benchmark::Host(args) => {
+            become_root()?;
+            tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(host::run(args))
+        }
         Benchmark::History(args) => history::run(args),
         Benchmark::Tracing(args) => tracing::run(args),
         Benchmark::Fairness(args) => fairness::run(args),

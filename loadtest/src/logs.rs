@@ -2,17 +2,17 @@
 
 pub mod attacks;
 mod compare;
-mod crowdsec;
+pub(crate) mod crowdsec;
 pub(crate) mod decisions;
 mod filters;
 mod fleet;
 mod hub;
 mod latency;
-mod live_crowdsec;
+pub(crate) mod live_crowdsec;
 pub(crate) mod ordinary_lines;
 pub mod real;
 mod rotate;
-mod rule_set;
+pub(crate) mod rule_set;
 
 pub use crate::fleet::CommonArgs;
 

@@ -10,7 +10,11 @@ use crate::{
 use anyhow::Context;
 use clap::Args;
 use serde::Serialize;
-use std::{path::PathBuf, process::ExitCode, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    process::ExitCode,
+    time::Duration,
+};
 
 /// Options of `netguard-lab memory`.
 #[derive(Debug, Clone, Args)]
@@ -109,6 +113,11 @@ pub(crate) fn memory_kib(pid: u32, field: &str) -> anyhow::Result<u32> {
     let path = format!("/proc/{pid}/status");
     let status = std::fs::read_to_string(&path).with_context(|| format!("cannot read {path}"))?;
     status_kib(&status, field).with_context(|| format!("{path} has no {field}"))
+}
+
+/// Returns the number behind a label in a file of /proc.
+pub(crate) fn number_in(file: &Path, label: &str) -> Option<u64> {
+    std::fs::read_to_string(file).ok()?.lines().find_map(|line| line.strip_prefix(label)?.trim().parse().ok())
 }
 
 fn status_kib(status: &str, field: &str) -> Option<u32> {

@@ -6,6 +6,7 @@ mod attack;
 mod checks;
 mod decisions;
 mod figures;
+mod floor;
 mod histories;
 mod protocol;
 mod records;
@@ -15,7 +16,7 @@ pub mod simulator;
 mod site;
 
 use crate::{
-    figures::finish,
+    figures::{finish, round},
     fleet::{Binaries, CommonArgs, coordinators::agents_address},
     world::{HOSTS, World, in_created_world, tools},
 };
@@ -119,7 +120,8 @@ pub async fn run(args: &FleetArgs) -> anyhow::Result<ExitCode> {
         .with_coordinator_variable("NETGUARD_MEMORY_LIMIT", limit);
     let create = || World::create_with(HOSTS, Some(TCP_BUCKETS));
     in_created_world(create, async |world| {
-        let mut figures = figures::Figures { hosts: args.hosts, ..Default::default() };
+        let floor_cpu_ms = round(floor::cpu_ms(args.hosts)?);
+        let mut figures = figures::Figures { hosts: args.hosts, floor_cpu_ms, ..Default::default() };
         let mut site = setup::start(world, &binaries, args, &mut figures).await?;
         if let Err(error) = scenario::run(&mut site, &mut figures).await {
             figures.failed.push(format!("{error:#}"));

@@ -1,6 +1,6 @@
 //! Measures how many records per second one judge processes on one core.
 
-use super::capture::cpu_time;
+use super::{capture::cpu_time, engine::measure::allocations};
 use netguard_core::{
     decision::Proof,
     evidence::{EvidenceRecord, Fact},
@@ -24,6 +24,7 @@ pub struct JudgeFigures {
     pub records: u64,
     pub records_per_second: u64,
     pub nanoseconds_per_record: u64,
+    pub allocations_per_record: f64,
     /// Time for the slowest single record, including periodic work of the judge. All later records have to
     /// wait for this long.
     pub slowest_microseconds: u64,
@@ -113,13 +114,12 @@ fn measure(workload: &Workload, records: u64) -> JudgeFigures {
         RecordRate { per_clock_read: 1, per_second: RECORDS_PER_SECOND },
     )
     .slowest;
-    let processor_time = run_judge(
+    let JudgeRun { processor_time, allocations, .. } = run_judge(
         create_record,
         records,
         sensors,
         RecordRate { per_clock_read: RECORDS_PER_CLOCK_READ, per_second: RECORDS_PER_SECOND },
-    )
-    .processor_time;
+    );
     let fill_records = records.saturating_mul(FILL_RECORDS_FACTOR);
     let rate = RecordRate {
         per_clock_read: RECORDS_PER_CLOCK_READ,
@@ -137,6 +137,7 @@ fn measure(workload: &Workload, records: u64) -> JudgeFigures {
         records,
         records_per_second: 1_000_000_000 / nanoseconds_per_record.max(1),
         nanoseconds_per_record,
+        allocations_per_record: allocations as f64 / records.max(1) as f64,
         slowest_microseconds: nanoseconds(slowest) / 1000,
         subjects,
         hot_bytes: bytes / subjects.max(1),
@@ -150,6 +151,7 @@ struct JudgeRun {
     /// Processor time in total, and for the slowest group of records between two reads of the clock.
     processor_time: Duration,
     slowest: Duration,
+    allocations: u64,
     now: Timestamp,
 }
 
@@ -170,6 +172,7 @@ fn run_judge(create_record: CreateRecord, records: u64, sensor_count: usize, rat
         judge: Judge::new(1),
         processor_time: Duration::ZERO,
         slowest: Duration::ZERO,
+        allocations: 0,
         now: start,
     };
     let mut records_to_judge = (1..=records).map(|sequence| {
@@ -181,6 +184,7 @@ fn run_judge(create_record: CreateRecord, records: u64, sensor_count: usize, rat
         if batch.is_empty() {
             return run;
         }
+        let allocations_before = allocations();
         let processor_time_before = cpu_time::cpu_time_of_this_thread();
         for (sequence, now, record) in &batch {
             let sensor = sensors.get(usize::try_from(*sequence).unwrap_or_default() % sensor_count);
@@ -197,6 +201,7 @@ fn run_judge(create_record: CreateRecord, records: u64, sensor_count: usize, rat
         }
         let duration = cpu_time::cpu_time_of_this_thread().saturating_sub(processor_time_before);
         run.processor_time += duration;
+        run.allocations += allocations() - allocations_before;
         run.slowest = run.slowest.max(duration);
     }
 }

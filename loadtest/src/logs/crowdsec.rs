@@ -20,7 +20,7 @@ use std::{
 };
 
 /// The directory with the unpacked package, relative to the root of the repository.
-pub(super) const DIRECTORY: &str = "target/tools/crowdsec";
+pub(crate) const DIRECTORY: &str = "target/tools/crowdsec";
 
 /// Time limit for reading a log. CrowdSec reads some hundred lines per second.
 const DEADLINE: Duration = Duration::from_secs(1_200);
@@ -31,7 +31,7 @@ const INTERVAL: Duration = Duration::from_millis(20);
 
 /// CrowdSec with a set of rules and a database of its own.
 #[derive(Debug)]
-pub(super) struct CrowdSec<'a> {
+pub(crate) struct CrowdSec<'a> {
     /// An absolute path, since its programs start in other directories.
     package: PathBuf,
     namespace: &'a Namespace,
@@ -49,7 +49,7 @@ pub(super) struct Usage {
 pub(super) type Alert = (String, Option<IpAddr>);
 
 /// Fails if CrowdSec is not in this directory. The error names the command that installs it.
-pub(super) fn require(package: &Path) -> anyhow::Result<()> {
+pub(crate) fn require(package: &Path) -> anyhow::Result<()> {
     if !package.join("usr/bin/crowdsec").is_file() {
         bail!("CrowdSec is not in {}: run scripts/install-crowdsec.sh", package.display());
     }
@@ -58,7 +58,7 @@ pub(super) fn require(package: &Path) -> anyhow::Result<()> {
 
 impl<'a> CrowdSec<'a> {
     /// Writes the configuration into a new directory.
-    pub(super) fn prepare(
+    pub(crate) fn prepare(
         package: &Path,
         namespace: &'a Namespace,
         directory: PathBuf,
@@ -105,6 +105,17 @@ impl<'a> CrowdSec<'a> {
         let text = fs::read_to_string(&config)?;
         let service = format!("parser_routines: 1, acquisition_path: {}", path_to_string(&logs)?);
         fs::write(&config, text.replace("parser_routines: 1", &service))?;
+        Ok(())
+    }
+
+    /// Bans addresses for a day. The agent has to run.
+    pub(crate) fn ban(&self, addresses: &[String]) -> anyhow::Result<()> {
+        let list = path_to_string(&self.directory.join("bans.csv"))?;
+        // SQLite limits the number of values in a statement.
+        for addresses in addresses.chunks(500) {
+            fs::write(&list, format!("value\n{}\n", addresses.join("\n")))?;
+            self.run("cscli", &["decisions", "import", "--input", &list, "--duration", "24h"])?;
+        }
         Ok(())
     }
 

@@ -142,7 +142,8 @@ async fn measure_crowdsec(world: &World, args: &LatencyArgs) -> anyhow::Result<V
     let (namespace, scratch) = (live_crowdsec::namespace(world)?, world.scratch());
     let rules = RuleSet::for_websites(&args.crowdsec, scratch.join("web-rules"))?;
     let crowdsec = CrowdSec::prepare(&args.crowdsec, namespace, scratch.join("crowdsec"), &rules)?;
-    let mut crowdsec = LiveCrowdSec::start(&crowdsec, namespace).await?;
+    let mut crowdsec =
+        LiveCrowdSec::start(&crowdsec, namespace, &crowdsec.directory().join("access.log")).await?;
     for number in 1..=args.crowdsec_attackers {
         tokio::time::sleep(live_crowdsec::pause(number)).await;
         let source = attacker_address(number);

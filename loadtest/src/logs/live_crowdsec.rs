@@ -20,7 +20,7 @@ const INTERVAL: Duration = Duration::from_millis(10);
 
 /// A running agent and bouncer.
 #[derive(Debug)]
-pub(super) struct LiveCrowdSec<'a> {
+pub(crate) struct LiveCrowdSec<'a> {
     namespace: &'a Namespace,
     log: File,
     agent: Process,
@@ -28,11 +28,14 @@ pub(super) struct LiveCrowdSec<'a> {
 }
 
 impl<'a> LiveCrowdSec<'a> {
-    /// Starts both. The agent follows a new log of nginx.
-    pub(super) async fn start(crowdsec: &CrowdSec<'_>, namespace: &'a Namespace) -> anyhow::Result<Self> {
+    /// Starts both. The agent follows the log of nginx at `path`.
+    pub(crate) async fn start(
+        crowdsec: &CrowdSec<'_>,
+        namespace: &'a Namespace,
+        path: &Path,
+    ) -> anyhow::Result<Self> {
         let directory = crowdsec.directory();
-        let path = directory.join("access.log");
-        let log = File::create(&path)?;
+        let log = File::options().create(true).append(true).open(path)?;
         let acquisition = format!("filenames: ['{}']\nlabels: {{ type: nginx }}\n", path.display());
         let mut agent = crowdsec.follow(&acquisition)?;
         let started = || fs::read_to_string(directory.join("agent.log")).unwrap_or_default();
@@ -46,6 +49,11 @@ impl<'a> LiveCrowdSec<'a> {
         let has_rules = || blocked(namespace).is_some();
         bouncer.wait_until(START_DEADLINE, "the bouncer has its rules", has_rules).await?;
         Ok(Self { namespace, log, agent, bouncer })
+    }
+
+    /// Returns the agent and the bouncer.
+    pub(crate) fn into_processes(self) -> Vec<Process> {
+        vec![self.agent, self.bouncer]
     }
 
     /// Writes lines about a source. Returns the milliseconds until the kernel blocks it.

@@ -37,7 +37,7 @@ const WEB_RULES: &[&str] = &[
 
 /// Rules in the layout of `/etc/crowdsec`.
 #[derive(Debug)]
-pub(super) struct RuleSet {
+pub(crate) struct RuleSet {
     directory: PathBuf,
     /// The files of parsers and scenarios.
     files: BTreeSet<PathBuf>,
@@ -69,7 +69,7 @@ impl RuleSet {
     }
 
     /// Copies the 13 scenarios of Debian's package for all websites.
-    pub(super) fn for_websites(package: &Path, directory: PathBuf) -> anyhow::Result<Self> {
+    pub(crate) fn for_websites(package: &Path, directory: PathBuf) -> anyhow::Result<Self> {
         let mut rules = Self::debian(package, directory)?;
         rules.retain(|file, _| {
             file.file_stem().and_then(|stem| stem.to_str()).is_some_and(|stem| WEB_RULES.contains(&stem))

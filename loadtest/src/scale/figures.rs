@@ -16,7 +16,7 @@ pub(super) struct Figures {
     pub(super) sums_equal: bool,
     /// Includes repeated records and those of the real hosts.
     pub(super) judged_by_coordinators: f64,
-    /// Until half of the load, as acknowledged.
+    /// In the second quarter of the load, as acknowledged. In the first, sensors begin to gather evidence.
     pub(super) judged_per_second: f64,
     pub(super) attack_found: bool,
     pub(super) attack_found_seconds: Option<f64>,
@@ -42,6 +42,10 @@ pub(super) struct Figures {
     pub(super) idle_cores: f64,
     /// Of a single decision, beyond the idle time.
     pub(super) cpu_ms_per_decision: f64,
+    /// Their system calls that write, for the same decision.
+    pub(super) writes_per_decision: f64,
+    /// One small TLS write to each host, and reading it.
+    pub(super) floor_cpu_ms: f64,
     pub(super) enrolment_seconds: Option<f64>,
     pub(super) preload_seconds: f64,
     /// Until every responder also has its snapshot.
@@ -66,6 +70,8 @@ pub(super) struct Figures {
 #[derive(Debug, Serialize)]
 pub(super) struct ProcessFigures {
     pub(super) cpu_seconds: f64,
+    /// System calls that write. Each message takes one, unless it shares it with others.
+    pub(super) writes: f64,
     pub(super) peak_mib: f64,
 }
 

@@ -66,9 +66,10 @@ pub(super) async fn run(site: &mut Site<'_>, figures: &mut Figures) -> anyhow::R
 async fn idle(site: &mut Site<'_>, figures: &mut Figures) -> anyhow::Result<Vec<Block>> {
     let (length, cpu) = (site.args.idle_seconds, |usage: &Usage| usage.cpu_seconds);
     eprintln!("idle for {length} s");
-    let before = site.total(cpu)?;
+    let writes = |usage: &Usage| usage.writes;
+    let (before, writes_before) = (site.total(cpu)?, site.total(writes)?);
     sleep(Duration::from_secs(length.into())).await;
-    let (began, after) = (Instant::now(), site.total(cpu)?);
+    let (began, after, writes_after) = (Instant::now(), site.total(cpu)?, site.total(writes)?);
     figures.idle_cores = round((after - before) / f64::from(length));
     let mut blocks = Vec::new();
     for number in 0..length.div_ceil(4) {
@@ -88,6 +89,9 @@ async fn idle(site: &mut Site<'_>, figures: &mut Figures) -> anyhow::Result<Vec<
     }
     let used = site.total(cpu)? - after - figures.idle_cores * began.elapsed().as_secs_f64();
     figures.cpu_ms_per_decision = round(1e3 * used.max(0.0) / blocks.len() as f64);
+    let idle_writes = (writes_after - writes_before) / f64::from(length) * began.elapsed().as_secs_f64();
+    figures.writes_per_decision =
+        ((site.total(writes)? - writes_after - idle_writes) / blocks.len() as f64).round();
     Ok(blocks)
 }
 
@@ -99,15 +103,16 @@ async fn load(site: &mut Site<'_>, figures: &mut Figures) -> anyhow::Result<(Vec
     let simulators = || pids.iter().map(|pid| Usage::of(*pid)).collect::<anyhow::Result<Vec<_>>>();
     let before = (site.usage()?, simulators()?);
     let (began, length) = (Instant::now(), Duration::from_secs(args.seconds.into()));
-    let first =
-        site.simulators.request(&Request::Noise { rate, seconds: args.seconds, seed: args.seed }).await?;
+    site.simulators.request(&Request::Noise { rate, seconds: args.seconds, seed: args.seed }).await?;
     let blocking =
         decisions::block(admin, args.idle_seconds, args.decision_rate, args.seconds, site.patience);
     let blocking = AbortOnDropHandle::new(tokio::spawn(blocking));
 
+    sleep_until(began + length / 4).await;
+    let (first, counted_from) = (site.progress().await?, Instant::now());
     sleep_until(began + length / 2).await;
     let judged = site.progress().await?.judged - first.judged;
-    figures.judged_per_second = (judged as f64 / began.elapsed().as_secs_f64()).round();
+    figures.judged_per_second = (judged as f64 / counted_from.elapsed().as_secs_f64()).round();
     let outage = kill(site, figures).await?;
     if args.attack != Attack::None {
         figures.attack_found_seconds = figures.check(attack::complete(site).await);
@@ -122,6 +127,7 @@ async fn load(site: &mut Site<'_>, figures: &mut Figures) -> anyhow::Result<(Vec
 
     let used = |(now, before): (Usage, Usage)| ProcessFigures {
         cpu_seconds: round(now.cpu_seconds - before.cpu_seconds),
+        writes: now.writes - before.writes,
         peak_mib: round(now.peak_mib),
     };
     figures.load_seconds = seconds(began.elapsed());

@@ -16,6 +16,9 @@ use tokio::{
     task::{JoinSet, LocalSet},
 };
 
+/// Real sensors take no processor time from coordinators or from the responders of other hosts.
+const UPLINKS_NICENESS: i32 = 4;
+
 /// Arguments of one simulator.
 #[derive(Debug, Clone, Args)]
 pub struct SimulatorArgs {
@@ -45,15 +48,21 @@ fn directory(host: u32, role: Role) -> PathBuf {
     format!("disks/{role}-{host}").into()
 }
 
+pub(super) fn raise_file_limit() -> anyhow::Result<()> {
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    Ok(setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?)
+}
+
 /// Follows the requests on standard input until the lab ends.
 pub async fn run(args: SimulatorArgs) -> anyhow::Result<()> {
-    let maximum = getrlimit(Resource::Nofile).maximum;
-    setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
+    raise_file_limit()?;
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let uplinks = runtime.handle().clone();
-    std::thread::Builder::new()
-        .name("uplinks".into())
-        .spawn(move || runtime.block_on(std::future::pending::<()>()))?;
+    std::thread::Builder::new().name("uplinks".into()).spawn(move || {
+        // Linux applies this to the thread alone, and never refuses a lower priority.
+        let _ = rustix::process::nice(UPLINKS_NICENESS);
+        runtime.block_on(std::future::pending::<()>());
+    })?;
     let simulator = Rc::new(Simulator {
         uplinks,
         hosts: (args.index..args.hosts).step_by(args.simulators.max(1)).collect(),

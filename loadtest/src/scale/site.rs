@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     fleet::{Fleet, admin_program::AdminProgram},
-    memory::memory_mib,
+    memory::{memory_mib, number_in},
     web::page::{self, metric},
     world::{COORDINATORS, HOSTS, World, namespace::Namespace},
 };
@@ -46,6 +46,7 @@ pub(super) struct Outage {
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Usage {
     pub(super) cpu_seconds: f64,
+    pub(super) writes: f64,
     pub(super) resident_mib: f64,
     pub(super) peak_mib: f64,
 }
@@ -58,6 +59,9 @@ impl Usage {
         let ticks: f64 = fields.skip(11).take(2).map(str::parse::<f64>).sum::<Result<_, _>>()?;
         Ok(Self {
             cpu_seconds: ticks / 100.0,
+            // A kernel without CONFIG_TASK_IO_ACCOUNTING has no such file.
+            writes: number_in(format!("/proc/{pid}/io").as_ref(), "syscw:")
+                .map_or(f64::NAN, |count| count as f64),
             resident_mib: memory_mib(pid, "VmRSS")?,
             peak_mib: memory_mib(pid, "VmHWM")?,
         })
@@ -76,6 +80,7 @@ impl Site<'_> {
             let now = Usage::of(pid)?;
             Ok(Usage {
                 cpu_seconds: now.cpu_seconds + ended.cpu_seconds,
+                writes: now.writes + ended.writes,
                 peak_mib: now.peak_mib.max(ended.peak_mib),
                 ..now
             })

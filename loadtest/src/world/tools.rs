@@ -39,6 +39,10 @@ pub const CURL: &[Tool] = &[tool("curl", "curl")];
 pub const LOGROTATE: &[Tool] = &[tool("logrotate", "logrotate")];
 /// Also needed to compare with CrowdSec's bouncer.
 pub const BOUNCER: &[Tool] = &[tool("crowdsec-firewall-bouncer", "crowdsec-firewall-bouncer")];
+/// Also needed to measure what a host pays.
+pub const HOST_COST: &[Tool] =
+    &[tool("wrk", "wrk"), tool("iperf3", "iperf3"), tool("fail2ban-server", "fail2ban")];
+
 /// Also needed by a host with a journal.
 pub const JOURNAL: &[Tool] = &[tool("journalctl", "systemd")];
 /// Also needed by the web shop and its attackers. PostgreSQL and Valkey are looked for where they are started.

@@ -3,6 +3,7 @@
 mod canary;
 mod console_lab;
 mod decoys_lab;
+mod host_cost;
 mod intel_lab;
 mod learn_lab;
 mod relay_lab;

@@ -86,7 +86,10 @@ async fn nftables(blocked: &[Ipv4Addr]) -> anyhow::Result<()> {
         expires_at: now.saturating_add(BLOCK_DURATION),
     };
     firewall.survey(now).await?;
-    Ok(firewall.apply(&blocked.iter().map(add).collect::<Vec<_>>(), now).await?)
+    firewall.apply(&blocked.iter().map(add).collect::<Vec<_>>(), now).await?;
+    // A responder surveys every 30 seconds, and then removes the rules of empty sets.
+    firewall.survey(now).await?;
+    Ok(())
 }
 
 fn ebpf(blocked: &[Ipv4Addr]) -> anyhow::Result<()> {

@@ -187,7 +187,7 @@ impl Engine {
 
 /// Returns the number of allocations of this program so far. They are only counted in `netguard-lab`, which
 /// runs nothing else meanwhile.
-fn allocations() -> u64 {
+pub(crate) fn allocations() -> u64 {
     let stats = stats_alloc::INSTRUMENTED_SYSTEM.stats();
     u64::try_from(stats.allocations + stats.reallocations).unwrap_or(u64::MAX)
 }

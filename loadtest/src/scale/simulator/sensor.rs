@@ -38,6 +38,9 @@ const PROOF_EVERY: usize = 100;
 /// Up to this number of records a second, a sensor sends them singly. Above, it sends batches of at least [`BATCH`].
 const SINGLY_UP_TO: f64 = 2.0;
 const BATCH: u32 = 20;
+/// Noise goes to the uplinks in steps of this time, or of this number of updates.
+const STEP: Duration = Duration::from_millis(10);
+const MAX_DUE: usize = 256;
 
 #[derive(Clone)]
 pub(super) struct Sensor {
@@ -121,24 +124,48 @@ pub(super) async fn send_noise(
     let batch_rate = of_host * sensors.len() as f64 / f64::from(size);
     let mut random = SeededRandom::new(seed.wrapping_add(simulator.args.index.into()));
     let (began, length) = (Instant::now(), Duration::from_secs(seconds.into()));
+    let mut due = Vec::new();
     for planned in crate::scale::decisions::schedule(batch_rate, seconds) {
+        if began.elapsed() < planned || due.len() >= MAX_DUE {
+            send_all(&simulator, std::mem::take(&mut due)).await?;
+        }
         if began.elapsed() < planned {
-            tokio::time::sleep_until(began + planned).await;
+            tokio::time::sleep_until(began + planned + STEP).await;
         } else if began.elapsed() > length * 2 {
             break;
         }
         let lag = began.elapsed().saturating_sub(planned).max(simulator.progress.borrow().lag);
         simulator.progress.borrow_mut().lag = lag;
         let sensor = sensors.get(random.below(sensors.len())).context("there is no sensor")?;
-        let (at, first) = (now(), u32::try_from(random.below(sources as usize))?);
-        let records = (first..first + size).map(|number| {
-            noise(sensor.host * sources + number % sources, sensor.host, random.below(PROOF_EVERY) == 0, at)
-        });
-        sensor
-            .send(&simulator, UplinkUpdate { at, records: records.collect(), ..UplinkUpdate::default() })
-            .await?;
+        let first = u32::try_from(random.below(sources as usize))?;
+        let sources = (first..first + size)
+            .map(|number| (sensor.host * sources + number % sources, random.below(PROOF_EVERY) == 0));
+        due.push(Noise { host: sensor.host, updates: sensor.updates.clone(), sources: sources.collect() });
     }
-    Ok(())
+    send_all(&simulator, due).await
+}
+
+/// The plan of an update.
+struct Noise {
+    host: u32,
+    updates: mpsc::Sender<UplinkUpdate>,
+    /// The number of each source, and whether its record has proof.
+    sources: Vec<(u32, bool)>,
+}
+
+/// Makes and sends updates on the thread of the uplinks. From this one, each would take a system call and delay the responders.
+async fn send_all(simulator: &Simulator, due: Vec<Noise>) -> anyhow::Result<()> {
+    simulator.progress.borrow_mut().sent += due.iter().map(|it| it.sources.len() as u64).sum::<u64>();
+    let sending = async {
+        for Noise { host, updates, sources } in due {
+            let at = now();
+            let records = sources.into_iter().map(|(source, has_proof)| noise(source, host, has_proof, at));
+            let update = UplinkUpdate { at, records: records.collect(), ..UplinkUpdate::default() };
+            updates.send(update).await.ok().context("an uplink has ended")?;
+        }
+        Ok(())
+    };
+    simulator.uplinks.spawn(sending).await?
 }
 
 /// Fetches each new version of content, checks its digest, and reports it as used.
