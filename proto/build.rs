@@ -9,7 +9,8 @@ use tonic_prost_build::manual;
 const CODEC: &str = "crate::codec::SmallBuffers";
 
 /// Messages that the types of `src/json` contain as they are, so that the names of their fields must stay.
-const SHOWN_AS_JSON: [&str; 8] = [
+const SHOWN_AS_JSON: [&str; 12] = [
+    "ExpectedPeer",
     "LabelCount",
     "MeasureDrift",
     "ModelBudget",
@@ -18,6 +19,9 @@ const SHOWN_AS_JSON: [&str; 8] = [
     "OtherHosts",
     "QualityFigure",
     "SafetyLimits",
+    "Suspect",
+    "Suspects",
+    "WeighedSign",
 ];
 
 /// Generates the Rust code. protox compiles the files, so that no protoc has to be installed.

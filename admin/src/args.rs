@@ -17,6 +17,7 @@ mod outputs;
 mod past;
 mod people;
 mod rules;
+mod suspects;
 
 pub(crate) use alerts::{AlertCommand, SilenceArgs};
 pub(crate) use audit::AuditCommand;
@@ -37,6 +38,7 @@ pub(crate) use outputs::OutputCommand;
 pub(crate) use past::{BlocklistArgs, ReportArgs, ReportFormat};
 pub(crate) use people::{ApiTokenCommand, PeopleCommand};
 pub(crate) use rules::{AllowlistCommand, BreakerCommand, PolicyCommand, RolloutCommand};
+pub(crate) use suspects::SuspectCommand;
 
 use crate::{
     lists::{ListFormat, parse_ttl},
@@ -239,6 +241,9 @@ pub enum Command {
         /// Close only one service: web, mail, ssh, or the number of a port [default: all ports]
         #[arg(long, conflicts_with = "throttle")]
         ports: Option<Ports>,
+        /// Also stop what your hosts send to it, and report each host that tries
+        #[arg(long, conflicts_with_all = ["throttle", "ports", "except_allowed"])]
+        outgoing: bool,
     },
     /// Lift decisions
     #[command(
@@ -263,6 +268,15 @@ pub enum Command {
         /// reasons. It is no error if there is no such import. Given several times, the first reason that exists is used
         #[arg(long, value_name = "REASON", requires = "what")]
         only: Vec<String>,
+    },
+    /// List your own hosts that show signs of a compromise, the most suspect first
+    #[command(after_help = "Examples:\n  netguard-admin suspects\n  netguard-admin suspects --host web-2")]
+    Suspects {
+        /// Only this host
+        #[arg(long, global = true)]
+        host: Option<String>,
+        #[command(subcommand)]
+        command: Option<SuspectCommand>,
     },
     /// Erase an address where that is possible, and list where it remains
     #[command(after_help = "Example:\n  netguard-admin forget 203.0.113.7")]

@@ -44,6 +44,7 @@ mod rollouts;
 mod snapshot;
 mod status;
 mod support;
+mod suspects;
 mod tokens;
 mod top;
 mod unblock;
@@ -107,7 +108,8 @@ pub(crate) async fn execute(
             admins::execute(command.unwrap_or(AdminCommand::List), cluster, output).await
         }
         Command::Ca { command } => authorities::execute(command, cluster, output).await,
-        Command::Block { prefix, ttl, reason, throttle, canary, except_allowed, ports } => {
+        Command::Block { prefix, ttl, reason, throttle, canary, except_allowed, ports, outgoing } => {
+            let ports = ports.or(outgoing.then_some(netguard_core::decision::Ports::Outgoing));
             let options =
                 decisions::BlockOptions { prefix, ttl, reason, throttle, canary, except_allowed, ports };
             decisions::block(options, cluster, output).await
@@ -145,6 +147,9 @@ pub(crate) async fn execute(
         Command::Breaker { command } => rollouts::breaker(command, cluster, output).await,
         Command::Allowlist { command } => {
             allowlist::execute(command.unwrap_or(AllowlistCommand::List), cluster, output).await
+        }
+        Command::Suspects { host, command } => {
+            suspects::execute(host.unwrap_or_default(), command, cluster, output).await
         }
         Command::Forget { address } => decisions::forget(address, cluster, output).await,
         Command::Explain { subject, trace_url, all_hosts, full } => {

@@ -12,6 +12,7 @@ mod models;
 mod people;
 mod request;
 mod sources;
+mod suspects;
 mod words;
 
 pub(crate) use action::{Action, Trial, Words};
@@ -61,6 +62,8 @@ acts! {
     Disallow "disallow" = sources::DISALLOW,
     /// Erases the standing of an address.
     Forget "forget" = sources::FORGET,
+    Expect "expect" = suspects::EXPECT,
+    Unexpect "unexpect" = suspects::UNEXPECT,
     Acknowledge "acknowledge" = alerts::ACKNOWLEDGE,
     Resolve "resolve" = alerts::RESOLVE,
     Silence "silence" = alerts::SILENCE,

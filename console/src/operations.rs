@@ -23,6 +23,7 @@ mod people;
 mod policy;
 mod preview;
 mod report;
+mod suspects;
 mod table;
 #[cfg(test)]
 mod tests;

@@ -20,6 +20,7 @@ mod preview;
 mod quality;
 mod search;
 mod sign_in;
+mod suspects;
 mod top;
 mod traffic;
 
@@ -44,6 +45,7 @@ pub(crate) fn routes() -> Router<Console> {
         .route("/ui/alerts/test", post(alerts::test_channel))
         .route("/ui/history", get(history::show))
         .route("/ui/traffic", get(traffic::show))
+        .route("/ui/suspects", get(suspects::show))
         .route("/ui/intel", get(intel::show))
         .route("/ui/decoys", get(decoys::show))
         .route("/ui/models", get(models::show))

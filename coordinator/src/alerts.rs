@@ -6,6 +6,7 @@
 mod comparison;
 mod current;
 mod standing;
+mod stopped_calls;
 mod widespread;
 
 use crate::{
@@ -112,9 +113,10 @@ impl Recorder {
                 event = events.next(), if !self.collector.is_full() => {
                     let Some(watched) = event else { return };
                     let silences = self.consensus.ledger();
+                    self.collector.joins_signs = silences.collects_signs();
                     self.collector.add(&watched.event, silences.silences(), wall_clock::now());
                     self.read_to = Some(watched.cursor);
-                    Ok(())
+                    self.record_signs(stopped_calls::commands(&watched.event, &silences)).await
                 }
                 () = sleep_until(store_at) => self.store().await,
                 changes = self.comparison.changes() => self.change(changes).await,
@@ -144,6 +146,17 @@ impl Recorder {
         }
         let Some(read_to) = self.read_to.take() else { return Ok(()) };
         self.commit(read_to.to_string(), self.fold(collector.into_changes())).await
+    }
+
+    async fn record_signs(&mut self, commands: Vec<Command>) -> Result<(), Interrupted> {
+        for command in commands {
+            let (id, actor) = (RequestId(rand::random()), Actor::Leader(self.consensus.node_id()));
+            self.consensus
+                .propose(id, actor, TraceParent::default(), command)
+                .await
+                .map_err(|_| Interrupted)?;
+        }
+        Ok(())
     }
 
     /// Ends or creates alerts for changes without an event.

@@ -78,6 +78,7 @@ mod shared_blocks;
 mod short_id;
 mod snapshot;
 pub(crate) mod status;
+mod suspects;
 pub(crate) mod text;
 pub(crate) mod tokens;
 pub(crate) mod watch;

@@ -12,7 +12,7 @@ fn framed(mark: &[u8], body: &[u8]) -> Vec<u8> {
 fuzz_target!(|input: &[u8]| {
     for model in [input, &framed(b"NGmodel1", input)].into_iter().flat_map(Model::from_bytes) {
         for (value, token) in [(0, 0), (500, 7), (u16::MAX, 95)] {
-            let window = Window { vector: [value; 32], tokens: vec![token; 64] };
+            let window = Window { vector: [value; 32], tokens: vec![token; 64], day: Some([value; 4]) };
             let _ = (model.score(&window), model.explain(&window));
         }
         assert_eq!(Model::from_bytes(&model.to_bytes()), Ok(model));

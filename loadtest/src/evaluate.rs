@@ -8,6 +8,7 @@
 
 mod activity;
 mod comparison;
+mod defaults;
 mod gains;
 pub(crate) mod learning;
 mod made;
@@ -24,6 +25,7 @@ mod totals;
 mod truth;
 
 pub use comparison::{EvaluatedCapture, JudgedCapture, Outcome};
+pub use defaults::DefaultSettings;
 pub use gains::{Detector, Gain};
 pub use made::{GeneratedArgs, GeneratedResults, evaluate_generated, find_outdated_rows};
 pub use merged::{MergedResult, UnjustifiedDecision};
@@ -57,6 +59,9 @@ pub struct EvaluateArgs {
     pub ordinary: OrdinaryArgs,
     #[command(flatten)]
     pub made: GeneratedArgs,
+    /// Your own addresses or networks in the traffic, separated by commas [default: all]
+    #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
+    pub own: Vec<netguard_core::net::Prefix>,
     /// Judge the captures again with these detectors, and show what each adds to the rules.
     #[arg(long, value_delimiter = ',', conflicts_with = "is_requested")]
     pub with: Vec<Detector>,
@@ -91,7 +96,24 @@ pub fn run(args: &EvaluateArgs) -> anyhow::Result<ExitCode> {
     }
     let has_captures = !args.files.is_empty() || args.data.is_some();
     let mut evaluation = if has_captures || args.ordinary.span.is_none() {
-        evaluate(&args.files, args.data.as_deref())?
+        let with = |lacks_parsers| {
+            evaluate_with(
+                &args.files,
+                args.data.as_deref(),
+                &Detectors { lacks_parsers, own: args.own.clone(), ..Detectors::default() },
+            )
+        };
+        let mut evaluation = with(false)?;
+        // A pipe can be read only once.
+        if args.files.iter().all(|file| file.is_file() || file.is_dir()) {
+            let defaults = DefaultSettings::of(&with(true)?);
+            println!("{defaults}");
+            defaults.false_alarms.iter().chain(&defaults.compromised).for_each(|line| println!("  {line}"));
+            println!("\nWith `application: on`:");
+            evaluation.ok &= defaults.false_alarms.is_empty();
+            evaluation.default_settings = Some(defaults);
+        }
+        evaluation
     } else {
         Evaluation::new(Vec::new(), None)
     };
@@ -103,7 +125,14 @@ pub fn run(args: &EvaluateArgs) -> anyhow::Result<ExitCode> {
     evaluation.ok &= evaluation.gains.iter().all(Gain::is_harmless);
     evaluation.gains.iter().for_each(|gain| println!("{gain}"));
     if let Some(path) = &args.write {
-        write_section(path, "evaluation", &args.command(), &report::markdown(&evaluation))?;
+        let defaults =
+            evaluation.default_settings.as_ref().map(|it| format!("{it} With `application: on`:\n\n"));
+        write_section(
+            path,
+            "evaluation",
+            &args.command(),
+            &(defaults.unwrap_or_default() + &report::markdown(&evaluation)),
+        )?;
     }
     conclude(&evaluation, evaluation.ok, args.json)
 }

@@ -5,6 +5,7 @@ mod cost;
 mod kdd;
 mod peers;
 mod ranking;
+mod real;
 mod traffic;
 mod training;
 mod week;
@@ -14,11 +15,12 @@ use clap::{Args, builder::PossibleValuesParser};
 use std::process::ExitCode;
 
 /// `training` is the first, since it reports the peak memory of the process.
-const SUBJECTS: [(&str, Measure); 6] = [
+const SUBJECTS: [(&str, Measure); 7] = [
     ("training", training::measure),
     ("kdd", kdd::measure),
     ("ranking", ranking::measure),
     ("traffic", traffic::measure),
+    ("real", real::measure),
     ("cost", cost::measure),
     ("week", week::measure),
 ];

@@ -28,6 +28,7 @@ mod packed;
 mod report;
 mod rollout;
 mod scalar;
+mod sign;
 
 pub use agent::AgentStatus;
 pub use agent_event::{AgentEvent, MAX_EVENTS};

@@ -49,6 +49,12 @@ pub struct Cli {
     /// batches in protobuf, each after its length
     #[arg(long, requires = "read", conflicts_with_all = ["format", "types"])]
     evidence: bool,
+    /// Your own addresses or networks in the traffic, separated by commas [default: all]
+    #[arg(long, value_name = "PREFIX", value_delimiter = ',', requires = "read")]
+    own: Vec<netguard_core::net::Prefix>,
+    /// Analyse the file as a sensor does by default, without `application: on`
+    #[arg(long, requires = "read")]
+    no_application: bool,
     /// Also write the samples of the file into this directory, for `netguard-coordinator train`
     #[arg(long, value_name = "DIR", requires = "read")]
     samples: Option<PathBuf>,
@@ -132,7 +138,14 @@ impl Cli {
             (Some(file), _) => {
                 let filter = self.filter.unwrap_or_default();
                 let learning = Offline::open(self.samples.as_deref(), self.model.as_deref())?;
-                let options = ReadOptions { format: self.format, types: self.types, filter, learning };
+                let options = ReadOptions {
+                    format: self.format,
+                    types: self.types,
+                    filter,
+                    learning,
+                    own: self.own,
+                    parses_payloads: !self.no_application,
+                };
                 let mut out = io::BufWriter::new(io::stdout().lock());
                 let read = if self.evidence {
                     write_evidence(&file, &options, &mut out)

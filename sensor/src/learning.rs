@@ -4,7 +4,7 @@
 //! That of a replay has a [`Scorer`] of its own.
 //!
 //! Invariants: capture threads neither score nor wait; no table exists while models are off; the windows do not depend on
-//! how flows are spread over threads, as long as no table is full.
+//! how flows are spread over threads, as long as no table is full. A day has the highest figures of any thread.
 
 mod hour;
 mod live;

@@ -36,6 +36,7 @@ mod witness;
 
 pub use config::{LogFileConfig, LogTlsConfig, LogsConfig};
 pub use coverage::ListeningSocket;
+pub(crate) use coverage::owner::attribute;
 pub use discovery::{LogSettings, NamedFiles};
 pub use engine::{EngineSettings, LogEngine, ReplaySensor, ZeekSettings, addresses_in};
 pub(crate) use geoip::check_database;

@@ -11,6 +11,7 @@ mod honeytokens;
 mod interruption;
 mod login_parser;
 mod loopback;
+mod own_hosts;
 mod parsers;
 mod prefetch;
 mod proxied;
@@ -31,7 +32,7 @@ use crate::{
 use attack_detectors::{AttackDetectors, SenderProof};
 use checksums::ChecksumVerifier;
 use collector::{Collector, TransactionBuffer};
-use login_parser::has_login_port;
+use login_parser::has_parsed_port;
 use loopback::LoopbackParser;
 use netguard_core::{
     evidence::EvidenceRecord,
@@ -81,6 +82,7 @@ impl Pipeline {
     pub fn new(settings: PipelineSettings) -> Self {
         let seed = settings.seed;
         let (logins, sip) = settings.shared_state();
+        let own = own_hosts::OwnHosts::new(&settings);
         let applications = settings.parsers(&logins, &sip);
         let mut evidence = Accumulator::new(settings.monitored, settings.evidence, settings.seed);
 
@@ -109,6 +111,7 @@ impl Pipeline {
                     ..TransactionBuffer::default()
                 },
                 baselines: settings.baselines.map(|limits| Baselines::new(limits, settings.seed)),
+                own,
                 listed: ListedContacts::new(seed),
                 meter: Meter::new(settings.max_initiators, settings.trusted_tunnels),
                 pending_findings: Vec::new(),
@@ -234,9 +237,8 @@ impl Pipeline {
             *self.martians.entry(reason).or_default() += 1;
             return self.parse_loopback(&packet.header, packet.payload, at);
         }
-        let Collector { evidence, applications, .. } = &mut self.collector;
-        if let (Some((_, detectors)), true) = (applications, is_icmp) {
-            detectors.on_icmp_echo(packet, evidence, at);
+        if is_icmp {
+            self.collector.own.on_icmp_echo(packet, &self.collector.evidence, at);
         }
         let flow_match = self.table.push(&packet.header, at, &mut self.collector);
         self.sample_service_load(|| packet.header, flow_match);
@@ -259,7 +261,7 @@ impl Pipeline {
                 self.collector.evidence.add_load_sample(&plain.header(), true, flow_match.from_initiator);
             }
             let applications = self.collector.applications.as_mut();
-            if has_login_port(plain.ports())
+            if has_parsed_port(plain.ports())
                 || applications
                     .is_some_and(|(applications, _)| !applications.skip_unwanted(flow_match, plain))
             {
@@ -285,7 +287,7 @@ impl Pipeline {
             self.table.on_first_datagram(lookup, plain, vlan, frame.at, &mut self.collector)
         {
             self.sample_service_load(|| plain.header(), Some(flow_match));
-            if self.collector.applications.is_some() || has_login_port(plain.ports()) {
+            if self.collector.applications.is_some() || has_parsed_port(plain.ports()) {
                 let header = Header { vlan, ..plain.header() };
                 self.parse_payload(&header, || plain.payload(), Some(flow_match), frame.at);
             }
@@ -356,7 +358,7 @@ impl Pipeline {
         if let (None, Some(place)) = (&self.collector.applications, flow_match) {
             return self.parse_logins(header, payload, place, at);
         }
-        let Collector { applications, transactions, evidence, listed, meter, .. } = &mut self.collector;
+        let Collector { applications, transactions, evidence, listed, meter, own, .. } = &mut self.collector;
         if let (Some((applications, detectors)), Some(flow_match)) = (applications, flow_match) {
             let packet = FlowPacket {
                 flow: flow_match.flow,
@@ -382,6 +384,7 @@ impl Pipeline {
                 let (table, flow) = (&self.table, flow_match.flow);
                 let sender = SenderProof::of(table.is_proven(flow), || table.is_one_way(flow));
                 detectors.on_transaction(&transaction, sender, evidence);
+                own.on_transaction(&transaction, evidence);
                 if header.tunnel.is_none() {
                     meter.on_transaction(&transaction, evidence);
                 }
@@ -485,6 +488,7 @@ impl Pipeline {
         self.table.finish(&mut self.collector);
         self.collector.evidence.end_waiting(Timestamp::MAX_SANE);
         let now = self.table.now();
+        self.collector.own.detector.end_waiting(Timestamp::MAX_SANE, now);
         // A running sensor would report most of the open flows in the next minute.
         findings.extend(self.collector.meter.cut(now, Duration::from_secs(60)));
         findings.into_iter().chain(self.collector.flush(now)).collect()
@@ -547,6 +551,7 @@ impl Pipeline {
             .next_deadline()
             .into_iter()
             .chain(baselines)
+            .chain(self.collector.own.detector.next_deadline())
             .chain(self.collector.meter.due())
             .chain(self.collector.evidence.next_deadline())
             .min()

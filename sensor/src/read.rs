@@ -1,8 +1,10 @@
 //! `netguard-sensor --read FILE`: analyses a capture or Zeek's `conn.log`, and prints the result as records.
 
 mod input;
+mod zeek_files;
 
 pub use input::{Input, Replayed};
+pub use zeek_files::JoinedLogs;
 
 use crate::{
     capture::Filter,
@@ -15,7 +17,6 @@ use crate::{
 };
 use anyhow::Context as _;
 use netguard_core::time::Timestamp;
-use netguard_detect::application::ApplicationLimits;
 use netguard_proto::{convert::as_received, v1::EvidenceBatch};
 use prost::Message as _;
 use serde_json::json;
@@ -37,6 +38,9 @@ pub struct ReadOptions {
     /// Which packets are analysed.
     pub filter: Filter,
     pub learning: Offline,
+    /// The monitored addresses; if empty, all.
+    pub own: Vec<netguard_core::net::Prefix>,
+    pub parses_payloads: bool,
 }
 
 impl Default for ReadOptions {
@@ -46,6 +50,8 @@ impl Default for ReadOptions {
             types: Vec::new(),
             filter: Filter::default(),
             learning: Offline::default(),
+            own: Vec::new(),
+            parses_payloads: true,
         }
     }
 }
@@ -81,8 +87,7 @@ pub fn write_evidence(
     out: &mut impl Write,
 ) -> anyhow::Result<Vec<String>> {
     let input = Input::open(path, options.filter.clone())?;
-    let application = Some(ApplicationLimits::default());
-    let mut pipeline = Pipeline::new(PipelineSettings { application, ..PipelineSettings::replay() });
+    let mut pipeline = Pipeline::new(PipelineSettings::for_file(&options.own, options.parses_payloads));
     let (mut batch, mut written) = (EvidenceBatch { sequence: 1, ..EvidenceBatch::default() }, Ok(()));
     let mut refused = None;
     let mut write = |batch: &mut EvidenceBatch, written: &mut io::Result<()>| {
@@ -140,9 +145,7 @@ pub fn write_records(
     let wants_flows = selected.contains(&RecordType::Flow);
     let mut pipeline = Pipeline::new(PipelineSettings {
         flow_events: wants_flows,
-        // Flow records name the service too, which only the application parsers recognise.
-        application: Some(ApplicationLimits::default()),
-        ..PipelineSettings::replay()
+        ..PipelineSettings::for_file(&options.own, options.parses_payloads)
     });
     let mut rendering = RecordRenderer::new(options.format);
     // Identifiers are fixed, so that the same file always gives the same lines.

@@ -5,7 +5,7 @@ use clap::{Arg, Command};
 /// Headings with their commands, the daily ones first.
 const GROUPS: [(&str, &str); 7] = [
     ("Every day", "status blocklist explain block unblock allowlist alerts hosts report top"),
-    ("Investigate", "events watch detections flows campaigns capture audit"),
+    ("Investigate", "suspects events watch detections flows campaigns capture audit"),
     (
         "Detection and enforcement",
         "policy forget rollouts breaker content feeds decoys honeytoken models quality",

@@ -65,6 +65,9 @@ pub enum PolicyCommand {
         /// Evaluate a pcap or pcapng file instead of the cluster's evidence; `-` for standard input
         #[arg(long, value_name = "FILE")]
         capture: Option<PathBuf>,
+        /// Your own addresses or networks in the traffic, separated by commas [default: all]
+        #[arg(long, value_name = "PREFIX", value_delimiter = ',', requires = "capture")]
+        own: Vec<netguard_core::net::Prefix>,
         /// Program of the sensor, for --capture
         #[arg(
             long,

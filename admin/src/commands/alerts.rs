@@ -79,6 +79,12 @@ impl View for AlertDetails {
         let verdict = format!("as {}", alert.verdict.as_deref().unwrap_or_default());
         let remedy = Problem::of_kind(&alert.kind).map(|problem| ("what to do", problem.remedy.to_owned()));
         let remedy = remedy.or_else(|| {
+            if let (Some(host), "compromised") = (&alert.host, alert.kind.as_str()) {
+                return Some((
+                    "what to do",
+                    format!("`netguard-admin suspects --host {host}` shows all signs"),
+                ));
+            }
             let host = alert.host.as_ref().filter(|_| alert.kind == "intel")?;
             Some((
                 "what to do",

@@ -11,9 +11,8 @@ use crate::{
     output::{Format, Output, View, table},
 };
 use netguard_client::policy::{self, Setting, complete, difference, parse, parse_file, with_settings};
-use netguard_client::progress::Progress;
 use netguard_proto::{
-    json::{PolicyDifference, PolicyDocument, PolicyPreview, WriteResult},
+    json::{PolicyDifference, PolicyDocument, WriteResult},
     v1::{self, ApplyPolicyRequest, GetPolicyRequest, TestPolicyRequest},
 };
 use serde_norway::Value;
@@ -91,7 +90,7 @@ pub(super) async fn execute(
             let yaml = with_settings(parse("the cluster's policy", &current.yaml)?, &settings)?;
             apply(yaml, current.version, dry_run, cluster, output).await
         }
-        PolicyCommand::Test { file, settings, since, capture, sensor } => {
+        PolicyCommand::Test { file, settings, since, capture, own, sensor } => {
             let settings = settings.iter().map(|text| parse_setting(text)).collect::<Result<Vec<_>, _>>()?;
             let is_input = |path: &Option<PathBuf>| path.as_deref() == Some(Path::new("-"));
             if is_input(&file) && is_input(&capture) {
@@ -109,15 +108,11 @@ pub(super) async fn execute(
                     with_settings(parse("the cluster's policy", &get(0, cluster).await?.yaml)?, &settings)?
                 }
             };
-            let recording = capture.map(|capture| preview::evidence_of(&capture, &sensor)).transpose()?;
-            let preview::CaptureEvidence { batches, remarks } = recording.unwrap_or_default();
-            let request = TestPolicyRequest { yaml, since_seconds: since.unwrap_or(0), recording: batches };
-            let answer = cluster.call_within(preview::TEST_TIMEOUT, Retry::Safe, async |mut client| {
-                client.test_policy(request.clone()).await
-            });
-            output.show(&PolicyPreview {
-                remarks,
-                ..Progress::during("judging the evidence again", answer).await?.into()
+            let request =
+                TestPolicyRequest { yaml, since_seconds: since.unwrap_or(0), recording: Vec::new() };
+            output.show(&match capture {
+                Some(capture) => preview::judge_capture(request, &capture, &own, &sensor, cluster).await?,
+                None => preview::judge(request, cluster).await?,
             })
         }
         PolicyCommand::History => output.show(&history::fetch(cluster).await?),

@@ -23,6 +23,7 @@ use netguard_proto::{
 pub(super) fn has_preview(command: &Command) -> bool {
     match command {
         Command::Block { .. } | Command::Breaker { .. } | Command::Forget { .. } => true,
+        Command::Suspects { command, .. } => command.is_some(),
         Command::Hosts { command, .. } => command.is_some(),
         Command::Config { command } => matches!(command, crate::args::ConfigCommand::Apply(_)),
         Command::Admins { command: Some(command) } => matches!(command, AdminCommand::Revoke { .. }),

@@ -6,7 +6,7 @@
 use super::{
     Operation, Row, alerts, bulk, capture, change, change_person, cluster, create_honeytoken,
     create_join_token, create_token, decisions, decoys, download, events, hosts, import, intel, join_tokens,
-    models, people, policy, preview, read, report,
+    models, people, policy, preview, read, report, suspects,
 };
 use http::Method;
 use netguard_core::identity::Role;
@@ -124,6 +124,13 @@ operations! {
         "Lists groups of proven sources that act alike, the largest first."
     read GET "/campaigns/{id}" get_campaign = intel::get_campaign; ListCampaigns []
         "Returns a campaign with its traits and sources."
+
+    read GET "/suspects" list_suspects = suspects::list; ListSuspects []
+        "Lists your own hosts that show signs of a compromise, the most suspect first."
+    change POST "/suspects/expect" expect_peer = suspects::expect; ExpectPeer []
+        "Marks a peer as expected, so that its signs do not count."
+    change POST "/suspects/unexpect" unexpect_peer = suspects::unexpect; ExpectPeer []
+        "Lets the signs of an expected peer count again."
 
     read GET "/decoys" list_decoys = decoys::list; ListDecoys []
         "Lists the decoys with their listeners, problems and models."

@@ -211,6 +211,7 @@ fn back(change: &Change) -> String {
     match change.act.action().place {
         Place::Decisions => link("/ui/explain", &[("what", &change.what)]),
         Place::Alerts => "/ui/alerts".to_owned(),
+        Place::Suspects => "/ui/suspects".to_owned(),
         Place::Intel => "/ui/intel".to_owned(),
         Place::Decoys => "/ui/decoys#honeytokens".to_owned(),
         Place::Models => "/ui/models".to_owned(),

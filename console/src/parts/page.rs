@@ -17,6 +17,7 @@ pub(crate) enum Place {
     Hosts,
     Events,
     Traffic,
+    Suspects,
     Intel,
     Decoys,
     Models,
@@ -32,13 +33,14 @@ pub(crate) enum Place {
 }
 
 /// The menu, with the address of each page and the heading that comes before it.
-const MENU: [(Place, &str, &str, &str); 15] = [
+const MENU: [(Place, &str, &str, &str); 16] = [
     (Place::Now, "/ui/", "Overview", ""),
     (Place::Decisions, "/ui/decisions", "Decisions", ""),
     (Place::Alerts, "/ui/alerts", "Alerts", ""),
     (Place::Hosts, "/ui/hosts", "Hosts", ""),
     (Place::Events, "/ui/history", "Events", "Investigate"),
     (Place::Traffic, "/ui/traffic", "Traffic", ""),
+    (Place::Suspects, "/ui/suspects", "Suspects", ""),
     (Place::Intel, "/ui/intel", "Intelligence", ""),
     (Place::Decoys, "/ui/decoys", "Decoys", ""),
     (Place::Models, "/ui/models", "Models", ""),

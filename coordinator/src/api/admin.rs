@@ -335,6 +335,16 @@ impl admin_service_server::AdminService for Admin {
         written(self.service.import(by, BlocklistImport::try_from(request)?).await)
     }
 
+    async fn list_suspects(&self, request: Request<ListSuspectsRequest>) -> RpcResult<Suspects> {
+        let freshness = self.freshness(&request).await;
+        read(freshness, self.service.suspects(request.into_inner().host).await?)
+    }
+
+    async fn expect_peer(&self, request: Request<ExpectPeerRequest>) -> RpcResult<WriteResponse> {
+        let (by, request) = split(request)?;
+        written(self.service.expect_peer(by, request).await)
+    }
+
     async fn forget(&self, request: Request<ForgetRequest>) -> RpcResult<WriteResponse> {
         let (by, ForgetRequest { address }) = split(request)?;
         written(self.service.forget(by, &address).await)

@@ -38,6 +38,7 @@ pub fn events_of(entry: &AppliedEvent) -> Vec<EventRecord> {
     let events = match &applied.outcome {
         Err(refusal) => vec![decisions::refused(&request.command, refusal)],
         Ok(Outcome::Unchanged) => Vec::new(),
+        Ok(Outcome::Detected(detection)) => vec![Event::Detection(detection.as_ref().into())],
         Ok(Outcome::Models(changes)) => changes.iter().map(models::changed).collect(),
         Ok(outcome) => {
             let mut events = events_of_command(entry, outcome);
@@ -135,6 +136,8 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         | Command::Capture(_)
         | Command::Forget { .. }
         | Command::BackupFetched
+        | Command::Signs(_)
+        | Command::Expect { .. }
         | Command::Quality(_) => return Vec::new(),
         Command::Model(command) => return Vec::from_iter(models::requested(command)),
         Command::Feed(command) => return feeds::changed(command, outcome, changes),

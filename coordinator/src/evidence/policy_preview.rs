@@ -144,10 +144,38 @@ pub(crate) async fn preview_recording(
             records.take_while(|_| !deadline.is_over())
         };
         let replay = |policy| judge::replay(records(), policy, rules.clone());
-        let effects = judge::compare(replay(&in_force), replay(&policy));
-        (!deadline.is_over()).then(|| Ok(to_rows(effects)))
+        let (before, after) = (replay(&in_force), replay(&policy));
+        let mut rows = compare_alerts(&before, &after);
+        rows.extend(to_rows(judge::compare(before.finish(), after.finish())));
+        (!deadline.is_over()).then_some(Ok(rows))
     });
     Ok(PolicyPreview { decisions: previewed.await??, ..PolicyPreview::default() })
+}
+
+/// Returns a row for each host that one of the replays reports as possibly compromised.
+fn compare_alerts(before: &judge::Replay<'_>, after: &judge::Replay<'_>) -> Vec<PreviewedChange> {
+    let mut rows = std::collections::BTreeMap::new();
+    for (replay, effect) in [(before, DecisionChange::Lost), (after, DecisionChange::Gained)] {
+        for it in replay.signs.ranking().iter().filter(|it| it.may_be_compromised()) {
+            let effect =
+                if rows.contains_key(&it.host) { DecisionChange::Kept } else { effect }.name().to_owned();
+            let (verb, kinds) =
+                ("alert".to_owned(), vec![netguard_core::kind::Kind::Compromised.to_string()]);
+            rows.insert(
+                it.host.clone(),
+                PreviewedChange {
+                    effect,
+                    verb,
+                    target: it.host.clone(),
+                    kinds,
+                    score: 100,
+                    simulated: false,
+                    reason: it.summary(),
+                },
+            );
+        }
+    }
+    rows.into_values().collect()
 }
 
 impl From<PolicyPreview> for v1::TestPolicyResponse {

@@ -37,10 +37,11 @@ pub(crate) fn plan(
     first_id: DecisionId,
     now: Timestamp,
 ) -> Plan {
-    let mut all = ledger.feed_blocks();
-    let mut dropped: BTreeMap<_, _> =
-        all.remove(name).into_iter().flatten().map(|it| (it.prefix, it)).collect();
-    let limit = MAX_FEED_BLOCKS.min(MAX_ALL_FEED_BLOCKS.saturating_sub(all.values().map(Vec::len).sum()));
+    let (mut all, blocks_outgoing) = (ledger.feed_blocks(), ledger.blocks_outgoing_for(name));
+    let (mut outgoing, mut dropped): (BTreeMap<_, _>, BTreeMap<_, _>) =
+        all.remove(name).into_iter().flatten().map(|it| (it.prefix, it)).partition(|(_, it)| it.is_outgoing);
+    let limit = MAX_FEED_BLOCKS.min(MAX_ALL_FEED_BLOCKS.saturating_sub(all.values().map(Vec::len).sum()))
+        / if blocks_outgoing { 2 } else { 1 };
     // Making reverted blocks again would do the same harm again.
     let earlier = ledger.feed(name).and_then(|feed| feed.blocks.as_ref());
     let is_paused = earlier.is_some_and(|it| {
@@ -49,9 +50,10 @@ pub(crate) fn plan(
     let renew_before = now.saturating_add(Duration::from_secs(ledger.feed_block_seconds() / 2));
     let (mut renewed, mut new, mut kept, mut wanted, mut protected) = (Vec::new(), Vec::new(), 0, 0, 0);
     for prefix in set.into_iter().flat_map(|set| set.blockable(now)) {
-        if let Some(block) = dropped.remove(&prefix) {
+        let lacks_outgoing = blocks_outgoing && outgoing.remove(&prefix).is_none();
+        if let Some(block) = (kept < limit || !lacks_outgoing).then(|| dropped.remove(&prefix)).flatten() {
             kept += 1;
-            renewed.extend((block.until < renew_before).then_some(prefix));
+            renewed.extend((block.until < renew_before || lacks_outgoing && !is_paused).then_some(prefix));
         } else if ledger.check_never_block(&prefix).is_err() {
             protected += 1;
         } else {
@@ -68,11 +70,11 @@ pub(crate) fn plan(
         0 => String::new(),
         beyond => format!(
             "{beyond} of its entries are not blocked, since a feed blocks at most {MAX_FEED_BLOCKS} and all together \
-             {MAX_ALL_FEED_BLOCKS}: use a shorter list"
+             {MAX_ALL_FEED_BLOCKS}, or half as many in both directions: use a shorter list"
         ),
     };
     let (blocked, left_out) = ((kept + new.len()) as u64, (protected + wanted - new.len()) as u64);
-    let ids: Vec<DecisionId> = dropped.values().map(|block| block.id).collect();
+    let ids: Vec<DecisionId> = dropped.values().chain(outgoing.values()).map(|block| block.id).collect();
     let release = |ids: &[DecisionId]| FeedCommand::Release { name: name.to_owned(), ids: ids.to_vec() };
     let block = |(number, prefixes): (usize, &[Prefix])| FeedCommand::Block {
         name: name.to_owned(),

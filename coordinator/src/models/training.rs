@@ -61,7 +61,15 @@ impl Job<'_> {
         };
         let trained = in_background(train).await??;
 
-        version.why = format!("trained on {} windows", trained.windows);
+        version.why = format!(
+            "trained on {} windows{}",
+            trained.windows,
+            if trained.figures.is_empty() {
+                "; only the simple rule, since few minutes were busy"
+            } else {
+                ""
+            }
+        );
         version.data_digest = Some(ContentDigest(trained.data_digest));
         (version.windows, version.left_out) = (trained.windows, trained.left_out);
         version.figures = trained.figures.into_iter().map(stored_figures).collect();

@@ -52,6 +52,12 @@ impl Service {
         let ttl_seconds = ttl_seconds.unwrap_or_else(|| self.ledger().policy().default_ttl_seconds);
         let id = writer.decision_id();
         let reason = convert::text("reason", reason)?;
+        if (verb, ports) == (Verb::Block, Some(Ports::Outgoing)) && self.ledger().version() >= 6 {
+            let (id, reason) = (DecisionId(!id.0), reason.clone());
+            writer
+                .commit_chunk(1, Command::AdminBlock { id, verb, prefix, ttl_seconds, reason, canary })
+                .await?;
+        }
         let command = match ports {
             None => Command::AdminBlock { id, verb, prefix, ttl_seconds, reason, canary },
             Some(ports) if verb == Verb::Block => {

@@ -238,7 +238,7 @@ pub(super) fn find_feed<'a>(ledger: &'a Ledger, name: &str) -> Result<&'a Feed, 
 
 /// Returns the set with the rating of these settings, if they block.
 fn to_block(name: &str, settings: &FeedSettings, set: Option<Arc<IndicatorSet>>) -> Option<NamedSet> {
-    let set = set.filter(|_| settings.action == FeedAction::Block)?.rated(Rating::of(settings));
+    let set = set.filter(|_| settings.action != FeedAction::Alert)?.rated(Rating::of(settings));
     Some(NamedSet { feed: name.to_owned(), version: 0, set: Arc::new(set) })
 }
 

@@ -121,7 +121,7 @@ async fn too_few_or_equal_windows_make_no_model_and_old_sensors_are_listed() {
     let _old = Agent::join_at(&cluster, &cluster.running, "sensor", "old").await;
     let list = scene.until("the old sensor is listed", |list| list.sensors_without_models == ["old"]).await;
     let refused = scene.owner.train_model(v1::TrainModelRequest { seed: None }).await.unwrap_err();
-    assert!(list.next.contains("5000 more windows and 72 more hours"), "{}", list.next);
+    assert!(list.next.contains("750 more windows and 72 more hours"), "{}", list.next);
     assert_eq!((&*list.state, refused.message()), ("learning", &*list.next));
 
     let mut samples = fleet(12, hours(0), 6);
@@ -145,7 +145,7 @@ fn offline_training_gives_the_same_bytes_for_the_same_samples_and_seed() {
     };
     let mut frames = frames(&fleet(12, 0..15, 6));
     let (text, model) = train(&frames, &[]);
-    assert!(model.is_none() && text.contains("3920 more windows"), "{text}");
+    assert!(model.is_none() && text.contains("57 more hours"), "{text}");
     let (text, model) = train(&frames, &["--short"]);
     assert!(model.is_some() && text.contains("autoencoder"), "{text}");
 

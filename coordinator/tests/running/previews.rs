@@ -180,6 +180,10 @@ async fn changes(cluster: &Cluster) -> Vec<(bool, Change)> {
         (MADE, Change::RemoveHost(RemoveHostRequest { name: "web-2".into() })),
         (MADE, Change::RevokeAgent(agent)),
         (MADE, Change::PruneAgents(PruneAgentsRequest { dry_run: false })),
+        (
+            MADE,
+            Change::ExpectPeer(ExpectPeerRequest { peer: "203.0.113.7:443".into(), ..Default::default() }),
+        ),
         (MADE, Change::Forget(ForgetRequest { address: "203.0.113.7".into() })),
         (
             MADE,

@@ -27,7 +27,7 @@ mod tests;
 
 pub use alerts::{Alerts, MAX_ALERTS, NotOpen};
 pub use change::{AlertChange, AlertNews, Basis, Sighting};
-pub use collect::Collector;
+pub use collect::{Collector, MAX_SIGNS_SUMMARY};
 pub use compare::{ABSENCE, AgentState, compare, expiring, lifted};
 pub use concern::Concern;
 pub use due::{DueMessage, Schedule, due};

@@ -69,6 +69,7 @@ kinds! {
     ArpSpoof = "arp_spoof",
     Anomaly = "anomaly", Intel = "intel", Decoy = "decoy", DecoyContact = "decoy_contact", Honeytoken = "honeytoken",
     Model = "model", GuessedLogin = "guessed_login", MemberAttack = "member_attack", UnknownLogin = "unknown_login",
+    Compromised = "compromised",
 }
 
 impl Kind {

@@ -50,6 +50,7 @@ pub mod request_id;
 pub mod rollout;
 pub mod rules;
 pub mod shard;
+pub mod sign;
 pub mod signature;
 pub mod standing;
 pub mod subject;

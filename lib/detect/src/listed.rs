@@ -17,6 +17,7 @@ use netguard_core::{
     evidence::EvidenceRecord,
     feed::{Listing, Listings, MIN_CONFIDENCE},
     net::FIRST_USER_PORT,
+    net::Protocol,
     time::Timestamp,
 };
 use std::{
@@ -92,19 +93,35 @@ impl ListedContacts {
         }
     }
 
+    /// Evaluates an attempt that failed. All do while a feed blocks the peer, whose answers are then dropped.
+    pub fn on_failure(&mut self, flow: &FiveTuple, at: Timestamp, evidence: &mut Accumulator) {
+        let is_own_attempt = match flow.protocol {
+            Protocol::TCP => flow.source_port != FTP_DATA_PORT && flow.destination_port != IDENT_PORT,
+            protocol => protocol == Protocol::UDP && self.is_udp_client(flow),
+        };
+        if is_own_attempt {
+            self.on_peer("tried to reach", flow, at, evidence);
+        }
+    }
+
+    fn is_udp_client(&self, flow: &FiveTuple) -> bool {
+        let (own, peer) = (flow.source_port, flow.destination_port);
+        let is_client =
+            [FIRST_USER_PORT, FIRST_CLIENT_PORT].iter().any(|first| peer < *first && own >= *first);
+        is_client && !HIGH_SERVICE_PORTS.contains(&own) && !self.served.contains(&own)
+    }
+
     /// Evaluates the first answer to a datagram. In the middle of a conversation, the first datagram that is seen may be
     /// the server's, so the ports have to look like those of a client too.
     pub fn on_udp_answer(&mut self, flow: &FiveTuple, at: Timestamp, evidence: &mut Accumulator) {
         if self.listings.is_none() {
             return;
         }
-        let (own, peer) = (flow.source_port, flow.destination_port);
+        let peer = flow.destination_port;
         if peer >= FIRST_USER_PORT && evidence.is_monitored(flow.destination) {
             self.served.insert(peer);
         }
-        let is_client =
-            [FIRST_USER_PORT, FIRST_CLIENT_PORT].iter().any(|first| peer < *first && own >= *first);
-        if is_client && !HIGH_SERVICE_PORTS.contains(&own) && !self.served.contains(&own) {
+        if self.is_udp_client(flow) {
             self.on_peer("got a UDP answer from", flow, at, evidence);
         }
     }

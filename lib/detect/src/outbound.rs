@@ -6,6 +6,7 @@
 //! Every table is bounded; peers that a host called only once or twice are evicted before those that it calls
 //! repeatedly.
 
+mod attacks;
 mod beacons;
 mod call_history;
 mod called_service;
@@ -13,26 +14,42 @@ mod connectivity_checks;
 mod dns_download;
 mod dns_load_test;
 mod dns_tunnels;
+mod first_payload;
+mod host_window;
 mod icmp_tunnels;
+mod peer_day;
 mod reports;
 mod rhythm;
+mod signs;
 mod split_name;
+mod udp_clients;
+
+pub use first_payload::FirstPayload;
+pub use peer_day::HostDay;
+pub use signs::HostSign;
+pub use udp_clients::UdpClients;
 
 use crate::{
     application::{ApplicationProtocol, Dns, Fields, Transaction},
     flow::{FlowSummary, Resumption},
+    lanes::LaneTable,
     packet::FiveTuple,
 };
+use attacks::Attacks;
 use beacons::BeaconDetector;
+use called_service::CalledService;
 use dns_tunnels::DnsTunnelDetector;
 use icmp_tunnels::IcmpTunnelDetector;
 use netguard_core::{net::Protocol, time::Timestamp};
+use peer_day::PeerDay;
 use reports::FindingReports;
 use std::net::IpAddr;
 
 const DNS_PORT: u16 = 53;
+/// The type of a query for the mail servers of a domain.
+const MX: u16 = 15;
 
-/// Sizes of the tables. The defaults take about 4 MB, and 1 MB for the names; memory is allocated as entries
+/// Sizes of the tables. The defaults take about 5 MB, and 1 MB for the names; memory is allocated as entries
 /// are added.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OutboundLimits {
@@ -48,7 +65,8 @@ pub struct OutboundLimits {
 }
 
 impl OutboundLimits {
-    pub const PEER_BYTES: usize = beacons::ENTRY_BYTES;
+    pub const PEER_BYTES: usize =
+        beacons::ENTRY_BYTES + attacks::ENTRY_BYTES + LaneTable::<CalledService, PeerDay, 2>::ENTRY_BYTES;
     pub const DOMAIN_BYTES: usize = dns_tunnels::ENTRY_BYTES;
     pub const ECHO_BYTES: usize = icmp_tunnels::ENTRY_BYTES;
     pub const NAMED_BYTES: usize = beacons::NAMED_BYTES;
@@ -57,7 +75,7 @@ impl OutboundLimits {
 impl Default for OutboundLimits {
     fn default() -> Self {
         Self {
-            max_called_services: 7_680,
+            max_called_services: 4_096,
             max_domains: 4_096,
             max_ping_pairs: 2_048,
             max_named_addresses: 8_192,
@@ -102,6 +120,13 @@ pub struct OutboundDetector {
     dns_tunnels: DnsTunnelDetector,
     icmp_tunnels: IcmpTunnelDetector,
     reports: FindingReports,
+    attacks: Attacks,
+    days: LaneTable<CalledService, PeerDay, 2>,
+    max_days: usize,
+    signs: Vec<HostSign>,
+    dropped_signs: u64,
+    /// Whether a beacon is a finding although it is only a weak sign. That takes parsers, which recognise more ordinary calls.
+    pub finds_weak_beacons: bool,
 }
 
 impl OutboundDetector {
@@ -115,28 +140,54 @@ impl OutboundDetector {
             dns_tunnels: DnsTunnelDetector::new(limits.max_domains, seed),
             icmp_tunnels: IcmpTunnelDetector::new(limits.max_ping_pairs, seed),
             reports: FindingReports::new(seed),
+            attacks: Attacks::new(limits.max_called_services, seed),
+            days: LaneTable::new(seed),
+            max_days: limits.max_called_services.max(1),
+            signs: Vec::new(),
+            dropped_signs: 0,
+            finds_weak_beacons: true,
         }
     }
 
     /// Records that `flow.source` completed a handshake with a peer, or sent it a first datagram.
     pub fn on_connection(&mut self, flow: &FiveTuple, at: Timestamp) {
-        if let Some(finding) = self.beacons.on_flow_start(flow, at) {
+        let finding = self.beacons.on_flow_start(flow, at);
+        self.add_call(flow, true, at);
+        self.add_beacon(flow, finding);
+    }
+
+    fn add_beacon(&mut self, flow: &FiveTuple, finding: Option<Finding>) {
+        if let Some(finding) = finding.filter(|_| self.finds_weak_beacons || self.is_suspect(flow)) {
             self.reports.report_unless_recent(finding);
+        }
+    }
+
+    /// Sets whether the names that hosts use can be seen.
+    pub fn set_shows_names(&mut self, shows_names: bool) {
+        self.beacons.shows_names = shows_names;
+    }
+
+    /// Records a name that a host has used for an address.
+    pub fn add_name(&mut self, address: IpAddr, name: &[u8]) {
+        if is_name(name) {
+            self.beacons.add_name(address, name);
         }
     }
 
     /// Records that `flow.source` sent data in an open conversation after a silence of both sides.
     pub fn on_resumption(&mut self, flow: &FiveTuple, at: Timestamp, resumption: &Resumption) {
-        if let Some(finding) = self.beacons.on_resumption(flow, at, resumption) {
-            self.reports.report_unless_recent(finding);
-        }
+        let finding = self.beacons.on_resumption(flow, at, resumption);
+        self.add_call(flow, false, at);
+        self.add_beacon(flow, finding);
     }
 
     /// Records the end of a flow, with its volumes and which side spoke first.
     pub fn on_flow_end(&mut self, flow: &FlowSummary) {
-        if let Some(finding) = self.beacons.on_flow_end(flow) {
-            self.reports.report_unless_recent(finding);
+        let finding = self.beacons.on_flow_end(flow);
+        if finding.is_some() {
+            self.report_calls(&flow.flow);
         }
+        self.add_beacon(&flow.flow, finding);
     }
 
     /// Records a decoded message: DNS queries and responses, and server names in TLS and HTTP.
@@ -175,6 +226,11 @@ impl OutboundDetector {
         if message.service != ApplicationProtocol::Dns {
             return;
         }
+        if message.question.as_ref().is_some_and(|question| question.kind == MX)
+            && let Some(host) = self.attacks.host(client, at)
+        {
+            host.looks_up_mail_servers = true;
+        }
         let name = message.question.as_ref().map(|question| question.name.text.bytes()).unwrap_or_default();
         message
             .answer_list
@@ -209,7 +265,7 @@ impl OutboundDetector {
     /// Returns the number of findings dropped since the start because earlier ones had not been taken.
     #[must_use]
     pub fn dropped_findings(&self) -> u64 {
-        self.reports.dropped()
+        self.reports.dropped() + self.dropped_signs
     }
 }
 

@@ -12,6 +12,11 @@ const MAX_CONTACTS: usize = 16;
 /// Number of hosts whose contacts are remembered: some hundred bytes each, and at most 9 KiB.
 const MAX_HOSTS: usize = 10_240;
 
+/// Returns the address or name in a contact, which sensors write as `ACTION PEER: LISTING`.
+pub(super) fn peer_in(contact: &str) -> &str {
+    contact.split(": ").next().and_then(|start| start.rsplit(' ').next()).unwrap_or_default()
+}
+
 /// The recent contacts of each host, the oldest first.
 #[derive(Debug, Default)]
 pub(super) struct Contacts(BTreeMap<IpAddr, Vec<(Timestamp, String)>>);

@@ -45,6 +45,7 @@ mod sample_flows;
 mod score;
 mod sensors;
 mod sessions;
+mod signs;
 mod silent_sensors;
 mod standing;
 mod sub_window;
@@ -82,6 +83,7 @@ use netguard_core::{
     net::Protocol,
     policy::Policy,
     rules::RuleSet,
+    sign::SignKind,
     standing::Standing,
     subject::{Service, Subject},
     time::Timestamp,
@@ -148,6 +150,7 @@ pub struct Judge {
     prevalence: PeerPrevalence,
     lifts: lifts::Lifts,
     contacts: contacts::Contacts,
+    signs: signs::Signs,
     /// Sorted by when they are due.
     deferred_calls: VecDeque<DeferredCall>,
     warnings: Vec<Warning>,
@@ -207,6 +210,7 @@ impl Judge {
             prevalence: PeerPrevalence::default(),
             lifts: lifts::Lifts::default(),
             contacts: contacts::Contacts::default(),
+            signs: signs::Signs::default(),
             deferred_calls: VecDeque::new(),
             warnings: Vec::new(),
             detections: Vec::new(),
@@ -287,6 +291,9 @@ impl Judge {
             (output.proposal.is_some() && !output.rests_on_model) || state.is_decided(arrival.now);
         state.update_weight(&mut self.weight);
         self.report_intrusions(&key, output.proposal.as_ref(), &case);
+        if let SubjectKey::Source(host) = key {
+            self.report_signs(host, output.proposal.as_ref(), &case);
+        }
         let botnet = self.observe_botnet(key, output.proposal.as_ref(), &case);
         proposals.extend(self.take_output(output));
         proposals.extend(botnet);
@@ -314,6 +321,11 @@ impl Judge {
             && !self.rulebook.ignored_kinds(&key).contains(Kind::Intel)
         {
             for detection in self.contacts.add(host, case, rule, &mut self.dropped_warnings) {
+                self.add_sign(
+                    host,
+                    case.sign(SignKind::Intel, contacts::peer_in(&detection.reason), &detection.reason),
+                    case,
+                );
                 self.take_output(JudgeOutput { detection: Some(detection), ..JudgeOutput::default() });
             }
         }
@@ -327,6 +339,11 @@ impl Judge {
             && !self.rulebook.ignored_kinds(&key).contains(Kind::Model)
             && self.rulebook.supporters.findings.add(address, at, &record.peer, &mut self.dropped_warnings)
         {
+            self.add_sign(
+                address,
+                case.sign(SignKind::Model, "", &format!("was unusual for {}", record.peer)),
+                case,
+            );
             let detection = Warning {
                 subject: Subject::Source(address),
                 kinds: vec![Kind::Model],

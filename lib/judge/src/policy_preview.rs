@@ -85,6 +85,7 @@ pub struct Replay<'a> {
     judge: Judge,
     policy: &'a Policy,
     ticked: Timestamp,
+    pub signs: netguard_suspects::Recording,
     /// The latest decision for each target and verb, as the ledger would contain it.
     decided: BTreeMap<(Target, Verb, bool), PreviewedDecision>,
 }
@@ -93,7 +94,7 @@ impl<'a> Replay<'a> {
     #[must_use]
     pub fn new(policy: &'a Policy) -> Self {
         let (judge, ticked) = (Judge::new(0), Timestamp::default());
-        Self { judge, policy, ticked, decided: BTreeMap::new() }
+        Self { judge, policy, ticked, signs: Default::default(), decided: BTreeMap::new() }
     }
 
     /// Judges by the rules of these packs, too.
@@ -123,6 +124,7 @@ impl<'a> Replay<'a> {
         // A preview uses neither warnings nor detections.
         self.judge.take_warnings();
         self.judge.take_detections();
+        self.signs.add(self.judge.take_signs(), arrival.now);
     }
 
     /// Returns the decisions, sorted by target.
@@ -153,17 +155,17 @@ impl<'a> Replay<'a> {
 /// Judges the evidence of a recording, given with the times at which it was sent and in that order, as if a single
 /// sensor had reported it.
 #[must_use]
-pub fn replay<'a>(
+pub fn replay<'a, 'p>(
     evidence: impl Iterator<Item = (Timestamp, &'a EvidenceRecord)>,
-    policy: &Policy,
+    policy: &'p Policy,
     rules: RuleSet,
-) -> Vec<PreviewedDecision> {
+) -> Replay<'p> {
     let (mut replay, trace) = (Replay::new(policy).with_rules(rules), TraceParent::default());
     for (sequence, (now, record)) in (1..).zip(evidence) {
         let arrival = Arrival { sensor: "recording", epoch: 1, sequence, trace: &trace, now };
         replay.observe(&arrival, record, Fleet::with_one_judge(1));
     }
-    replay.finish()
+    replay
 }
 
 /// Two policies that are compared on a judge's current evidence. This works on excerpts, so that the judge can
@@ -294,7 +296,8 @@ mod tests {
         let (before, mut after) = (Policy::default(), Policy::default());
         let lax = KindSettings { threshold: Some(30), ..KindSettings::default() };
         after.kinds.insert("port_scan".into(), lax);
-        let replayed = |policy: &Policy| replay([(now, &record)].into_iter(), policy, RuleSet::default());
+        let replayed =
+            |policy: &Policy| replay([(now, &record)].into_iter(), policy, RuleSet::default()).finish();
         let mut judge = Judge::new(1);
         let trace = TraceParent::default();
         let arrival = Arrival { sensor: "a", epoch: 1, sequence: 1, trace: &trace, now };

@@ -11,6 +11,7 @@ use netguard_core::{
     kind::Kind,
     net::Publisher,
     policy::Policy,
+    sign::SignKind,
     standing::{Standing, holder},
     time::Timestamp,
 };
@@ -147,6 +148,14 @@ impl Judge {
                 first_packet_at: record.first_packet,
                 pack_techniques: Vec::new(),
             };
+            if let (Kind::GuessedLogin, Some(host)) = (kind, record.destinations.first()) {
+                let source = record.subject.to_string();
+                self.add_sign(
+                    *host,
+                    case.sign(SignKind::GuessedLogin, &source, &format!("{source} {}", detection.reason)),
+                    case,
+                );
+            }
             self.take_output(JudgeOutput { detection: Some(detection), ..JudgeOutput::default() });
         }
     }

@@ -78,7 +78,7 @@ impl Ensemble {
         measures.sort_by_key(|measure| Reverse(deviations[*measure as usize].abs()));
         measures.truncate(8);
         measures.sort_by_cached_key(|measure| {
-            let mut changed = Window { vector: window.vector, tokens: Vec::new() };
+            let mut changed = Window { vector: window.vector, ..Window::default() };
             changed.vector[*measure as usize] = median[*measure as usize];
             self.sum(&changed)
         });

@@ -1,4 +1,6 @@
 //! The envelope of models and samples: a mark, the list of measures, length, CRC-32C, and the value in postcard.
+//!
+//! An appendix may follow the value. Version 0.3.0 writes none, and skips it.
 
 use crate::measures::LIST;
 use serde::{Serialize, de::DeserializeOwned};
@@ -18,19 +20,21 @@ pub enum FormatError {
     Damaged,
 }
 
-pub(crate) fn seal(mark: Mark, value: &impl Serialize) -> Vec<u8> {
+pub(crate) fn seal(mark: Mark, value: &impl Serialize, appendix: Option<impl Serialize>) -> Vec<u8> {
     // Only sequences of unknown length fail, and no stored type has one.
-    let body = postcard::to_stdvec(value).unwrap_or_default();
+    let body = appendix
+        .map_or_else(|| postcard::to_stdvec(value), |appendix| postcard::to_stdvec(&(value, appendix)))
+        .unwrap_or_default();
     let length = u32::try_from(body.len()).unwrap_or(u32::MAX);
     [&mark[..], &[LIST], &length.to_le_bytes(), &crc32c::crc32c(&body).to_le_bytes(), &body].concat()
 }
 
 /// Reads the value at the start of `bytes`, and returns what follows it.
-pub(crate) fn open<T: DeserializeOwned>(
+pub(crate) fn open<T: DeserializeOwned, A: DeserializeOwned>(
     mark: Mark,
     bytes: &[u8],
     limit: usize,
-) -> Result<(T, &[u8]), FormatError> {
+) -> Result<(T, Option<A>, &[u8]), FormatError> {
     let rest = bytes.strip_prefix(&mark).ok_or(FormatError::Foreign)?;
     let (&[list], rest) = rest.split_first_chunk().ok_or(FormatError::Damaged)?;
     let (length, rest) = rest.split_first_chunk().ok_or(FormatError::Damaged)?;
@@ -46,18 +50,20 @@ pub(crate) fn open<T: DeserializeOwned>(
     if crc32c::crc32c(body).to_le_bytes() != *checksum {
         return Err(FormatError::Damaged);
     }
-    Ok((postcard::from_bytes(body).map_err(|_| FormatError::Damaged)?, rest))
+    let (value, appendix) = postcard::take_from_bytes(body).map_err(|_| FormatError::Damaged)?;
+    let appendix = (!appendix.is_empty()).then(|| postcard::from_bytes(appendix)).transpose();
+    Ok((value, appendix.map_err(|_| FormatError::Damaged)?, rest))
 }
 
 /// Reads a value that nothing follows.
-pub(crate) fn open_whole<T: DeserializeOwned>(
+pub(crate) fn open_whole<T: DeserializeOwned, A: DeserializeOwned>(
     mark: Mark,
     bytes: &[u8],
     limit: usize,
-) -> Result<T, FormatError> {
+) -> Result<(T, Option<A>), FormatError> {
     if bytes.len() > limit {
         return Err(FormatError::TooLarge(limit));
     }
-    let (value, rest) = open(mark, bytes, limit)?;
-    rest.is_empty().then_some(value).ok_or(FormatError::Damaged)
+    let (value, appendix, rest) = open(mark, bytes, limit)?;
+    rest.is_empty().then_some((value, appendix)).ok_or(FormatError::Damaged)
 }

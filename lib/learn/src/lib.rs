@@ -21,6 +21,7 @@ pub mod made_up;
 pub mod measures;
 mod model;
 mod random;
+mod rule;
 mod samples;
 pub mod sequence;
 #[cfg(test)]

@@ -20,7 +20,19 @@ pub struct Window {
     pub vector: Vector,
     /// Of the first flows, in the order of their starts.
     pub tokens: Vec<u8>,
+    /// The last day of a monitored host, in one window of five minutes. It is stored in the appendix of a frame.
+    #[serde(skip)]
+    pub day: Option<Day>,
 }
+
+/// For each of [`DAY_MEASURES`], an amount as a [`level`].
+pub type Day = [u16; DAY_MEASURES.len()];
+pub const DAY_MEASURES: [&str; 4] = [
+    "outside peers in a day",
+    "calls to one peer in a day",
+    "failed calls to one peer",
+    "hours of one connection",
+];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scale {
@@ -90,14 +102,19 @@ pub fn level(amount: u64) -> u16 {
     to_u16(log2(amount.saturating_add(1)))
 }
 
+/// Returns the amount that has this [`level`].
+#[expect(clippy::cast_possible_truncation, reason = "the conversion saturates")]
+pub(crate) fn amount(level: u16) -> u64 {
+    (libm::exp2((f64::from(level) + 0.5) / f64::from(DOUBLING)) - 0.5) as u64
+}
+
 impl Measure {
     /// Returns the amount or share that `vector` holds. Amounts above 350 are exact to 0.3 %.
-    #[expect(clippy::cast_possible_truncation, reason = "the conversion saturates")]
     pub fn value(self, vector: &Vector) -> u64 {
         let stored = vector[self as usize];
         match self.scale() {
             Scale::Share => stored.into(),
-            _ => (libm::exp2((f64::from(stored) + 0.5) / f64::from(DOUBLING)) - 0.5) as u64,
+            _ => amount(stored),
         }
     }
 
@@ -124,7 +141,12 @@ impl Window {
             _ if measure.scale() == Scale::Share => to_u16(value(measure)),
             _ => level(value(measure)),
         });
-        Self { vector, tokens }
+        Self { vector, tokens, day: None }
+    }
+
+    /// Whether the minute was busy enough to be measured. Other windows have only a day.
+    pub fn is_busy(&self) -> bool {
+        self.vector != [0; MEASURES]
     }
 
     /// Whether the initiator is in a monitored network.

@@ -7,6 +7,7 @@ use crate::{
     figures::share_from,
     frame::{self, FormatError, Mark},
     habits::MAX_HABITS,
+    rule::Rule,
 };
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -21,6 +22,9 @@ pub struct Model {
     /// The scores of windows with planted behaviour.
     pub(crate) planted: Vec<u32>,
     pub(crate) data: Histograms,
+    /// It is stored in the appendix. The models of 0.3.0 have none.
+    #[serde(skip)]
+    pub(crate) rule: Option<Rule>,
 }
 
 impl Model {
@@ -28,12 +32,14 @@ impl Model {
     pub const MAX_BYTES: usize = 1 << 20;
 
     pub fn to_bytes(&self) -> Vec<u8> {
-        frame::seal(MARK, self)
+        frame::seal(MARK, self, self.rule.as_ref())
     }
 
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, FormatError> {
-        let model: Self = frame::open_whole(MARK, bytes, Self::MAX_BYTES)?;
-        (model.ensemble.habits.vectors.len() <= MAX_HABITS).then_some(model).ok_or(FormatError::Damaged)
+        let (model, rule): (Self, _) = frame::open_whole(MARK, bytes, Self::MAX_BYTES)?;
+        (model.ensemble.habits.vectors.len() <= MAX_HABITS)
+            .then_some(Self { rule, ..model })
+            .ok_or(FormatError::Damaged)
     }
 
     /// Returns 0 until [`Self::with`] has set it.
@@ -53,12 +59,26 @@ impl Model {
 
     /// Returns 256 × n for a window as strange as one in 2ⁿ clean ones. It keeps growing beyond all of them.
     pub fn score(&self, window: &Window) -> u32 {
-        self.ensemble.score(window)
+        self.score_of_models(window).max(self.score_of_rule(window))
+    }
+
+    /// Returns the score without the simple rule.
+    pub fn score_of_models(&self, window: &Window) -> u32 {
+        if window.is_busy() { self.ensemble.score(window) } else { 0 }
+    }
+
+    /// Returns the score of the simple rule alone, which is 0 within its limits.
+    pub fn score_of_rule(&self, window: &Window) -> u32 {
+        self.rule.as_ref().map_or(0, |rule| rule.score(window))
     }
 
     /// Names the three measures that stand out, as in `peers 340, usually 4; …`.
     pub fn explain(&self, window: &Window) -> String {
-        self.ensemble.explain(window)
+        let decisive = self
+            .rule
+            .as_ref()
+            .filter(|rule| rule.score(window) > 0 && self.score_of_models(window) < self.threshold);
+        decisive.map_or_else(|| self.ensemble.explain(window), |rule| rule.explain(window))
     }
 
     /// Returns the share of the training's planted windows that reach `threshold`.
@@ -68,7 +88,7 @@ impl Model {
 
     /// Compares `recent` samples with those of the training.
     pub fn drift(&self, recent: &[Sample]) -> Drift {
-        self.data.compare(recent)
+        self.data.compare(&Vec::from_iter(recent.iter().filter(|it| it.window.is_busy()).cloned()))
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::{
     flow::address_and_network,
     frame::{self, FormatError, Mark},
-    measures::{ALPHABET, MAX_TOKENS, Window},
+    measures::{ALPHABET, Day, MAX_TOKENS, Window},
     random::mix,
 };
 use serde::{Deserialize, Serialize};
@@ -92,18 +92,27 @@ pub struct Batch {
 
 impl Batch {
     pub const MAX_BYTES: usize = 256 << 10;
-    /// These always fit into [`Self::MAX_BYTES`] together, at up to 186 and 141 bytes each.
+    /// These always fit into [`Self::MAX_BYTES`] together, at up to 199 and 141 bytes each.
     pub const MAX_SAMPLES: usize = 1024;
     pub const MAX_HOURS: usize = 256;
 
     /// Returns a frame, as it is sent and appended to files.
     pub fn to_bytes(&self) -> Vec<u8> {
-        frame::seal(MARK, self)
+        let days: Vec<_> = self.samples.iter().map(|sample| sample.window.day).collect();
+        frame::seal(MARK, self, days.iter().any(Option::is_some).then_some(&days))
     }
 
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, FormatError> {
-        let batch: Self = frame::open_whole(MARK, bytes, Self::MAX_BYTES)?;
-        batch.is_valid().then_some(batch).ok_or(FormatError::Damaged)
+        let (batch, days) = frame::open_whole(MARK, bytes, Self::MAX_BYTES)?;
+        Self::completed(batch, days)
+    }
+
+    fn completed(mut self, days: Option<Vec<Option<Day>>>) -> Result<Self, FormatError> {
+        self.samples
+            .iter_mut()
+            .zip(days.into_iter().flatten())
+            .for_each(|(sample, day)| sample.window.day = day);
+        self.is_valid().then_some(self).ok_or(FormatError::Damaged)
     }
 
     fn is_valid(&self) -> bool {
@@ -128,10 +137,10 @@ impl Iterator for Frames<'_> {
     fn next(&mut self) -> Option<Self::Item> {
         let next_mark = self.0.get(1..)?.windows(MARK.len()).position(|bytes| *bytes == MARK);
         let stretch = &self.0[..next_mark.map_or(self.0.len(), |position| position + 1)];
-        let opened = frame::open::<Batch>(MARK, stretch, Batch::MAX_BYTES);
-        let unread = opened.as_ref().map_or(0, |(_, rest)| rest.len());
+        let opened = frame::open::<Batch, _>(MARK, stretch, Batch::MAX_BYTES);
+        let unread = opened.as_ref().map_or(0, |(.., rest)| rest.len());
         self.0 = &self.0[stretch.len() - unread..];
-        Some(opened.and_then(|(batch, _)| batch.is_valid().then_some(batch).ok_or(FormatError::Damaged)))
+        Some(opened.and_then(|(batch, days, _)| batch.completed(days)))
     }
 }
 

@@ -8,6 +8,7 @@ use crate::{
     figures::mean,
     fixed::to_u32,
     made_up::with_planted,
+    rule::Rule,
     threshold::{STRANGE, with_margin},
 };
 use sha2::{Digest, Sha256};
@@ -16,7 +17,8 @@ use std::{
     fmt,
 };
 
-pub const NEEDED_WINDOWS: u64 = 5000;
+/// A quiet host has a window in each five minutes, and so 864 in three days.
+pub const NEEDED_WINDOWS: u64 = 750;
 pub const NEEDED_DAYS: u32 = 3;
 /// What must remain without the excluded addresses: 100 windows to rank, and 100 to evaluate.
 const MIN_WINDOWS: usize = 500;
@@ -116,6 +118,33 @@ pub fn train(mut samples: Vec<Sample>, training: Training<'_>) -> Result<Trained
             format!("{MIN_WINDOWS} windows of addresses without other evidence, and has {}", samples.len());
         return Err(Refusal::TooLittle(missing));
     }
+    let busy: Vec<_> = samples.iter().filter(|sample| sample.window.is_busy()).cloned().collect();
+    let days: Vec<_> = samples.iter().filter_map(|sample| sample.window.day).collect();
+    let mut trained = Trained {
+        model: Model {
+            version: 0,
+            threshold: STRANGE,
+            ensemble: Box::default(),
+            planted: Vec::new(),
+            data: Histograms::of(&busy),
+            rule: None,
+        },
+        figures: Vec::new(),
+        labels: Vec::new(),
+        data_digest: Sha256::digest(postcard::to_stdvec(&(&samples, days)).unwrap_or_default()).into(),
+        windows: samples.len() as u64,
+        left_out: 0,
+        needs_operator: false,
+    };
+    if busy.len() >= MIN_WINDOWS {
+        add_models(&mut trained, &busy, training)?;
+    }
+    trained.model.rule = Some(Rule::new(&samples, trained.model.threshold));
+    Ok(Trained { left_out: progress.windows - trained.windows, ..trained })
+}
+
+/// Fits the models to the windows of busy minutes. Without enough of them, a version has only the simple rule.
+fn add_models(trained: &mut Trained, samples: &[Sample], training: Training<'_>) -> Result<(), Refusal> {
     let fifth = samples.len() / 5;
     let (known, unseen) = samples.split_at(4 * fifth);
     let fitted = Fitted::new(known, training.seed, training.stop)?;
@@ -124,27 +153,15 @@ pub fn train(mut samples: Vec<Sample>, training: Training<'_>) -> Result<Trained
     }
     let random = &mut Random(!training.seed);
     let labelled = with_planted(&capped(unseen, random), random);
-    let (figures, mut labels) = (fitted.figures(&labelled), labelled.origins());
-    labels.push((Origin::Model, fitted.strangest as u64));
-    let windows = (samples.len() - fitted.capped - fitted.strangest) as u64;
-    let model = Model {
-        version: 0,
-        threshold: with_margin(highest_hour(&fitted.ensemble, &samples[3 * fifth..])),
-        planted: labelled.unusual().iter().map(|window| fitted.ensemble.score(window)).collect(),
-        ensemble: Box::new(fitted.ensemble),
-        data: Histograms::of(&samples),
-    };
-    Ok(Trained {
-        model,
-        figures,
-        labels,
-        data_digest: Sha256::digest(postcard::to_stdvec(&samples).unwrap_or_default()).into(),
-        windows,
-        left_out: progress.windows - windows,
-        needs_operator: training
-            .previous
-            .is_some_and(|previous| grows_stranger(previous, &samples[..fifth], unseen)),
-    })
+    (trained.figures, trained.labels) = (fitted.figures(&labelled), labelled.origins());
+    trained.labels.push((Origin::Model, fitted.strangest as u64));
+    trained.windows -= (fitted.capped + fitted.strangest) as u64;
+    trained.needs_operator =
+        training.previous.is_some_and(|previous| grows_stranger(previous, &samples[..fifth], unseen));
+    trained.model.threshold = with_margin(highest_hour(&fitted.ensemble, &samples[3 * fifth..]));
+    trained.model.planted = labelled.unusual().iter().map(|window| fitted.ensemble.score(window)).collect();
+    *trained.model.ensemble = fitted.ensemble;
+    Ok(())
 }
 
 /// Returns the highest score of an address's hour; if no hour has enough minutes, that of a minute.

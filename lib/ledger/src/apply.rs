@@ -161,7 +161,7 @@ impl Ledger {
                 Ok(Outcome::Done)
             }
             Command::NotEnrolled(_) => Ok(Outcome::Done),
-            Command::Import(import) => self.import(context, import, Origin::Import),
+            Command::Import(import) => self.import(context, import, Origin::Import, None),
             Command::Feed(command) => self.change_feed(context, command),
             Command::Decoy(command) => self.change_decoys(context, command),
             Command::Model(command) => self.change_models(context, command),
@@ -176,6 +176,10 @@ impl Ledger {
                 self.bouncer_add(context, name, *key_sha256, *scope)
             }
             Command::Host { name, command } => self.change_host(context, name, command),
+            Command::Signs(report) => Ok(self.add_signs(context, report)),
+            Command::Expect { host, peer, reason } => {
+                self.expect_peer(context, host, peer, reason.as_deref())
+            }
             Command::BackupFetched => {
                 self.backup_fetched_at = Some(context.now);
                 Ok(Outcome::Done)

@@ -141,6 +141,7 @@ pub(super) fn outcome_text(outcome: &Result<Outcome, Refusal>, version: u16) -> 
             Some(change) => format!("version {}: {}", change.version, change.state.name()),
             None => "only counted".to_owned(),
         },
+        Ok(Outcome::Detected(detection)) => detection.subject.to_string(),
         Ok(Outcome::Feed(feed)) => format!("{}, {} entries", feed.state, feed.entries),
         Ok(Outcome::Created(number)) => format!("number {number}"),
         Ok(Outcome::Breaker { open: true }) => "the breaker is open".to_owned(),
@@ -181,6 +182,9 @@ impl Command {
             Self::Import(_) => "import",
             Self::Forget { .. } => "forget",
             Self::Host { command, .. } => command.action(),
+            Self::Signs(_) => "suspects.signs",
+            Self::Expect { reason: Some(_), .. } => "suspects.expect",
+            Self::Expect { .. } => "suspects.unexpect",
             Self::BackupFetched => "snapshot.fetched",
             Self::BouncerAdd { .. } | Self::BouncerAddFor { .. } => "bouncer.add",
             Self::BouncerRemove { .. } => "bouncer.remove",
@@ -229,6 +233,7 @@ impl Command {
             Self::AuditHead { .. } => false,
             // The request for the backup has an entry.
             Self::BackupFetched => false,
+            Self::Signs(_) => false,
             _ => true,
         }
     }
@@ -236,7 +241,7 @@ impl Command {
     /// Returns whether the event stream reports the command.
     #[must_use]
     pub const fn is_reported(&self) -> bool {
-        self.is_audited() || matches!(self, Self::AuditHead { .. } | Self::Feed(_))
+        self.is_audited() || matches!(self, Self::AuditHead { .. } | Self::Feed(_) | Self::Signs(_))
     }
 
     /// Describes the object of the command for the audit trail. It never contains a secret.
@@ -258,7 +263,10 @@ impl Command {
             Self::Release { id, imported_for, .. } => format!("{id}, imported for {imported_for}"),
             Self::UnblockDecision { id, .. } => id.to_string(),
             Self::UnblockDecisions { ids, .. } => format!("{} decisions", ids.len()),
-            Self::BackupFetched | Self::Expire | Self::AgentsPrune { .. } => String::new(),
+            Self::Expect { host, peer, .. } => {
+                format!("{peer} for {}", if host.is_empty() { "all hosts" } else { host })
+            }
+            Self::Signs(_) | Self::BackupFetched | Self::Expire | Self::AgentsPrune { .. } => String::new(),
             Self::SensorNetworks { sensor, from, .. } => format!("{sensor} from {from}"),
             Self::NetworksAccept { sensor, .. } => sensor.clone(),
             Self::NeverBlockSet { owner, entries } => format!("{owner}: {} entries", entries.len()),

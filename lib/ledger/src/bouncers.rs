@@ -38,6 +38,7 @@ impl BouncerScope {
     #[must_use]
     pub fn includes(self, ports: Option<Ports>) -> bool {
         match (self, ports) {
+            (_, Some(Ports::Outgoing)) => false,
             (Self::EveryBlock, _) | (_, None) => true,
             (Self::AllPorts, _) => false,
             (Self::Closing(Ports::One(port)), Some(other))

@@ -293,6 +293,14 @@ pub enum Command {
     },
     /// Records that a backup went to another machine. Since version 6.
     BackupFetched,
+    /// Adds signs that a host is compromised. Since version 6.
+    Signs(Box<netguard_suspects::Report>),
+    /// Marks a peer as expected for a host, or for all if that is empty. Without a reason, removes the mark. Since version 6.
+    Expect {
+        host: String,
+        peer: String,
+        reason: Option<String>,
+    },
 }
 
 /// The result of a command.
@@ -357,6 +365,8 @@ pub enum Outcome {
     Feed(FeedOutcome),
     /// The versions of the model that have changed. For a detection: it was beyond the daily limit, and only counted.
     Models(Vec<ModelChange>),
+    /// The signs of a host have led to this detection.
+    Detected(Box<Detection>),
 }
 
 /// The reason for which a command was refused, with advice for the operator. The audit trail contains these texts,

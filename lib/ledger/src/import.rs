@@ -64,6 +64,7 @@ impl Ledger {
         context: &mut Context<'_>,
         import: &Import,
         origin: Origin,
+        ports: Option<Ports>,
     ) -> Result<Outcome, Refusal> {
         if import.entries.len() > MAX_IMPORT {
             return Err(Refusal::BadValue {
@@ -80,7 +81,7 @@ impl Ledger {
                 origin,
                 verb: import.verb,
                 prefix: entry.prefix,
-                ports: None,
+                ports,
                 kind: import.kind,
                 ttl_seconds: entry.ttl_seconds,
                 reason: entry.reason.as_deref().unwrap_or(&import.reason),
@@ -113,7 +114,11 @@ impl Ledger {
     ) -> Result<bool, Option<Refusal>> {
         self.check_requested(context, requested).map_err(Some)?;
         let expires_at = context.now.saturating_add(Duration::from_secs(requested.ttl_seconds));
-        match self.decisions.find(Target::Source(requested.prefix), requested.verb).cloned() {
+        match self
+            .decisions
+            .find(Target::of_source(requested.prefix, requested.ports), requested.verb)
+            .cloned()
+        {
             Some(live) if !live.is_simulated() && self.version() >= 4 => {
                 let RequestedDecision { origin, kind, reason, .. } = *requested;
                 let claim = Claim { origin, reason: reason.to_owned(), kind, until: expires_at };

@@ -56,6 +56,7 @@ mod room;
 mod share;
 mod state;
 pub mod stored;
+mod suspects;
 #[cfg(test)]
 mod tests;
 mod version;

@@ -103,6 +103,8 @@ pub struct Ledger {
     pub(crate) forgotten: crate::Forgotten,
     pub(crate) hosts: crate::hosts::Hosts,
     pub(crate) backup_fetched_at: Option<Timestamp>,
+    #[serde(skip)]
+    pub(crate) suspects: netguard_suspects::Suspects,
     pub(crate) quality: Quality,
     /// The version with which the installation began, on which defaults depend. `None`: one before 5. Stored since
     /// version 5.

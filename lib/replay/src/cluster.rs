@@ -23,6 +23,7 @@ const MAX_JUDGE_BYTES: usize = 64 << 20;
 pub(crate) struct Cluster {
     judge: Judge,
     ledger: Ledger,
+    pub(crate) signs: netguard_suspects::Recording,
     records: u64,
     ticked_at: Timestamp,
 }
@@ -30,7 +31,8 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn new(policy: Policy, at: Timestamp) -> Result<Self, Refusal> {
         let judge = Judge::new(0).with_max_bytes(MAX_JUDGE_BYTES);
-        let mut cluster = Self { judge, ledger: Ledger::new(), records: 0, ticked_at: at };
+        let mut cluster =
+            Self { judge, ledger: Ledger::new(), signs: Default::default(), records: 0, ticked_at: at };
         cluster.apply(Command::Initialise { cluster: "replay".to_owned(), never_block: Vec::new() }, at)?;
         cluster.apply(Command::RaiseVersion { to: NEWEST_VERSION }, at)?;
         cluster.apply(Command::PolicyApply { policy: Box::new(policy), base_version: 0 }, at)?;
@@ -79,6 +81,7 @@ impl Cluster {
                 blocks.extend(made.into_iter().filter(|it| it.verb == Verb::Block && !it.is_simulated()));
             }
         }
+        self.signs.add(self.judge.take_signs(), now);
         Ok(blocks)
     }
 

@@ -8,6 +8,7 @@ mod files;
 mod summary;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
 pub use summary::Summary;
 
@@ -17,6 +18,7 @@ use cluster::Cluster;
 use files::Files;
 use netguard_client::progress::Progress;
 use netguard_core::{
+    decision::Decision,
     net::Prefix,
     policy::{Mode, Policy},
     time::Timestamp,
@@ -33,7 +35,7 @@ use std::{
 /// The options of `netguard replay`.
 #[derive(Debug, Clone, Default, Args)]
 pub struct Replay {
-    /// Logs, also rotated and compressed ones, directories with logs, or - for standard input
+    /// Logs, also rotated and compressed ones, directories with logs, or - for standard input; captures, Zeek's conn.log or its directory
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
     /// Server that wrote the logs, such as nginx or exim [default: recognised in each file]
@@ -45,7 +47,13 @@ pub struct Replay {
     /// Policy to try in place of the default one; it is replayed in the mode enforce
     #[arg(long, value_name = "FILE")]
     pub policy: Option<PathBuf>,
-    /// What to print: a summary, or a line of JSON for each block
+    /// Your own addresses or networks in the traffic, separated by commas [default: those that Zeek marks as local, or all]
+    #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
+    pub own: Vec<netguard_core::net::Prefix>,
+    /// Parse the payloads in captures, as `application: on` does
+    #[arg(long)]
+    pub application: bool,
+    /// What to print: a summary, or a line of JSON for each block and each suspect host
     #[arg(short, long, value_enum, default_value = "table")]
     pub output: Output,
 }
@@ -61,7 +69,7 @@ pub enum Output {
 #[derive(Debug, Clone, Serialize)]
 pub struct Block {
     pub target: Prefix,
-    /// The line that led to it, counted from 1.
+    /// The line that led to it, counted from 1; 0 for traffic.
     pub line: u64,
     /// For how long it lasts from that line on.
     pub seconds: u64,
@@ -72,6 +80,20 @@ pub struct Block {
     pub reason: String,
     #[serde(skip)]
     pub at: Timestamp,
+}
+
+impl Block {
+    fn new(decision: Decision, file: &str, line: u64, at: Timestamp) -> Option<Self> {
+        Some(Self {
+            target: decision.target.source()?,
+            line,
+            seconds: decision.expires_at.since(at).as_secs(),
+            file: file.to_owned(),
+            ports: decision.target.ports().map(|ports| ports.to_string()),
+            reason: decision.reason,
+            at,
+        })
+    }
 }
 
 impl Replay {
@@ -87,7 +109,12 @@ impl Replay {
             })
             .and_then(|summary| {
                 match self.output {
-                    Output::Json => write!(io::stderr(), "{}", summary.omissions())?,
+                    Output::Json => {
+                        for suspect in &summary.traffic.suspects {
+                            writeln!(out, "{}", serde_json::to_string(suspect)?)?;
+                        }
+                        write!(io::stderr(), "{}", summary.omissions())?;
+                    }
                     Output::Table => write!(out, "{summary}")?,
                 }
                 Ok(out.flush()?)
@@ -107,7 +134,17 @@ impl Replay {
         let progress = if is_printing { Progress::default() } else { Progress::start("replaying") };
         let (mut sensor, mut summary, policy) = (ReplaySensor::default(), Summary::default(), self.policy()?);
         let format = self.format.as_deref().map(AccessFormat::parse).transpose().context("--format")?;
-        let mut files = Files::open(self, &format.unwrap_or_default(), &mut sensor, &mut summary)?;
+        let mut logs = Self { files: Vec::new(), ..self.clone() };
+        for path in &self.files {
+            match traffic::open(path)? {
+                Some(input) => self.run_traffic(path, input, &mut summary, on_block)?,
+                None => logs.files.push(path.clone()),
+            }
+        }
+        if logs.files.is_empty() {
+            return Ok(summary);
+        }
+        let mut files = Files::open(&logs, &format.unwrap_or_default(), &mut sensor, &mut summary)?;
         let mut cluster = Cluster::new(policy, files.first_time())?;
         let mut done = 0_u64;
         while let Some((file, log, line)) = files.next(&mut sensor, &mut summary) {
@@ -126,16 +163,7 @@ impl Replay {
                 for decision in
                     cluster.observe(&record, at).with_context(|| format!("{file}, line {number}"))?
                 {
-                    let Some(target) = decision.target.source() else { continue };
-                    let block = Block {
-                        target,
-                        line: number,
-                        seconds: decision.expires_at.since(at).as_secs(),
-                        file: file.to_owned(),
-                        ports: decision.target.ports().map(|ports| ports.to_string()),
-                        reason: decision.reason,
-                        at,
-                    };
+                    let Some(block) = Block::new(decision, file, number, at) else { continue };
                     on_block(&block)?;
                     summary.add_block(block, sensor.standing(visit.source, at));
                 }

@@ -22,6 +22,57 @@ pub struct Summary {
     /// The place of a line that could not be read.
     example: String,
     sources: BTreeMap<Prefix, Blocked>,
+    pub(crate) traffic: Traffic,
+}
+
+/// What captures and the logs of Zeek show about our own hosts.
+#[derive(Debug, Default)]
+pub(crate) struct Traffic {
+    pub(crate) recordings: u64,
+    pub(crate) packets: u64,
+    pub(crate) suspects: Vec<netguard_suspects::RankedHost>,
+    pub(crate) lacks_own: bool,
+    /// The recordings in which no address of `--own` calls a peer.
+    pub(crate) without_own: Vec<String>,
+}
+
+impl fmt::Display for Traffic {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(
+            f,
+            "Read the traffic of {} in {}.",
+            count(self.packets, "packet"),
+            count(self.recordings, "recording")
+        )?;
+        if self.lacks_own {
+            writeln!(f, "Every address counts as one of your hosts: name yours with --own.")?;
+        }
+        for name in &self.without_own {
+            writeln!(f, "No address of --own called a peer in {}: check these addresses.", one_line(name))?;
+        }
+        let alerts = self.suspects.iter().filter(|it| it.may_be_compromised()).count();
+        writeln!(
+            f,
+            "NetGuard would have reported {} as possibly compromised.",
+            count(alerts as u64, "host")
+        )?;
+        for suspect in self.suspects.iter().take(MAX_ROWS) {
+            let verdict =
+                if suspect.may_be_compromised() { "may be compromised" } else { "has only weak signs" };
+            writeln!(f, "\n{} {verdict} ({} points)", suspect.host, suspect.points)?;
+            for it in &suspect.signs {
+                let parts: Vec<_> = [it.sign.text.as_str()]
+                    .into_iter()
+                    .chain(it.sign.circumstances().map(|words| words as &str))
+                    .collect();
+                writeln!(f, "{:5}  {}: {}", it.points, it.sign.kind.name(), parts.join("; "))?;
+            }
+        }
+        if self.suspects.len() > MAX_ROWS {
+            writeln!(f, "\nand {} more: `-o json` prints every host", self.suspects.len() - MAX_ROWS)?;
+        }
+        writeln!(f)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -116,6 +167,22 @@ fn write_table(f: &mut fmt::Formatter<'_>, rows: &[(&Prefix, &Blocked)]) -> fmt:
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.traffic.recordings > 0 {
+            self.traffic.fmt(f)?;
+        }
+        if self.files == 0 && self.traffic.recordings > 0 {
+            writeln!(
+                f,
+                "{}It would have blocked {}.",
+                self.omissions(),
+                count(self.sources.len() as u64, "source")
+            )?;
+            return self
+                .sources
+                .iter()
+                .take(MAX_ROWS)
+                .try_for_each(|(source, it)| writeln!(f, "{source}: {}", one_line(&it.reason)));
+        }
         write!(
             f,
             "Read {} in {}.\n{}",

@@ -213,3 +213,48 @@ fn a_log_with_its_newest_line_first_is_named_and_blocks_nobody() {
     let summary = replay.run(&mut |block| panic!("{block:?}")).unwrap();
     assert!(summary.omissions().contains("its newest line is first"), "{summary}");
 }
+
+#[test]
+fn a_timer_in_the_rotated_logs_of_zeek_is_an_alert_if_its_local_client_used_no_name() {
+    const COLUMNS: &str = "#fields\tts\tid.orig_h\tid.orig_p\tid.resp_h\tid.resp_p";
+    let time = |number: usize| 1_700_000_000 + number * 202;
+    let alerts = |answer: &str, server_name: &str| {
+        let directory = tempfile::tempdir().unwrap();
+        let write = |name, columns, rows: String| {
+            fs::write(directory.path().join(name), format!("{COLUMNS}\t{columns}\n{rows}")).unwrap()
+        };
+        for (name, calls) in [("conn.00:00:00-12:00:00.log", 0..300), ("conn.log", 300..600)] {
+            write(
+                name,
+                "proto\tconn_state\torig_bytes\tlocal_orig",
+                lines(calls, |row| {
+                    let (client, is_local) = [("10.0.0.8", 'T'), ("198.51.100.1", 'F')][row % 2];
+                    format!(
+                        "{}\t{client}\t{}\t{SOURCE}\t443\ttcp\tSF\t{}\t{is_local}\n",
+                        time(row / 2),
+                        40_000 + row,
+                        300 + row * 371 % 900
+                    )
+                }),
+            );
+        }
+        write(
+            "dns.log",
+            "query\tanswers",
+            lines(0..300, |row| {
+                format!("{}\t10.0.0.8\t5000\t10.0.0.1\t53\ta.example\tb.example,{answer}\n", time(row))
+            }),
+        );
+        write(
+            "ssl.log",
+            "server_name",
+            format!("{}\t10.0.0.8\t40000\t{SOURCE}\t443\t{server_name}\n", time(0)),
+        );
+        let summary = Replay { files: vec![directory.path().into()], ..Replay::default() }
+            .run(&mut |_| Ok(()))
+            .unwrap();
+        Vec::from_iter(summary.traffic.suspects.iter().map(|it| format!("{} {}", it.host, it.points)))
+    };
+    assert_eq!(alerts("192.0.2.1", "-"), ["10.0.0.8 100"]);
+    assert_eq!([alerts(SOURCE, "-"), alerts("192.0.2.1", "a.example")], [["10.0.0.8 30"]; 2]);
+}

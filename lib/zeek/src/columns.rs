@@ -1,7 +1,7 @@
 //! The columns that are read, and the names that Zeek and shippers give them.
 
 /// Zeek's name of each column, and those in the Elastic Common Schema and in Splunk.
-const COLUMNS: [(&str, &[&str]); 17] = [
+const COLUMNS: [(&str, &[&str]); 22] = [
     ("ts", &["timestamp"]),
     ("id.orig_h", &["orig_h", "source.ip", "src_ip"]),
     ("id.orig_p", &["orig_p", "source.port", "src_port"]),
@@ -20,6 +20,12 @@ const COLUMNS: [(&str, &[&str]); 17] = [
     ("orig_ip_bytes", &["source.bytes"]),
     ("resp_pkts", &["destination.packets"]),
     ("resp_ip_bytes", &["destination.bytes"]),
+    ("local_orig", &["zeek.connection.local_orig"]),
+    // Those of `dns.log`, and of `ssl.log`.
+    ("query", &[]),
+    ("qtype", &[]),
+    ("answers", &[]),
+    ("server_name", &[]),
 ];
 
 /// A column, as one of its names selects it.

@@ -4,16 +4,20 @@ use crate::{RowError, RowReader};
 use netguard_core::time::Timestamp;
 use netguard_detect::flow::{FlowId, FlowSummary};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io::{self, BufRead, Read as _},
+    net::IpAddr,
 };
 
 /// Rows that are sorted at a time, in about 80 MB. Zeek writes a row up to five minutes after its flow.
 const SORTED_ROWS: usize = 262_144;
 /// Longest line, as for live logs. The rest counts as further lines.
-const MAX_LINE_BYTES: u64 = 64 << 10;
+pub(crate) const MAX_LINE_BYTES: u64 = 64 << 10;
 /// A file that begins with this number of other lines is no `conn.log`.
 const MAX_FIRST_SKIPPED: u64 = 10_000;
+
+/// The most local addresses that are remembered.
+const MAX_LOCAL: usize = 1 << 16;
 
 /// The flows of a log, in the order of their ends.
 #[derive(Debug)]
@@ -25,6 +29,8 @@ pub struct ConnFile<R> {
     lines: u64,
     /// The number of the first line that was not understood, and the cause.
     pub first_skipped: Option<(u64, RowError)>,
+    /// The clients that `local_orig` marks as local.
+    pub local: BTreeSet<IpAddr>,
     pub rows: u64,
     pub skipped: u64,
     /// Why the input has ended early.
@@ -40,6 +46,7 @@ impl<R: BufRead> ConnFile<R> {
             sorted: BTreeMap::new(),
             lines: 0,
             first_skipped: None,
+            local: BTreeSet::new(),
             rows: 0,
             skipped: 0,
             failure: None,
@@ -64,13 +71,19 @@ impl<R: BufRead> ConnFile<R> {
 
     fn add(&mut self, line: &[u8]) {
         self.lines += 1;
-        let read = self.reader.read(line);
+        let read = self.reader.read_as(line, |values| {
+            Ok((
+                crate::row::flow(values)?,
+                values.get("local_orig").is_some_and(|it| it.starts_with(['T', 't'])),
+            ))
+        });
         let follows_title = self.rows == 0 && matches!(self.first_skipped, Some((_, RowError::OtherText)));
         if follows_title && self.reader.knows_columns() {
             (self.skipped, self.first_skipped) = (0, None);
         }
         match read {
-            Ok(Some(row)) => {
+            Ok(Some((row, is_local))) => {
+                self.local.extend((is_local && self.local.len() < MAX_LOCAL).then_some(row.flow.source));
                 self.rows += 1;
                 let id = FlowId::new(0, u32::try_from(self.rows).unwrap_or_default());
                 self.sorted.insert((row.end, self.rows), Box::new(FlowSummary { id, ..row }));

@@ -15,6 +15,8 @@ const MAX_COLUMNS: usize = 256;
 /// Objects with a longer name, with those of their parents, contain no column.
 const MAX_NAME: usize = 32;
 
+type Convert<T> = fn(&Values<'_>) -> Result<T, RowError>;
+
 /// Reads the lines of one log in their order.
 #[derive(Debug, Default)]
 pub struct RowReader {
@@ -28,6 +30,10 @@ impl RowReader {
     ///
     /// Errors: [`RowError`]. Later lines can still be read.
     pub fn read(&mut self, line: &[u8]) -> Result<Option<FlowSummary>, RowError> {
+        self.read_as(line, row::flow)
+    }
+
+    pub(crate) fn read_as<T>(&mut self, line: &[u8], convert: Convert<T>) -> Result<Option<T>, RowError> {
         if line.starts_with(b"\xff\xfe") || line.starts_with(b"\xfe\xff") {
             return Err(RowError::Utf16);
         }
@@ -38,7 +44,7 @@ impl RowReader {
             return Err(RowError::CarriageReturns);
         }
         if line.starts_with(['{', '[']) {
-            return read_json(line).map(Some);
+            return read_json(line, convert).map(Some);
         }
         if let Some(names) = line.strip_prefix("#fields") {
             self.set_header(names.get(1..).unwrap_or_default());
@@ -47,7 +53,7 @@ impl RowReader {
         if (line.starts_with('#') && !is_header(line)) || line.trim_matches(SEPARATORS).is_empty() {
             return Ok(None);
         }
-        match self.read_columns(line) {
+        match self.read_columns(line, convert) {
             // `zeek-cut -m` and exports write only the names.
             Err(_) if is_header(line) => {
                 self.set_header(line);
@@ -67,7 +73,7 @@ impl RowReader {
         while self.columns.pop_if(|column| column.is_none()).is_some() {}
     }
 
-    fn read_columns(&self, line: &str) -> Result<FlowSummary, RowError> {
+    fn read_columns<T>(&self, line: &str, convert: Convert<T>) -> Result<T, RowError> {
         if self.columns.is_empty() {
             let has_address = line.split_whitespace().any(|word| word.parse::<std::net::IpAddr>().is_ok());
             return Err(match line {
@@ -83,7 +89,7 @@ impl RowReader {
                 values.set(*column, text);
             }
         }
-        row::flow(&values)
+        convert(&values)
     }
 }
 
@@ -106,12 +112,12 @@ fn split(line: &str, separator: char) -> impl Iterator<Item = &str> {
     line.split(is_end).filter(move |value| separator != ' ' || !value.is_empty())
 }
 
-fn read_json(line: &str) -> Result<FlowSummary, RowError> {
+fn read_json<T>(line: &str, convert: Convert<T>) -> Result<T, RowError> {
     let mut found = Vec::new();
     find_columns("", serde_json::from_str(line).map_err(|_| RowError::Json)?, &mut found);
     let mut values = Values::default();
     found.iter().for_each(|(column, text)| values.set(*column, text));
-    row::flow(&values)
+    convert(&values)
 }
 
 fn find_columns(parents: &str, object: Map<String, Value>, found: &mut Vec<(Column, String)>) {

@@ -113,7 +113,7 @@ fn traffic(values: &Values<'_>, names: [&'static str; 3], fewest_packets: u64) -
     Ok(Traffic { packets, bytes: bytes?.unwrap_or(payload), payload, flags: TcpFlags::default() })
 }
 
-fn required<'a>(values: &Values<'a>, name: &'static str) -> Result<&'a str, RowError> {
+pub(crate) fn required<'a>(values: &Values<'a>, name: &'static str) -> Result<&'a str, RowError> {
     values.get(name).ok_or(RowError::Missing(name))
 }
 
@@ -128,7 +128,7 @@ fn amount(values: &Values<'_>, name: &'static str) -> Result<Option<u64>, RowErr
     Ok(Some(amount.min(MAX_AMOUNT)))
 }
 
-fn time(text: &str) -> Option<Timestamp> {
+pub(crate) fn time(text: &str) -> Option<Timestamp> {
     let Ok(number) = text.parse::<f64>() else { return parse_iso_time(text.as_bytes()) };
     // Spreadsheets round times to `1.67702E+09`, and `20230222000003` is no number of milliseconds.
     if text.find(['e', 'E']).is_some_and(|digits| digits < 8) || number >= 1e13 {

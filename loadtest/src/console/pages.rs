@@ -35,7 +35,7 @@ pub(super) fn all(attacker: Ipv4Addr, host: &str) -> Vec<Page> {
     let host = format!("/ui/hosts?name={host}");
     let explain = format!("/ui/explain?what={attacker}");
     let unblock = format!("/ui/preview?act=unblock&what={attacker}");
-    let pages: [(&'static str, &str); 35] = [
+    let pages: [(&'static str, &str); 36] = [
         ("overview-24h", "/ui/"),
         ("overview-7d", "/ui/?range=7d"),
         ("top", "/ui/top?by=networks"),
@@ -55,6 +55,7 @@ pub(super) fn all(attacker: Ipv4Addr, host: &str) -> Vec<Page> {
         ("host", &host),
         ("events", "/ui/history"),
         ("traffic", "/ui/traffic"),
+        ("suspects", "/ui/suspects"),
         ("intel", "/ui/intel"),
         ("preview-feed", "/ui/preview?act=add-feed&what=feodo"),
         ("decoys", "/ui/decoys"),

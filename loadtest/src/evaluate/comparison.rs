@@ -20,6 +20,8 @@ pub struct JudgedCapture {
     pub records: usize,
     pub decisions: Vec<JudgeDecision>,
     pub warnings: Vec<JudgeWarning>,
+    /// The addresses with signs of a compromise, the most suspect first.
+    pub suspects: Vec<netguard_suspects::RankedHost>,
     /// The subjects and reasons of what is only reported.
     pub alerts: BTreeSet<(String, String)>,
     /// Why the file could only be read partially.
@@ -66,8 +68,14 @@ pub struct EvaluatedCapture {
 }
 
 impl Truth {
+    /// Labels have `beacon` for every kind of infection.
+    pub(super) fn is_infected(&self, host: &String) -> bool {
+        self.kinds.contains(&Kind::Beacon)
+            && matches!(&self.sources, Sources::Listed(hosts) if hosts.contains(host))
+    }
+
     /// Returns whether the capture contains an attack.
-    pub(super) fn is_attack(&self) -> bool {
+    pub(crate) fn is_attack(&self) -> bool {
         matches!(self.verdict, TruthLabel::Attack | TruthLabel::Weak)
     }
 
@@ -151,6 +159,10 @@ impl EvaluatedCapture {
             .map(|found| format!("{} of {}, which is innocent: {}", found.verb, found.target, found.reason))
             .collect();
         self.wrong_sources = self.wrong.len();
+        if self.judged.suspects.iter().any(|it| it.may_be_compromised() && truth.is_infected(&it.host)) {
+            (self.outcome, self.missed) = (Some(Outcome::Found), None);
+            return;
+        }
         let is_brief = self.judged.seconds < MIN_FLOOD_SECONDS;
         if is_brief && self.outcome == Some(Outcome::Missed) && truth.kinds.iter().copied().all(is_flood) {
             self.verdict = Some(TruthLabel::Weak);
@@ -160,8 +172,10 @@ impl EvaluatedCapture {
     }
 
     fn expect_no_decision(&mut self) {
-        let JudgedCapture { decisions, warnings, .. } = &self.judged;
-        let is_silent = decisions.is_empty() && warnings.is_empty();
+        let JudgedCapture { decisions, warnings, suspects, .. } = &self.judged;
+        let alerts: Vec<_> =
+            suspects.iter().filter(|it| it.may_be_compromised()).map(|it| it.summary()).collect();
+        let is_silent = alerts.is_empty() && decisions.is_empty() && warnings.is_empty();
         self.outcome = Some(if is_silent { Outcome::Silent } else { Outcome::Alarmed });
         let wrong = decisions.iter().map(|found| {
             format!("{} of {} for {}, but there was no attack", found.verb, found.target, found.reason)
@@ -169,7 +183,7 @@ impl EvaluatedCapture {
         let warned = warnings.iter().map(|warned| {
             format!("warning about {} for {}, but there was no attack", warned.subject, warned.reason)
         });
-        self.wrong = wrong.chain(warned).collect();
+        self.wrong = wrong.chain(warned).chain(alerts).collect();
     }
 
     /// Returns whether a decision has this kind, whatever source it names.

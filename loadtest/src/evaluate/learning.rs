@@ -9,10 +9,12 @@ use super::{
 use crate::traffic::{Traffic, fleet::Fleet};
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
+    net::Prefix,
     policy::{Mode, Policy},
     subject::Subject,
 };
 use netguard_learn::{HourScore, Model, Sample, ScoredHour, Training, threshold_for, train};
+use netguard_sensor::{capture::Filter, read::Input};
 use std::{collections::BTreeMap, net::IpAddr, path::Path, sync::Arc, thread, time::Duration};
 
 /// The default of `models.false_alarms`.
@@ -83,7 +85,14 @@ impl Observed {
     }
 
     pub(crate) fn capture(data: &Path, truth: &Truth, model: Option<&Arc<Model>>) -> anyhow::Result<Self> {
-        let detectors = Detectors { model: model.cloned(), keeps_samples: true, ..Detectors::default() };
+        let own = match Input::open(&data.join(&truth.path), Filter::default())? {
+            Input::Rows(mut log, _) => {
+                log.by_ref().for_each(drop);
+                log.local.iter().copied().map(Prefix::host).collect()
+            }
+            Input::Packets(_) => Vec::new(),
+        };
+        let detectors = Detectors { own, model: model.cloned(), keeps_samples: true, ..Detectors::default() };
         let mut read = CaptureEvidence::from_file(&data.join(&truth.path), &detectors)?;
         let findings = read.sent.extract_if(.., |(_, record)| record.counters.get(Fact::UnusualHour) > 0);
         let findings = first_findings(findings.map(|(_, record)| record).collect());

@@ -51,11 +51,12 @@ struct DecisionWithCaptures {
 
 impl MergedResult {
     pub(super) fn new(captures: &[(&Truth, CaptureEvidence)], policy: &Policy) -> Self {
-        let decisions = decide(captures, policy);
+        let (decisions, compromised) = decide(captures, policy);
         let is_found = |(number, truth): &(usize, &Truth)| {
             decisions
                 .iter()
                 .any(|decided| decided.seen_in.contains(number) && truth.is_found_by(&decided.found))
+                || compromised.iter().any(|(capture, host)| capture == number && truth.is_infected(host))
         };
         let with_verdict = |verdict| {
             let truths = captures.iter().map(|(truth, _)| *truth).enumerate();
@@ -88,8 +89,11 @@ impl MergedResult {
     }
 }
 
-/// Judges the evidence of all captures in the order in which it was sent.
-fn decide(captures: &[(&Truth, CaptureEvidence)], policy: &Policy) -> Vec<DecisionWithCaptures> {
+/// Judges the evidence of all captures in the order in which it was sent. Also returns the compromised hosts with their captures.
+fn decide(
+    captures: &[(&Truth, CaptureEvidence)],
+    policy: &Policy,
+) -> (Vec<DecisionWithCaptures>, Vec<(usize, String)>) {
     let mut sent = Vec::new();
     for (capture, (_, recording)) in captures.iter().enumerate() {
         let numbered = (1_u64..).zip(&recording.sent);
@@ -108,7 +112,10 @@ fn decide(captures: &[(&Truth, CaptureEvidence)], policy: &Policy) -> Vec<Decisi
         let subject = addresses.map_subject(capture, record.subject.clone());
         seen_in.entry(subject.clone()).or_default().insert(capture);
         original_subjects.insert(subject.clone(), record.subject.clone());
-        let shifted_record = shift_record(record, subject, begins_at);
+        let mut shifted_record = shift_record(record, subject.clone(), begins_at);
+        if let (Subject::Source(host), false) = (subject, record.signs.is_empty()) {
+            shifted_record.destinations = vec![host];
+        }
         let found = timeline.arrive(&format!("capture-{capture}"), sequence, at, &shifted_record);
         let original_subject = |target: &Target| match target {
             Target::Source(prefix) | Target::SourceAt(_, prefix) => {
@@ -129,7 +136,12 @@ fn decide(captures: &[(&Truth, CaptureEvidence)], policy: &Policy) -> Vec<Decisi
             found: JudgeDecision { target: restore_address(found.target, subject), ..found },
         }
     });
-    decided.collect()
+    let compromised =
+        timeline.signs.ranking().into_iter().filter(|it| it.may_be_compromised()).filter_map(|it| {
+            let subject = Subject::Source(it.host.parse().ok()?);
+            Some((*seen_in.get(&subject)?.first()?, original_subjects.get(&subject)?.to_string()))
+        });
+    (decided.collect(), compromised.collect())
 }
 
 /// Converts a time from a capture that starts at `begins_at` to one that starts at [`COMMON_START`].

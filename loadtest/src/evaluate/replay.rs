@@ -7,7 +7,7 @@ use netguard_core::{
     policy::Policy,
     time::Timestamp,
 };
-use netguard_detect::{application::ApplicationLimits, baseline::BaselineLimits};
+use netguard_detect::baseline::BaselineLimits;
 use netguard_intel::Sets;
 use netguard_judge::Fleet;
 use netguard_learn::{Model, Sample};
@@ -25,6 +25,9 @@ pub(super) struct Detectors {
     pub(super) feeds: Arc<Sets>,
     pub(super) model: Option<Arc<Model>>,
     pub(super) keeps_samples: bool,
+    /// Whether sensors parse no payloads, as by default.
+    pub(super) lacks_parsers: bool,
+    pub(super) own: Vec<netguard_core::net::Prefix>,
 }
 
 /// The evidence from one capture, in the time of the capture.
@@ -94,6 +97,7 @@ impl CaptureEvidence {
         }
         JudgedCapture {
             decisions,
+            suspects: timeline.signs.ranking(),
             warnings: timeline.warnings,
             alerts: timeline.alerts,
             packets: self.packets,
@@ -105,10 +109,11 @@ impl CaptureEvidence {
 }
 
 fn pipeline(detectors: &Detectors) -> Pipeline {
-    let application = Some(ApplicationLimits::default());
     let baselines = Some(BaselineLimits::default());
-    let mut pipeline =
-        Pipeline::new(PipelineSettings { application, baselines, ..PipelineSettings::replay() });
+    let mut pipeline = Pipeline::new(PipelineSettings {
+        baselines,
+        ..PipelineSettings::for_file(&detectors.own, !detectors.lacks_parsers)
+    });
     pipeline.set_feeds(detectors.feeds.clone());
     if detectors.model.is_some() || detectors.keeps_samples {
         pipeline.set_scorer(Scorer::for_replay(detectors.model.clone(), detectors.keeps_samples));

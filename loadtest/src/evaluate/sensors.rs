@@ -150,7 +150,16 @@ impl<'a> HostSensors<'a> {
     }
 
     pub(super) fn warnings(&self) -> Vec<JudgeWarning> {
-        self.judge.warnings.clone()
+        let compromised =
+            self.judge.signs.ranking().into_iter().filter(|it| it.may_be_compromised()).filter_map(|it| {
+                Some(JudgeWarning {
+                    subject: it.host.parse().ok()?,
+                    kinds: vec![netguard_core::kind::Kind::Compromised],
+                    score: 100,
+                    reason: it.summary(),
+                })
+            });
+        self.judge.warnings.iter().cloned().chain(compromised).collect()
     }
 
     /// Returns what the sensors dropped at their limits, by the name of the counter. Dropped evidence cannot

@@ -75,6 +75,7 @@ pub(super) struct TimedJudge<'a> {
     last_tick: Timestamp,
     /// The activity of each source, and towards each host and protocol.
     activities: BTreeMap<Subject, Activity>,
+    pub(super) signs: netguard_suspects::Recording,
     pub(super) warnings: Vec<JudgeWarning>,
     /// The subjects and reasons of what is only reported.
     pub(super) alerts: BTreeSet<(String, String)>,
@@ -89,6 +90,7 @@ impl<'a> TimedJudge<'a> {
             trace: TraceParent::default(),
             last_tick: Timestamp::default(),
             activities: BTreeMap::new(),
+            signs: Default::default(),
             warnings: Vec::new(),
             alerts: BTreeSet::new(),
         }
@@ -124,6 +126,7 @@ impl<'a> TimedJudge<'a> {
         }));
         self.alerts
             .extend(self.judge.take_detections().into_iter().map(|it| (it.subject.to_string(), it.reason)));
+        self.signs.add(self.judge.take_signs(), now);
         let found = proposals.into_iter().map(|proposal| JudgeDecision {
             seconds: now.since(self.attack_start(&proposal, now)).as_secs_f64(),
             verb: proposal.verb,

@@ -49,6 +49,8 @@ pub struct KindTotals {
 /// The results of all captures. The totals include kinds without a detection, which count as missed.
 #[derive(Debug, Clone, Serialize)]
 pub struct Evaluation {
+    /// All other fields are with `application: on`.
+    pub default_settings: Option<super::DefaultSettings>,
     pub attack: Recall,
     pub weak: Recall,
     pub benign: Alarms,
@@ -97,6 +99,7 @@ impl Evaluation {
             ordinary: None,
             quality: quality::figures(&cases),
             gains: Vec::new(),
+            default_settings: None,
             ok: cases.iter().all(|case| case.wrong.is_empty()),
             cases,
         }

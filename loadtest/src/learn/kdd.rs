@@ -82,7 +82,7 @@ fn read(directory: &Path) -> anyhow::Result<Vec<(Window, bool)>> {
     columns.sort_by_key(|(_, counts)| counts.values().copied().max());
     let convert = |row: &Vec<&str>| {
         let vector = from_fn(|place| encode(row[columns[place].0], &columns[place].1));
-        (Window { vector, tokens: Vec::new() }, !row[COLUMNS].starts_with("normal"))
+        (Window { vector, ..Window::default() }, !row[COLUMNS].starts_with("normal"))
     };
     Ok(rows.iter().map(convert).collect())
 }

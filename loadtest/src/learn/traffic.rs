@@ -80,15 +80,22 @@ pub(super) fn windows(options: &Options) -> anyhow::Result<Windows> {
         let address = digest(*address);
         sensors.flat_map(|(_, samples)| samples).filter(move |sample| sample.address == address)
     };
+    let is_busy = |sample: &&Sample| sample.window.is_busy();
     Ok(Windows {
-        learn: learnt.from.iter().flat_map(Observed::samples).cloned().collect(),
-        ordinary: fleets.iter().chain(harmless_captures).flat_map(Observed::samples).cloned().collect(),
-        attacks: attackers.clone(),
-        planted: planted.planted.iter().flat_map(of_initiator).cloned().collect(),
+        learn: learnt.from.iter().flat_map(Observed::samples).filter(is_busy).cloned().collect(),
+        ordinary: fleets
+            .iter()
+            .chain(harmless_captures)
+            .flat_map(Observed::samples)
+            .filter(is_busy)
+            .cloned()
+            .collect(),
+        attacks: attackers.iter().filter(is_busy).cloned().collect(),
+        planted: planted.planted.iter().flat_map(of_initiator).filter(is_busy).cloned().collect(),
     })
 }
 
-fn digest(address: IpAddr) -> u64 {
+pub(super) fn digest(address: IpAddr) -> u64 {
     Digests::new(Scorer::REPLAY_KEY).address(address)
 }
 

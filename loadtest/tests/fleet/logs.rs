@@ -124,7 +124,7 @@ async fn a_host_that_guesses_a_password_of_another_loses_only_ssh_and_raises_two
         let deadline = Instant::now() + DEADLINE;
         loop {
             let alerts = admin.run(&["alerts"])?.to_string();
-            if ["guessed_login", "member_attack"].iter().all(|kind| alerts.contains(kind)) {
+            if ["after guessing passwords", "member_attack"].iter().all(|kind| alerts.contains(kind)) {
                 break;
             }
             ensure!(Instant::now() < deadline, "{alerts}");

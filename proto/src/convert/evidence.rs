@@ -190,6 +190,7 @@ impl From<EvidenceRecord> for v1::EvidenceRecord {
             logs: record.logs.into_iter().map(Into::into).collect(),
             attacked: record.attacked.map_or(0, wire_service),
             contacts: record.contacts,
+            signs: record.signs.into_iter().map(Into::into).collect(),
             client: record.client,
         }
     }

@@ -14,6 +14,7 @@ mod memory;
 mod missing_resources;
 mod namespaces;
 mod nftables;
+mod outgoing;
 mod packet_cost;
 mod panic_scale;
 mod preflight;

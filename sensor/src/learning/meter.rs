@@ -11,14 +11,17 @@ use netguard_detect::{
     conversations::LongFlows,
     evidence::Accumulator,
     flow::{FlowEndReason, FlowState, FlowSummary},
+    outbound::OutboundDetector,
     packet::FiveTuple,
 };
-use netguard_learn::{Activity, Batch, Direction, Flow, Outcome};
+use netguard_learn::{Activity, Batch, Direction, Flow, Outcome, measures::level};
 use std::time::Duration;
 use tokio::sync::mpsc;
 
 /// The response code of DNS for a name that does not exist (RFC 1035 section 4.1.1).
 const NAME_ERROR: u16 = 3;
+/// A host's day is in one of this number of minutes, which gives an hour enough windows for an alarm.
+const MINUTES_PER_DAY_WINDOW: u32 = 5;
 
 /// Where complete minutes go.
 #[derive(Debug)]
@@ -37,6 +40,8 @@ pub(crate) struct Meter {
     current: Minute,
     /// The end of the current minute, from the first flush that finds an initiator in it.
     due: Option<Timestamp>,
+    /// The first minute that gets the days of the hosts again.
+    days_due: u32,
     long_flows: LongFlows,
     table_full: u64,
     queue_full: u64,
@@ -51,6 +56,7 @@ impl Meter {
             trusted_tunnels,
             current,
             due: None,
+            days_due: 0,
             long_flows,
             table_full: 0,
             queue_full: 0,
@@ -160,6 +166,28 @@ impl Meter {
         let activity = self.current.activity(flow.source, priority, target);
         self.table_full += u64::from(activity.is_none());
         activity
+    }
+
+    /// Adds the last day of each monitored host to a minute that has ended, if it is its turn.
+    pub(crate) fn add_days(&mut self, outbound: &OutboundDetector, networks: &Accumulator, now: Timestamp) {
+        if self.due.is_none_or(|due| due > now) || self.current.number < self.days_due {
+            return;
+        }
+        self.days_due =
+            (self.current.number / MINUTES_PER_DAY_WINDOW + 1).saturating_mul(MINUTES_PER_DAY_WINDOW);
+        for (host, day) in outbound.host_days(now) {
+            let priority = match networks.location_of(host) {
+                AddressLocation::OwnHost => Priority::MonitoredProven,
+                AddressLocation::Internal if day.peers > 0 => Priority::Monitored,
+                _ => continue,
+            };
+            self.table_full += u64::from(self.current.activity(host, priority, host).is_none());
+            if let Some(initiator) = self.current.initiators.get_mut(&host) {
+                initiator.day = Some(
+                    [day.peers, day.calls, day.failures, day.connected_hours].map(|it| level(it.into())),
+                );
+            }
+        }
     }
 
     /// Passes on the current minute if it has ended. Returns the findings of a scorer.

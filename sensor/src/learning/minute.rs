@@ -3,7 +3,7 @@
 use foldhash::HashMap;
 use netguard_core::time::Timestamp;
 use netguard_detect::memory::MemoryLimit;
-use netguard_learn::Activity;
+use netguard_learn::{Activity, Window, measures::Day};
 use std::{collections::hash_map::Entry, net::IpAddr};
 
 /// Initiators of one minute, in all threads together: 1.6 MiB.
@@ -38,9 +38,26 @@ pub(super) enum Priority {
 #[derive(Debug)]
 pub(super) struct Initiator {
     pub(super) activity: Activity,
+    pub(super) day: Option<Day>,
     pub(super) priority: Priority,
     /// The initiator or one of its peers, in the networks about which the sensor may report.
     pub(super) target: IpAddr,
+}
+
+impl Initiator {
+    pub(super) fn window(&self) -> Option<Window> {
+        let minute = self.activity.window().or_else(|| self.day.map(|_| Window::default()))?;
+        Some(Window { day: self.day, ..minute })
+    }
+
+    fn merge(&mut self, other: &Self) {
+        self.activity.merge(&other.activity);
+        self.day = self
+            .day
+            .into_iter()
+            .chain(other.day)
+            .reduce(|one, other| std::array::from_fn(|at| one[at].max(other[at])));
+    }
 }
 
 /// The initiators of the flows that were reported in one minute.
@@ -70,7 +87,7 @@ impl Minute {
             Entry::Vacant(new) => {
                 let usable = self.free.iter_mut().take(priority as usize + 1);
                 *usable.rev().find(|free| **free > 0)? -= 1;
-                new.insert(Box::new(Initiator { activity: Activity::default(), priority, target }))
+                new.insert(Box::new(Initiator { activity: Activity::default(), day: None, priority, target }))
             }
         };
         Some(&mut initiator.activity)
@@ -80,7 +97,7 @@ impl Minute {
     pub(super) fn merge(&mut self, other: Self) {
         for (address, initiator) in other.initiators {
             match self.initiators.entry(address) {
-                Entry::Occupied(known) => known.into_mut().activity.merge(&initiator.activity),
+                Entry::Occupied(known) => known.into_mut().merge(&initiator),
                 Entry::Vacant(new) => _ = new.insert(initiator),
             }
         }

@@ -75,7 +75,7 @@ impl Scorer {
         self.open_hour(minute.number / 60);
         let mut findings = Vec::new();
         for (address, initiator) in initiators {
-            let Some(window) = initiator.activity.window() else { continue };
+            let Some(window) = initiator.window() else { continue };
             let is_monitored = initiator.priority >= Priority::Monitored;
             match self.score_window(minute.number, address, initiator.target, is_monitored, window) {
                 Some(_) if findings.len() == MAX_FINDINGS => self.dropped_findings += 1,

@@ -153,6 +153,18 @@ fn a_long_flow_and_its_packets_count_once() {
 }
 
 #[test]
+fn a_quiet_host_has_enough_windows_after_three_days() {
+    let mut pipeline = scoring(None);
+    for minute in (0..3 * 1_440).step_by(4) {
+        probe(&mut pipeline, minute, if minute % 720 == 0 { [HOST, CLIENT] } else { [CLIENT, HOST] }, 0..1);
+        settle(&mut pipeline);
+    }
+    let samples = samples(&mut pipeline);
+    assert!(samples.iter().all(|it| it.window.day.is_some() && !it.window.is_busy()));
+    assert_eq!(netguard_learn::Progress::of(&samples).missing(), None);
+}
+
+#[test]
 fn a_silent_week_and_traffic_between_strangers_teach_nothing() {
     const WEEK: u32 = 7 * 24 * 60;
     let mut pipeline = scoring(None);

@@ -3,6 +3,7 @@
 
 mod gaps;
 mod host;
+pub(super) mod owner;
 mod protection;
 mod sockets;
 #[cfg(test)]

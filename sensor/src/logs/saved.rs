@@ -192,7 +192,7 @@ impl SavedLog {
                 )
             }
             None => bail!(
-                "no line is from a known server for SSH, web, mail or FTP: name the server with --program, and the format of an access log with --format"
+                "no line is from a known server for SSH, web, mail or FTP: name the server with --program, and the format of an access log with --format. Captures and the conn.log of Zeek are read only from named files"
             ),
         }
     }

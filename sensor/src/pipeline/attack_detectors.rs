@@ -1,27 +1,22 @@
-//! Derives evidence of attacks from application transactions, and from outbound connections of monitored hosts.
+//! Derives evidence of attacks from application transactions.
 
 use super::{honeytokens::HoneytokenDetector, loopback, proxied::ProxiedRequests};
 use crate::logs::Witness;
 use netguard_core::{
     evidence::{Distinct, Fact},
-    net::Protocol,
     time::Timestamp,
     web::{Attack, AttackSet, RequestPatterns},
 };
 use netguard_detect::{
     application::{ApplicationProtocol, ApplicationSummary, Fields, Http, HttpFlags, Tls, Transaction},
     evidence::{Accumulator, RuleMatch},
-    flow::{FlowEndReason, FlowEvent, FlowId, FlowSummary, Observation},
+    flow::{FlowEndReason, FlowSummary},
     logins::{Observer, SharedLogins, WebRefusal},
     logs::is_login_page,
-    outbound::{Finding, OutboundDetector, OutboundLimits},
-    packet::{FiveTuple, IcmpMeaning, Packet, Transport, martian_reason},
+    packet::{FiveTuple, martian_reason},
     web::{AnsweredRequest, AttackDetector, HttpRequest},
 };
 use std::{net::IpAddr, sync::Arc};
-
-/// Bytes of the header of an ICMP echo (RFC 792).
-const ECHO_HEADER: u32 = 8;
 
 /// How certain it is who sent a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,19 +45,14 @@ pub(super) struct AttackDetectors {
     proxied: ProxiedRequests,
     logins: SharedLogins,
     forgotten_clients: u64,
-    outbound: OutboundDetector,
+
     pub(super) honeytokens: HoneytokenDetector,
     /// Knows the requests that an access log of this host shows as well.
     witness: Option<Arc<Witness>>,
 }
 
 impl AttackDetectors {
-    pub(super) fn new(
-        limits: OutboundLimits,
-        witness: Option<Arc<Witness>>,
-        logins: SharedLogins,
-        seed: u64,
-    ) -> Self {
+    pub(super) fn new(witness: Option<Arc<Witness>>, logins: SharedLogins, seed: u64) -> Self {
         Self {
             proxied: ProxiedRequests::new(witness.clone(), seed),
             witness,
@@ -70,37 +60,13 @@ impl AttackDetectors {
             web: AttackDetector::new(),
             logins,
             forgotten_clients: 0,
-            outbound: OutboundDetector::new(limits, seed),
+
             honeytokens: HoneytokenDetector::default(),
         }
     }
 
     pub(super) fn set_added_patterns(&mut self, added: Option<Arc<dyn RequestPatterns>>) {
         self.web.set_added(added);
-    }
-
-    /// Evaluates a connection of a monitored host. `service` returns the protocol that a flow is known to speak.
-    pub(super) fn on_flow_event(
-        &mut self,
-        observation: &Observation,
-        service: impl FnOnce(FlowId) -> Option<ApplicationProtocol>,
-        evidence: &Accumulator,
-    ) {
-        let Observation { flow, at, .. } = observation;
-        match &observation.event {
-            FlowEvent::Handshake | FlowEvent::UdpAttempt if evidence.is_monitored(flow.source) => {
-                self.outbound.on_connection(flow, *at);
-            }
-            // Clients of logins, mailboxes and databases stay connected, and programs use them at regular intervals.
-            FlowEvent::Resumed(resumption)
-                if evidence.is_monitored(flow.source)
-                    && (flow.protocol != Protocol::TCP
-                        || service(resumption.flow).is_none_or(is_web_service)) =>
-            {
-                self.outbound.on_resumption(flow, *at, resumption);
-            }
-            _ => {}
-        }
     }
 
     /// Evaluates a flow that ended or was reported in between, with what is known of its application.
@@ -118,24 +84,6 @@ impl AttackDetectors {
             let object = u64::from(probe) << 16 | u64::from(summary.flow.destination_port);
             evidence.add_fact_about(&summary.flow, Fact::ServiceProbe, object, summary.end);
         }
-        let is_whole = !summary.picked_up && (summary.flow.protocol != Protocol::TCP || summary.is_proven());
-        if is_whole && summary.reason != FlowEndReason::Active && evidence.is_monitored(summary.flow.source) {
-            self.outbound.on_flow_end(summary);
-        }
-    }
-
-    pub(super) fn on_icmp_echo(&mut self, packet: &Packet<'_>, evidence: &Accumulator, at: Timestamp) {
-        let Transport::Icmp(icmp) = &packet.header.transport else { return };
-        let (source, destination) = (packet.header.source, packet.header.destination);
-        let (requester, peer, is_reply) = match icmp.meaning {
-            IcmpMeaning::EchoRequest { .. } => (source, destination, false),
-            IcmpMeaning::EchoReply { .. } => (destination, source, true),
-            _ => return,
-        };
-        if evidence.is_monitored(requester) {
-            let payload = packet.transport_length.unwrap_or_default().saturating_sub(ECHO_HEADER);
-            self.outbound.on_echo(requester, peer, is_reply, payload, at);
-        }
     }
 
     /// Adds what a transaction attempts to the evidence about the source of its flow, if the source is proven. On a
@@ -149,9 +97,7 @@ impl AttackDetectors {
         let Some(flow) = &transaction.endpoints else { return };
         let is_proven = sender == SenderProof::Proven;
         self.honeytokens.on_transaction(transaction, is_proven, &self.proxied.proxies, evidence);
-        if evidence.is_monitored(flow.source) {
-            self.outbound.on_transaction(transaction);
-        }
+
         if let Fields::Login(login) = &transaction.fields
             && evidence.add_login(flow, login, is_proven, transaction.at)
         {
@@ -299,20 +245,10 @@ impl AttackDetectors {
         }
     }
 
-    /// Returns the findings about monitored hosts.
-    pub(super) fn take_findings(&mut self) -> Vec<Finding> {
-        self.outbound.take_findings()
-    }
-
     /// Returns the number of clients of websites that were forgotten for lack of capacity while their requests were
     /// refused.
     pub(super) fn forgotten_clients(&self) -> u64 {
         self.forgotten_clients
-    }
-
-    /// Returns the number of findings that were dropped for lack of capacity.
-    pub(super) fn dropped_findings(&self) -> u64 {
-        self.outbound.dropped_findings()
     }
 
     /// Returns the packs' rules that a request matches. Those about distinct values count pages.
@@ -357,11 +293,6 @@ fn add_sign(
         Some(object) => evidence.add_fact_about(flow, fact, object, at),
         None => evidence.add_fact(flow, fact, at),
     }
-}
-
-/// Whether malware speaks this protocol to pass for a browser.
-fn is_web_service(service: ApplicationProtocol) -> bool {
-    matches!(service, ApplicationProtocol::Http | ApplicationProtocol::Http2 | ApplicationProtocol::Tls)
 }
 
 fn web_request(http: &Http) -> HttpRequest<'_> {

@@ -25,11 +25,12 @@ pub(super) struct Collector {
     pub(super) blocked: BlockedSources,
     pub(super) flows: Option<Vec<FlowSummary>>,
     pub(super) applications: Option<(ApplicationTracker, AttackDetectors)>,
-    /// Gets the packets of SIP and MQTT if there are no `applications`.
+    /// Gets the packets of SIP, MQTT and our own DNS queries if there are no `applications`.
     pub(super) login_parser: ApplicationTracker,
     pub(super) sip: SipExchanges,
     pub(super) transactions: TransactionBuffer,
     pub(super) baselines: Option<Baselines>,
+    pub(super) own: super::own_hosts::OwnHosts,
     pub(super) listed: ListedContacts,
     pub(super) meter: Meter,
     /// Findings about monitored hosts that wait for a record; a record can hold one of them.
@@ -69,14 +70,26 @@ impl Collector {
         }
         // New findings are taken only when none are left from before: their sources limit and count those that wait.
         if self.pending_findings.is_empty() {
-            self.pending_findings
-                .extend(self.applications.iter_mut().flat_map(|(_, detectors)| detectors.take_findings()));
+            self.pending_findings.extend(self.own.take_findings());
             self.pending_findings.extend(self.baselines.iter_mut().flat_map(Baselines::take_findings));
         }
         self.pending_findings.retain(|finding| !self.evidence.add_outbound(finding));
+        self.own.flush(&mut self.evidence, now);
         let mut records = self.evidence.flush(now);
+        self.meter.add_days(&self.own.detector, &self.evidence, now);
         records.append(&mut self.meter.flush(now));
         self.with_standing(records)
+    }
+
+    #[inline(never)]
+    fn observe_own(&mut self, observation: &Observation) {
+        if self.own.udp_clients.is_answer(&observation.flow, observation.at) {
+            return;
+        }
+        self.own.observe(observation, |flow| self.applications.as_ref()?.0.get(flow)?.service);
+        if matches!(observation.event, FlowEvent::Refused | FlowEvent::Unanswered | FlowEvent::HalfOpen) {
+            self.listed.on_failure(&observation.flow, observation.at, &mut self.evidence);
+        }
     }
 
     pub(super) fn with_standing(&self, mut records: Vec<EvidenceRecord>) -> Vec<EvidenceRecord> {
@@ -87,7 +100,13 @@ impl Collector {
 
 impl Sink for Collector {
     fn observe(&mut self, observation: &Observation) {
+        if self.evidence.is_monitored(observation.flow.source) {
+            self.observe_own(observation);
+        }
         if let FlowEvent::Handshake = observation.event {
+            if self.evidence.is_monitored(observation.flow.destination) {
+                self.own.detector.on_accepted(&observation.flow, observation.at);
+            }
             self.listed.on_handshake(&observation.flow, observation.at, &mut self.evidence);
             if self.blocked.contains(observation.flow.source) {
                 self.evidence.add_answer(&observation.flow, observation.at);
@@ -116,9 +135,7 @@ impl Sink for Collector {
         {
             return;
         }
-        if let Some((applications, detectors)) = &mut self.applications {
-            let service = |flow| applications.get(flow).and_then(|application| application.service);
-            detectors.on_flow_event(observation, service, &self.evidence);
+        if let Some((applications, _)) = &self.applications {
             let with_application = |activity: ApplicationActivity| {
                 let application = activity.flow.and_then(|flow| applications.get(flow));
                 let service = application.and_then(|application| application.service);
@@ -158,9 +175,10 @@ impl Sink for Collector {
 
     #[inline]
     fn observe_start(&mut self, first: &FlowStart) {
-        // Outbound datagrams are evaluated in `observe` where payloads are parsed.
-        if first.protocol == Protocol::UDP && self.applications.is_some() {
-            return self.observe(&first.observation());
+        if self.evidence.is_from_monitored(first) {
+            self.observe_own(&first.observation());
+        } else {
+            self.own.udp_clients.add(first);
         }
         self.evidence.observe_start(first);
     }
@@ -170,15 +188,20 @@ impl Sink for Collector {
     }
 
     fn wants_flows(&self) -> bool {
-        self.flows.is_some() || self.applications.is_some() || self.baselines.is_some() || self.meter.is_on()
+        self.flows.is_some()
+            || self.applications.is_some()
+            || self.baselines.is_some()
+            || self.meter.is_on()
+            || self.own.detector.has_peers()
     }
 
     fn report_flow(&mut self, summary: &FlowSummary) {
         if summary.reason != FlowEndReason::Active {
             self.login_parser.close(summary.id, summary.end, &mut |_| {});
         }
-        let Self { flows, applications, transactions, evidence, baselines, witness, listed, meter, .. } =
-            self;
+        let Self {
+            flows, applications, transactions, evidence, baselines, witness, listed, meter, own, ..
+        } = self;
         meter.on_flow(summary, evidence);
         if let Some(witness) = witness
             && summary.flow.protocol == Protocol::UDP
@@ -200,6 +223,7 @@ impl Sink for Collector {
                     SenderProof::of(summary.is_proven(), || summary.is_one_way()),
                     evidence,
                 );
+                own.on_transaction(&transaction, evidence);
                 if summary.is_proven() {
                     listed.on_transaction(&transaction, evidence);
                 }
@@ -209,6 +233,7 @@ impl Sink for Collector {
         if let Some((_, detectors)) = applications {
             detectors.on_flow_report(summary, application.as_ref(), evidence);
         }
+        own.on_flow_report(summary, evidence);
         if let Some(baselines) = baselines {
             baselines.add(summary, |address| evidence.location_of(address));
         }

@@ -10,6 +10,12 @@ impl Pipeline {
         self.frames
     }
 
+    /// Whether a monitored host has called a peer.
+    #[must_use]
+    pub fn has_own_calls(&self) -> bool {
+        self.collector.own.detector.has_peers()
+    }
+
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.bytes
@@ -50,12 +56,7 @@ impl Pipeline {
                     .iter()
                     .flat_map(|(applications, _)| applications.counts().named()),
             )
-            .chain(
-                self.collector
-                    .applications
-                    .iter()
-                    .map(|(_, detectors)| ("outbound.untold", detectors.dropped_findings(), true)),
-            )
+            .chain([("outbound.untold", self.collector.own.detector.dropped_findings(), true)])
             .chain([("feed.contacts_dropped", self.collector.listed.dropped(), true)])
             .chain(uses.map(|uses| ("honeytoken.uses_dropped", uses.dropped(), true)))
             .chain(self.collector.baselines.iter().flat_map(|baselines| baselines.counts().named()))

@@ -1,12 +1,13 @@
-//! Reads the logins of SIP and MQTT on their usual ports, and the banner of SSH, also if no other payload is parsed.
+//! Reads the logins of SIP and MQTT on their usual ports, the banner of SSH, and the DNS queries and first payloads of
+//! monitored hosts, also if no other payload is parsed.
 
 use super::Pipeline;
-use netguard_core::time::Timestamp;
+use netguard_core::{net::Protocol, time::Timestamp};
 use netguard_detect::{
     application::{ApplicationLimits, ApplicationTracker, Fields, FlowPacket},
     evidence::PARSED_LOGIN_PORTS,
     flow::{FlowLimits, FlowMatch},
-    packet::{Header, Transport},
+    packet::{FiveTuple, Header, Transport},
 };
 
 /// Creates a parser that fits into the memory which the parsers of all payloads would get.
@@ -21,7 +22,12 @@ pub(super) fn new(flows: &FlowLimits, seed: u64) -> ApplicationTracker {
 }
 
 #[inline]
-pub(super) fn has_login_port([source, destination]: [u16; 2]) -> bool {
+pub(super) fn has_parsed_port(ports: [u16; 2]) -> bool {
+    ports.contains(&super::DNS_PORT) || has_login_port(ports)
+}
+
+#[inline]
+fn has_login_port([source, destination]: [u16; 2]) -> bool {
     PARSED_LOGIN_PORTS.iter().any(|port| *port == source || *port == destination)
 }
 
@@ -44,6 +50,20 @@ impl Pipeline {
         {
             witness.on_ssh_banner(tcp.source_port, self.table.now());
         }
+        if let (Transport::Tcp(tcp), true, None) = (&header.transport, place.from_initiator, header.tunnel)
+            && tcp.payload_length > 0
+            && self.collector.evidence.is_monitored(header.source)
+        {
+            let Header { source, destination, .. } = *header;
+            let flow = FiveTuple {
+                source,
+                destination,
+                protocol: Protocol::TCP,
+                source_port: tcp.source_port,
+                destination_port: tcp.destination_port,
+            };
+            self.collector.own.detector.on_first_payload(&flow, payload(), self.table.now());
+        }
         self.table.follow_request(place, header, payload);
     }
 
@@ -60,7 +80,12 @@ impl Pipeline {
             Transport::Udp(udp) => [udp.source_port, udp.destination_port],
             _ => return,
         };
-        if !has_login_port(ports) {
+        let (client, port) =
+            if place.from_initiator { (header.source, ports[1]) } else { (header.destination, ports[0]) };
+        let is_own_query = port == super::DNS_PORT
+            && header.tunnel.is_none()
+            && self.collector.evidence.is_monitored(client);
+        if !is_own_query && !has_login_port(ports) {
             return;
         }
         let packet = FlowPacket {
@@ -71,7 +96,9 @@ impl Pipeline {
             at,
         };
         self.collector.login_parser.push(&packet, &mut |transaction| {
-            if let (Some(flow), Fields::Login(login)) = (&transaction.endpoints, &transaction.fields) {
+            if is_own_query {
+                self.collector.own.on_transaction(&transaction, &self.collector.evidence);
+            } else if let (Some(flow), Fields::Login(login)) = (&transaction.endpoints, &transaction.fields) {
                 self.collector.evidence.add_login(flow, login, self.table.is_proven(place.flow), at);
             }
         });

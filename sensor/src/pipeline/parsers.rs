@@ -23,10 +23,7 @@ impl PipelineSettings {
         let mut applications = ApplicationTracker::new(self.application.clone()?, self.seed);
         applications.set_fingerprints(self.transactions);
         applications.share_sip(sip.clone());
-        Some((
-            applications,
-            AttackDetectors::new(self.outbound, self.witness.clone(), logins.clone(), self.seed),
-        ))
+        Some((applications, AttackDetectors::new(self.witness.clone(), logins.clone(), self.seed)))
     }
 }
 
@@ -35,6 +32,7 @@ impl Pipeline {
     pub fn set_parsers(&mut self, settings: &PipelineSettings) {
         let (logins, _) = settings.shared_state();
         self.collector.applications = settings.parsers(&logins, &self.collector.sip);
+        self.collector.own.detector.finds_weak_beacons = settings.application.is_some();
         self.collector.evidence.share_logins(logins);
     }
 }

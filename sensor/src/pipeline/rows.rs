@@ -7,7 +7,6 @@ use netguard_core::{evidence::EvidenceRecord, net::Protocol, subject::Subject, t
 use netguard_detect::{
     flow::{FlowEvent, FlowSummary, Observation, Sink as _},
     lanes::LaneTable,
-    outbound::{OutboundDetector, OutboundLimits},
     packet::martian_reason,
 };
 use std::{net::IpAddr, time::Duration};
@@ -16,13 +15,14 @@ use std::{net::IpAddr, time::Duration};
 const MAX_DISORDER: Duration = Duration::from_secs(360);
 /// A client that connects again within this time is at work. A beacon sleeps between its calls.
 const MIN_REST: Duration = Duration::from_millis(500);
+/// A `dns.log` without a look-up for this time does not cover the rows, so that a missing name means nothing.
+const MAX_LOOKUP_AGE: Duration = Duration::from_secs(3_600);
 /// Pairs of client and service whose last connection is remembered, at some 70 bytes each.
 const MAX_LAST_ENDS: usize = 4_096;
 
-/// The clocks of a log, and the beacons in it.
+/// The clocks of a log.
 #[derive(Debug)]
 pub(crate) struct Rows {
-    outbound: OutboundDetector,
     last_ends: LaneTable<(IpAddr, IpAddr, u16), Timestamp, 1>,
     /// The time of the rows since the last flush.
     clock: Timestamp,
@@ -36,12 +36,14 @@ pub(crate) struct Rows {
 
 impl Rows {
     /// Prepares a pipeline for rows. They have no payload, and the volumes of hours in one row would look like an upload.
-    pub(crate) fn new(pipeline: &mut Pipeline, limits: OutboundLimits, seed: u64) -> Self {
+    pub(crate) fn new(pipeline: &mut Pipeline, seed: u64) -> Self {
         (pipeline.collector.applications, pipeline.collector.baselines) = (None, None);
         pipeline.collector.flows = None;
-        let outbound = OutboundDetector::new(OutboundLimits { max_named_addresses: 0, ..limits }, seed);
+        let own = &mut pipeline.collector.own;
+        (own.reads_rows, own.attribute, own.detector.finds_weak_beacons) = (true, None, false);
+        own.detector.set_shows_names(false);
         let clock = Timestamp::default();
-        Self { outbound, last_ends: LaneTable::new(seed), clock, latest: clock, late: 0, records: Vec::new() }
+        Self { last_ends: LaneTable::new(seed), clock, latest: clock, late: 0, records: Vec::new() }
     }
 
     pub(crate) fn push(&mut self, pipeline: &mut Pipeline, row: &FlowSummary) {
@@ -67,10 +69,28 @@ impl Rows {
             return;
         }
         if is_call && collector.evidence.is_monitored(row.flow.source) && self.follows_rest(row) {
-            self.outbound.on_connection(&row.flow, row.start);
-            self.outbound.on_flow_end(row);
+            let mut call = row.clone();
+            // The request of a one-sided row was not seen, but its answer was.
+            call.to_server.payload = row.to_server.payload.max(is_only_answer(row).into());
+            collector.own.detector.on_connection(&row.flow, row.start);
+            collector.own.detector.on_flow_report(&call);
         }
         collector.report_flow(row);
+    }
+
+    /// Adds the names that hosts have used up to a time.
+    pub(crate) fn add_names(
+        pipeline: &mut Pipeline,
+        logs: &mut [netguard_zeek::NameFile<impl std::io::BufRead>],
+        until: Timestamp,
+    ) {
+        let Collector { own, evidence, .. } = &mut pipeline.collector;
+        logs.iter_mut()
+            .for_each(|log| log.pass_on(until, |client| evidence.is_monitored(client), &mut own.detector));
+        own.detector.set_shows_names(
+            logs.iter().all(|log| log.problem.is_none())
+                && logs.iter().filter_map(|log| log.last_lookup).any(|at| until.since(at) < MAX_LOOKUP_AGE),
+        );
     }
 
     fn follows_rest(&mut self, row: &FlowSummary) -> bool {
@@ -87,9 +107,7 @@ impl Rows {
         }
         // A row is final: no late answer follows.
         pipeline.collector.evidence.end_waiting(Timestamp::MAX_SANE);
-        if pipeline.collector.pending_findings.is_empty() {
-            pipeline.collector.pending_findings = self.outbound.take_findings();
-        }
+
         let records = pipeline.flush(self.latest);
         self.add(records);
     }
@@ -117,6 +135,10 @@ impl Rows {
 fn observe(collector: &mut Collector, row: &FlowSummary) -> bool {
     let FlowSummary { flow, start: since, end: at, to_server, to_client, .. } = *row;
     let (events, packets, bytes) = (netguard_zeek::events(row), to_server.packets, to_server.bytes);
+    if !events.is_empty() && collector.evidence.is_monitored(flow.source) {
+        let event = if flow.protocol == Protocol::TCP { FlowEvent::Syn } else { FlowEvent::UdpAttempt };
+        collector.own.detector.observe(&Observation { at, since, flow, event, packets, bytes });
+    }
     for &event in events {
         collector.observe(&Observation { at, since, flow, event, packets, bytes });
     }
@@ -127,5 +149,13 @@ fn observe(collector: &mut Collector, row: &FlowSummary) -> bool {
     if is_connected && to_server.payload > 0 && to_client.payload > 0 {
         collector.evidence.observe_ongoing(&flow, at);
     }
-    is_connected || flow.protocol == Protocol::UDP && !events.is_empty()
+    is_connected
+        || is_only_answer(row)
+        || events.contains(&FlowEvent::OneSidedData)
+        || flow.protocol == Protocol::UDP && !events.is_empty()
+}
+
+/// Whether Zeek saw only the server's side of a connection, from its SYN-ACK on.
+fn is_only_answer(row: &FlowSummary) -> bool {
+    row.picked_up && row.history.as_str().contains('h') && row.history.as_str().contains('d')
 }

@@ -34,8 +34,10 @@ pub struct PipelineSettings {
     pub application: Option<ApplicationLimits>,
     /// Whether transactions are kept until they are taken, also those that are no evidence.
     pub transactions: bool,
-    /// Limits of the tables for outbound activity of monitored hosts, which need parsed payloads.
+    /// Limits of the tables for outbound activity of monitored hosts.
     pub outbound: OutboundLimits,
+    /// Adds to a sign what this host knows about the socket of its flow.
+    pub attribute: Option<fn(&mut netguard_core::sign::Sign, &netguard_detect::packet::FiveTuple)>,
     /// Limits of the baselines of monitored hosts; `None` if none are learned.
     pub baselines: Option<BaselineLimits>,
     /// Initiators that are measured in one minute, while models are on.
@@ -57,6 +59,22 @@ impl PipelineSettings {
         Self::live(MonitoredNetworks::Any, 0)
     }
 
+    /// Returns settings for a file, as a sensor has them on the hosts that are `own`. If none are, all addresses are monitored.
+    #[must_use]
+    pub fn for_file(own: &[Prefix], parses_payloads: bool) -> Self {
+        let monitored = match own {
+            [] => MonitoredNetworks::Any,
+            _ if own.iter().all(|it| it.is_host()) => {
+                MonitoredNetworks::Known(netguard_core::evidence::MonitoredAddresses {
+                    addresses: own.iter().map(|it| it.address()).collect(),
+                    networks: Vec::new(),
+                })
+            }
+            _ => MonitoredNetworks::Logged(own.to_vec()),
+        };
+        Self { application: parses_payloads.then(ApplicationLimits::default), ..Self::live(monitored, 0) }
+    }
+
     #[must_use]
     pub fn live(monitored: MonitoredNetworks, seed: u64) -> Self {
         Self {
@@ -70,6 +88,7 @@ impl PipelineSettings {
             application: None,
             transactions: true,
             outbound: OutboundLimits::default(),
+            attribute: None,
             baselines: None,
             max_initiators: MAX_INITIATORS,
             trusted_tunnels: Vec::new(),
@@ -97,6 +116,7 @@ impl PipelineSettings {
             outbound,
             baselines,
             max_initiators,
+            attribute: Some(crate::logs::attribute),
             ..Self::live(monitored, seed)
         }
     }

@@ -1,20 +1,21 @@
 //! A file of traffic: a capture, or a `conn.log` of Zeek.
 
+use super::zeek_files::JoinedLogs;
 use crate::{
     capture::{CaptureFile, CaptureInput, Filter, FilteredError, FilteredSource, open_input},
     pipeline::{Pipeline, ReplayOutput, Rows, replay},
 };
 use anyhow::Context as _;
 use netguard_core::{evidence::EvidenceRecord, time::Timestamp};
-use netguard_detect::outbound::OutboundLimits;
-use netguard_zeek::{ConnFile, RowError};
+use netguard_zeek::{ConnFile, NameFile, RowError};
 use std::{io::BufReader, path::Path};
 
 /// An open file of traffic.
 #[derive(Debug)]
 pub enum Input {
     Packets(Box<FilteredSource<CaptureFile<CaptureInput>>>),
-    Rows(Box<ConnFile<BufReader<CaptureInput>>>),
+    /// A `conn.log`, with the logs that have names.
+    Rows(Box<ConnFile<BufReader<JoinedLogs>>>, Vec<NameFile<BufReader<JoinedLogs>>>),
 }
 
 /// What was read of a file.
@@ -27,14 +28,30 @@ pub struct Replayed {
     pub broken: Option<anyhow::Error>,
     /// What was left out.
     pub remark: Option<String>,
+    /// The clients that a log marks as local.
+    pub local: std::collections::BTreeSet<std::net::IpAddr>,
     pub(super) counters: Vec<(&'static str, u64)>,
 }
 
 impl Input {
-    /// Opens a file, which may be compressed; `-` is standard input.
+    /// Whether a path is a directory with a `conn.log`.
+    #[must_use]
+    pub fn is_zeek_directory(path: &Path) -> bool {
+        JoinedLogs::find(path, "conn").is_some()
+    }
+
+    /// Opens a directory of Zeek, or a file, which may be compressed; `-` is standard input.
     ///
     /// Errors: it cannot be read, or is neither a capture nor a `conn.log`.
     pub fn open(path: &Path, filter: Filter) -> anyhow::Result<Self> {
+        if let Some(rows) = JoinedLogs::find(path, "conn") {
+            let names = ["dns", "ssl"]
+                .iter()
+                .filter_map(|kind| JoinedLogs::find(path, kind))
+                .map(|log| NameFile::new(BufReader::new(log)));
+            return Self::of_rows(rows, names.collect(), &filter)
+                .with_context(|| format!("cannot read the conn.log in {}", path.display()));
+        }
         let input = open_input(path)?;
         Self::new(input, filter).with_context(|| format!("cannot read {}", path.display()))
     }
@@ -43,16 +60,24 @@ impl Input {
         if !input.is_text() {
             return Ok(Self::Packets(Box::new(FilteredSource::new(CaptureFile::new(input)?, filter))));
         }
+        Self::of_rows(JoinedLogs::of(input), Vec::new(), &filter)
+    }
+
+    fn of_rows(
+        input: JoinedLogs,
+        names: Vec<NameFile<BufReader<JoinedLogs>>>,
+        filter: &Filter,
+    ) -> anyhow::Result<Self> {
         let log = ConnFile::new(BufReader::new(input));
         match log.first_skipped.filter(|_| log.rows == 0) {
             Some((_, cause @ RowError::OtherText)) => {
                 anyhow::bail!("neither a pcap nor a pcapng file: {cause}")
             }
             Some((line, cause)) => anyhow::bail!("line {line}: {cause}"),
-            None if filter != Filter::default() => {
+            None if *filter != Filter::default() => {
                 anyhow::bail!("--filter selects packets, and this is a log")
             }
-            None => Ok(Self::Rows(Box::new(log))),
+            None => Ok(Self::Rows(Box::new(log), names)),
         }
     }
 
@@ -66,7 +91,7 @@ impl Input {
     ) -> anyhow::Result<Replayed> {
         let mut source = match self {
             Self::Packets(source) => *source,
-            Self::Rows(log) => return Ok(replay_rows(*log, pipeline, emit)),
+            Self::Rows(log, names) => return Ok(replay_rows(*log, names, pipeline, emit)),
         };
         let broken = match replay(&mut source, pipeline, emit) {
             Err(FilteredError::Filter(error)) => return Err(error.into()),
@@ -77,22 +102,31 @@ impl Input {
         let mut counters: Vec<_> = left_out.filter(|(_, count)| *count > 0).collect();
         counters.push(("file.went_back", file.steps_back()));
         let remark = check_unread(file, pipeline)?;
-        Ok(Replayed { packets: pipeline.frames(), time_span: file.time_span(), broken, remark, counters })
+        Ok(Replayed {
+            packets: pipeline.frames(),
+            time_span: file.time_span(),
+            broken,
+            remark,
+            local: [].into(),
+            counters,
+        })
     }
 }
 
 fn replay_rows(
-    mut log: ConnFile<BufReader<CaptureInput>>,
+    mut log: ConnFile<BufReader<JoinedLogs>>,
+    mut names: Vec<NameFile<BufReader<JoinedLogs>>>,
     pipeline: &mut Pipeline,
     emit: &mut dyn FnMut(ReplayOutput),
 ) -> Replayed {
-    let mut rows = Rows::new(pipeline, OutboundLimits::default(), 0);
+    let mut rows = Rows::new(pipeline, 0);
     let sent = |record: EvidenceRecord| ReplayOutput::Evidence(record.end, record);
     let (mut packets, mut time_span) = (0_u64, None);
     for row in &mut log {
         packets = packets.saturating_add(row.to_server.packets + row.to_client.packets);
         let (first, last) = time_span.unwrap_or((row.start, row.end));
         time_span = Some((row.start.min(first), row.end.max(last)));
+        Rows::add_names(pipeline, &mut names, row.end);
         rows.push(pipeline, &row);
         rows.records.drain(..).map(sent).for_each(&mut *emit);
         emit(ReplayOutput::Flow(row));
@@ -109,8 +143,12 @@ fn replay_rows(
         }
         None => (log.rows == 0).then(|| "it has no rows".to_owned()),
     };
+    let remark = remark.or(names
+        .into_iter()
+        .find_map(|log| log.problem)
+        .map(|cause| format!("dns.log or ssl.log was not read completely: {cause}")));
     let counters = vec![("zeek.rows", log.rows), ("zeek.not_understood", skipped), ("zeek.late", late)];
-    Replayed { packets, time_span, broken: log.failure.map(Into::into), remark, counters }
+    Replayed { packets, time_span, broken: log.failure.map(Into::into), remark, local: log.local, counters }
 }
 
 /// Returns a remark on the frames of a capture that could not be read, if there are any.

@@ -123,7 +123,8 @@ async fn a_listed_url_is_an_alert_and_blocks_follow_their_feed() -> anyhow::Resu
             let requested = host
                 .namespace
                 .run("curl", &["-s", "--noproxy", "*", "--resolve", &resolve, "http://shop.example/drop.sh"]);
-            requested.is_ok() && host.admin(&["alerts"]).is_ok_and(|alerts| alerts.contains("intel"))
+            requested.is_ok()
+                && host.admin(&["alerts"]).is_ok_and(|alerts| alerts.contains("may be compromised"))
         })
         .await;
         prints(
@@ -141,6 +142,16 @@ async fn a_listed_url_is_an_alert_and_blocks_follow_their_feed() -> anyhow::Resu
             host.namespace.run("nft", &["list", "ruleset"]).is_ok_and(|rules| rules.contains(address))
         };
         eventually("the kernel has the block", || in_kernel(&attacker.to_string())).await;
+        let can_send = || {
+            host.namespace
+                .within(|| std::net::UdpSocket::bind("0.0.0.0:0")?.send_to(b"", (attacker, 9)))
+                .is_ok_and(|sent| sent.is_ok())
+        };
+        prints(&host, "feeds set bad --action block-both", &["it blocks 2"]);
+        eventually("the host cannot send to it", || !can_send()).await;
+        prints(&host, "feeds set bad --action block", &["it blocks 2"]);
+        eventually("only the outgoing block has ended", || can_send() && in_kernel(&attacker.to_string()))
+            .await;
         prints(&host, "explain 21.0.0.1", &["in every policy mode", "undated"]);
         prints(&host, "unblock 21.0.0.1", &["blocks it again"]);
         prints(&host, "feeds show bad", &["1 blocked"]);

@@ -143,7 +143,7 @@ mod long {
                 guess_until_blocked(world, &host, &source, [service, "ann"], number.into()).await?;
             }
             run_client(world, "198.51.100.99", &["imaps", "break-in", "ann"]).await?;
-            host.wait_for(&["alerts"], "guessed_login", true).await?;
+            host.wait_for(&["status"], "(compromised) is open", true).await?;
             let blocked = host.admin(&["export"])?;
             assert!(!blocked.contains("198.51.100."), "a refusal has counted twice: {blocked}");
             servers.kill();

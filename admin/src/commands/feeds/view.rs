@@ -61,7 +61,7 @@ impl View for Feed {
     fn text(&self, now: u64) -> String {
         let when = |is_shown: bool, text: String| if is_shown { text } else { String::new() };
         let action =
-            when(self.action == "block", format!(": {} blocked, {} left out", self.blocked, self.left_out));
+            when(self.action != "alert", format!(": {} blocked, {} left out", self.blocked, self.left_out));
         let mut facts = vec![
             ("feed", self.name.clone()),
             ("state", self.state.clone()),

@@ -1,11 +1,17 @@
 //! `policy test`: shows which decisions another policy would make.
 
 use crate::{
-    Failure, escape, moment,
+    Failure,
+    cluster::{Cluster, Retry},
+    escape, moment,
     output::{View, table},
 };
 use netguard_client::progress::Progress;
-use netguard_proto::{MAX_MESSAGE_BYTES, json::PolicyPreview, v1::EvidenceBatch};
+use netguard_proto::{
+    MAX_MESSAGE_BYTES,
+    json::PolicyPreview,
+    v1::{EvidenceBatch, TestPolicyRequest},
+};
 use prost::Message as _;
 use std::{
     path::Path,
@@ -53,6 +59,45 @@ impl View for PolicyPreview {
     }
 }
 
+pub(super) async fn judge(
+    request: TestPolicyRequest,
+    cluster: &mut Cluster,
+) -> Result<PolicyPreview, Failure> {
+    let answer = cluster
+        .call_within(TEST_TIMEOUT, Retry::Safe, async |mut client| client.test_policy(request.clone()).await);
+    Ok(Progress::during("judging the evidence again", answer).await?.into())
+}
+
+/// Judges a capture. What default settings find comes first, unless the capture is a pipe, which can be read only once.
+pub(super) async fn judge_capture(
+    request: TestPolicyRequest,
+    capture: &Path,
+    own: &[netguard_core::net::Prefix],
+    sensor: &Path,
+    cluster: &mut Cluster,
+) -> Result<PolicyPreview, Failure> {
+    let mut options: Vec<_> = own.iter().map(|prefix| format!("--own={prefix}")).collect();
+    let CaptureEvidence { batches: recording, remarks } = evidence_of(capture, sensor, &options)?;
+    let mut all = PolicyPreview {
+        remarks,
+        ..judge(TestPolicyRequest { recording, ..request.clone() }, cluster).await?
+    };
+    options.push("--no-application".to_owned());
+    // Sensors before 0.4.0 refuse that option.
+    if let Some(Ok(CaptureEvidence { batches: recording, .. })) =
+        capture.is_file().then(|| evidence_of(capture, sensor, &options))
+    {
+        let by_default = judge(TestPolicyRequest { recording, ..request }, cluster).await?.decisions;
+        let by_default: std::collections::BTreeSet<_> =
+            by_default.iter().map(|it| (&it.verb, &it.target)).collect();
+        let mut others: Vec<_> =
+            all.decisions.extract_if(.., |it| !by_default.contains(&(&it.verb, &it.target))).collect();
+        others.iter_mut().for_each(|it| it.reason.push_str(" (needs `application: on`)"));
+        all.decisions.append(&mut others);
+    }
+    Ok(all)
+}
+
 /// The evidence that a sensor found in a capture.
 #[derive(Debug, Default)]
 pub(super) struct CaptureEvidence {
@@ -66,13 +111,18 @@ pub(super) struct CaptureEvidence {
 ///
 /// Errors: the program cannot be started or cannot read the capture, or there is more evidence than one request can
 /// hold.
-pub(super) fn evidence_of(capture: &Path, sensor: &Path) -> Result<CaptureEvidence, Failure> {
+pub(super) fn evidence_of(
+    capture: &Path,
+    sensor: &Path,
+    options: &[String],
+) -> Result<CaptureEvidence, Failure> {
     let _progress = Progress::start("analysing the capture");
     let program = sensor.display();
     let run = Command::new(sensor)
         .arg("--read")
         .arg(capture)
         .arg("--evidence")
+        .args(options)
         .stdin(Stdio::inherit())
         .output()
         .map_err(|error| {
@@ -119,7 +169,7 @@ mod tests {
     #[test]
     fn a_capture_without_evidence_is_sent_as_a_batch_that_coordinators_accept() {
         // This program prints nothing, like a sensor that finds no evidence.
-        let found = evidence_of(Path::new("quiet.pcap"), Path::new("true")).unwrap();
+        let found = evidence_of(Path::new("quiet.pcap"), Path::new("true"), &[]).unwrap();
         let records = found.batches.into_iter().map(|batch| Batch::try_from(batch).unwrap().records.len());
         assert_eq!(records.collect::<Vec<_>>(), [0]);
     }

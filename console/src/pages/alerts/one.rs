@@ -30,6 +30,9 @@ pub(super) async fn show(visitor: &Visitor, id: u64) -> Result<Markup, Problem> 
             dl {
                 dt { "Latest report" } dd { (prose(&alert.summary)) }
                 @if let Some(problem) = problem { dt { "What to do" } dd { (prose(problem.remedy)) } }
+                @if let (Some(host), "compromised") = (&alert.host, alert.kind.as_str()) {
+                    dt { "What to do" } dd { a href=(crate::parts::link("/ui/suspects", &[("host", host)])) { "Look at all signs of this host" } }
+                }
                 @if alert.kind == "intel" { dt { "Earlier matches" } dd { a href="/ui/intel#matches" { "on the page Intelligence" } } }
                 dt { "Where" } dd { (place(&alert)) }
                 dt { "Kind" } dd { code { (text(&alert.kind)) } }

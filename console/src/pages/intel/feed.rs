@@ -89,7 +89,7 @@ fn facts(feed: &Feed, sensors: u32, now: Moment) -> Markup {
                 dt { "Version" } dd { (feed.version) ", on " (feed.sensors) " of " (counted(sensors, "sensor")) }
             }
             dt { "Action" } dd {
-                (text(&feed.action)) @if feed.action == "block" { ": " (count(feed.blocked)) " blocked, " (count(feed.left_out)) " left out" }
+                (text(&feed.action)) @if feed.action != "alert" { ": " (count(feed.blocked)) " blocked, " (count(feed.left_out)) " left out" }
             }
             @if let Some(credit) = &feed.credit { dt { "Terms" } dd { (text(credit)) } }
         }

@@ -28,7 +28,13 @@ pub(super) fn verdict(
     let is_many = status.is_large() && hosts.attention as usize > MAX_LINES;
     let gaps = if is_many { sum_up(hosts) } else { not_seen(status, agents, now) };
     let needs = needs_you(status, alerts, now);
-    let (tone, sentence) = judge(status, newest, now);
+    let is_compromised = alerts.iter().any(|alert| alert.state == "open" && alert.kind == "compromised");
+    let (tone, sentence) = match judge(status, newest, now) {
+        ("good", _) if is_compromised => {
+            ("bad", html! { "One of your hosts " a href="/ui/suspects" { "may be compromised" } "." })
+        }
+        judged => judged,
+    };
     let tone = if tone == "good" && !(needs.is_empty() && gaps.is_empty()) { "warning" } else { tone };
     html! {
         section #situation.verdict.(tone) data-part {

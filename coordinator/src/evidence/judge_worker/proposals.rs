@@ -16,7 +16,7 @@ use netguard_daemon::{
     ticks::Ticks,
 };
 use netguard_judge::Proposal;
-use netguard_ledger::{Actor, Command, Detection, Outcome, Refusal, RequestId};
+use netguard_ledger::{Actor, Command, Outcome, Refusal, RequestId};
 use std::{
     collections::VecDeque,
     sync::{Arc, Mutex, PoisonError},
@@ -56,8 +56,9 @@ pub(super) struct ProposalQueue {
 
 #[derive(Debug)]
 enum Finding {
-    Proposal(Proposal),
-    Detection(Detection),
+    Proposal(Box<Proposal>),
+    /// A detection, or signs.
+    Report(Box<Command>),
 }
 
 /// Sends proposals to the ledger.
@@ -97,8 +98,8 @@ impl ProposalQueue {
                 let sender = sender.clone();
                 tokio::spawn(stopped.clone().run_until_cancelled_owned(async move {
                     match finding {
-                        Finding::Proposal(proposal) => sender.send(proposal).await,
-                        Finding::Detection(detection) => sender.report(detection).await,
+                        Finding::Proposal(proposal) => sender.send(*proposal).await,
+                        Finding::Report(command) => sender.report(*command).await,
                     }
                     drop(permit);
                 }));
@@ -123,7 +124,7 @@ impl ProposalQueue {
         }
         match queue.try_reserve() {
             Ok(permit) => {
-                permit.send(Finding::Proposal(proposal));
+                permit.send(Finding::Proposal(Box::new(proposal)));
                 Ok(())
             }
             Err(_) => Err(proposal),
@@ -132,8 +133,9 @@ impl ProposalQueue {
 
     /// Queues a detection for the ledger. Never waits. Returns false if half of the queue is full: the other half
     /// is for proposals, since strangers can cause a detection for each account that they try.
-    pub(super) fn report(&self, detection: Detection) -> bool {
-        self.queue.capacity() > MAX_QUEUED / 2 && self.queue.try_send(Finding::Detection(detection)).is_ok()
+    pub(super) fn report(&self, command: Command) -> bool {
+        self.queue.capacity() > MAX_QUEUED / 2
+            && self.queue.try_send(Finding::Report(Box::new(command))).is_ok()
     }
 }
 
@@ -206,15 +208,15 @@ impl ProposalSender {
     }
 
     /// Records a detection in the ledger, from which its event follows.
-    async fn report(&self, detection: Detection) {
+    async fn report(&self, command: Command) {
         let (id, actor) = (RequestId(rand::random()), Actor::Judge(self.node));
         let deadline = Instant::now() + GIVE_UP_AFTER;
         loop {
-            let command = Command::Detect(Box::new(detection.clone()));
-            let result = self.consensus.propose(id, actor.clone(), TraceParent::default(), command).await;
+            let result =
+                self.consensus.propose(id, actor.clone(), TraceParent::default(), command.clone()).await;
             let Err(error) = result else { return };
             if !matches!(error, ProposeError::Unavailable { .. }) || Instant::now() >= deadline {
-                tracing::error!(subject = %detection.subject, %error, "gave up recording a detection");
+                tracing::error!(%error, "gave up recording a detection");
                 return self.metrics.count_dropped("judging", "detection_given_up", 1);
             }
             tokio::time::sleep(RETRY_PAUSE).await;
@@ -286,7 +288,7 @@ mod tests {
     fn detections_leave_half_of_the_queue_to_proposals() {
         let (queue, _findings) = mpsc::channel(MAX_QUEUED);
         let queue = ProposalQueue { proven: mpsc::channel(1).0, queue };
-        let detection = Detection {
+        let detection = netguard_ledger::Detection {
             subject: "account:alice".parse().unwrap(),
             kinds: Vec::new(),
             score: Score::default(),
@@ -297,7 +299,8 @@ mod tests {
             detected_at: Timestamp::default(),
             pack_techniques: Vec::new(),
         };
-        let reported = (0..MAX_QUEUED).filter(|_| queue.report(detection.clone())).count();
+        let reported =
+            (0..MAX_QUEUED).filter(|_| queue.report(Command::Detect(Box::new(detection.clone())))).count();
         assert_eq!((reported, queue.queue.capacity()), (MAX_QUEUED / 2, MAX_QUEUED / 2));
     }
 }

@@ -15,7 +15,7 @@ use netguard_core::{decision::Proof, kind::Kind, rules::RuleSet, time::Timestamp
 use netguard_daemon::telemetry::LateSpan;
 use netguard_intel::Sets;
 use netguard_judge::{self as judge, Judge, Proposal};
-use netguard_ledger::Ledger;
+use netguard_ledger::{Command, Ledger};
 use std::{
     sync::Arc,
     time::{Duration, Instant, SystemTime},
@@ -286,7 +286,17 @@ impl JudgeThread {
             // Older coordinators cannot read the command.
             if context.ledger.version() < 4 {
                 self.events.emit_warning(&detection);
-            } else if !self.proposals.report(detection.into_detection(context.now)) {
+            } else if !self.proposals.report(Command::Detect(Box::new(detection.into_detection(context.now))))
+            {
+                self.metrics.count_dropped("judging", "detections_full", 1);
+            }
+        }
+        for mut report in self.judge.take_signs() {
+            report.signs.retain(|sign| !context.ledger.suspects().is_redundant(sign, context.now));
+            if context.ledger.collects_signs()
+                && !report.signs.is_empty()
+                && !self.proposals.report(Command::Signs(Box::new(report)))
+            {
                 self.metrics.count_dropped("judging", "detections_full", 1);
             }
         }

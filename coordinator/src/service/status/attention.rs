@@ -1,9 +1,10 @@
-//! Names the hosts that are missing, and the critical alerts that are open.
+//! Names the hosts that are missing, and the open alerts that are critical or about a compromised host.
 
 use crate::{conditions::HostCondition, enforcement::agents::Fleet};
 use netguard_core::{
     alert::{AGENT_GONE, Alert},
     event::Severity,
+    kind::Kind,
     time::Timestamp,
 };
 use netguard_ledger::Ledger;
@@ -43,11 +44,13 @@ pub(super) fn absent(ledger: &Ledger, fleet: &Fleet, now: Timestamp) -> Vec<Host
 
 /// Describes them without their summaries, some of which viewers may not read.
 pub(super) fn critical_alerts(ledger: &Ledger, now: Timestamp) -> Vec<String> {
-    let open =
-        ledger.alerts().iter().filter(|alert| alert.severity == Severity::Critical && alert.is_open(now));
+    let open = ledger.alerts().iter().filter(|alert| {
+        (alert.severity == Severity::Critical || alert.kind == Kind::Compromised.name()) && alert.is_open(now)
+    });
     open.take(MAX_NAMED)
-        .map(|Alert { id, kind, .. }| {
-            format!("the critical alert {id} ({kind}) is open: see `netguard-admin alerts show {id}`")
+        .map(|Alert { id, kind, severity, .. }| {
+            let critical = if *severity == Severity::Critical { "critical " } else { "" };
+            format!("the {critical}alert {id} ({kind}) is open: see `netguard-admin alerts show {id}`")
         })
         .collect()
 }

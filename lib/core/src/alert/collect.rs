@@ -17,6 +17,7 @@ use crate::{
     },
     kind::Kind,
     net::Prefix,
+    sign::JOINING_KINDS,
     time::Timestamp,
 };
 use std::{
@@ -33,6 +34,8 @@ const MAX_CHANGES: usize = 60;
 /// Longest summary and kind, in bytes.
 pub(super) const MAX_SUMMARY: usize = 300;
 const MAX_KIND: usize = 64;
+/// Longest summary that lists the signs of a host. Its change names no sources, and so stays below 1 KiB.
+pub const MAX_SIGNS_SUMMARY: usize = 850;
 
 /// The changes that result from some events.
 #[derive(Debug, Default)]
@@ -41,6 +44,8 @@ pub struct Collector {
     /// The index in `found` of each problem to which later events can add.
     open: BTreeMap<(String, Concern), usize>,
     has_lifted: bool,
+    /// Whether the cluster collects signs, so that their kinds need no alerts of their own.
+    pub joins_signs: bool,
 }
 
 #[derive(Debug)]
@@ -82,6 +87,9 @@ impl Collector {
         self.has_lifted |=
             matches!(record.event, Event::Unblock(_) | Event::Allowlist(_) | Event::Rollout(_));
         let Some(Observation { kind, concern, seen }) = observe(record) else { return };
+        if self.joins_signs && JOINING_KINDS.iter().any(|joining| joining.name() == kind) {
+            return;
+        }
         let key = (kind.clone(), concern.clone());
         let Some(seen) = seen else {
             self.open.remove(&key);
@@ -144,9 +152,12 @@ impl Gathered {
     fn new(record: &EventRecord, seen: Seen, is_silenced: bool) -> Self {
         let Seen { least_severity, sources, are_new, basis, ends_at } = seen;
         let named = sources.iter().take(MAX_NAMED_SOURCES).map(ToString::to_string);
+        let lists_signs =
+            matches!(&record.event, Event::Detection(event) if event.compromised_host().is_some());
         let sighting = Sighting {
             severity: record.severity().max(least_severity),
-            summary: beginning(&summary(record), MAX_SUMMARY).to_owned(),
+            summary: beginning(&summary(record), if lists_signs { MAX_SIGNS_SUMMARY } else { MAX_SUMMARY })
+                .to_owned(),
             sources: 0,
             new_sources: 0,
             named_sources: named.collect(),
@@ -208,6 +219,13 @@ fn observe(record: &EventRecord) -> Option<Observation> {
             Some(Observation::seen(MODEL_WITHDRAWN, Concern::Cluster, Seen::occurrence(later(DAY))))
         }
         Event::Detection(event) => {
+            if let Some(name) = event.compromised_host() {
+                return Some(Observation::seen(
+                    Kind::Compromised.name(),
+                    host(&name),
+                    Seen::occurrence(later(DAY)),
+                ));
+            }
             let sources = event.seen_from.iter().map(|address| Prefix::host(*address)).collect();
             let seen = Seen::occurrence(later(HOUR)).with_sources(sources);
             Some(Observation::seen(event.kinds.first()?, Concern::of_hosts(&event.sensors), seen))

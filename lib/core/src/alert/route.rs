@@ -1,5 +1,5 @@
 use super::{Alert, MAX_CHANNELS};
-use crate::{event::Severity, time::Timestamp};
+use crate::{event::Severity, kind::Kind, sign::JOINING_KINDS, time::Timestamp};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -34,8 +34,11 @@ impl Route {
     /// Returns whether the channel gets an alert, now or later.
     #[must_use]
     pub fn matches(&self, alert: &Alert) -> bool {
+        let is_joined = |kind: &String| {
+            alert.kind == Kind::Compromised.name() && JOINING_KINDS.iter().any(|it| it.name() == kind)
+        };
         alert.severity >= self.severity
-            && (self.kinds.is_empty() || self.kinds.contains(&alert.kind))
+            && (self.kinds.is_empty() || self.kinds.contains(&alert.kind) || self.kinds.iter().any(is_joined))
             && (self.hosts.is_empty() || self.hosts.iter().any(|host| alert.concern.is_within(host)))
     }
 

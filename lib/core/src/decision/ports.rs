@@ -10,6 +10,8 @@ pub enum Ports {
     Mail,
     Ssh,
     One(u16),
+    /// Not a service of ours, but all ports of the address itself. It accompanies a block of all ports, which stalls open connections.
+    Outgoing,
 }
 
 impl Ports {
@@ -28,6 +30,7 @@ impl Ports {
             Self::Mail => &[25, 110, 143, 465, 587, 993, 995, 2525, 4190],
             Self::Ssh => &[22, 2222],
             Self::One(port) => std::slice::from_ref(port),
+            Self::Outgoing => &[],
         }
     }
 
@@ -50,6 +53,7 @@ impl fmt::Display for Ports {
             Self::Mail => f.pad("mail"),
             Self::Ssh => f.pad("ssh"),
             Self::One(port) => port.fmt(f),
+            Self::Outgoing => f.pad("outgoing"),
         }
     }
 }
@@ -58,7 +62,10 @@ impl FromStr for Ports {
     type Err = BadPorts;
 
     fn from_str(text: &str) -> Result<Self, BadPorts> {
-        let group = Self::GROUPS.into_iter().find(|group| group.to_string().eq_ignore_ascii_case(text));
+        let group = Self::GROUPS
+            .into_iter()
+            .chain([Self::Outgoing])
+            .find(|group| group.to_string().eq_ignore_ascii_case(text));
         group.or(text.parse().ok().filter(|port| *port > 0).map(Self::One)).ok_or(BadPorts)
     }
 }
@@ -71,5 +78,8 @@ pub struct BadPorts;
 #[must_use]
 pub fn only_at(ports: Option<impl fmt::Display>) -> String {
     let Some(ports) = ports.map(|ports| ports.to_string()) else { return String::new() };
+    if ports.parse() == Ok(Ports::Outgoing) {
+        return format!(" ({ports})");
+    }
     format!(" (only {}{ports})", if ports.parse::<u16>().is_ok() { "port " } else { "" })
 }

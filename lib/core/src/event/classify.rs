@@ -56,7 +56,7 @@ impl Event {
             Self::Detection(event) if event.is_match() || event.is_of_model() => {
                 (Warning, about(&event.target))
             }
-            Self::Detection(event) if event.kinds == [Kind::GuessedLogin.name()] => {
+            Self::Detection(event) if event.kinds.iter().any(|kind| kind == Kind::GuessedLogin.name()) => {
                 (Critical, about(&event.target))
             }
             // Only clients from the fleet's own networks are detected at decoys.
@@ -152,7 +152,8 @@ impl Event {
 }
 
 /// What only a host of ours can do, or a neighbour on its link: it attacks others or sends data out.
-const OWN_HOST_KINDS: [Kind; 7] = [
+const OWN_HOST_KINDS: [Kind; 8] = [
+    Kind::Compromised,
     Kind::MemberAttack,
     Kind::ArpSpoof,
     Kind::Beacon,

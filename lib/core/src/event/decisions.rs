@@ -220,6 +220,13 @@ impl DetectionEvent {
         self.kinds == [Kind::Intel.name()]
     }
 
+    /// Returns the name or address of the host, if this reports that one may be compromised.
+    #[must_use]
+    pub fn compromised_host(&self) -> Option<String> {
+        let is_meant = self.kinds.first()? == Kind::Compromised.name();
+        is_meant.then(|| self.target.to_string().trim_start_matches("host:").to_owned())
+    }
+
     /// Returns whether a model has found an address unusual.
     #[must_use]
     pub fn is_of_model(&self) -> bool {

@@ -41,7 +41,7 @@ impl Event {
     pub fn describe(&self, context: &EventContext) -> String {
         let mut line = self.describe_body(context);
         // A decision names its origin, and a finding its model.
-        let is_finding = matches!(self, Self::Detection(event) if event.is_of_model());
+        let is_finding = matches!(self, Self::Detection(event) if event.is_of_model() || event.compromised_host().is_some());
         let names_actor = !matches!(self, Self::Decision(_)) && !is_finding;
         if let Some(actor) = context.actor.as_deref().filter(|actor| names_actor && !actor.is_empty()) {
             line.extend([" by ", actor]);
@@ -55,6 +55,7 @@ impl Event {
             Self::Warning(event) => {
                 format!("{} {} of 100 points{}", event.target, event.score, Because(&event.reason))
             }
+            Self::Detection(event) if event.compromised_host().is_some() => event.reason.clone(),
             Self::Detection(event) if event.is_match() => format!("{} {}", event.target, event.reason),
             Self::Detection(event) if event.is_of_model() => {
                 format!("{} is unusual for {}", event.target, event.reason)

@@ -184,6 +184,8 @@ facts! {
 UnknownLogin = "unknown_login",
 /// Its objects say when an attacked port last answered the source. Coordinators take them out before a record is judged.
 Answered = "answered",
+    /// The sensor reports what its hosts do as signs. Those before 0.4.0 do not.
+    Sign = "sign",
 }
 
 impl Fact {

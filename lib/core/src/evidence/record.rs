@@ -7,6 +7,7 @@ use super::{
 use crate::{
     decision::{MAX_SAMPLE_FLOWS, Proof},
     net::{Protocol, ServicePort},
+    sign::Sign,
     subject::Subject,
     time::Timestamp,
 };
@@ -85,6 +86,9 @@ pub struct EvidenceRecord {
     /// For a source: the SSH banner or the JA4 fingerprint of one of its proven connections. Of several, the highest.
     #[serde(default)]
     pub client: String,
+    /// For a monitored host: its new signs of a compromise. Sorted, at most [`Self::MAX_SIGNS`].
+    #[serde(default)]
+    pub signs: Vec<Sign>,
 }
 
 impl EvidenceRecord {
@@ -104,6 +108,7 @@ impl EvidenceRecord {
     pub const MAX_CONTACT: usize = 512;
     /// Maximum length of `client` in bytes. A fingerprint has 36.
     pub const MAX_CLIENT: usize = 64;
+    pub const MAX_SIGNS: usize = 16;
 
     #[must_use]
     pub fn new(subject: Subject, start: Timestamp, end: Timestamp) -> Self {
@@ -133,6 +138,7 @@ impl EvidenceRecord {
             attacked: None,
             contacts: Vec::new(),
             client: String::new(),
+            signs: Vec::new(),
         }
     }
 
@@ -164,6 +170,7 @@ impl EvidenceRecord {
         self.attacked = None;
         self.contacts.clear();
         self.client.clear();
+        self.signs.clear();
     }
 
     /// Adds the evidence of `other`, which must have the same subject.
@@ -214,8 +221,20 @@ impl EvidenceRecord {
         }
         self.attacked = self.attacked.max(other.attacked);
         other.contacts.iter().for_each(|contact| self.add_contact(contact.clone()));
+        other.signs.iter().for_each(|sign| self.add_sign(sign.clone()));
         if other.client > self.client {
             self.client.clone_from(&other.client);
+        }
+    }
+
+    /// Records a sign. Of too many, the weakest is dropped.
+    pub fn add_sign(&mut self, sign: Sign) {
+        if let Err(at) = self
+            .signs
+            .binary_search_by(|known| sign.points().cmp(&known.points()).then_with(|| known.cmp(&sign)))
+        {
+            self.signs.insert(at, sign);
+            self.signs.truncate(Self::MAX_SIGNS);
         }
     }
 

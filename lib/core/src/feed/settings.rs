@@ -86,6 +86,8 @@ named! {
         Alert = "alert",
         /// Also a block.
         Block = "block",
+        /// Also a block of what our hosts send to it.
+        BlockBoth = "block-both",
     }
 }
 

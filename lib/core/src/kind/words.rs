@@ -101,6 +101,7 @@ impl Kind {
             Self::DecoyContact => (Scans, "Decoy contacted"),
             Self::Honeytoken => (Other, "Honeytoken used"),
             Self::GuessedLogin => (Other, "Password guessed"),
+            Self::Compromised => (Other, "Host may be compromised"),
             Self::MemberAttack => (Other, "Attack by your own host"),
             Self::UnknownLogin => (Other, "Possible login page"),
             Self::Model => (Other, "Unusual for this fleet"),

@@ -118,7 +118,7 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
              slowly than the baseline adapts."
         }
         Kind::Intel => {
-            "Connections that began before the entry arrived, or that a block prevents. Names in encrypted DNS \
+            "Connections that began before the entry arrived. Names in encrypted DNS \
              and in QUIC, and URLs in TLS. UDP from a port below 32768 or to a port from 32768 on, which looks \
              like a service that answers, unless the peer's port is below 1024 and the host's is not."
         }
@@ -127,6 +127,9 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
             "Logins to websites and databases, and a password that another address has guessed."
         }
         Kind::UnknownLogin => "Guessers that also load pages, and all but the first at a path.",
+        Kind::Compromised => {
+            "Calls to a named web server, which are only listed. Mining inside TLS, and mail through a relay."
+        }
         Kind::MemberAttack => "Attacks on hosts without a sensor.",
         Kind::DecoyContact => "Scans that complete no handshake, and UDP.",
         Kind::Honeytoken => "Secrets that are used outside the fleet, or encrypted and in no log.",

@@ -144,6 +144,9 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
         }
         Kind::GuessedLogin => "A person at a new address who remembers the password at the sixth connection.",
         Kind::UnknownLogin => "A program that only delivers data. Paths with `hook` or `inbox` are left out.",
+        Kind::Compromised => {
+            "A scan that you started, or a program that polls one public IP address without a name."
+        }
         Kind::MemberAttack => "A job with an outdated password, or a scan that you started there.",
         Kind::DecoyContact => {
             "A mistyped address, a browser, a search engine and monitoring. Contacts only throttle, and \

@@ -229,7 +229,9 @@ impl Policy {
     pub fn validate_in_version(&self, version: u16) -> Result<(), PolicyError> {
         self.validate_names(&|name| match Kind::built_in(name) {
             Some(Kind::DecoyContact | Kind::Honeytoken | Kind::Model) => version >= 5,
-            Some(Kind::GuessedLogin | Kind::MemberAttack | Kind::UnknownLogin) => version >= 6,
+            Some(Kind::GuessedLogin | Kind::MemberAttack | Kind::UnknownLogin | Kind::Compromised) => {
+                version >= 6
+            }
             Some(_) => true,
             None => version >= 4 && Kind::is_name(name),
         })

@@ -128,6 +128,7 @@ impl Measure {
                 Fact::StrangerProbe => "web probes of a stranger",
                 Fact::MissingScript => "missing scripts requested by a stranger",
                 Fact::GuessedLogin => "accepted logins after guesses",
+                Fact::Sign => "signs of a compromise",
                 Fact::UnknownLogin => "runs of posts to one path",
                 Fact::Member => "attacks of a host of the fleet",
                 Fact::Guess => "guesses of credentials",
@@ -198,7 +199,8 @@ impl Measure {
                 | Fact::UnusualHour
                 | Fact::GuessedLogin
                 | Fact::Member
-                | Fact::UnknownLogin,
+                | Fact::UnknownLogin
+                | Fact::Sign,
             ) => true,
             Self::FactCount(fact) => fact.is_unproven(),
             _ => false,

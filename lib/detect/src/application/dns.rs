@@ -137,32 +137,7 @@ fn parse(
     is_reported: bool,
 ) -> Result<Dns, Anomaly> {
     let header: &[u8; HEADER] = message.first_chunk().ok_or(Anomaly::DnsMalformed)?;
-    let number = |at: usize| u16::from_be_bytes([header[at], header[at + 1]]);
-    let (id, flags) = (number(0), number(2));
-    let mut dns = Dns {
-        service,
-        id,
-        is_response: flags & 0x8000 != 0,
-        opcode: u8::try_from(flags >> 11 & 0xf).unwrap_or_default(),
-        rcode: flags & 0xf,
-        authoritative: flags & 0x0400 != 0,
-        truncated: flags & 0x0200 != 0,
-        recursion_desired: flags & 0x0100 != 0,
-        recursion_available: flags & 0x0080 != 0,
-        questions: number(4),
-        answers: number(6),
-        authorities: number(8),
-        additionals: number(10),
-        question: None,
-        answer_list: Vec::new(),
-        answer_bytes: 0,
-        answer_digest: 0,
-        text_bytes: 0,
-        text_digest: 0,
-        edns_size: None,
-        size: u32::try_from(length).unwrap_or(u32::MAX),
-        is_truncated_by_capture: false,
-    };
+    let mut dns = Dns::from_header(service, header, length);
     let is_truncated = message.len() < length;
     match dns.parse_records(message, is_reported) {
         // The missing data was not captured.
@@ -173,6 +148,57 @@ fn parse(
 }
 
 impl Dns {
+    /// Returns the query and the response of a logged look-up. Answers are addresses, `TXT LENGTH TEXT`, or names.
+    pub fn from_log<'a>(name: &str, kind: u16, answers: impl Iterator<Item = &'a str>) -> [Self; 2] {
+        let question =
+            Some(Question { name: Name { text: super::Text::new(name.as_bytes(), 255) }, kind, class: 1 });
+        let query =
+            Self { question, questions: 1, ..Self::from_header(ApplicationProtocol::Dns, &[0; HEADER], 0) };
+        let mut response = Self { is_response: true, ..query.clone() };
+        for answer in answers.take(MAX_RECORDS.into()) {
+            let text = answer
+                .strip_prefix("TXT ")
+                .map(|rest| rest.trim_start_matches(|it: char| it.is_ascii_digit()));
+            match (answer.parse(), text) {
+                (Ok(IpAddr::V4(address)), _) => response.add_answer(kind::A, 0, &address.octets()),
+                (Ok(IpAddr::V6(address)), _) => response.add_answer(kind::AAAA, 0, &address.octets()),
+                // The space before the text stands for the byte with its length.
+                (_, Some(text)) => response.add_answer(kind::TXT, 0, text.as_bytes()),
+                _ => response.add_answer(kind::CNAME, 0, answer.as_bytes()),
+            }
+        }
+        [query, response]
+    }
+
+    fn from_header(service: ApplicationProtocol, header: &[u8; HEADER], length: usize) -> Self {
+        let number = |at: usize| u16::from_be_bytes([header[at], header[at + 1]]);
+        let (id, flags) = (number(0), number(2));
+        Self {
+            service,
+            id,
+            is_response: flags & 0x8000 != 0,
+            opcode: u8::try_from(flags >> 11 & 0xf).unwrap_or_default(),
+            rcode: flags & 0xf,
+            authoritative: flags & 0x0400 != 0,
+            truncated: flags & 0x0200 != 0,
+            recursion_desired: flags & 0x0100 != 0,
+            recursion_available: flags & 0x0080 != 0,
+            questions: number(4),
+            answers: number(6),
+            authorities: number(8),
+            additionals: number(10),
+            question: None,
+            answer_list: Vec::new(),
+            answer_bytes: 0,
+            answer_digest: 0,
+            text_bytes: 0,
+            text_digest: 0,
+            edns_size: None,
+            size: u32::try_from(length).unwrap_or(u32::MAX),
+            is_truncated_by_capture: false,
+        }
+    }
+
     fn parse_records(&mut self, message: &[u8], is_reported: bool) -> Result<(), Anomaly> {
         let mut at = HEADER;
         for _ in 0..self.questions.min(MAX_RECORDS) {

@@ -122,7 +122,7 @@ pub(super) fn login_port(port: u16, session: &Session) -> Option<u16> {
 }
 
 /// Returns the number of refused logins that a session counts as: none, or mostly one.
-pub(super) fn refused_logins(port: u16, session: &Session) -> u64 {
+pub(crate) fn refused_logins(port: u16, session: &Session) -> u64 {
     match session.activity.logins {
         // A client that got in after some failures mistyped.
         Some(LoginCounts { failures: 0, .. } | LoginCounts { successes: 1.., .. }) => 0,

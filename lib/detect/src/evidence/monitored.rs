@@ -168,7 +168,12 @@ impl MonitoredIndex {
     #[inline]
     pub(super) fn roles(&self, number: u128) -> (bool, bool) {
         let is_ours = self.contains_number(number);
-        (self.any || !is_ours, self.any || is_ours)
+        (
+            self.any || !is_ours,
+            self.any
+                || is_ours
+                || self.is_logged && self.is_target(netguard_core::net::address_from_number(number)),
+        )
     }
 
     #[inline]

@@ -26,8 +26,8 @@ const CLOSED_WINDOWS: u16 = 2;
 /// Exchanges a second from which a connection is reported before it ends.
 const BUSY_RATE: u64 = 10;
 
-/// Units of silence after which a connection counts as resumed: 10.5 s, as for datagrams.
-const SILENT_AFTER: u16 = 10;
+/// Units of silence after which a connection counts as resumed: 7.3 s, since real implants call every 8 s.
+const SILENT_AFTER: u16 = 7;
 
 /// Flag in [`Turns::number`]: the stalled turn was reported.
 const REPORTED: u16 = 1 << 15;
@@ -232,10 +232,10 @@ mod tests {
         let mut turns = Turns::default();
         assert_eq!(turns.silence(at(100)), None, "begun before the capture");
         turns.on_handshake(at(0));
-        assert_eq!(turns.silence(at(9)), None);
+        assert_eq!(turns.silence(at(5)), None);
         assert!(turns.silence(at(60)).is_some_and(|silence| silence.as_secs().abs_diff(60) <= 1));
         turns.on_payload(false, at(60));
-        assert_eq!((turns.silence(at(69)), turns.silence(at(75)).is_some()), (None, true));
+        assert_eq!((turns.silence(at(65)), turns.silence(at(75)).is_some()), (None, true));
     }
 
     /// Runs turns given as the second and whether the client sends, and returns the pattern at second `at`.

@@ -16,15 +16,16 @@
 
 use super::{
     Finding, FindingKind,
-    call_history::{BeaconPattern, CallHistory, MAX_CALL_DURATION, MAX_KEEP_ALIVE_BYTES},
+    call_history::{BeaconPattern, CallHistory, Calls, MAX_CALL_DURATION, MAX_KEEP_ALIVE_BYTES},
     called_service::{CalledService, is_public},
 };
 use crate::{
+    application::Text,
     flow::{FlowSummary, Resumption},
     lanes::LaneTable,
     packet::FiveTuple,
 };
-use netguard_core::{net::Protocol, time::Timestamp};
+use netguard_core::{net::Protocol, sign::Sign, time::Timestamp};
 use std::net::{IpAddr, SocketAddr};
 
 /// Number of other peers called at the same interval that makes a host a monitor: implants have one to three servers.
@@ -48,14 +49,16 @@ const KNOWN_LANE: usize = 1;
 const MIN_CALLS_OF_KNOWN: u64 = 3;
 
 pub(super) const ENTRY_BYTES: usize = LaneTable::<CalledService, CallHistory, 2>::ENTRY_BYTES;
-pub(super) const NAMED_BYTES: usize = LaneTable::<IpAddr, u64, 1>::ENTRY_BYTES;
+pub(super) const NAMED_BYTES: usize = LaneTable::<IpAddr, Text, 1>::ENTRY_BYTES + Sign::MAX_NAME;
 
 #[derive(Debug)]
 pub(super) struct BeaconDetector {
     peers: LaneTable<CalledService, CallHistory, 2>,
     max_peers: usize,
-    /// Addresses that were looked up in DNS, each with the hash of the last name.
-    names: LaneTable<IpAddr, u64, 1>,
+    /// Addresses that were looked up in DNS, each with the last name.
+    names: LaneTable<IpAddr, Text, 1>,
+    /// Whether the names that hosts use can be seen.
+    pub(super) shows_names: bool,
     max_named: usize,
     last_calls: Vec<Option<(CalledService, Timestamp)>>,
 }
@@ -67,6 +70,7 @@ impl BeaconDetector {
             peers,
             max_peers: max_peers.max(1),
             names: named,
+            shows_names: max_named > 0,
             max_named,
             last_calls: vec![None; LAST_CALL_SLOTS],
         }
@@ -74,9 +78,12 @@ impl BeaconDetector {
 
     /// Records that `name` was resolved to `address`.
     pub(super) fn add_name(&mut self, address: IpAddr, name: &[u8]) {
-        let name = self.names.hash(&name.to_ascii_lowercase());
-        if let Some(known) = self.names.renew(address, self.max_named, || name) {
-            *known = name;
+        let text = || Text::new(name, Sign::MAX_NAME);
+        // A name that the capture has cut does not replace the whole one.
+        if let Some(known) =
+            self.names.renew(address, self.max_named, text).filter(|it| !it.bytes().starts_with(name))
+        {
+            *known = text();
         }
     }
 
@@ -88,8 +95,20 @@ impl BeaconDetector {
         }
     }
 
-    fn name_of(&self, address: IpAddr) -> Option<u64> {
-        self.names.get(self.names.find(&address)?).copied()
+    pub(super) fn name_of(&self, address: IpAddr) -> Option<&Text> {
+        self.names.get(self.names.find(&address)?)
+    }
+
+    pub(super) fn calls(&self, flow: &FiveTuple) -> Option<Calls> {
+        self.peers.get(self.peers.find(&CalledService::of(flow))?)?.describe()
+    }
+
+    pub(super) fn pauses_ms(&self, pair: &CalledService) -> Vec<u32> {
+        self.peers
+            .find(pair)
+            .and_then(|slot| self.peers.get(slot))
+            .map(CallHistory::pauses_ms)
+            .unwrap_or_default()
     }
 
     pub(super) fn on_flow_start(&mut self, flow: &FiveTuple, at: Timestamp) -> Option<Finding> {
@@ -122,7 +141,7 @@ impl BeaconDetector {
         let Some(slot) = self.peers.find(&pair) else {
             self.make_space();
             // Connections within a network last for weeks, so the name may have been used before the sensor started.
-            let is_name_hidden = self.max_named == 0 || is_within && !pair.is_external();
+            let is_name_hidden = !self.shows_names || is_within && !pair.is_external();
             let named = is_name_hidden || self.names.find(&pair.peer).is_some();
             self.peers.insert(pair, CallHistory::new(flow.source_port, named, at), NEW_LANE);
             return None;
@@ -205,7 +224,12 @@ impl BeaconDetector {
     /// the table as rarely as [`Self::is_monitor`].
     fn is_called_by_others(&self, pair: &CalledService) -> bool {
         let name = self.name_of(pair.peer);
-        let is_same = |peer: IpAddr| peer == pair.peer || name.is_some() && self.name_of(peer) == name;
+        let is_same = |peer: IpAddr| {
+            peer == pair.peer
+                || name
+                    .zip(self.name_of(peer))
+                    .is_some_and(|(one, other)| one.bytes().eq_ignore_ascii_case(other.bytes()))
+        };
         let mut others = [pair.host; MIN_OTHER_CALLERS];
         let mut count = 0;
         for other in self.peers.keys_by_slot().flatten() {

@@ -2,7 +2,8 @@
 
 use super::{
     called_service::CalledService,
-    rhythm::{Rhythm, WINDOW},
+    peer_day::PERSISTENT_CALLS,
+    rhythm::{Rhythm, WINDOW, median},
 };
 use crate::{
     flow::{FlowEndReason, FlowSummary, Resumption},
@@ -66,6 +67,19 @@ pub(super) struct BeaconPattern {
     /// Whether such calls are ordinary if other hosts call the same service too: many programs poll a common
     /// service by a timer.
     pub(super) is_ordinary_if_common: bool,
+}
+
+/// Calls that are regular, or many and all alike.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Calls {
+    pub(super) median_ms: u32,
+    pub(super) are_equal: bool,
+    /// Whether the last pauses are random, without a missed or repeated call.
+    pub(super) are_jittered: bool,
+    pub(super) are_in_one_conversation: bool,
+    pub(super) take_commands: bool,
+    /// Whether they have had a [`BeaconPattern`].
+    pub(super) were_reported: bool,
 }
 
 /// The calls of one host to one service.
@@ -297,7 +311,7 @@ impl CallHistory {
     /// Returns the pattern of the calls if it is that of a beacon.
     pub(super) fn beacon_pattern(&self, pair: &CalledService) -> Option<BeaconPattern> {
         let is_mostly_checks = u64::from(self.connectivity_checks) * 4 >= self.calls * 3;
-        if self.calls < self.evaluate_from || is_mostly_checks {
+        if self.calls < self.evaluate_from || pair.port == super::DNS_PORT || is_mostly_checks {
             return None;
         }
         if self.command_sessions >= MIN_COMMAND_SESSIONS
@@ -338,6 +352,40 @@ impl CallHistory {
         };
         let median_ms = self.rhythm.median_ms().filter(|_| is_beacon)?;
         Some(BeaconPattern { median_ms, is_ordinary_if_common })
+    }
+
+    /// Describes the calls, unless they are irregular or only keep a conversation open.
+    pub(super) fn describe(&self) -> Option<Calls> {
+        let (are_equal, were_reported) = (self.is_majority(self.equal), self.reported_calls > 0);
+        let take_commands = were_reported && self.command_sessions >= MIN_COMMAND_SESSIONS;
+        let are_jittered =
+            matches!(self.rhythm, Rhythm::Jittered { .. }) && (were_reported || self.score >= MIN_SCORE);
+        let is_pattern = matches!(self.rhythm, Rhythm::Timer { .. })
+            || are_jittered
+            || take_commands
+            || are_equal && self.calls >= PERSISTENT_CALLS.into();
+        let is_keep_alive =
+            self.is_within_conversation && (self.compared < MIN_COMPARED || self.is_majority(self.small));
+        let is_explained = u64::from(self.connectivity_checks.max(self.followed_calls)) * 2 >= self.calls;
+        (is_pattern && !is_keep_alive && !is_explained).then(|| {
+            let mut intervals = self.intervals_ms;
+            let median_ms = median(intervals.get_mut(..self.intervals().len()).unwrap_or_default());
+            Calls {
+                median_ms,
+                are_equal,
+                are_jittered: are_jittered && matches!(self.rhythm, Rhythm::Jittered { is_even: true, .. }),
+                are_in_one_conversation: self.is_within_conversation,
+                take_commands,
+                were_reported,
+            }
+        })
+    }
+
+    /// Returns the latest intervals, the oldest first.
+    pub(super) fn pauses_ms(&self) -> Vec<u32> {
+        let mut pauses = self.intervals().to_vec();
+        pauses.rotate_left(self.next_index());
+        pauses
     }
 
     /// Returns the median interval of the calls in milliseconds, if they are regular.

@@ -75,7 +75,7 @@ impl Rhythm {
 }
 
 /// Returns the median, the lower one of two; 0 if there are no values.
-fn median(values: &mut [u32]) -> u32 {
+pub(super) fn median(values: &mut [u32]) -> u32 {
     values.sort_unstable();
     values.get(values.len().saturating_sub(1) / 2).copied().unwrap_or_default()
 }

@@ -341,5 +341,5 @@ fn the_tables_take_a_few_megabytes() {
     let bytes = limits.max_called_services * OutboundLimits::PEER_BYTES
         + limits.max_domains * OutboundLimits::DOMAIN_BYTES
         + limits.max_ping_pairs * OutboundLimits::ECHO_BYTES;
-    assert!(bytes <= 4 << 20, "{bytes}");
+    assert!(bytes <= 5 << 20, "{bytes}");
 }

@@ -32,7 +32,8 @@ fn a_forged_model_with_a_correct_checksum_scores_any_window() {
         let checksum = crc32c::crc32c(&bytes[HEADER..]);
         bytes[HEADER - 4..HEADER].copy_from_slice(&checksum.to_le_bytes());
         let Ok(model) = Model::from_bytes(&bytes) else { continue };
-        let extreme = Window { vector: [u16::MAX; 32], tokens: (0..=255).collect() };
+        let extreme =
+            Window { vector: [u16::MAX; 32], tokens: (0..=255).collect(), day: Some([u16::MAX; 4]) };
         ranked += u32::from(model.score(&extreme) > model.score(&Window::default()));
         assert!(model.explain(&extreme).contains("usually"));
     }
@@ -52,7 +53,7 @@ fn the_frames_around_a_torn_one_are_read() {
 
 #[test]
 fn the_largest_batch_is_accepted_and_foreign_tokens_are_not() {
-    let window = Window { vector: [u16::MAX; 32], tokens: vec![95; 64] };
+    let window = Window { vector: [u16::MAX; 32], tokens: vec![95; 64], day: Some([u16::MAX; 4]) };
     let sample = Sample { minute: !0, address: !0, network: !0, window };
     let hour = ScoredHour { version: !0, hour: !0, addresses: !0, highest: vec![(!0, !0); 8] };
     let mut batch = Batch {

@@ -83,7 +83,7 @@ fn too_little_data_and_windows_that_are_all_alike_are_refused() {
     let few = [made_up::fleet(10, 0..1, 10), made_up::fleet(10, 170..171, 10)].concat();
     assert_eq!(
         refusal(few, Training::new(1)).to_string(),
-        "a training needs 4800 more windows and 70 more hours of traffic"
+        "a training needs 550 more windows and 70 more hours of traffic"
     );
     assert_eq!(
         refusal(SAMPLES.clone(), Training { excluded: &|_, _| true, ..Training::new(1) }).to_string(),
@@ -92,6 +92,25 @@ fn too_little_data_and_windows_that_are_all_alike_are_refused() {
     let alike = (0..5000).map(|minute| Sample { minute, ..SAMPLES[0].clone() }).collect();
     assert_eq!(refusal(alike, Training::new(1)), Refusal::Alike);
     assert_eq!(refusal(SAMPLES.clone(), Training { stop: &|| true, ..Training::new(1) }), Refusal::Stopped);
+}
+
+#[test]
+fn a_quiet_host_learns_in_three_days_and_then_finds_a_slow_beacon() {
+    let day = |amounts: [u64; 4]| Window { day: Some(amounts.map(measures::level)), ..Window::default() };
+    let samples = (0..3 * 1440).step_by(5).map(|minute| Sample {
+        minute,
+        window: day([3, 24, 0, 0]),
+        ..Sample::default()
+    });
+    let model =
+        Model::from_bytes(&train(samples.collect(), Training::new(1)).unwrap().model.to_bytes()).unwrap();
+    let (update, beacon) = (day([20, 90, 5, 1]), day([4, 300, 0, 0]));
+    assert_eq!(
+        [&update, &made_up::ordinary(1, 0), &beacon].map(|it| is_alarming(&model, it)),
+        [false, false, true]
+    );
+    assert_eq!(model.explain(&beacon), "calls to one peer in a day 300, usually up to 127");
+    assert_eq!(TRAINED.model.score(&beacon), 0, "it has learnt no days");
 }
 
 mod long {
@@ -127,7 +146,7 @@ mod long {
             let vector = std::array::from_fn(|_| [0, 1024, u16::MAX][random.below(3)]);
             Sample {
                 minute: u32::MAX - number,
-                window: Window { vector, tokens: vec![95] },
+                window: Window { vector, tokens: vec![95], day: Some([u16::MAX; 4]) },
                 ..Sample::default()
             }
         };

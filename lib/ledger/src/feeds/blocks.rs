@@ -6,8 +6,8 @@ use crate::{
     claims::show_longest,
 };
 use netguard_core::{
-    decision::{Claim, DecisionId, Origin, Target, Verb},
-    feed::FEED_BLOCK_SECONDS,
+    decision::{Claim, DecisionId, Origin, Ports, Verb},
+    feed::{FEED_BLOCK_SECONDS, FeedAction},
     net::Prefix,
     time::Timestamp,
 };
@@ -15,6 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The reason of a feed's claims is this and its name.
 const REASON: &str = "listed by the feed ";
+/// The bit in which the id of an outgoing block differs from that of the incoming one. Short ids have it too.
+const OUTGOING_ID: u128 = 1 << 40;
 
 /// A network that a feed blocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,6 +24,7 @@ pub struct FeedBlock {
     pub prefix: Prefix,
     pub id: DecisionId,
     pub until: Timestamp,
+    pub is_outgoing: bool,
 }
 
 fn feed_of(claim: &Claim) -> Option<&str> {
@@ -36,10 +39,15 @@ impl Ledger {
         for decision in self.decisions() {
             let may_have =
                 decision.origin == Origin::Feed || self.claims.by_decision.contains_key(&decision.id);
-            let (true, Target::Source(prefix)) = (may_have, decision.target) else { continue };
+            let (true, Some(prefix)) = (may_have, decision.target.source()) else { continue };
             for claim in self.claims_on(decision) {
                 if let Some(feed) = feed_of(&claim) {
-                    let block = FeedBlock { prefix, id: decision.id, until: claim.until };
+                    let block = FeedBlock {
+                        prefix,
+                        id: decision.id,
+                        until: claim.until,
+                        is_outgoing: decision.target.ports().is_some(),
+                    };
                     blocks.entry(feed.to_owned()).or_default().push(block);
                 }
             }
@@ -68,7 +76,27 @@ impl Ledger {
             prefixes.iter().map(|&prefix| ImportEntry { prefix, ttl_seconds, reason: None }).collect();
         let import =
             Import { first_id, verb: Verb::Block, kind: None, reason: format!("{REASON}{name}"), entries };
-        self.import(context, &import, Origin::Feed)
+        let mut outcome = self.import(context, &import, Origin::Feed, None)?;
+        if self.blocks_outgoing_for(name)
+            && let Outcome::Imported(all) = &mut outcome
+            && let Outcome::Imported(outgoing) = self.import(
+                context,
+                &Import { first_id: DecisionId(first_id.0 ^ OUTGOING_ID), ..import },
+                Origin::Feed,
+                Some(Ports::Outgoing),
+            )?
+        {
+            all.refused.extend(outgoing.refused);
+            all.refused.sort_by_key(|(index, _)| *index);
+            all.refused.dedup_by_key(|(index, _)| *index);
+        }
+        Ok(outcome)
+    }
+
+    /// Whether a feed also blocks what our hosts send to its addresses.
+    #[must_use]
+    pub fn blocks_outgoing_for(&self, name: &str) -> bool {
+        self.feed(name).is_some_and(|feed| feed.settings.action == FeedAction::BlockBoth)
     }
 
     pub(super) fn release_for_feed(

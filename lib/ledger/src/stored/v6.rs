@@ -1,15 +1,19 @@
 //! Version 6: the types that differ from version 5.
 
 mod decision;
+mod feed;
 mod hosts;
 mod ledger;
 mod people;
 mod policy;
 mod request;
+mod suspects;
 
 pub use decision::*;
+pub use feed::*;
 pub use hosts::HostCommand;
 pub(crate) use ledger::*;
 pub use people::*;
 pub use policy::*;
 pub use request::*;
+pub use suspects::{Report, Sign, SignKind};

@@ -1,12 +1,16 @@
-//! One of our hosts calls an address that a feed lists.
+//! One of our hosts mines coins at an address that a feed lists.
 
 use super::Demonstration;
 use crate::fleet::{Binaries, admin_program::AdminProgram};
 use anyhow::Context as _;
 use serde_json::Value;
-use std::net::{TcpListener, TcpStream};
+use std::{
+    io::Write as _,
+    net::{TcpListener, TcpStream},
+};
 
 const FEED: &str = "botnet-servers";
+const MINING_LOGIN: &[u8] = br#"{"id":1,"method":"mining.subscribe","params":[]}"#;
 
 impl Demonstration<'_> {
     /// Lists the client that all hosts serve, and lets one host call it. Returns the summary of the alert.
@@ -17,24 +21,36 @@ impl Demonstration<'_> {
         admin.add_feed(FEED, &file, world.hosts.len()).await?;
         println!();
         self.print(&format!(
-            "FEED: `netguard-admin feeds add {FEED} FILE` lists the client {listed}. Serving it is no alert, but now host 2 calls it."
+            "FEED: `netguard-admin feeds add {FEED} FILE` lists the client {listed}. Serving it is no alert, but now host 2 is compromised, and mines coins there."
         ));
         let server = world.innocent.within(|| TcpListener::bind((listed, 4444)))??;
         let (host, address) =
             (world.hosts.get(1).context("the world has too few hosts")?, server.local_addr()?);
         let call_until_alerted = |listed: &Value| {
-            let alerts: Vec<Value> =
-                listed["alerts"].as_array()?.iter().filter(|it| it["kind"] == "intel").cloned().collect();
-            if alerts.is_empty() {
-                host.within(|| TcpStream::connect(address).and_then(|_| server.accept())).ok()?.ok()?;
+            let alerts: Vec<Value> = listed["alerts"]
+                .as_array()?
+                .iter()
+                .filter(|it| it["kind"] == "compromised")
+                .cloned()
+                .collect();
+            let has = |sign: &str| {
+                alerts.iter().any(|it| it["summary"].as_str().is_some_and(|text| text.contains(sign)))
+            };
+            let is_complete = has(FEED) && has("mining pool");
+            if !is_complete {
+                host.within(|| {
+                    TcpStream::connect(address)?.write_all(MINING_LOGIN).and_then(|()| server.accept())
+                })
+                .ok()?
+                .ok()?;
             }
-            (!alerts.is_empty()).then_some(alerts)
+            is_complete.then_some(alerts)
         };
         let alerts = admin.wait_for(&["alerts"], call_until_alerted).await?;
         let summary =
             alerts.iter().filter_map(|alert| alert["summary"].as_str()).collect::<Vec<_>>().join("; ");
         self.print(&format!("ALERT: {summary}"));
-        if alerts.iter().any(|alert| alert["host"] != "host-2") || !summary.contains(FEED) {
+        if alerts.iter().any(|alert| alert["host"] != "host-2") {
             self.record_failure(format!("only host-2 should have an alert that names the feed: {alerts:?}"));
         }
         Ok(summary)

@@ -31,6 +31,7 @@ pub(in super::super) fn case(truth: &Truth, decisions: Vec<JudgeDecision>) -> Ev
 
 fn case_with_duration(seconds: f64, truth: &Truth, decisions: Vec<JudgeDecision>) -> EvaluatedCapture {
     let judged = JudgedCapture {
+        suspects: Vec::new(),
         alerts: [].into(),
         packets: 1,
         seconds,

@@ -34,6 +34,7 @@ pub(super) fn judge(traffic: &mut Traffic, policy: &Policy) -> JudgedCapture {
         }
     }
     JudgedCapture {
+        suspects: Vec::new(),
         alerts: [].into(),
         packets,
         seconds,

@@ -96,7 +96,12 @@ pub fn find_outdated_rows(page: &str) -> Vec<String> {
     let kinds = kinds.filter(|kind| {
         !matches!(
             kind,
-            Kind::Intel | Kind::Model | Kind::GuessedLogin | Kind::MemberAttack | Kind::UnknownLogin
+            Kind::Intel
+                | Kind::Model
+                | Kind::GuessedLogin
+                | Kind::MemberAttack
+                | Kind::UnknownLogin
+                | Kind::Compromised
         ) && !is_on_page(&format!("| `{kind}` |"))
     });
     missing

@@ -219,6 +219,7 @@ fn judge_at_hosts(traffic: &mut Traffic, policy: &Policy) -> JudgedCapture {
         sensors.process(&sent);
     }
     JudgedCapture {
+        suspects: Vec::new(),
         alerts: [].into(),
         packets: sensors.packets(),
         seconds,

@@ -59,6 +59,7 @@ fn every_kind_travels_from_its_detector_through_the_encoding_to_the_judge() {
                 "a_password_blocks_a_browser_does_not_and_a_real_service_keeps_its_port"
             }
             Kind::Honeytoken => "a_planted_login_names_its_place_and_blocks_and_a_link_only_alerts",
+            Kind::Compromised => "eight_behaviours_of_a_compromised_host_are_one_alert_with_default_settings",
             Kind::GuessedLogin | Kind::MemberAttack => {
                 "a_host_that_guesses_a_password_of_another_loses_only_ssh_and_raises_two_alerts"
             }

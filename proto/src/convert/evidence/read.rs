@@ -124,7 +124,7 @@ impl TryFrom<v1::EvidenceRecord> for EvidenceRecord {
 ///
 /// Errors: [`ConvertError::Malformed`] if the bytes are not such a message, others if the record is invalid.
 fn read_record(bytes: &[u8], buffer: &mut Vec<u64>) -> Result<EvidenceRecord, ConvertError> {
-    let (mut subject, mut times, mut known_proof, mut contacts) = (None, [0; 4], 0, 0);
+    let (mut subject, mut times, mut known_proof, mut contacts, mut signs) = (None, [0; 4], 0, 0, 0);
     let (mut counters, mut objects, mut shapes, mut streams, mut shares) = (0, 0, 0, 0, 0);
     let (mut flows, mut destinations, mut rules, mut seen_from, mut logs) = (0, 0, 0, 0, 0);
     // The subject is set at the end, since its field may be the last one.
@@ -203,6 +203,12 @@ fn read_record(bytes: &[u8], buffer: &mut Vec<u64>) -> Result<EvidenceRecord, Co
                 let (field, contact) = ("record.contacts", text(contact)?.to_owned());
                 count(field, &mut contacts, EvidenceRecord::MAX_CONTACTS)?;
                 record.add_contact(short_text(field, contact, EvidenceRecord::MAX_CONTACT)?);
+            }
+            (26, Value::Bytes(bytes)) => {
+                count("record.signs", &mut signs, EvidenceRecord::MAX_SIGNS)?;
+                crate::convert::sign::read(message(bytes)?)?
+                    .into_iter()
+                    .for_each(|sign| record.add_sign(sign));
             }
             (25, Value::Bytes(client)) if !client.is_empty() => {
                 record.client =

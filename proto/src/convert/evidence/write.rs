@@ -94,6 +94,7 @@ fn write_record(record: &EvidenceRecord, bytes: &mut Vec<u8>, entry: &mut Vec<u8
     if !record.client.is_empty() {
         write_bytes(25, record.client.as_bytes(), bytes);
     }
+    record.signs.iter().for_each(|sign| write_message(26, &v1::Sign::from(sign.clone()), bytes));
 }
 
 fn write_number(tag: u32, value: u64, bytes: &mut Vec<u8>) {

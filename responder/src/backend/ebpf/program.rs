@@ -205,10 +205,11 @@ fn is_same(held: Duration, wanted: Duration) -> bool {
     held.is_zero() == wanted.is_zero() && held.abs_diff(wanted) <= EXPIRY_TOLERANCE
 }
 
-/// Returns `None` for a shield.
+/// Returns `None` for a shield, and for what only the firewall stops.
 fn key_of(element: &Element) -> Option<(ebpf::Verb, Prefix)> {
     match (element.verb, element.target) {
         (Verb::Block, Target::Source(prefix)) => Some((ebpf::Verb::Block, prefix)),
+        (_, Target::SourceAt(Ports::Outgoing, _)) => None,
         (Verb::Block, Target::SourceAt(ports, prefix)) => {
             Some((ebpf::Verb::BlockAt(scope_of(ports)), prefix))
         }

@@ -72,6 +72,8 @@ const DECOY_CHAINS: &[Chain] = &[Chain::new("decoys", None)];
 /// Hooked in before DNAT (priority -100), where a packet still has the port that its client chose. Exists only while
 /// there are scoped blocks.
 const SCOPED_CHAINS: &[Chain] = &[Chain::new("scoped", Some(("prerouting", -160)))];
+/// Stops what this host and those behind it begin. Exists only while there are outgoing blocks.
+const OUTGOING_CHAINS: &[Chain] = &[Chain::new("outgoing", Some(("postrouting", -10)))];
 /// Ends the packets of scoped blocks. Before Linux 5.11, nothing can be rejected at that hook.
 const STOP_SCOPED: Chain = Chain::new("stop_scoped", None);
 const THROTTLE: Chain = Chain::new("throttle", None);
@@ -206,10 +208,11 @@ impl RulesetConfig {
     }
 
     /// Returns the chains that exist only when needed, and whether they are needed now.
-    fn optional_chains(&self) -> [(&'static [Chain], bool); 4] {
+    fn optional_chains(&self) -> [(&'static [Chain], bool); 5] {
         [
             (SYNPROXY_CHAINS, self.synproxy),
-            (SCOPED_CHAINS, self.on_demand_sets.iter().any(|set| set.ports.is_some())),
+            (SCOPED_CHAINS, self.on_demand_sets.iter().any(|set| set.ports.is_some() && !set.is_outgoing())),
+            (OUTGOING_CHAINS, self.on_demand_sets.iter().any(Set::is_outgoing)),
             (FRAGMENT_CHAINS, self.limits_fragments()),
             (DECOY_CHAINS, !self.treatment.decoys.is_empty()),
         ]

@@ -120,6 +120,10 @@ impl Set {
         self != Self::always_present(self.verb, self.ipv4)
     }
 
+    pub(super) fn is_outgoing(&self) -> bool {
+        self.ports == Some(Ports::Outgoing)
+    }
+
     pub(super) const fn verb(self) -> Verb {
         self.verb
     }

@@ -1,4 +1,4 @@
-//! Captures more of the frames of SIP and MQTT, whose credentials often lie beyond the usual snap length.
+//! Captures more of the frames of SIP, MQTT and DNS, whose credentials and answers often lie beyond the usual snap length.
 
 use super::{Instruction, MAX_INSTRUCTIONS, assemble::assemble, compile::compile, expression, op, step};
 use netguard_detect::{evidence::PARSED_LOGIN_PORTS, packet::LinkType};
@@ -9,7 +9,7 @@ const LOGIN_SNAP_LENGTH: u32 = 4_096;
 pub(crate) fn capture_whole_logins(program: &mut Vec<Instruction>, link: LinkType, snap: u32) {
     let ports = PARSED_LOGIN_PORTS.map(|port| format!("port {port}")).join(" or ");
     // The length comes first, since a load beyond the end of a frame would drop it.
-    let wanted = expression::parse(&format!("greater {snap} and ({ports})")).ok();
+    let wanted = expression::parse(&format!("greater {snap} and ({ports} or port 53)")).ok();
     let Some(test) = wanted.and_then(|wanted| compile(&wanted, link).ok()) else { return };
     let choice = assemble(&test, LOGIN_SNAP_LENGTH);
     if snap >= LOGIN_SNAP_LENGTH || program.len() + choice.len() > MAX_INSTRUCTIONS {

@@ -1,4 +1,5 @@
-//! Lists the sockets of TCP and SIP that listen for other hosts, by sock_diag (linux/inet_diag.h). Every user may do that.
+//! Lists the sockets of TCP and SIP that listen for other hosts, and finds the owners of connections, by sock_diag
+//! (linux/inet_diag.h). Every user may do that.
 
 use rustix::{
     io::retry_on_intr,
@@ -39,6 +40,12 @@ const INET6: u8 = 10;
 const PORT: usize = 4;
 const ADDRESS: usize = 8;
 const ATTRIBUTES: usize = 72;
+/// The same for the peer's address, the user, and the inode, which is 0 once no process has the socket.
+const PEER_ADDRESS: usize = 24;
+const USER: usize = 64;
+const INODE: usize = 68;
+/// State mask for `TCP_ESTABLISHED`, `TCP_SYN_SENT` and `TCP_CLOSE_WAIT`.
+const CONNECTED: u32 = 1 << 1 | 1 << 2 | 1 << 8;
 /// `INET_DIAG_CGROUP_ID`, since Linux 5.8.
 const ATTRIBUTE_CGROUP: u16 = 21;
 
@@ -54,14 +61,18 @@ impl ListeningSocket {
     /// Parses `struct inet_diag_msg` with any content. Returns `None` for a socket on a loopback address.
     #[must_use]
     pub fn parse(message: &[u8]) -> Option<Self> {
-        let address = message.get(ADDRESS..)?;
-        let address = match *message.first()? {
-            INET => IpAddr::from(*address.first_chunk::<4>()?),
-            INET6 => Ipv6Addr::from(*address.first_chunk::<16>()?).to_canonical(),
-            _ => return None,
-        };
+        let address = address_at(message, ADDRESS)?;
         let port = u16::from_be_bytes(*message.get(PORT..)?.first_chunk()?);
         (!address.is_loopback()).then(|| Self { port, cgroup: message.get(ATTRIBUTES..).and_then(cgroup) })
+    }
+}
+
+fn address_at(message: &[u8], offset: usize) -> Option<IpAddr> {
+    let address = message.get(offset..)?;
+    match *message.first()? {
+        INET => Some(IpAddr::from(*address.first_chunk::<4>()?)),
+        INET6 => Some(Ipv6Addr::from(*address.first_chunk::<16>()?).to_canonical()),
+        _ => None,
     }
 }
 
@@ -80,13 +91,46 @@ fn cgroup(mut attributes: &[u8]) -> Option<u64> {
 ///
 /// Errors: the kernel does not answer.
 pub(super) fn listening() -> io::Result<BTreeSet<ListeningSocket>> {
-    let protocol = Some(netlink::SOCK_DIAG);
-    let socket =
-        rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, protocol)?;
+    let mut found = BTreeSet::new();
+    for (protocol, states, port) in [(TCP, LISTENING, 0), (UDP, UNCONNECTED, SIP_PORT)] {
+        dump(protocol, states, [port, 0], &mut |message| {
+            found.extend(ListeningSocket::parse(message).filter(|_| found.len() < MAX_SOCKETS));
+        })?;
+    }
+    Ok(found)
+}
+
+/// Whether a program listens on a TCP port, at any address.
+pub(super) fn has_listener(port: u16) -> bool {
+    let mut is_found = false;
+    dump(TCP, LISTENING, [port, 0], &mut |_| is_found = true).is_ok() && is_found
+}
+
+/// Returns the user and the control group of the sockets that are connected to a peer, if all have the same.
+pub(super) fn owner(protocol: u8, peer: IpAddr, port: u16) -> Option<(u32, Option<u64>)> {
+    let mut owners = BTreeSet::new();
+    dump(protocol, CONNECTED, [0, port], &mut |message| {
+        let number = |offset: usize| Some(u32::from_ne_bytes(*message.get(offset..)?.first_chunk()?));
+        if address_at(message, PEER_ADDRESS) == Some(peer) && number(INODE) != Some(0) {
+            owners.extend(number(USER).map(|user| (user, message.get(ATTRIBUTES..).and_then(cgroup))));
+        }
+    })
+    .ok()?;
+    owners.pop_first().filter(|_| owners.is_empty())
+}
+
+/// Passes on the message about each socket in these states, with this own and remote port. 0 stands for any port.
+fn dump(protocol: u8, states: u32, ports: [u16; 2], visit: &mut dyn FnMut(&[u8])) -> io::Result<()> {
+    let socket = rustix::net::socket_with(
+        AddressFamily::NETLINK,
+        SocketType::RAW,
+        SocketFlags::CLOEXEC,
+        Some(netlink::SOCK_DIAG),
+    )?;
     set_socket_timeout(&socket, Timeout::Recv, Some(ANSWER_TIMEOUT))?;
-    let (mut found, mut buffer) = (BTreeSet::new(), vec![0_u8; RECEIVE_BYTES]);
-    for (family, protocol) in [(INET, TCP), (INET6, TCP), (INET, UDP), (INET6, UDP)] {
-        rustix::net::send(&socket, &request(family, protocol), SendFlags::empty())?;
+    let mut buffer = vec![0_u8; RECEIVE_BYTES];
+    for family in [INET, INET6] {
+        rustix::net::send(&socket, &request(family, protocol, states, ports), SendFlags::empty())?;
         'answer: loop {
             let (length, _) =
                 retry_on_intr(|| rustix::net::recv(&socket, &mut buffer[..], RecvFlags::empty()))?;
@@ -96,26 +140,22 @@ pub(super) fn listening() -> io::Result<BTreeSet<ListeningSocket>> {
                 if kind != SOCK_DIAG_BY_FAMILY {
                     break 'answer;
                 }
-                if let Some(listening) = ListeningSocket::parse(payload).filter(|_| found.len() < MAX_SOCKETS)
-                    && (protocol == TCP || listening.port == SIP_PORT)
-                {
-                    found.insert(listening);
-                }
+                visit(payload);
                 rest = next;
             }
         }
     }
-    Ok(found)
+    Ok(())
 }
 
-fn request(family: u8, protocol: u8) -> Vec<u8> {
+fn request(family: u8, protocol: u8, states: u32, ports: [u16; 2]) -> Vec<u8> {
     let mut message = u32::from(REQUEST_BYTES).to_ne_bytes().to_vec();
     message.extend_from_slice(&SOCK_DIAG_BY_FAMILY.to_ne_bytes());
     message.extend_from_slice(&FLAGS_REQUEST_DUMP.to_ne_bytes());
     message.resize(HEADER_BYTES, 0);
     message.extend_from_slice(&[family, protocol, 0, 0]);
-    let states = if protocol == TCP { LISTENING } else { UNCONNECTED };
     message.extend_from_slice(&states.to_ne_bytes());
+    message.extend(ports.into_iter().flat_map(u16::to_be_bytes));
     message.resize(usize::from(REQUEST_BYTES), 0);
     message
 }

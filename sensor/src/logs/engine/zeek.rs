@@ -48,7 +48,7 @@ impl ZeekJudge {
     ) -> Self {
         let ZeekSettings { pipeline: settings, captured } = settings;
         let mut pipeline = Pipeline::new(settings.clone());
-        let rows = Rows::new(&mut pipeline, settings.outbound, settings.seed);
+        let rows = Rows::new(&mut pipeline, settings.seed);
         Self { pipeline, rows, networks: settings.monitored, captured, watched, dropped, idle_at: None }
     }
 

@@ -8,7 +8,7 @@ pub(in crate::logs) fn user_name() -> String {
 }
 
 /// Returns the name of a user, or its number.
-pub(super) fn name_of_user(id: u32) -> String {
+pub(in crate::logs) fn name_of_user(id: u32) -> String {
     let id = id.to_string();
     let users = fs::read_to_string("/etc/passwd").unwrap_or_default();
     let name = users.lines().find_map(|line| {

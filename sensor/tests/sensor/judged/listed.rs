@@ -137,12 +137,12 @@ fn a_listed_client_whose_flow_is_first_seen_in_its_middle_is_no_contact() {
 }
 
 #[test]
-fn unanswered_attempts_and_doubtful_entries_are_no_contacts() {
+fn unanswered_attempts_are_contacts_and_doubtful_entries_are_not() {
     let attempts = |scene: &mut Scene| {
         scene.send(&tcp((HOST, 50_000), (LISTED, 443), SYN, (9, 0), &[]), MOMENT);
         scene.send(&udp((HOST, 50_000), (LISTED, 443), b"hello"), MOMENT);
     };
-    assert_eq!(found(attempts), NOTHING);
+    assert_eq!(found(attempts), alert("tried to reach 203.0.113.9:443", "203.0.113.9"));
     let mut scene = with_feed(Scene::new(), 29);
     run_connection(&mut scene, (HOST, 50_000), (LISTED, 443), &[]);
     assert_eq!(scene.detections(), NOTHING);

@@ -188,8 +188,8 @@ pub(super) const ROWS: &[KindRow] = &[
         ttl_seconds: Some(3600),
         report_only_by_default: true,
         technique: "T1071",
-        description: "One of our own hosts completes a connection to an address that a feed lists with a confidence \
-                of at least 30, or gets an answer from it over UDP. With `application: on`, it also counts if the \
+        description: "One of our own hosts tries to reach an address that a feed lists with a confidence \
+                of at least 30, over TCP or UDP. With `application: on`, it also counts if the \
                 host looks up a listed name or sends it in TLS or HTTP, requests a listed URL, or shows a listed JA4 \
                 fingerprint. This raises an alert and never a decision, in every mode but `off`. Each entry is \
                 reported once an hour for a host, and at most 16 entries. For a source outside, a listing adds up \

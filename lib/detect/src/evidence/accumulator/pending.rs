@@ -273,7 +273,10 @@ pub(super) fn priority(record: &EvidenceRecord) -> u64 {
         return LOAD_PRIORITY;
     }
     // Outbound evidence of a monitored host is sent a few times an hour, and nobody outside can increase it.
-    if matches!(record.subject, Subject::Service(_)) || !record.peer.is_empty() || !record.contacts.is_empty()
+    if matches!(record.subject, Subject::Service(_))
+        || !record.peer.is_empty()
+        || !record.contacts.is_empty()
+        || !record.signs.is_empty()
     {
         return u64::MAX;
     }

@@ -160,9 +160,25 @@ impl Accumulator {
             return false;
         }
         record.counters.add(fact, finding.count);
+        record.counters.add(Fact::Sign, (fact == Fact::BeaconCall).into());
         netguard_core::escape::beginning(&finding.peer, EvidenceRecord::MAX_PEER)
             .clone_into(&mut record.peer);
         true
+    }
+
+    /// Adds a sign to the record of a monitored host.
+    pub fn add_sign(&mut self, host: IpAddr, sign: netguard_core::sign::Sign, now: Timestamp) {
+        if let Some(record) = self.record_of_host(host, now, now) {
+            record.counters.add(Fact::Sign, 1);
+            record.add_sign(sign);
+        }
+    }
+
+    /// Whether a monitored host sent a first packet.
+    #[inline]
+    #[must_use]
+    pub fn is_from_monitored(&self, first: &crate::flow::FlowStart) -> bool {
+        self.monitored.roles(first.source).1
     }
 
     /// Adds a monitored host's contact with what a feed lists. Returns false if its record has no room.

@@ -114,10 +114,10 @@ fn the_stored_format_of_version_6_is_unchanged() {
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "10334374450474ccc101f28974d3d2c32bb5043ff64b674d56e4e3cb0969802c",
-        "5a079abe021fdc43bcb90b5b3010c97600230175888150ac37f42e13a45c06e0",
-        "3f1db399d3220cfbb3bd0069b21d407bad9865e5271c56ac83486ee2df36b80a",
-        "d8f0c850d1ea26b7ccffd30cf9f0e6115e95c0bbec2945279d2db4ab716edf6f",
+        "5ca6a2628b71764d5ff938ef163c8d4d7e78f21dc03258733991e0dbbd4e14a9",
+        "424b759e960317324779c1f2722f7ac39d4d29850263d58fcf675e0e52d1f8d3",
+        "9ed661e6976404c242e474100b47f802bad1ab86bfda5714c14773ae238c10ad",
+        "e03c1e18f329ae56f2a7eb14058cb262985f9b6a0bd9a474630f04deeb1e4e83",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");

@@ -19,7 +19,7 @@ stored! {
         WebPathTraversal, WebRce, WebScan, Beacon, DnsTunnel, IcmpTunnel, Exfiltration, ArpSpoof, Anomaly, Intel,
         Decoy,
     }
-    without { Rule, WebAttack, DecoyContact, Honeytoken, Model, GuessedLogin, MemberAttack, UnknownLogin }
+    without { Rule, WebAttack, DecoyContact, Honeytoken, Model, GuessedLogin, MemberAttack, UnknownLogin, Compromised }
 }
 
 stored! {

@@ -51,6 +51,7 @@ stored! {
         pauses = parts::Pauses::default(),
         quotas = parts::Quotas::default(),
         forgotten = ledger::Forgotten::default(),
+        suspects = netguard_suspects::Suspects::default(),
         hosts = ledger::hosts::Hosts::default(),
         backup_fetched_at = None,
         quality = ledger::Quality::default(),

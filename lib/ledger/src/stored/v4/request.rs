@@ -83,7 +83,7 @@ stored! {
         Identity(command: IdentityCommand),
         Authority(command: AuthorityCommand),
     }
-    without { Feed, Decoy, Model, Capture, Quality, HostDeleted, CountedTokenCreate, Join, AgentLeft, AdminBlockAt, BouncerAddFor, Forget, Host, BackupFetched }
+    without { Feed, Decoy, Model, Capture, Quality, HostDeleted, CountedTokenCreate, Join, AgentLeft, AdminBlockAt, BouncerAddFor, Forget, Host, BackupFetched, Signs, Expect }
 }
 
 stored! {
@@ -144,7 +144,7 @@ stored! {
         Lifted { count: u64, first: Vec<Decision> },
         Created(number: u64),
     }
-    without { Feed, Models }
+    without { Feed, Models, Detected }
 }
 
 stored! {

@@ -99,7 +99,7 @@ stored! {
         Join(join: Box<Join>),
         AgentLeft { role: Role, agent: String, left: bool },
     }
-    without { AdminBlockAt, BouncerAddFor, Forget, Host, BackupFetched }
+    without { AdminBlockAt, BouncerAddFor, Forget, Host, BackupFetched, Signs, Expect }
 }
 
 stored! {
@@ -132,4 +132,5 @@ stored! {
         Feed(feed: FeedOutcome),
         Models(changes: Vec<ModelChange>),
     }
+    without { Detected }
 }

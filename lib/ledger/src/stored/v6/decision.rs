@@ -17,7 +17,7 @@ use crate::{
 };
 use netguard_core::decision;
 
-stored! { pub enum Ports for decision::Ports { Web, Mail, Ssh, One(port: u16) } }
+stored! { pub enum Ports for decision::Ports { Web, Mail, Ssh, One(port: u16), Outgoing } }
 
 stored! {
     pub enum Target for decision::Target {
@@ -114,5 +114,6 @@ stored! {
         Created(number: u64),
         Feed(feed: FeedOutcome),
         Models(changes: Vec<ModelChange>),
+        Detected(detection: Box<crate::stored::v5::Detection>),
     }
 }

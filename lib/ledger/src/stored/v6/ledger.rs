@@ -1,12 +1,12 @@
 //! The ledger as version 6 stores it.
 
-use super::{Decisions, People, Policies, RequestCache, request::BouncerScope};
+use super::{Decisions, Feeds, People, Policies, RequestCache, request::BouncerScope};
 use crate as ledger;
 use crate::stored::{
     ByPrefix, Map,
     v3::{AllowlistEntry, Breaker, NeverBlockEntry, Offences, Removals, Rollouts, Timestamp},
     v4::{Admins, AlertState, Audit, Claims, Clock, Contents, Relay},
-    v5::{AuthorityState, Decoys, Detections, Feeds, Models, Pauses, Quality, Quotas, Registry},
+    v5::{AuthorityState, Decoys, Detections, Models, Pauses, Quality, Quotas, Registry},
 };
 use std::net::IpAddr;
 
@@ -49,6 +49,7 @@ stored! {
         forgotten: Map<IpAddr, Timestamp>,
         hosts: super::hosts::Hosts,
         backup_fetched_at: Option<Timestamp>,
+        suspects: super::suspects::Suspects,
     }
     derived { version, derived }
 }

@@ -1,6 +1,6 @@
 //! Requests as version 6 stores them.
 
-use super::{Decision, PeopleCommand, Policy, Ports};
+use super::{Decision, FeedCommand, PeopleCommand, Policy, Ports};
 use crate as ledger;
 use crate::stored::{
     v3::{
@@ -12,8 +12,8 @@ use crate::stored::{
         ReportedNetworks,
     },
     v5::{
-        Actor, CaptureCommand, CountedToken, DecoyCommand, Detection, FeedCommand, Join, ModelCommand,
-        QualityCommand, Role,
+        Actor, CaptureCommand, CountedToken, DecoyCommand, Detection, Join, ModelCommand, QualityCommand,
+        Role,
     },
 };
 use std::{collections::BTreeSet, net::IpAddr};
@@ -103,6 +103,8 @@ stored! {
         Forget { address: IpAddr },
         Host { name: String, command: super::hosts::HostCommand },
         BackupFetched,
+        Signs(report: Box<super::Report>),
+        Expect { host: String, peer: String, reason: Option<String> },
     }
 }
 

@@ -44,7 +44,8 @@ impl RulesetConfig {
     pub(super) fn scoped_rules(&self, family: Family) -> Vec<Rule> {
         let mut rules = vec![loopback_rule(family)];
         rules.extend(self.open_endpoints(family, " -m addrtype --dst-type LOCAL"));
-        for set in self.scoped.iter().filter(|set| set.family == family) {
+        for set in self.scoped.iter().filter(|set| set.family == family && set.ports != Some(Ports::Outgoing))
+        {
             let (name, ports) = (set.name(), set.ports.map(Ports::list).unwrap_or_default());
             rules.extend(["tcp", "udp"].map(|protocol| {
                 let matches =
@@ -57,6 +58,7 @@ impl RulesetConfig {
 
     pub(super) fn forward_rules(&self, family: Family) -> Vec<Rule> {
         let mut rules = vec![Rule::new("sources", "", "-j NETGUARD-FWD-SOURCES")];
+        rules.extend(self.outgoing_rules(family));
         rules.extend(sent_data_rules(family));
         rules.extend(self.query_recording_rules(family));
         rules.extend(self.flood_rules(family));
@@ -72,6 +74,7 @@ impl RulesetConfig {
 
     pub(super) fn output_rules(&self, family: Family) -> Vec<Rule> {
         let mut rules = vec![Rule::new("own traffic", "-o lo", "-j RETURN")];
+        rules.extend(self.outgoing_rules(family));
         rules.extend(sent_data_rules(family));
         rules.extend(self.query_recording_rules(family));
         rules.extend(sent_to_throttled_rules(family));
@@ -101,6 +104,21 @@ impl RulesetConfig {
             }
         }
         rules
+    }
+
+    /// Returns the rules that stop what this host and those behind it begin.
+    fn outgoing_rules(&self, family: Family) -> impl Iterator<Item = Rule> {
+        let sets =
+            self.scoped.iter().filter(move |set| set.family == family && set.ports == Some(Ports::Outgoing));
+        sets.map(|set| set.name()).flat_map(|name| {
+            [("tcp", NEW_TCP), ("others", "! -p tcp")].map(|(packets, matches)| {
+                Rule::new(
+                    &format!("{name} {packets}"),
+                    &format!("{matches} -m set --match-set {name} dst"),
+                    "-j DROP",
+                )
+            })
+        })
     }
 
     fn flood_rules(&self, family: Family) -> impl Iterator<Item = Rule> {

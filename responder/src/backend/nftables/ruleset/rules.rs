@@ -3,7 +3,7 @@
 use super::{
     Chain, RulesetConfig,
     rule::Rules,
-    set_matches::{BLOCKED, SCOPED, SENT_TO_THROTTLED, THROTTLED},
+    set_matches::{BLOCKED, OUTGOING, SCOPED, SENT_TO_THROTTLED, THROTTLED},
 };
 use crate::{
     backend::{Log, Refusal, nftables::sets::Set},
@@ -39,6 +39,9 @@ impl RulesetConfig {
                 .rule("management$v", "$ip saddr . th sport @management$v accept"),
             "record_served" => Self::record_served_rules(),
             "scoped" => self.scoped_rules(),
+            "outgoing" => Rules::default()
+                .rule("open tcp", format!("{OPEN_TCP} accept"))
+                .rules(self.lookup_rules(OUTGOING)),
             "stop_scoped" => self.stop_rules(Refusal::Drop),
             "probes" => Rules::default()
                 .rule("own traffic4", format!("ip saddr != {SOURCE4} accept"))

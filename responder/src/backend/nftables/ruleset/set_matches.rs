@@ -52,9 +52,13 @@ pub(super) const THROTTLED: SetMatch = SetMatch {
 
 pub(super) const SCOPED: SetMatch = SetMatch { is_scoped: true, statement: "goto stop_scoped", ..BLOCKED };
 
+pub(super) const OUTGOING: SetMatch =
+    SetMatch { address: "daddr", statement: "counter name \"blocked\" drop", ..SCOPED };
+
 impl SetMatch {
     fn applies_to(self, set: Set) -> bool {
         (self.verb, self.is_scoped) == (set.verb(), set.ports.is_some())
+            && set.is_outgoing() == (self.is_scoped && self.address == OUTGOING.address)
     }
 
     /// Returns the name of a shard's chain.
@@ -65,7 +69,7 @@ impl SetMatch {
 
 /// Returns the chains of a set's shards.
 pub(super) fn shard_chains(set: Set) -> impl Iterator<Item = Chain> {
-    let matched = [BLOCKED, SCOPED, THROTTLED, SENT_TO_THROTTLED]
+    let matched = [BLOCKED, SCOPED, OUTGOING, THROTTLED, SENT_TO_THROTTLED]
         .into_iter()
         .filter(move |matched| matched.applies_to(set));
     matched.flat_map(move |matched| {
@@ -93,7 +97,11 @@ impl RulesetConfig {
         let mut rules = Rules::default();
         for set in self.sets_of_verb(verb).filter(|set| matched.applies_to(*set) && set.is_ipv4() == is_ipv4)
         {
-            let ports = set.ports.map(|it| format!("th dport {{ {} }} ", it.list())).unwrap_or_default();
+            let ports = set
+                .ports
+                .filter(|_| !set.is_outgoing())
+                .map(|it| format!("th dport {{ {} }} ", it.list()))
+                .unwrap_or_default();
             if !self.idle_sets.contains(&set) {
                 rules = rules.rule(
                     format!("{name}{}", set.name()),
@@ -125,10 +133,11 @@ impl RulesetConfig {
 
     /// Returns the rule of a shard's chain.
     pub(super) fn shard_rule(chain: &Chain) -> Rules {
-        let found = [BLOCKED, SCOPED, THROTTLED, SENT_TO_THROTTLED].into_iter().find_map(|matched| {
-            let place = KernelSet::from_name(chain.name.strip_suffix(matched.suffix)?)?;
-            (place.shard.is_some() && matched.applies_to(place.set)).then_some((matched, place))
-        });
+        let found =
+            [BLOCKED, SCOPED, OUTGOING, THROTTLED, SENT_TO_THROTTLED].into_iter().find_map(|matched| {
+                let place = KernelSet::from_name(chain.name.strip_suffix(matched.suffix)?)?;
+                (place.shard.is_some() && matched.applies_to(place.set)).then_some((matched, place))
+            });
         found.map_or_else(Rules::default, |(matched, place)| {
             Rules::default()
                 .rule(place.to_string(), format!("{} {}", place.lookup(matched.address), matched.statement))

@@ -107,7 +107,7 @@ fn a_user_cannot_write_rows_to_the_journal() {
 }
 
 #[test]
-fn beacons_and_listed_contacts_of_own_hosts_are_found_and_polling_is_not() {
+fn listed_contacts_of_own_hosts_are_found_and_equal_calls_weigh_more_than_polling() {
     let feed =
         netguard_intel::read_feed(&b"45.9.148.7\n"[..], &Default::default(), &Default::default(), now());
     let set = netguard_intel::NamedSet { feed: "a".into(), version: 1, set: feed.unwrap().set.into() };
@@ -122,8 +122,13 @@ fn beacons_and_listed_contacts_of_own_hosts_are_found_and_polling_is_not() {
     });
     read(&mut scene, HEADER, calls.collect());
     let records = scene.records();
-    assert!(records.iter().all(|record| record.subject.to_string() == SERVER), "{records:?}");
-    for fact in [Fact::BeaconCall, Fact::ListedContact] {
+    for record in &records {
+        let is_server = record.subject.to_string() == SERVER;
+        assert!(is_server || record.subject.to_string() == "192.0.2.51", "{record:?}");
+        let points = if is_server { 50 } else { 30 };
+        assert!(record.signs.iter().all(|sign| sign.points() == points), "{record:?}");
+    }
+    for fact in [Fact::Sign, Fact::ListedContact] {
         assert!(records.iter().any(|record| record.counters.get(fact) > 0), "{fact:?}");
     }
 }

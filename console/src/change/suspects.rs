@@ -1,0 +1,33 @@
+//! Marks a peer of `Change::host` as expected, or removes the mark.
+
+use super::{
+    Change,
+    action::{Action, Form, Input, Words},
+};
+use crate::{parts::Place, untrusted::text};
+use maud::{Markup, html};
+use netguard_proto::v1::{ExpectPeerRequest, preview_request::Change as Request};
+
+pub(super) const EXPECT: Action = Action {
+    place: Place::Suspects,
+    form: Form::REASON,
+    title: |peer, change| html! { "Expect " (peer) " on " (hosts(change)) },
+    request: |input| Ok(request(input, false)),
+    preview: |_| Words::effect("Its signs leave the list, and raise no alert.").ready(),
+};
+
+pub(super) const UNEXPECT: Action = Action {
+    place: Place::Suspects,
+    form: Form::SUBJECT,
+    title: |peer, change| html! { "No longer expect " (peer) " on " (hosts(change)) },
+    request: |input| Ok(request(input, true)),
+    preview: |_| Words::effect("Its signs count again.").ready(),
+};
+
+fn hosts(change: &Change) -> Markup {
+    text(if change.host.is_empty() { "all hosts" } else { &change.host })
+}
+
+fn request(Input { what: peer, reason, change, .. }: Input<'_>, remove: bool) -> Request {
+    Request::ExpectPeer(ExpectPeerRequest { peer, host: change.host.clone(), reason, remove })
+}

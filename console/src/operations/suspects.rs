@@ -1,0 +1,38 @@
+//! Hosts with signs of a compromise.
+
+use super::{Context, Failure};
+use netguard_proto::v1::{ExpectPeerRequest, ListSuspectsRequest, Suspects, preview_request::Change};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(super) struct SuspectList {
+    /// Only this host.
+    host: String,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Expectation {
+    /// An IP address or DNS name, with or without a port, or a kind of sign such as `scan`.
+    peer: String,
+    /// Only for this host.
+    #[serde(default)]
+    host: String,
+    /// Why, for other admins.
+    #[serde(default)]
+    reason: String,
+}
+
+pub(super) async fn list(context: Context, SuspectList { host }: SuspectList) -> Result<Suspects, Failure> {
+    Ok(context.cluster().list_suspects(ListSuspectsRequest { host }).await?.into_inner())
+}
+
+pub(super) fn expect(_: &Context, Expectation { peer, host, reason }: Expectation) -> Change {
+    Change::ExpectPeer(ExpectPeerRequest { peer, host, reason, remove: false })
+}
+
+pub(super) fn unexpect(_: &Context, Expectation { peer, host, reason }: Expectation) -> Change {
+    Change::ExpectPeer(ExpectPeerRequest { peer, host, reason, remove: true })
+}

@@ -1,0 +1,168 @@
+//! A host with default settings attacks mock servers in the test's own network, and real monitors poll them.
+
+use crate::unprotected::Host;
+use netguard_lab::world::{World, in_world};
+use netguard_testkit::requirements::has_root;
+use serde_json::Value;
+use std::{
+    io::{self, Read as _, Write as _},
+    net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket},
+    thread,
+    time::Duration,
+};
+
+const HAPROXY: &str = "defaults
+  mode http
+  timeout connect 1s
+  timeout client 5s
+  timeout server 5s
+listen shop
+  bind 127.0.0.1:8443
+  option httpchk GET /
+  server a 203.0.113.31:7001 check
+  server b 203.0.113.32:7001 check
+  server dead 198.51.100.33:7001 check
+";
+const PROMETHEUS: &str = "scrape_configs: [{job_name: nodes, scrape_interval: 2s, static_configs: [{targets: ['203.0.113.41:9100']}]}]";
+
+fn server(last: u8, port: u16) -> (Ipv4Addr, u16) {
+    (Ipv4Addr::new(203, 0, 113, last), port)
+}
+
+/// Gives the innocent client all addresses of two networks.
+fn add_internet(world: &World) -> anyhow::Result<()> {
+    for network in ["203.0.113.0/24", "198.51.100.0/24"] {
+        world.innocent.run("ip", &["route", "add", "local", network, "dev", "lo"])?;
+        world.hosts[0].run("ip", &["route", "add", network, "via", &world.innocent.address().to_string()])?;
+    }
+    Ok(())
+}
+
+/// Answers each message at an endpoint with the same text.
+fn serve(world: &World, endpoint: (Ipv4Addr, u16), answer: &'static str) -> anyhow::Result<()> {
+    let listener = world.innocent.within(|| TcpListener::bind(endpoint))??;
+    thread::spawn(move || {
+        for mut client in listener.incoming().flatten() {
+            while matches!(client.read(&mut [0; 1_024]), Ok(1..))
+                && client.write_all(answer.as_bytes()).is_ok()
+            {}
+        }
+    });
+    Ok(())
+}
+
+fn call(endpoint: (Ipv4Addr, u16), messages: &[&str]) -> io::Result<TcpStream> {
+    let mut stream = TcpStream::connect_timeout(&endpoint.into(), Duration::from_secs(5))?;
+    for message in messages {
+        stream.write_all(message.as_bytes())?;
+        let _ = stream.read(&mut [0; 1_024])?;
+    }
+    Ok(stream)
+}
+
+fn attack() -> io::Result<TcpStream> {
+    let miner = call(server(3, 3_333), &["{\"id\":1,\"method\":\"mining.subscribe\",\"params\":[]}\n"])?;
+    for last in 1..=250 {
+        call(server(last, 25), &["HELO a.example\r\n"])?;
+        [22, 23, 445].into_iter().for_each(|port| drop(call(server(last, port), &[])));
+    }
+    for guess in 0..100 {
+        call(server(1 + guess % 25, 21), &["USER admin\r\n", &format!("PASS secret{guess}\r\n")])?;
+    }
+    for number in 1..=200_u128 {
+        let data = number.wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835);
+        let labels = format!("\x20{data:032x}\x20{:032x}", !data);
+        let query = format!("\0\x07\x01\0\0\x01\0\0\0\0\0\0{labels}\x06tunnel\x07example\0\0\x10\0\x01");
+        UdpSocket::bind("0.0.0.0:0")?.send_to(query.as_bytes(), server(53, 53))?;
+    }
+    for _ in 0..12_000 {
+        UdpSocket::bind("0.0.0.0:0")?.send_to(&[0; 100], server(253, 7_777))?;
+    }
+    Ok(miner)
+}
+
+fn strong_signs(host: &Host<'_>) -> anyhow::Result<Vec<String>> {
+    let listed: Value = serde_json::from_str(&host.admin(&["-o", "json", "suspects"])?)?;
+    let strong =
+        listed["suspects"][0]["signs"].as_array().into_iter().flatten().filter(|sign| sign["points"] == 100);
+    let mut kinds: Vec<_> = strong.filter_map(|sign| sign["kind"].as_str().map(str::to_owned)).collect();
+    kinds.sort();
+    Ok(kinds)
+}
+
+#[tokio::test]
+async fn eight_behaviours_of_a_compromised_host_are_one_alert_with_default_settings() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    in_world(async |world| {
+        add_internet(world)?;
+        for (port, answer) in
+            [(21, "530 Login incorrect.\r\n"), (25, "250 ok\r\n"), (80, "idle\n"), (3_333, "{}\n")]
+        {
+            serve(world, (Ipv4Addr::UNSPECIFIED, port), answer)?;
+        }
+        let host = Host::start(world, "{}").await?;
+        let _miner = host.namespace.within(attack)??;
+        let mut timer = tokio::time::interval(Duration::from_secs(3));
+        for _ in 0..50 {
+            timer.tick().await;
+            let _calls = host
+                .namespace
+                .within(|| [80, 4_444].map(|port| call(server(9, port), &["anything new?\n"])))?;
+            if strong_signs(&host)?.len() >= 8 {
+                break;
+            }
+        }
+        let expected =
+            ["beacon", "dns_tunnel", "failed_calls", "flood", "guessing", "mail", "mining", "scan"];
+        assert_eq!(strong_signs(&host)?, expected, "{}", host.admin(&["suspects"])?);
+        let alerts = host.wait_for(&["-o", "json", "alerts"], "called 203.0.113.9:80", true).await?;
+        assert!(
+            alerts.matches("may be compromised").count() == 1 && !alerts.contains("\"dns_tunnel\""),
+            "{alerts}"
+        );
+        host.wait_for(&["status"], "(compromised) is open", true).await?;
+        assert!(host.admin(&["suspects"])?.contains("user root"));
+        assert!(host.admin(&["blocklist", "--enforced"])?.contains("(none)"));
+
+        assert!(host.admin(&["suspects", "expect", "203.0.113.9"])?.contains("is expected for all hosts"));
+        assert_eq!(strong_signs(&host)?.len(), 6);
+        host.admin(&["suspects", "unexpect", "203.0.113.9"])?;
+        assert_eq!(strong_signs(&host)?, expected);
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn monitors_with_dead_targets_raise_no_alert_and_a_call_to_a_blocked_address_is_listed()
+-> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    in_world(async |world| {
+        add_internet(world)?;
+        for last in [31, 32] {
+            serve(world, server(last, 7_001), "HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n")?;
+        }
+        let host = Host::start(world, "{}").await?;
+        let storage = format!("--storage.tsdb.path={}", host.scratch.join("metrics").display());
+        let _monitors = [
+            host.serve("haproxy", &["-db", "-f"], HAPROXY)?,
+            host.serve(
+                "prometheus",
+                &[&storage, "--web.listen-address=127.0.0.1:9090", "--config.file"],
+                PROMETHEUS,
+            )?,
+        ];
+        for target in ["203.0.113.31:7001", "198.51.100.33:7001", "203.0.113.41:9100"] {
+            let listed = host.wait_for(&["suspects"], target, true).await?;
+            assert!(listed.contains("has only weak signs (10 points)"), "{listed}");
+        }
+        assert!(!host.admin(&["alerts"])?.contains("compromised"));
+        host.admin(&["block", "203.0.113.41", "--outgoing"])?;
+        host.wait_for(&["suspects"], "tried to reach 203.0.113.41 while it was blocked", true).await.map(drop)
+    })
+    .await
+}
