@@ -49,8 +49,6 @@ pub struct KindTotals {
 /// The results of all captures. The totals include kinds without a detection, which count as missed.
 #[derive(Debug, Clone, Serialize)]
 pub struct Evaluation {
-    /// All other fields are with `application: on`.
-    pub default_settings: Option<super::DefaultSettings>,
     pub attack: Recall,
     pub weak: Recall,
     pub benign: Alarms,
@@ -70,6 +68,8 @@ pub struct Evaluation {
     pub quality: Vec<QualityFigure>,
     /// What the detectors of `--with` add.
     pub gains: Vec<Gain>,
+    /// All other fields are with `application: on`.
+    pub default_settings: Option<super::DefaultSettings>,
     /// Whether every capture, judged alone, has the expected decisions, and ordinary traffic led to no alarm.
     pub ok: bool,
 }

@@ -102,6 +102,8 @@ impl Sink for Collector {
     fn observe(&mut self, observation: &Observation) {
         if self.evidence.is_monitored(observation.flow.source) {
             self.observe_own(observation);
+        } else {
+            self.own.udp_clients.observe(observation);
         }
         if let FlowEvent::Handshake = observation.event {
             if self.evidence.is_monitored(observation.flow.destination) {

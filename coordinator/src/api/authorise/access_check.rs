@@ -285,7 +285,8 @@ mod tests {
                 | "PromoteRollout" | "RevertRollout" | "ResetBreaker" | "AddContent" | "PromoteContent"
                 | "RollBackContent" | "RemoveContent" | "TestOutput" | "RetryOutput" | "ReplayOutput"
                 | "SetDecoyPort" | "CreateHoneytoken" | "RevokeHoneytoken" | "TrainModel"
-                | "ActivateModel" | "SwitchModels" | "ImportQuality" | "Forget" | "CheckContent" => {
+                | "ActivateModel" | "SwitchModels" | "ImportQuality" | "Forget" | "ExpectPeer"
+                | "CheckContent" => {
                     matches!(role, AdminOperator | AdminOwner)
                 }
                 "ApplyPolicy" | "RevokeAgent" | "CreateToken" | "ListTokens" | "RevokeToken"

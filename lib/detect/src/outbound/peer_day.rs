@@ -5,6 +5,7 @@ use super::{
     called_service::{CalledService, PortUse},
 };
 use netguard_core::{
+    net::Protocol,
     sign::{Mark, Sign, SignKind},
     time::{Timestamp, format_rounded},
 };
@@ -125,7 +126,10 @@ impl PeerDay {
         let mut sign = self.sign(SignKind::Beacon, pair);
         sign.set(Mark::EqualSizes, calls.are_equal);
         self.jitter_lead = self.jitter_lead.saturating_add(if calls.are_jittered { 4 } else { -1 });
-        sign.set(Mark::Jittered, self.jitter_lead > 0);
+        sign.set(
+            Mark::Jittered,
+            self.jitter_lead > 0 && (pair.protocol == Protocol::TCP || calls.were_reported),
+        );
         if pair.port == PROXY_PORT && sign.has(Mark::Jittered) {
             sign.set(Mark::Persistent, self.is_lasting());
             sign.set(Mark::Explained, self.is_routine);

@@ -105,9 +105,11 @@ impl OutboundDetector {
         let is_tcp = flow.protocol == Protocol::TCP;
         let calls = self.beacons.calls(flow);
         // The name in QUIC is encrypted, and other conversations over UDP go on for weeks after their look-up.
+        // Voice calls and games learn their addresses in other ways, and have no beacon's pattern.
         let needs_name = is_new_flow
             && (is_tcp
-                || flow.destination_port != 443 && calls.is_some_and(|it| !it.are_in_one_conversation));
+                || flow.destination_port != 443
+                    && calls.is_some_and(|it| it.were_reported && !it.are_in_one_conversation));
         let Some((_, day)) = self.day(flow, needs_name, at) else { return };
         day.add_attempt();
         day.has_payload |= !is_tcp || !is_new_flow;

@@ -2,7 +2,10 @@
 //!
 //! A service that answers from another address or port, as TFTP does, seems to begin a flow of its own.
 
-use crate::{flow::FlowStart, packet::FiveTuple};
+use crate::{
+    flow::{FlowEvent, FlowStart, Observation},
+    packet::FiveTuple,
+};
 use netguard_core::{
     net::{Protocol, address_to_number},
     time::Timestamp,
@@ -41,11 +44,24 @@ impl UdpClients {
     /// Notes a flow that an address outside has begun.
     #[inline]
     pub fn add(&mut self, first: &FlowStart) {
-        if first.protocol == Protocol::UDP
-            && let (index, tag) = self.place(first.source)
-            && let Some(slot) = self.slots.get_mut(index)
-        {
-            *slot = (tag, second_of(first.at));
+        if first.protocol == Protocol::UDP {
+            self.add_address(first.source, first.at);
+        }
+    }
+
+    /// Does the same for a first datagram that has not taken the fast path.
+    #[inline]
+    pub fn observe(&mut self, observation: &Observation) {
+        let Observation { flow, at, event, .. } = observation;
+        if flow.protocol == Protocol::UDP && matches!(event, FlowEvent::UdpAttempt | FlowEvent::OverQuota) {
+            self.add_address(address_to_number(flow.source), *at);
+        }
+    }
+
+    fn add_address(&mut self, address: u128, at: Timestamp) {
+        let (index, tag) = self.place(address);
+        if let Some(slot) = self.slots.get_mut(index) {
+            *slot = (tag, second_of(at));
         }
     }
 

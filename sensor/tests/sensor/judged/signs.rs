@@ -87,6 +87,8 @@ fn randomised_pauses_to_a_named_server_are_a_sign_and_a_timer_with_retries_is_no
 fn answers_from_another_port_are_no_scan() {
     let send = |is_requested| {
         signs(|scene| {
+            // The sensor has to know which of the two addresses is its own.
+            *scene = Scene::new();
             for port in 20_000..20_700 {
                 if is_requested {
                     scene.send(&udp((peer(0), port), (HOST, 69), b"request"), MOMENT);
