@@ -12,7 +12,7 @@ fuzz_target!(|input: (u8, &[u8], &[u8])| {
     let (segment, client, server) = input;
     let client = [&[22, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3][..], client].concat();
     let server = [&[22, 3, 3, 0, 122, 2, 0, 0, 118, 3, 3][..], server].concat();
-    for payload in [&client, input.1] {
+    for payload in [client.as_slice(), input.1] {
         let _ = netguard_detect::outbound::FirstPayload::read(payload);
     }
     let script = [(true, client.as_slice()), (false, server.as_slice())];
