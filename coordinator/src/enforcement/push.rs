@@ -114,8 +114,7 @@ impl PushService {
         failed.extend(report.not_effective.iter().filter_map(|not| not.decision));
         let changes = self.agents.report(id, report);
         rollouts::act_on_report(&self.consensus, id, &changes);
-        // An event has no room for the pairs of thousands of hosts and their decisions.
-        self.stopped.add(if is_large { "" } else { id }, &changes.stopped, ledger);
+        self.stopped.add(id, is_large, &changes.stopped, ledger);
         for &(after, revision, at) in changes.earlier.iter().chain(&changes.effective) {
             // Each revision counts at one coordinator, also if the responder has come from another.
             let after = if is_large { after.max(reported) } else { after };

@@ -3,7 +3,7 @@
 use super::agents::Increase;
 use crate::events::EventHub;
 use netguard_core::{
-    decision::{DecisionId, Origin},
+    decision::{DecisionId, Origin, Ports},
     event::{StoppedEntry, StoppedEvent},
 };
 use netguard_ledger::Ledger;
@@ -39,8 +39,15 @@ struct Pending {
     total: Traffic,
     /// That of imported decisions for which `entries` had no room.
     imported: Traffic,
-    /// Each with whether the decision was imported.
-    entries: HashMap<(DecisionId, String), (Traffic, bool)>,
+    entries: HashMap<(DecisionId, String), (Traffic, Class)>,
+}
+
+/// What an event has to know about a decision.
+#[derive(Debug, Clone, Copy, Default)]
+struct Class {
+    is_imported: bool,
+    /// Its packets are a sign that the host is compromised, however few they are.
+    is_outgoing: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -65,13 +72,16 @@ impl StoppedEvents {
     }
 
     /// Adds what a responder has reported.
-    pub(super) fn add(&self, host: &str, increases: &[Increase], ledger: &Ledger) {
+    pub(super) fn add(&self, host: &str, is_large: bool, increases: &[Increase], ledger: &Ledger) {
         for Increase { stopped, only_if_made_since } in increases {
             let decision = ledger.decision(stopped.decision);
             if only_if_made_since.is_none_or(|since| decision.is_some_and(|it| it.created_at >= since)) {
                 let is_imported =
                     decision.is_some_and(|it| matches!(it.origin, Origin::Import | Origin::Feed));
-                self.pending().add(host, stopped, is_imported);
+                let is_outgoing = decision.is_some_and(|it| it.target.ports() == Some(Ports::Outgoing));
+                // An event has no room for the pairs of thousands of hosts and their decisions.
+                let host = if is_large && !is_outgoing { "" } else { host };
+                self.pending().add(host, stopped, Class { is_imported, is_outgoing });
                 self.added.notify_one();
             }
         }
@@ -105,21 +115,23 @@ impl Traffic {
 }
 
 impl Pending {
-    fn add(&mut self, host: &str, stopped: &Stopped, is_imported: bool) {
+    fn add(&mut self, host: &str, stopped: &Stopped, class: Class) {
         self.total.add(stopped);
         let key = (stopped.decision, host.to_owned());
         if self.entries.len() < MAX_PENDING || self.entries.contains_key(&key) {
-            self.entries.entry(key).or_insert((Traffic::default(), is_imported)).0.add(stopped);
-        } else if is_imported {
+            self.entries.entry(key).or_insert((Traffic::default(), class)).0.add(stopped);
+        } else if class.is_imported {
             self.imported.add(stopped);
         }
     }
 
     fn into_event(self) -> StoppedEvent {
         let mut all: Vec<_> = self.entries.into_iter().collect();
-        all.sort_unstable_by_key(|((id, _), (traffic, _))| (Reverse(traffic.packets), *id));
+        all.sort_unstable_by_key(|((id, _), (traffic, class))| {
+            (Reverse((class.is_outgoing, traffic.packets)), *id)
+        });
         let rest = all.split_off(all.len().min(MAX_ENTRIES));
-        let imported = rest.iter().filter(|(_, (_, is_imported))| *is_imported);
+        let imported = rest.iter().filter(|(_, (_, class))| class.is_imported);
         let imported_not_listed = imported
             .map(|(_, (traffic, _))| traffic.packets)
             .fold(self.imported.packets, u64::saturating_add);
@@ -154,6 +166,7 @@ mod tests {
         let add = |packets, only_if_made_since| {
             events.add(
                 "web-1",
+                false,
                 &[Increase { stopped: stopped(1, packets), only_if_made_since }],
                 &Ledger::default(),
             );
@@ -167,9 +180,23 @@ mod tests {
     }
 
     #[test]
+    fn a_single_outgoing_packet_is_listed_beside_many_attacks() {
+        let mut pending = Pending::default();
+        (2..=200).for_each(|number| pending.add("", &stopped(number, number), Class::default()));
+        pending.add("web-1", &stopped(1, 1), Class { is_outgoing: true, is_imported: true });
+        assert_eq!(pending.into_event().entries[0].host, "web-1");
+    }
+
+    #[test]
     fn an_event_lists_the_largest_entries_and_counts_all() {
         let mut pending = Pending::default();
-        (1..=130).for_each(|number| pending.add("web-1", &stopped(number, number), number % 2 == 0));
+        (1..=130).for_each(|number| {
+            pending.add(
+                "web-1",
+                &stopped(number, number),
+                Class { is_imported: number % 2 == 0, is_outgoing: false },
+            )
+        });
         let event = pending.into_event();
         assert_eq!((event.packets, event.imported_not_listed), (130 * 131 / 2, 2));
         assert_eq!((event.entries.len(), event.entries[0].packets), (MAX_ENTRIES, 130));

@@ -52,11 +52,13 @@ impl Service {
         let ttl_seconds = ttl_seconds.unwrap_or_else(|| self.ledger().policy().default_ttl_seconds);
         let id = writer.decision_id();
         let reason = convert::text("reason", reason)?;
+        let mut incoming = Vec::new();
         if (verb, ports) == (Verb::Block, Some(Ports::Outgoing)) && self.ledger().version() >= 6 {
             let (id, reason) = (DecisionId(!id.0), reason.clone());
-            writer
-                .commit_chunk(1, Command::AdminBlock { id, verb, prefix, ttl_seconds, reason, canary })
-                .await?;
+            let command = Command::AdminBlock { id, verb, prefix, ttl_seconds, reason, canary };
+            if let Ok(Outcome::Decisions(decisions)) = writer.commit_chunk(1, command).await?.outcome {
+                incoming = decisions;
+            }
         }
         let command = match ports {
             None => Command::AdminBlock { id, verb, prefix, ttl_seconds, reason, canary },
@@ -76,6 +78,8 @@ impl Service {
                 _ => format!("{verb} {prefix} was already in force"),
             })
             .await?;
+        written.total = written.total.map(|total| total + incoming.len() as u64);
+        written.decisions.append(&mut incoming);
         written.notes.extend(name_own_hosts(&self.ledger(), prefix));
         Ok(written)
     }

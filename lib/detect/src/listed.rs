@@ -10,6 +10,7 @@ use crate::{
     baseline::AddressLocation,
     evidence::Accumulator,
     lanes::LaneTable,
+    outbound::may_be_answer,
     packet::FiveTuple,
 };
 use netguard_core::{
@@ -38,10 +39,7 @@ const MAX_REMEMBERED: usize = 4_096;
 const MAX_SHOWN: usize = 100;
 /// Linux gives clients the ports from this one on.
 const FIRST_CLIENT_PORT: u16 = 32_768;
-/// Services among these ports: Tailscale and WireGuard.
-const HIGH_SERVICE_PORTS: [u16; 2] = [41_641, 51_820];
-/// Servers connect back to their clients from the first port in active FTP, and to the second for ident (RFC 1413).
-const FTP_DATA_PORT: u16 = 20;
+/// Servers connect back to this port of their clients (RFC 1413).
 const IDENT_PORT: u16 = 113;
 
 /// Searches the feeds for what monitored hosts contact, and adds the matches to their evidence.
@@ -80,8 +78,7 @@ impl ListedContacts {
 
     /// Evaluates a completed TCP handshake.
     pub fn on_handshake(&mut self, flow: &FiveTuple, at: Timestamp, evidence: &mut Accumulator) {
-        if self.listings.is_none() || flow.source_port == FTP_DATA_PORT || flow.destination_port == IDENT_PORT
-        {
+        if self.listings.is_none() || may_be_answer(flow) || flow.destination_port == IDENT_PORT {
             return;
         }
         self.on_peer("connected to", flow, at, evidence);
@@ -96,7 +93,7 @@ impl ListedContacts {
     /// Evaluates an attempt that failed. All do while a feed blocks the peer, whose answers are then dropped.
     pub fn on_failure(&mut self, flow: &FiveTuple, at: Timestamp, evidence: &mut Accumulator) {
         let is_own_attempt = match flow.protocol {
-            Protocol::TCP => flow.source_port != FTP_DATA_PORT && flow.destination_port != IDENT_PORT,
+            Protocol::TCP => !may_be_answer(flow) && flow.destination_port != IDENT_PORT,
             protocol => protocol == Protocol::UDP && self.is_udp_client(flow),
         };
         if is_own_attempt {
@@ -108,7 +105,7 @@ impl ListedContacts {
         let (own, peer) = (flow.source_port, flow.destination_port);
         let is_client =
             [FIRST_USER_PORT, FIRST_CLIENT_PORT].iter().any(|first| peer < *first && own >= *first);
-        is_client && !HIGH_SERVICE_PORTS.contains(&own) && !self.served.contains(&own)
+        is_client && !may_be_answer(flow) && !self.served.contains(&own)
     }
 
     /// Evaluates the first answer to a datagram. In the middle of a conversation, the first datagram that is seen may be

@@ -6,6 +6,7 @@
 //! Every table is bounded; peers that a host called only once or twice are evicted before those that it calls
 //! repeatedly.
 
+mod answers;
 mod attacks;
 mod beacons;
 mod call_history;
@@ -22,12 +23,12 @@ mod reports;
 mod rhythm;
 mod signs;
 mod split_name;
-mod udp_clients;
 
+pub use answers::UdpClients;
+pub(crate) use answers::may_be_answer;
 pub use first_payload::FirstPayload;
 pub use peer_day::HostDay;
 pub use signs::HostSign;
-pub use udp_clients::UdpClients;
 
 use crate::{
     application::{ApplicationProtocol, Dns, Fields, Transaction},

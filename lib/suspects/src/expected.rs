@@ -35,6 +35,7 @@ impl Expected {
         let is_name = (name.contains('.') || name != text)
             && name.len() <= Sign::MAX_NAME
             && name.contains(char::is_alphabetic)
+            && name.split('.').all(|label| !label.is_empty() && !label.starts_with('-'))
             && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));
         (is_name || SignKind::from_name(&text).is_some()).then_some(text).ok_or(BadPeer)
     }

@@ -98,7 +98,9 @@ fn an_expected_peer_counts_only_for_other_hosts() {
             "{text}"
         );
     }
-    for text in ["", "scna", "10.0.0.0/8", "1.2.3", "a.example:99999", "<b>.example"] {
+    for text in
+        ["", "scna", "10.0.0.0/8", "1.2.3", "a.example:99999", "<b>.example", ".example", "a..b", "-a.b"]
+    {
         assert_eq!(Expected::normalise(text), Err(BadPeer), "{text}");
     }
 }

@@ -29,7 +29,7 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("bouncer", "The bouncer's name."),
     (
         "by_decision",
-        "The `packets` and `bytes` for each decision's `id` and `host`: at most 128, those with the most packets.",
+        "The `packets` and `bytes` for each decision's `id` and `host`: at most 128, outgoing blocks and the largest first.",
     ),
     ("bytes", "The size of the stopped packets, from the network header on."),
     ("canaries", "The hosts that enforce the change first."),

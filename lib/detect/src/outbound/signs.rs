@@ -4,6 +4,7 @@ use super::{
     DNS_PORT, FirstPayload, OutboundDetector,
     attacks::SMTP_PORT,
     called_service::{CalledService, PortUse},
+    may_be_answer,
     peer_day::{HOUR, HostDay, PeerDay},
 };
 use crate::{
@@ -33,15 +34,6 @@ const KNOWN_LANE: usize = 1;
 pub struct HostSign {
     pub flow: FiveTuple,
     pub sign: Sign,
-}
-
-/// Whether a flow may be a server's answer to a client, whose request was missed or came over another connection.
-fn may_be_answer(flow: &FiveTuple) -> bool {
-    match flow.protocol {
-        Protocol::TCP => flow.source_port == 20,
-        Protocol::UDP => matches!(flow.source_port, ..1_024 | 1_194 | 3_478 | 4_500 | 41_641 | 51_820),
-        _ => false,
-    }
 }
 
 impl OutboundDetector {

@@ -1,4 +1,4 @@
-//! The addresses that have recently begun a UDP flow to a monitored host.
+//! Tells the answers of a monitored host from the flows that it begins.
 //!
 //! A service that answers from another address or port, as TFTP does, seems to begin a flow of its own.
 
@@ -16,6 +16,17 @@ const SLOTS: usize = 8_192;
 /// Longer than the flow table waits for an answer.
 const KEPT_SECONDS: u32 = 300;
 
+/// Whether a flow has a server's port: that of active FTP, a system port, or that of STUN or a VPN.
+/// The client's request was then missed, or came over another connection.
+pub(crate) fn may_be_answer(flow: &FiveTuple) -> bool {
+    match flow.protocol {
+        Protocol::TCP => flow.source_port == 20,
+        Protocol::UDP => matches!(flow.source_port, ..1_024 | 1_194 | 3_478 | 4_500 | 41_641 | 51_820),
+        _ => false,
+    }
+}
+
+/// The addresses that have recently begun a UDP flow to a monitored host.
 #[derive(Debug)]
 pub struct UdpClients {
     /// A part of the address's hash, and the second of its last flow.
