@@ -121,7 +121,7 @@ fn commands_named_in_sentences_exist() {
     let programs = programs();
     for page in pages() {
         let text = fs::read_to_string(&page).unwrap();
-        for quoted in text.split('`').skip(1).step_by(2) {
+        for quoted in text.split("```").step_by(2).flat_map(|prose| prose.split('`').skip(1).step_by(2)) {
             let mut words = quoted.split_whitespace();
             let Some(mut command) =
                 words.next().and_then(|word| programs.iter().find(|program| program.get_name() == word))

@@ -89,7 +89,8 @@ impl Link {
         }
         ip(&attacker, &format!("link set eth0 address {ATTACKER_MAC}"));
         let dir = tempfile::tempdir().unwrap();
-        let record = ["tcpdump", "-Z", "root", "--immediate-mode", "-U", "-i", "eth0", "-w", "recording"];
+        // With `--immediate-mode`, each packet would take 64 KiB of the buffer, and a busy machine would lose bursts.
+        let record = ["tcpdump", "-Z", "root", "-B", "65536", "-U", "-i", "eth0", "-w", "recording"];
         let recorder = start(dir.path(), &host, &record);
         recorder.wait_for_lines("listening on", 1);
         Some(Self { recorder, dir, host, attacker, _network: network })

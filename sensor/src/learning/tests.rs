@@ -156,7 +156,12 @@ fn a_long_flow_and_its_packets_count_once() {
 fn a_quiet_host_has_enough_windows_after_three_days() {
     let mut pipeline = scoring(None);
     for minute in (0..3 * 1_440).step_by(4) {
-        probe(&mut pipeline, minute, if minute % 720 == 0 { [HOST, CLIENT] } else { [CLIENT, HOST] }, 0..1);
+        probe(
+            &mut pipeline,
+            minute,
+            if minute % 720 == 0 { [HOST, [81, 2, 3, 5].into()] } else { [CLIENT, HOST] },
+            0..1,
+        );
         settle(&mut pipeline);
     }
     let samples = samples(&mut pipeline);
