@@ -4,12 +4,12 @@ use crate::{
     decoys::opening,
     namespaces::{Client, Namespaces, SERVICES, async_inside, echo, has_tools, run},
 };
-use netguard_core::{net::Protocol, plan::Element, subject::Service};
+use netguard_core::{net::Protocol, plan::Element, subject::Service, time::Timestamp};
 use netguard_responder::{
     backend::{Backend, Nftables},
     conformance::{apply_desired, block, desired, now, seconds_from_now, throttle},
 };
-use std::{net::Ipv4Addr, time::Duration};
+use std::{net::Ipv4Addr, sync::LazyLock, time::Duration};
 
 /// Returns the number of rules in a chain, and of their lookups in sets and maps.
 fn cost_of(chain: &str) -> (usize, usize) {
@@ -18,7 +18,9 @@ fn cost_of(chain: &str) -> (usize, usize) {
 }
 
 async fn enforce(backend: &mut Nftables, elements: &[Element]) {
-    let wanted: Vec<_> = elements.iter().map(|element| (*element, seconds_from_now(600))).collect();
+    // An expiry that moved with each call would reach the edge of the plan's tolerance between two surveys.
+    static EXPIRY: LazyLock<Timestamp> = LazyLock::new(|| seconds_from_now(7_200));
+    let wanted: Vec<_> = elements.iter().map(|element| (*element, *EXPIRY)).collect();
     apply_desired(backend, &desired(&wanted)).await;
     assert_eq!(backend.survey(now()).await.map(|survey| survey.repaired).ok(), Some(Vec::new()));
 }
