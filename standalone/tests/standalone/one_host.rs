@@ -399,7 +399,8 @@ mod long {
                     .args(args)
                     .output()
                     .unwrap();
-                (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
+                let shown = [output.stdout, output.stderr].concat();
+                (output.status.code(), String::from_utf8_lossy(&shown).into_owned())
             };
 
             for more in [&["--dry-run"][..], &[]] {
