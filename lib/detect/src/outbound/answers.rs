@@ -1,4 +1,4 @@
-//! Tells the answers of a monitored host from the flows that it begins.
+//! Distinguishes the answers of a monitored host from the flows that it begins.
 //!
 //! A service that answers from another address or port, as TFTP does, seems to begin a flow of its own.
 
