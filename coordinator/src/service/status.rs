@@ -64,6 +64,7 @@ pub(crate) struct ClusterStatus {
     pub(crate) absent: Vec<HostCondition>,
     pub(crate) critical_alerts: Vec<String>,
     pub(crate) backup_warning: String,
+    pub(crate) collects_no_signs: bool,
     /// Whether no channel for alerts is set up.
     pub(crate) no_alert_channel: bool,
     /// The cluster was upgraded, and nobody has chosen a mode for the strict thresholds since.
@@ -173,6 +174,7 @@ impl Service {
                 decisions_per_minute: ledger.decision_limit(),
                 breaker_responders: u32::try_from(ledger.breaker_threshold()).unwrap_or(u32::MAX),
             },
+            collects_no_signs: !ledger.collects_signs(),
             cluster_version: ledger.version(),
             absent: attention::absent(&ledger, &fleet, wall_clock::now()),
             critical_alerts: attention::critical_alerts(&ledger, wall_clock::now()),

@@ -78,6 +78,11 @@ impl<R: BufRead> NameFile<R> {
             line.clear();
             self.lines += 1;
             let problem = match self.input.as_mut()?.take(MAX_LINE_BYTES).read_until(b'\n', &mut line) {
+                // Zeek ends each row. The rest of a name or an address would be taken for another one.
+                Ok(1..) if !line.ends_with(b"\n") && !line.ends_with(b"}") && !line.starts_with(b"#") => {
+                    Some(format!("line {} has no line end, so it may be cut off", self.lines))
+                }
+                Ok(0) if self.lines == 1 => self.input.take().map(|_| "it is empty".to_owned()),
                 Ok(1..) => match self.reader.read_as(&line, row) {
                     Ok(Some(row)) => return Some(row),
                     other => other.err().map(|cause| format!("line {}: {cause}", self.lines)),
@@ -106,4 +111,22 @@ fn row(values: &Values<'_>) -> Result<NameRow, RowError> {
         server_name: values.get("server_name").map(str::to_owned),
         lookup,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_log_that_is_empty_or_cut_inside_a_field_has_a_problem() {
+        let problem = |text: &str| {
+            let mut log = NameFile::new(text.as_bytes());
+            while log.read().is_some() {}
+            log.problem.unwrap_or_default()
+        };
+        let whole = "#fields\tts\tid.orig_h\tid.resp_h\tanswers\n1700000000\t10.0.0.8\t10.0.0.1\t192.0.2.17\n";
+        assert_eq!(problem(whole), "");
+        assert_eq!(problem(&whole[..whole.len() - 2]), "line 2 has no line end, so it may be cut off");
+        assert_eq!(problem(""), "it is empty");
+    }
 }

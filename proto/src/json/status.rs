@@ -208,7 +208,12 @@ fn find_notices(status: &v1::Status) -> Vec<String> {
     let strict = status.simulates_strict_thresholds.then(|| {
 "since the upgrade, the strict thresholds for strangers are only simulated: check `netguard-admin blocklist`, \
          then run `netguard-admin policy set strict_thresholds=enforce`".to_owned() });
-    status.no_alert_channel.then(notice).into_iter().chain(strict).chain((more > 0).then(cut)).collect()
+    let cause = match status.cluster_version {
+        ..6 => "until all coordinators are upgraded: see `netguard-admin cluster status`",
+        _ => "while the policy turns the kind `compromised` off: see `netguard-admin policy show`",
+    };
+    let signs = status.collects_no_signs.then(|| format!("compromised hosts are not reported {cause}"));
+    status.no_alert_channel.then(notice).into_iter().chain(strict).chain(signs).chain((more > 0).then(cut)).collect()
 }
 
 /// Returns the kinds of the alerts that are about the problems of [`find_other_problems`].

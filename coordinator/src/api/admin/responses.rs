@@ -462,6 +462,7 @@ impl From<ClusterStatus> for v1::Status {
             no_alert_channel: status.no_alert_channel,
             absent: status.absent.into_iter().map(Into::into).collect(),
             critical_alerts: status.critical_alerts,
+            collects_no_signs: status.collects_no_signs,
             backup_warning: status.backup_warning,
             simulates_strict_thresholds: status.simulates_strict_thresholds,
             settings_file: status.settings_file,
