@@ -19,7 +19,7 @@ else
 fi
 # This profile has no debug assertions, like releases, and a directory of its own, so that tests can start meanwhile.
 scripts/timed.sh "lints of the releases' features" cargo clippy --locked --profile demo --workspace \
-    --exclude netguard-lab --exclude netguard-features --exclude netguard-testkit \
+    --exclude netguard-lab --exclude netguard-features --exclude netguard-testkit --exclude netguard-world \
     --features netguard-relay/kafka,netguard-fuzz/targets -- -D warnings
 scripts/timed.sh "installing cargo-deny" scripts/install-rust-tool.sh cargo-deny 0.19 0.20.2
 PATH=$PATH:$PWD/target/tools/cargo-deny/bin scripts/timed.sh "dependency policy" scripts/deny.sh

@@ -495,6 +495,9 @@ pub enum Command {
         /// Format of the list
         #[arg(long, value_enum, default_value = "auto")]
         format: ListFormat,
+        /// The column or field with the entries, by name or number; A,B for several, A..B for ranges [default: recognised]
+        #[arg(long)]
+        column: Option<String>,
         /// Duration for every entry, instead of the list's own; `forever`, -1 and durations beyond the policy's maximum are
         /// shortened to that maximum [default: the list's, else the policy's]
         #[arg(long, value_parser = parse_ttl, allow_hyphen_values = true, value_name = "DURATION")]

@@ -188,9 +188,17 @@ pub(crate) async fn execute(
         Command::Bouncers { command } => {
             bouncers::execute(command.unwrap_or(BouncerCommand::List), cluster, output).await
         }
-        Command::Import { file, format, duration, reason, kind, throttle, dry_run, strict } => {
-            let options =
-                import::ImportOptions { format, ttl: duration, reason, kind, throttle, dry_run, strict };
+        Command::Import { file, format, column, duration, reason, kind, throttle, dry_run, strict } => {
+            let options = import::ImportOptions {
+                format,
+                column,
+                ttl: duration,
+                reason,
+                kind,
+                throttle,
+                dry_run,
+                strict,
+            };
             import::import(&file, options, cluster, output).await
         }
         Command::Export { format, verb, ports } => export::run(format, verb, ports, cluster, output).await,

@@ -3,7 +3,6 @@
 mod assistant;
 
 pub use assistant::AssistantConfig;
-pub(crate) use assistant::is_on_loopback;
 
 use anyhow::Context as _;
 use http::{Uri, uri::Authority};

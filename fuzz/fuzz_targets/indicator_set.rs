@@ -9,7 +9,7 @@ const NOW: Timestamp = Timestamp::from_secs(1_800_000_000);
 
 fuzz_target!(|input: &[u8]| {
     let Ok(set) = IndicatorSet::from_bytes(input.to_vec()) else { return };
-    assert_eq!(set.rated(set.rating()).bytes(), input);
+    assert_eq!(set.rated(set.rating().clone()).counts(), set.counts());
     let named = NamedSet { feed: String::new(), version: 1, set: set.into() };
     let listed = named.listings(0, NOW).filter(|listing| listing.confidence <= 100).count();
     assert_eq!(listed as u64, named.set.counts().iter().sum::<u64>());

@@ -11,7 +11,6 @@
 pub(crate) mod host;
 mod player;
 pub(crate) mod probe;
-pub(crate) mod random;
 pub(crate) mod record;
 mod schedule;
 

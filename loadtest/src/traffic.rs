@@ -11,10 +11,10 @@ pub(crate) mod tls;
 
 pub(crate) use netguard_testkit::frame;
 
-use crate::schedules::random::SeededRandom;
 use fleet::{Fleet, Host, mac_address};
 use frame::{ArpStation, ETHERNET_HEADER_BYTES, Endpoint, FragmentHeader, IcmpMessage, Route, Segment};
 use netguard_core::time::Timestamp;
+use netguard_testkit::random::SeededRandom;
 use participants::Participants;
 use std::{
     cmp::{Ordering, Reverse},
@@ -89,7 +89,7 @@ pub(crate) struct Traffic {
 impl Traffic {
     pub(crate) fn new(fleet: Fleet, span: Duration, seed: u64) -> Self {
         let mut dice = SeededRandom::new(seed);
-        let noise = (0..NOISE_BYTES / 8).flat_map(|_| dice.next().to_le_bytes()).collect();
+        let noise = (0..NOISE_BYTES / 8).flat_map(|_| dice.number().to_le_bytes()).collect();
         Self {
             fleet,
             dice,
@@ -319,14 +319,14 @@ impl Traffic {
 
     /// Returns a random address on the Internet. One in four is an IPv6 address.
     pub(crate) fn random_outside_address(&mut self) -> IpAddr {
-        let random = self.dice.next();
+        let random = self.dice.number();
         let is_ipv6 = self.one_in(4);
         Self::outside_address(random, is_ipv6)
     }
 
     /// Returns a random Internet address of one IP version.
     pub(crate) fn random_outside_address_of(&mut self, is_ipv6: bool) -> IpAddr {
-        Self::outside_address(self.dice.next(), is_ipv6)
+        Self::outside_address(self.dice.number(), is_ipv6)
     }
 
     /// Returns the Internet address of the client with this number.

@@ -4,6 +4,9 @@
 //! Invariants: fields are only ever added (`admin/src/tests/samples` has samples of all). Every time appears twice:
 //! `x` in ISO 8601, or null if it is not known, and `x_us` in microseconds since 1970, or 0.
 
+#[macro_use]
+mod declare;
+
 mod admins;
 mod agents;
 mod alerts;
@@ -87,5 +90,4 @@ pub use services::{HostService, ListeningService};
 pub use status::{Coordinator, Coordinators, HostLog, Status};
 pub use tokens::{NewToken, Token, Tokens};
 
-/// The number of last digits by which people can name a decision's id.
-pub const SHORT_ID_DIGITS: usize = 12;
+pub use netguard_core::decision::SHORT_ID_DIGITS;

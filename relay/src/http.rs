@@ -16,9 +16,8 @@ use anyhow::Context as _;
 use netguard_client::{clock, cluster::parse_http_date};
 use netguard_core::escape;
 use reqwest::{
-    ClientBuilder, Request, RequestBuilder, StatusCode, Url,
+    Request, RequestBuilder, StatusCode, Url,
     header::{CONTENT_TYPE, HeaderMap, LOCATION, RETRY_AFTER, SET_COOKIE},
-    redirect,
 };
 use serde_json::{Map, Value};
 use std::{error::Error, time::Duration};
@@ -69,19 +68,13 @@ impl HttpClient {
     /// Errors: a file in the TLS settings cannot be used.
     pub fn new(tls: &TlsConfig, timeout: Duration) -> anyhow::Result<Self> {
         let tls = tls.load()?;
-        let build = |builder: ClientBuilder| {
-            builder
-                .user_agent(concat!("netguard-relay/", env!("CARGO_PKG_VERSION")))
-                .tls_backend_preconfigured(tls.clone())
-                .http1_only()
-                .redirect(redirect::Policy::none())
-                .referer(false)
+        let build = |is_proxied| {
+            netguard_http::builder("netguard-relay", tls.clone(), timeout, is_proxied)
                 .connect_timeout(CONNECT_TIMEOUT)
-                .timeout(timeout)
                 .build()
                 .context("the HTTP client cannot be set up")
         };
-        Ok(Self { client: build(ClientBuilder::new().no_proxy())?, proxied: build(ClientBuilder::new())? })
+        Ok(Self { client: build(false)?, proxied: build(true)? })
     }
 
     /// Returns the client for an address.

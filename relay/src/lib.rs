@@ -16,6 +16,7 @@ mod engine;
 pub mod event;
 mod foreign_text;
 pub mod format;
+pub mod hostile;
 pub mod http;
 mod installation;
 mod lease;
@@ -27,6 +28,8 @@ mod requests;
 mod runner;
 pub mod secret;
 pub mod self_test;
+mod socks;
+mod starttls;
 mod stream;
 mod template;
 #[cfg(test)]

@@ -92,7 +92,7 @@ async fn in_time(check: impl Future<Output = Result<(), String>>) -> Result<(), 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{Response, Server, smtp::MailServer};
+    use crate::testing::{MailServer, Response, Server};
     use serde_json::json;
 
     #[tokio::test]

@@ -48,7 +48,7 @@ pub enum FeedCommand {
     Accept(FeedName),
     /// Remove a feed with its entries and blocks
     Remove(FeedName),
-    /// Count what a file contains; changes nothing, and needs no cluster
+    /// Show how a file is read; changes nothing, and needs no cluster
     Test(FeedTest),
 }
 
@@ -72,6 +72,9 @@ pub struct Reading {
     /// text, netset, csv, json, jsonl, iprep, zeek, stix, misp or otx [default: auto]
     #[arg(long)]
     pub format: Option<FeedFormat>,
+    /// The column or field with the entries, by name or number; A,B for several, A..B for ranges [default: recognised]
+    #[arg(long)]
+    pub column: Option<String>,
     /// Take entries in private and test ranges too
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true", value_name = "BOOL")]
     pub allow_reserved: Option<bool>,
@@ -88,7 +91,7 @@ pub struct FeedOptions {
     /// Interval of fetches [default: that of the catalogue, or 1h]
     #[arg(long, value_parser = parse_seconds, value_name = "DURATION")]
     every: Option<u64>,
-    /// Confidence of entries that have none of their own, 0 to 100; alerts need 30 [default: that of the catalogue, or 50]
+    /// Confidence of entries that have none of their own, 0 to 100; alerts need 30 [default: that of the catalogue; 80 for MISP, STIX and OTX; or 50]
     #[arg(long, value_parser = value_parser!(u32).range(0..=100))]
     confidence: Option<u32>,
     /// Percentage of each confidence that counts [default: 100]
@@ -97,6 +100,15 @@ pub struct FeedOptions {
     /// alert, or block to also block its addresses, or block-both to also stop what your hosts send to them, in every mode of the policy: try it with --preview [default: alert]
     #[arg(long)]
     action: Option<FeedAction>,
+    /// Age at which an entry has no confidence left; 0 for the default [default: 120 for MISP, STIX and OTX]
+    #[arg(long, value_name = "DAYS")]
+    lifetime_days: Option<u32>,
+    /// A false positive: an address, network, name or URL that neither matches nor is blocked; may be repeated
+    #[arg(long, value_name = "ENTRY")]
+    except: Vec<String>,
+    /// Remove an exception
+    #[arg(long, value_name = "ENTRY")]
+    unexcept: Vec<String>,
     /// Allow fetching it from an inside address
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true", value_name = "BOOL")]
     allow_private: Option<bool>,
@@ -132,6 +144,10 @@ impl From<FeedOptions> for FeedSettings {
             secret: options.secret,
             allow_private: options.allow_private,
             allow_reserved: options.reading.allow_reserved,
+            column: options.reading.column,
+            lifetime_days: options.lifetime_days,
+            except: options.except,
+            unexcept: options.unexcept,
         }
     }
 }

@@ -102,6 +102,9 @@ pub enum AllowlistCommand {
         /// Format of the list
         #[arg(long, value_enum, default_value = "auto", requires = "from")]
         format: ListFormat,
+        /// The column or field with the entries, by name or number; A,B for several, A..B for ranges [default: recognised]
+        #[arg(long, requires = "from")]
+        column: Option<String>,
         /// Reason, for the record
         #[arg(long, default_value = "")]
         reason: String,

@@ -13,6 +13,7 @@ use crate::{
     moment::{ago, cluster_now, time_after, time_left},
     output::{Output, View, table},
 };
+use netguard_intel::Indicator;
 use netguard_proto::{
     json::{Allowlist, AllowlistCheck, AllowlistEntry},
     v1::{
@@ -60,10 +61,19 @@ pub(super) async fn execute(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     match command {
-        AllowlistCommand::Add { from: Some(file), format, reason, ttl, wide, .. } => {
-            allowlist_file::add(&file, format, &AddOptions { reason, ttl, wide }, cluster, output).await
+        AllowlistCommand::Add { from: Some(file), format, column, reason, ttl, wide, .. } => {
+            allowlist_file::add(&file, format, &AddOptions { column, reason, ttl, wide }, cluster, output)
+                .await
         }
         AllowlistCommand::Add { prefix, reason, ttl, wide, .. } => {
+            let is_name = |text: &&String| {
+                matches!(Indicator::parse(text), Some(Indicator::Name(_) | Indicator::Url(_)))
+            };
+            if let Some(name) = prefix.iter().find(is_name) {
+                return Err(Failure::usage(format!(
+                    "{name:?} is not an address or prefix. To except it from a feed, use `netguard-admin feeds set FEED --except`"
+                )));
+            }
             prefix.iter().try_for_each(|prefix| parse_prefix(prefix).map(drop))?;
             let expires_at = match ttl {
                 Some(ttl) => time_after(cluster_now(cluster).await?, ttl),

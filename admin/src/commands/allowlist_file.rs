@@ -1,7 +1,7 @@
 //! `allowlist add --from`: adds every entry of a list, such as a saved allowlist.
 
 use super::{
-    import::{read_bounded, refusals_table},
+    import::{describe_reading, read_bounded, refusals_table},
     request::new_request_id,
 };
 use crate::{
@@ -30,6 +30,7 @@ pub(super) struct AddOptions {
     /// Replaces the durations of the list.
     pub(super) ttl: Option<u64>,
     pub(super) wide: bool,
+    pub(super) column: Option<String>,
 }
 
 /// Counts a refused entry, and keeps it if it is one of the first [`MAX_REJECTED`].
@@ -46,7 +47,7 @@ impl View for AllowResult {
         let counts = format!(
             "{read} entries read: {added} added, {unchanged} already on the allowlist, {refused} refused; {lifted} decisions lifted"
         );
-        counts + &refusals_table(&self.refusals, *refused)
+        counts + &describe_reading(self.reading.as_ref()) + &refusals_table(&self.refusals, *refused)
     }
 }
 
@@ -60,10 +61,10 @@ pub(super) async fn add(
 ) -> Result<(), Failure> {
     let bytes = read_bounded(file)?;
     let now = cluster_now(cluster).await?;
-    let list = lists::read_allowlist(format, &bytes, now)
+    let list = lists::read_for(lists::Purpose::Allow, format, options.column.clone(), &bytes, now)
         .map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
     let read = list.entries.len() + list.rejected.len() + list.more_rejected;
-    let mut added = AllowResult { read, ..AllowResult::default() };
+    let mut added = AllowResult { read, reading: Some(list.reading.clone()), ..AllowResult::default() };
     for rejected in &list.rejected {
         add_refusal(&mut added, rejected.line, &rejected.text, &rejected.why);
     }

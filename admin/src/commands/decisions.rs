@@ -216,7 +216,9 @@ pub(super) async fn list(
         output.remark(note);
     }
     if !list.lists.is_empty() {
-        output.remark("the entries of imported lists are left out: --origin import shows them");
+        output.remark(
+            "the entries of imported lists are left out: --origin import shows them, or --origin feed",
+        );
     }
     if list.more && !is_count {
         let total = list.total.map(|total| format!(" of {total}")).unwrap_or_default();

@@ -18,7 +18,7 @@ use crate::{
 };
 use netguard_client::progress::Progress;
 use netguard_core::{feed::FeedSettings, time::Timestamp};
-use netguard_intel::{CATALOGUE, Guard, MAX_FEED_BYTES, read_feed};
+use netguard_intel::{CATALOGUE, Guard, MAX_FEED_BYTES, NamedSet, read_feed, why_held};
 use netguard_proto::{
     json::{FeedSummary, Feeds, WriteResult},
     v1::{self, FeedChange, preview_request::Change, upload_feed_request::Of},
@@ -75,11 +75,19 @@ pub(crate) fn test_feed(
 ) -> Result<(), Failure> {
     let (format, allow_reserved) =
         (reading.format.unwrap_or_default(), reading.allow_reserved.unwrap_or(false));
-    let settings = FeedSettings { format, allow_reserved, ..FeedSettings::default() };
-    let (guard, now) = (Guard { allow_reserved, ours: Vec::new() }, Timestamp::from_micros(moment::now()));
+    let settings =
+        FeedSettings { format, allow_reserved, column: reading.column.clone(), ..FeedSettings::default() };
+    let (guard, now) = (Guard::default(), Timestamp::from_micros(moment::now()));
     let read = read_feed(&read_file(file)?, &settings, &guard, now);
     let read = read.map_err(|error| Failure::Refused(format!("{}: {error}", file.display())))?;
-    output.show(&FeedSummary::from(v1::FeedSummary::from(read.summary)))
+    let held_because = why_held(None, &read);
+    let able_to_alert =
+        NamedSet { feed: String::new(), version: 0, set: read.set.into() }.strength(now).able_to_alert;
+    output.show(&view::Tested {
+        summary: FeedSummary::from(v1::FeedSummary::from(read.summary)),
+        able_to_alert,
+        held_because,
+    })
 }
 
 async fn list(name: String, cluster: &mut Cluster) -> Result<Feeds, Failure> {

@@ -28,6 +28,7 @@ const MAX_SHOWN_REFUSALS: usize = 50;
 #[derive(Debug)]
 pub(super) struct ImportOptions {
     pub(super) format: ListFormat,
+    pub(super) column: Option<String>,
     pub(super) ttl: Option<u64>,
     pub(super) reason: String,
     pub(super) kind: String,
@@ -51,6 +52,11 @@ pub(super) fn refusals_table(refusals: &[RefusedEntry], refused: u64) -> String 
         text.push_str("\n(more lines were refused: -o json shows them)");
     }
     text
+}
+
+/// Describes how a file was read, below a summary.
+pub(super) fn describe_reading(reading: Option<&netguard_core::feed::Reading>) -> String {
+    reading.iter().flat_map(|it| it.in_words()).map(|(title, text)| format!("\n{title}: {text}")).collect()
 }
 
 /// Counts a refused line, and keeps it if it is one of the first [`MAX_REJECTED`].
@@ -98,7 +104,11 @@ fn describe(imported: &ImportResult, note: &str) -> String {
         )
     };
     let rollouts: String = imported.rollouts.iter().map(rollout).collect();
-    counts + &describe_ends(imported) + &rollouts + &refusals_table(&imported.refusals, imported.refused)
+    counts
+        + &describe_ends(imported)
+        + &rollouts
+        + &describe_reading(imported.reading.as_ref())
+        + &refusals_table(&imported.refusals, imported.refused)
 }
 
 impl View for ImportResult {
@@ -127,7 +137,7 @@ pub(super) async fn import(
 ) -> Result<(), Failure> {
     let bytes = read_bounded(file)?;
     let now = moment::cluster_now(cluster).await?;
-    let list = lists::read(options.format, &bytes, now)
+    let list = lists::read_for(lists::Purpose::Block, options.format, options.column.clone(), &bytes, now)
         .map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
     drop(bytes);
     if options.strict {
@@ -169,6 +179,7 @@ async fn import_all(
 ) -> Result<ImportResult, Failure> {
     let mut imported = ImportResult {
         dry_run,
+        reading: Some(list.reading.clone()),
         read: list.entries.len() + list.rejected.len() + list.more_rejected,
         ..ImportResult::default()
     };

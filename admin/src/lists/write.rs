@@ -2,10 +2,10 @@
 
 use super::{
     ListFormat,
-    csv::is_formula,
     disjoint::{AddressRange, make_disjoint},
 };
 use crate::escape;
+use netguard_intel::lists::cells::is_formula;
 use std::fmt::Write as _;
 
 /// A decision to export.

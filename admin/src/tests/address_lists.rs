@@ -69,6 +69,7 @@ async fn an_import_reports_when_its_decisions_end_and_which_were_shortened() {
             "2 entries read: 2 new, 0 extended, 0 already in force, 0 refused",
             "in force until 2023-11-14 22:13:20 UTC",
             "1 of them shortened to 30d, the maximum that the policy allows (max_ttl_seconds)",
+            "examples: 203.0.113.42, 203.0.113.43",
         ]
     );
     let sent = fake.imports().remove(0).entries;

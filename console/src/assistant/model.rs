@@ -4,11 +4,11 @@
 //! bounded.
 
 use super::chat::{Message, Reply};
-use crate::config::{AssistantConfig, is_on_loopback};
+use crate::config::AssistantConfig;
 use anyhow::Context as _;
 use netguard_daemon::config::{ConfigError, read_group_secret};
 use netguard_daemon::tls::certificate_problem;
-use reqwest::{Client, StatusCode, Url, header::CONTENT_TYPE, redirect};
+use reqwest::{Client, StatusCode, Url, header::CONTENT_TYPE};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use std::{error::Error, path::PathBuf, time::Duration};
@@ -77,17 +77,11 @@ impl Model {
     /// Errors: a setting cannot be used.
     pub(super) fn new(config: &AssistantConfig, time_limit: Duration) -> anyhow::Result<Self> {
         let url = config.endpoint()?;
-        let builder = Client::builder();
-        // No proxy leads to this host.
-        let builder = if is_on_loopback(&url) { builder.no_proxy() } else { builder };
-        let client = builder
-            .user_agent(concat!("netguard-console/", env!("CARGO_PKG_VERSION")))
-            .tls_backend_preconfigured(config.tls.load().context("assistant")?)
-            .redirect(redirect::Policy::none())
-            .referer(false)
-            .timeout(time_limit)
-            .build()
-            .context("the client for the model server cannot be set up")?;
+        let tls = config.tls.load().context("assistant")?;
+        let client =
+            netguard_http::builder("netguard-console", tls, time_limit, !netguard_http::is_loopback(&url))
+                .build()
+                .context("the client for the model server cannot be set up")?;
         Ok(Self {
             client,
             url,

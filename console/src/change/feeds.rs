@@ -26,6 +26,10 @@ pub(crate) struct FeedForm {
     pub(crate) reserved: String,
     pub(crate) reliability: String,
     pub(crate) format: String,
+    pub(crate) column: String,
+    pub(crate) lifetime: String,
+    pub(crate) except: String,
+    pub(crate) unexcept: String,
     /// Entries in the place of a URL.
     pub(crate) list: String,
 }
@@ -65,6 +69,10 @@ impl FeedForm {
                 textarea #list name="list" rows="4" maxlength="2000" spellcheck="false" { (self.list) }
             }
             (input("format", "Format, if it is not recognised", &self.format))
+            (input("column", "Column with the entries, if it is not recognised", &self.column))
+            (input("except", "False positives to except: addresses, names or URLs", &self.except))
+            (input("unexcept", "Exceptions to remove", &self.unexcept))
+            (input("lifetime", "Days after which an entry has no confidence left", &self.lifetime))
             (select("reserved", "Private and test ranges in it", &self.reserved, &[("no", "are refused"), ("yes", "are taken (allow-reserved)")]))
             (input("confidence", "Confidence, 0 to 100", &self.confidence))
             (input("reliability", "Percentage of each confidence that counts", &self.reliability))
@@ -112,6 +120,11 @@ fn set(Input { change, what: name, .. }: Input<'_>, add: bool) -> Result<Request
         every_seconds: every.map(|every| every.as_secs()),
         confidence: percent(&form.confidence)?,
         reliability: percent(&form.reliability)?,
+        column: given(&form.column),
+        lifetime_days: percent(&form.lifetime)
+            .map_err(|_| Problem::Refused("the lifetime is a number of days".to_owned()))?,
+        except: form.except.split_whitespace().map(str::to_owned).collect(),
+        unexcept: form.unexcept.split_whitespace().map(str::to_owned).collect(),
         format: given(&form.format),
         action: given(&form.effect),
         allow_private: given(&form.inside).map(|inside| inside == "yes"),
@@ -138,6 +151,10 @@ fn preview(Trial { change, preview, .. }: Trial<'_>) -> PendingWords<'_> {
         ("Reliability", &form.reliability),
         ("Format", &form.format),
         ("Private and test ranges", &form.reserved),
+        ("Column", &form.column),
+        ("Lifetime in days", &form.lifetime),
+        ("New exceptions", &form.except),
+        ("Removed exceptions", &form.unexcept),
         ("Entries", &entries),
         ("Action", &form.effect),
     ];

@@ -1,6 +1,5 @@
 //! The settings of the assistant.
 
-use super::is_loopback;
 use anyhow::Context as _;
 use netguard_daemon::config::read_group_secret;
 use netguard_daemon::tls::TlsConfig;
@@ -43,7 +42,7 @@ impl AssistantConfig {
             "assistant.url contains a password: write it to a file, and name that in assistant.key_file"
         );
         anyhow::ensure!(
-            self.key_file.is_none() || url.scheme() == "https" || is_on_loopback(&url),
+            self.key_file.is_none() || url.scheme() == "https" || netguard_http::is_loopback(&url),
             "assistant.key_file: the key would be readable on its way to {}; use an address with https://",
             url.host_str().unwrap_or_default()
         );
@@ -64,11 +63,6 @@ impl AssistantConfig {
         }
         Ok(format!("questions go to the model {} at {url}", self.model))
     }
-}
-
-/// Returns whether a URL leads to this host.
-pub(crate) fn is_on_loopback(url: &Url) -> bool {
-    url.host_str().is_some_and(|host| is_loopback(host.trim_matches(['[', ']'])))
 }
 
 #[cfg(test)]

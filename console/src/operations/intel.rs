@@ -58,6 +58,16 @@ pub(super) struct FeedSettings {
     allow_private: Option<bool>,
     /// Whether it may list private and test ranges.
     allow_reserved: Option<bool>,
+    /// The columns or fields with the entries, if they are not recognised.
+    column: Option<String>,
+    /// The age in days at which an entry has no confidence left.
+    lifetime_days: Option<u32>,
+    /// Addresses, networks, names and URLs that neither match nor are blocked.
+    #[serde(default)]
+    except: Vec<String>,
+    /// Exceptions to remove.
+    #[serde(default)]
+    unexcept: Vec<String>,
 }
 
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -118,6 +128,10 @@ fn set(feed: FeedSettings, add: bool) -> Change {
         secret: feed.secret,
         allow_private: feed.allow_private,
         allow_reserved: feed.allow_reserved,
+        column: feed.column,
+        lifetime_days: feed.lifetime_days,
+        except: feed.except,
+        unexcept: feed.unexcept,
     };
     let file = feed.content.map(String::into_bytes);
     Change::SetFeed(v1::SetFeedRequest {

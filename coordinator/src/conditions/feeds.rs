@@ -3,6 +3,7 @@
 use super::{HostCondition, relay::condition};
 use crate::{enforcement::agents::Fleet, feeds::FAILING};
 use netguard_core::{
+    alert::Problem,
     feed::{CONTENT_PREFIX, Feed, FeedState},
     time::Timestamp,
 };
@@ -24,9 +25,17 @@ pub(crate) fn of_feed(feed: &Feed, now: Timestamp) -> Option<HostCondition> {
         {
             ("feed.stale", "its fetch is overdue: check its server, and the log of the leader".to_owned())
         }
+        FeedState::Ok if stays_empty(feed, now) => ("feed.empty", Problem::describe("feed.empty")),
         _ => ("feed.not_blocking", feed.blocks.as_ref().filter(|_| feed.is_blocking())?.problem.clone()),
     };
     (!what.is_empty()).then(|| condition(format!("feed {name}"), kind, what))
+}
+
+/// Returns whether a fetched list has no entries although it is older than a day.
+fn stays_empty(feed: &Feed, now: Timestamp) -> bool {
+    feed.is_fetched()
+        && now.since(feed.added_at).as_secs() > 86_400
+        && feed.set.iter().any(|set| set.summary.entries() == 0)
 }
 
 /// Returns a condition for each feed whose set some sensor cannot use.

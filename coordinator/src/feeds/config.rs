@@ -54,6 +54,13 @@ pub struct DeclaredFeed {
     pub allow_private: Option<bool>,
     /// Whether it may list private and test ranges.
     pub allow_reserved: Option<bool>,
+    /// The columns or fields with the entries, if they are not recognised.
+    pub column: Option<String>,
+    /// The age in days at which an entry has no confidence left.
+    pub lifetime_days: Option<u32>,
+    /// Addresses, networks, names and URLs that neither match nor are blocked.
+    #[serde(default)]
+    pub except: Vec<String>,
 }
 
 impl From<DeclaredFeed> for v1::FeedSettings {
@@ -69,6 +76,10 @@ impl From<DeclaredFeed> for v1::FeedSettings {
             secret: feed.secret,
             allow_private: feed.allow_private,
             allow_reserved: feed.allow_reserved,
+            column: feed.column,
+            lifetime_days: feed.lifetime_days,
+            except: feed.except,
+            unexcept: Vec::new(),
         }
     }
 }

@@ -54,7 +54,7 @@ pub(crate) fn needs_work(feed: &Feed, sets: &FeedSets, now: Timestamp) -> bool {
     let is_lost = feed.problem.is_empty() && feed.set.as_ref().is_some_and(|set| !sets.is_stored(set));
     let loaded = sets.loaded(&feed.name, feed.version);
     feed.enabled
-        && (is_due(feed, now) || is_lost || loaded.is_some_and(|it| it.set.rating() != rating(feed, now)))
+        && (is_due(feed, now) || is_lost || loaded.is_some_and(|it| *it.set.rating() != rating(feed, now)))
 }
 
 fn is_due(feed: &Feed, now: Timestamp) -> bool {

@@ -115,9 +115,17 @@ impl FeedSets {
 pub(crate) fn guard_of(ledger: &Ledger, settings: &FeedSettings) -> Guard {
     let families = [Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()];
     let hosts = families.into_iter().flat_map(|any| ledger.hosts_within(Prefix::containing(any, 0)));
-    let protected = ledger.never_block().entries().map(|entry| entry.prefix);
+    let protected = ledger
+        .never_block()
+        .entries()
+        .map(|entry| entry.prefix)
+        .filter(|it| ledger.allowlist_entry(it).is_none());
     let ours = protected.chain(hosts.map(|(address, _)| Prefix::host(address))).collect();
-    Guard { allow_reserved: settings.allow_reserved, ours }
+    Guard {
+        allow_reserved: settings.allow_reserved,
+        ours,
+        allowed: ledger.allowlist().map(|entry| entry.prefix).collect(),
+    }
 }
 
 /// Compares new entries with those in use. Returns what the ledger records, and the set to publish before that.

@@ -2,8 +2,9 @@
 
 use netguard_core::feed::{FeedSettings, Provider};
 use netguard_feeds::{check_url, provider_of, shown_url};
-use netguard_intel::{CATALOGUE, KnownFeed};
+use netguard_intel::{CATALOGUE, Indicator, KnownFeed};
 use netguard_proto::v1;
+use std::collections::BTreeSet;
 
 /// The shortest interval in seconds, that which publishers of the catalogue permit, and the longest.
 const SHORTEST: u64 = 60;
@@ -48,6 +49,13 @@ pub(crate) fn merge(
         secret: given.secret.or(base.secret).filter(|secret| !secret.is_empty()),
         allow_private: given.allow_private.unwrap_or(base.allow_private),
         allow_reserved: given.allow_reserved.unwrap_or(base.allow_reserved),
+        column: given.column.or(base.column).filter(|column| !column.is_empty()),
+        lifetime_days: given
+            .lifetime_days
+            .map(|days| u16::try_from(days).unwrap_or(u16::MAX))
+            .or(base.lifetime_days)
+            .filter(|days| *days > 0),
+        exceptions: exceptions(base.exceptions, &given.except, &given.unexcept)?,
         urls: base.urls,
     };
     settings.urls.iter().try_for_each(|url| check_url(url, settings.allow_private))?;
@@ -55,8 +63,10 @@ pub(crate) fn merge(
     if !(shortest..=LONGEST).contains(&settings.every_seconds) {
         return Err(format!("the interval of this feed is between {}m and 30d", shortest / 60));
     }
-    let is_read_otherwise =
-        known.is_some_and(|it| (it.format, it.allow_reserved) != (settings.format, settings.allow_reserved));
+    let is_read_otherwise = known.is_some_and(|it| {
+        (it.format, it.allow_reserved, &it.column)
+            != (settings.format, settings.allow_reserved, &settings.column)
+    });
     match (settings.provider == Provider::Upload, has_file) {
         (true, false) if is_read_otherwise => {
             Err("this changes how the file is read: add the file again with it".to_owned())
@@ -64,6 +74,22 @@ pub(crate) fn merge(
         (false, true) => Err("a file has no provider".to_owned()),
         _ => Ok(settings),
     }
+}
+
+fn exceptions(known: Vec<String>, added: &[String], removed: &[String]) -> Result<Vec<String>, String> {
+    let parse = |text: &String| {
+        Indicator::parse(text)
+            .map(|it| it.written())
+            .ok_or_else(|| format!("`{text:.100}` is no address, network, name or URL"))
+    };
+    let mut all = BTreeSet::from_iter(known);
+    for text in removed {
+        all.remove(&parse(text)?);
+    }
+    for text in added {
+        all.insert(parse(text)?);
+    }
+    Ok(all.into_iter().collect())
 }
 
 /// Returns the feed of the catalogue that these settings fetch.
@@ -84,6 +110,10 @@ pub(crate) fn shown(settings: &FeedSettings) -> v1::FeedSettings {
         secret: settings.secret.clone(),
         allow_private: Some(settings.allow_private),
         allow_reserved: Some(settings.allow_reserved),
+        column: settings.column.clone(),
+        lifetime_days: settings.lifetime_days.map(u32::from),
+        except: settings.exceptions.clone(),
+        unexcept: Vec::new(),
     }
 }
 

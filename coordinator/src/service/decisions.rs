@@ -9,7 +9,7 @@ mod selecting;
 
 pub(crate) use lists::ListInForce;
 pub(crate) use only::Only;
-pub(crate) use search::Search;
+pub(crate) use search::parse_search;
 
 use super::{Service, error::ServiceError};
 use crate::single_host;
@@ -53,7 +53,7 @@ pub(crate) struct DecisionQuery {
     pub(crate) kind: Option<String>,
     /// A sensor that has evidence.
     pub(crate) sensor: Option<String>,
-    pub(crate) search: Search,
+    pub(crate) search: netguard_report::Search,
     /// 0: the default.
     pub(crate) limit: u32,
     /// The end of the previous page.
@@ -163,7 +163,9 @@ impl DecisionQuery {
             })
             && self.overlapping.is_none_or(|prefix| search::overlaps(&decision.target, &prefix))
             && self.only.matches(decision, &self.locations)
-            && self.search.matches(ledger, &self.locations, decision, buffer)
+            && self
+                .search
+                .matches(&mut search::InForce { ledger, locations: &self.locations, decision }, buffer)
     }
 
     /// Returns whether the query has no filter.
@@ -447,7 +449,7 @@ pub(super) mod tests {
         for limit in [1, 5, 7, 25, 26] {
             let mut all = DecisionQuery { limit, newest: true, with_total: true, ..DecisionQuery::default() };
             loop {
-                let searched = DecisionQuery { search: Search::parse("test").unwrap(), ..all.clone() };
+                let searched = DecisionQuery { search: parse_search("test").unwrap(), ..all.clone() };
                 let shown = page(&ledger, &all);
                 assert!(!shown.decisions.is_empty());
                 assert_eq!(page(&ledger, &searched), shown);
@@ -468,7 +470,7 @@ pub(super) mod tests {
             assert_eq!((first.decisions.len(), first.total), (3, Some(25)));
             let next = page(&ledger, &DecisionQuery { after: first.next, ..all.clone() });
             assert_eq!((next.decisions.len(), next.total), (3, Some(25)));
-            let search = Search::parse("throttle test").unwrap();
+            let search = parse_search("throttle test").unwrap();
             assert_eq!(page(&ledger, &DecisionQuery { search, ..all.clone() }).total, Some(12));
             assert_eq!(page(&ledger, &DecisionQuery { with_total: false, ..all }).total, None);
         }

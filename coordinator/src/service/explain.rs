@@ -243,13 +243,21 @@ impl Service {
             _ => None,
         };
         let location = source.map(|prefix| self.shared.locations.lookup_prefix(prefix)).unwrap_or_default();
-        let listings = match &target {
-            ExplainTarget::Indicator(what) => self.listings(what),
-            _ => source.map(|prefix| self.listings(&prefix.to_string())).unwrap_or_default(),
+        let what = match &target {
+            ExplainTarget::Indicator(what) => what.to_string(),
+            _ => source.map(|prefix| prefix.to_string()).unwrap_or_default(),
         };
+        let (listings, sets) = (self.listings(&what), self.shared.pipeline.feed_sets().current());
+        let excepted: Vec<_> = sets
+            .excepting(&what)
+            .map(|feed| format!("the feed {feed} lists it, but it is excepted"))
+            .collect();
         if matches!(target, ExplainTarget::Indicator(_)) {
-            notes = Vec::from_iter(listings.is_empty().then(|| "no feed lists it".to_owned()));
+            notes = Vec::from_iter(
+                (listings.is_empty() && excepted.is_empty()).then(|| "no feed lists it".to_owned()),
+            );
         }
+        notes.extend(excepted);
         Explanation { decisions, notes, revision: ledger.revision(), location, listings }
     }
 

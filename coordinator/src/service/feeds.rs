@@ -42,6 +42,7 @@ impl Service {
             .map(|feed| &feed.settings)
             .filter(|it| !complete || (it.provider == Provider::Upload && file.is_none()));
         let mut given = settings.unwrap_or_default();
+        given.unexcept.extend(earlier.iter().filter(|_| complete).flat_map(|it| it.exceptions.clone()));
         // Clients know a URL only without its key.
         if let Some(known) = known.filter(|feed| shown(&feed.settings).urls == given.urls) {
             given.urls.clone_from(&known.settings.urls);

@@ -26,7 +26,12 @@ impl Service {
             ServiceError::invalid(format!("`{kind}` is no kind of honeytoken: use {}", all.join(", ")))
         })?;
         let place = convert::text("place", place)?;
-        let endpoint = if endpoint.is_empty() { self.web_decoy(kind).await } else { Some(endpoint) };
+        let open = self.web_decoys(if endpoint.is_empty() { kind } else { HoneytokenKind::Link }).await;
+        let is_unknown = reqwest::Url::parse(&endpoint).is_ok_and(|given| {
+            let mut open = open.iter().flat_map(|url| reqwest::Url::parse(url));
+            !open.any(|url| (url.scheme(), url.port()) == (given.scheme(), given.port()))
+        });
+        let endpoint = given(endpoint).or(open.into_iter().next());
         let random = ring::rand::generate(&SystemRandom::new())
             .map_err(|_| ServiceError::internal("the operating system returned no random numbers"))?;
         let new =
@@ -42,6 +47,7 @@ impl Service {
             || "the honeytoken names a made-up host: to lead a thief to a web decoy that has an address of its own, pass its URL as the endpoint".to_owned(),
             |url| format!("the honeytoken leads to {url}, where a thief has to reach a decoy"),
         )];
+        notes.extend(is_unknown.then(|| "warning: no web decoy is known to listen on that port, so nothing is reported unless you forward it to one".to_owned()));
         if let Some(earlier) = self.ledger().honeytokens().find(|it| it.place == place && it.kind == kind) {
             notes.push(format!("honeytoken {} for the same place stays in force", earlier.id));
         }
@@ -62,8 +68,8 @@ impl Service {
         })
     }
 
-    /// Returns the URL of an open web decoy. HTTP comes first, since viewers refuse a self-signed certificate.
-    async fn web_decoy(&self, kind: HoneytokenKind) -> Option<String> {
+    /// Returns the URLs of the open web decoys. HTTP comes first, since viewers refuse a self-signed certificate.
+    async fn web_decoys(&self, kind: HoneytokenKind) -> Vec<String> {
         let (agents, ledger) = (self.agents(&[Role::Decoy]).await.agents, self.ledger());
         let mut found = Vec::new();
         for agent in agents.iter().filter(|agent| agent.connected && !agent.revoked) {
@@ -93,7 +99,8 @@ impl Service {
                 found.extend(endpoint.map(|it| (it.ip().is_loopback(), &listener.protocol, it)));
             }
         }
-        found.into_iter().min().map(|(_, scheme, endpoint)| format!("{scheme}://{endpoint}"))
+        found.sort_unstable();
+        found.into_iter().map(|(_, scheme, endpoint)| format!("{scheme}://{endpoint}")).collect()
     }
 
     /// Lists all: the last used first, then the newest.

@@ -7,9 +7,10 @@ use crate::{
 };
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
-    feed::{Feed, FeedSummary, Listing},
+    feed::{Feed, FeedAction, FeedSummary, Listing},
     identity::Role,
 };
+use netguard_intel::Strength;
 use netguard_ledger::Ledger;
 use netguard_proto::{
     convert::{AgentStatus, wire_time},
@@ -30,7 +31,18 @@ impl Service {
         // People may have lifted blocks since the leader made them.
         let has_blocks = self.ledger().feeds().any(Feed::is_blocking);
         let blocks = if has_blocks { self.search(Ledger::feed_blocks).await? } else { BTreeMap::new() };
-        let write = |feed: &Feed| write_feed(feed, &sensors, blocks.get(&feed.name).map_or(0, Vec::len));
+        let sets = self.shared.pipeline.feed_sets().current();
+        let strengths: BTreeMap<_, _> = self
+            .search(move |_| sets.iter().map(|it| (it.feed.clone(), it.strength(now()))).collect())
+            .await?;
+        let write = |feed: &Feed| {
+            write_feed(
+                feed,
+                &sensors,
+                blocks.get(&feed.name).map_or(0, Vec::len),
+                strengths.get(&feed.name).copied(),
+            )
+        };
         Ok(v1::ListFeedsResponse {
             feeds: select(&self.ledger(), name)?.into_iter().map(write).collect(),
             sensors_connected: u32::try_from(sensors.len()).unwrap_or(u32::MAX),
@@ -102,7 +114,34 @@ pub(super) fn write_listing(ledger: &Ledger, listing: Listing) -> v1::Listing {
     v1::Listing { last_seen: wire_time(last_seen), ..listing.into() }
 }
 
-fn write_feed(feed: &Feed, sensors: &[&AgentStatus], blocked: usize) -> v1::Feed {
+/// Counts the entries of a blocking feed that are not blocked, by reason.
+fn left_out(feed: &Feed, blocked: u64, strength: Strength) -> impl Iterator<Item = (String, u64)> {
+    let (made, kept_out) = feed.blocks.as_ref().map_or((0, 0), |blocks| (blocks.blocked, blocks.left_out));
+    let summary = feed.set.as_ref().map(|set| &set.summary);
+    let directions = if feed.settings.action == FeedAction::BlockBoth { 2 } else { 1 };
+    let has_problem = feed.blocks.as_ref().is_some_and(|blocks| !blocks.problem.is_empty());
+    let all = [
+        ("refused when the list was read", summary.map_or(0, |it| it.refused.values().sum())),
+        ("without an address", summary.map_or(0, |it| it.entries() - it.addresses)),
+        ("without confidence", strength.faded),
+        ("excepted", strength.excepted),
+        (
+            if has_problem {
+                "because of the feed's problem, or never blocked"
+            } else {
+                "on the allowlist, or never blocked"
+            },
+            kept_out,
+        ),
+        ("lifted since", made.saturating_sub(blocked.div_ceil(directions))),
+    ];
+    all.into_iter()
+        .filter(|(_, count)| *count > 0 && feed.is_blocking())
+        .map(|(why, count)| (why.to_owned(), count))
+}
+
+fn write_feed(feed: &Feed, sensors: &[&AgentStatus], blocked: usize, strength: Option<Strength>) -> v1::Feed {
+    let left_out = || left_out(feed, blocked as u64, strength.unwrap_or_default());
     let (now, wanted, blocks) = (now(), feed.content(), feed.blocks.as_ref());
     let used = sensors.iter().flat_map(|sensor| &sensor.contents);
     let users = used
@@ -124,7 +163,9 @@ fn write_feed(feed: &Feed, sensors: &[&AgentStatus], blocked: usize) -> v1::Feed
         declared: feed.declared,
         credit: in_catalogue(&feed.settings).map_or("", |listed| listed.credit).to_owned(),
         blocked: blocked as u64,
-        left_out: blocks.map_or(0, |blocks| blocks.left_out),
+        left_out: left_out().map(|(_, count)| count).sum(),
+        left_out_by_reason: left_out().collect(),
+        able_to_alert: strength.map(|it| it.able_to_alert),
         sensors: u32::try_from(users.count()).unwrap_or(u32::MAX),
         needs_acceptance: feed.held.is_some() || blocks.is_some_and(|blocks| blocks.is_paused),
     }

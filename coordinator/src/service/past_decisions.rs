@@ -19,15 +19,13 @@ use netguard_core::{
 };
 use netguard_ledger::{EndReason, EndedDecision};
 use netguard_proto::{convert, v1};
-use netguard_report::{ListQuery, Listed, Position, Search};
+use netguard_report::{ListQuery, Listed, Position};
 use prost::Message as _;
 use std::{collections::HashMap, ops::Range};
 
 /// Number of decisions on a page: by default, and at most.
 const DEFAULT_PAGE: usize = 1_000;
 const MAX_PAGE: usize = 10_000;
-/// The longest search, in bytes.
-const MAX_SEARCH_BYTES: usize = 200;
 /// The first word of `next_page`.
 const PAGE: &str = "past";
 
@@ -118,9 +116,6 @@ impl Service {
 
 /// Returns the requested period, and the query without it.
 fn read_query(request: v1::ListDecisionsRequest) -> Result<(v1::Period, ListQuery), ServiceError> {
-    if request.search.len() > MAX_SEARCH_BYTES {
-        return Err(ServiceError::invalid(format!("a search has at most {MAX_SEARCH_BYTES} bytes")));
-    }
     let order = parse_order(&request);
     let (period, after) = match request.page.as_str() {
         "" => (request.period.unwrap_or_default(), None),
@@ -138,7 +133,7 @@ fn read_query(request: v1::ListDecisionsRequest) -> Result<(v1::Period, ListQuer
     let query = ListQuery {
         period: Range::default(),
         only,
-        search: Search::new(&request.search),
+        search: super::decisions::parse_search(&request.search)?,
         order,
         is_ascending: request.ascending,
         limit: page_size(request.limit, DEFAULT_PAGE, MAX_PAGE),

@@ -22,14 +22,14 @@ use netguard_proto::{
         enroll_service_client::EnrollServiceClient,
     },
 };
+use netguard_testkit::waiting;
 use netguard_testkit::waiting::until;
 use std::{future::Future, net::SocketAddr, path::Path, time::Duration};
 use tempfile::TempDir;
-use tokio::time::Instant;
 use tonic::{Code, Status, Streaming, transport::Channel};
 
 /// Longest wait for a condition.
-pub(crate) const TIMEOUT: Duration = netguard_testkit::waiting::TIMEOUT;
+pub(crate) const TIMEOUT: Duration = waiting::TIMEOUT;
 
 /// If a socket of this name exists beside the nodes' directories, they send their events to it.
 pub(crate) const EVENTS: &str = "events";
@@ -219,11 +219,7 @@ where
     F: FnMut() -> R,
     R: Future<Output = bool>,
 {
-    let deadline = Instant::now() + TIMEOUT;
-    while !condition().await {
-        assert!(Instant::now() < deadline, "not within {TIMEOUT:?}: {what}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    waiting::poll(TIMEOUT, async || condition().await.then_some(())).await.expect(what);
 }
 
 /// Waits until a coordinator ends a stream. Returns the code of the error, or `None` if there was none.

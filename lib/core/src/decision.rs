@@ -28,6 +28,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{fmt, str::FromStr};
 
+/// The number of last digits by which people can name a decision's id.
+pub const SHORT_ID_DIGITS: usize = 12;
+
 /// 128 random bits drawn by the proposer, shown as 32 hex digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct DecisionId(pub u128);

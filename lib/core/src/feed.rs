@@ -94,6 +94,32 @@ pub struct FeedSummary {
     pub refused: BTreeMap<String, u64>,
     /// The first [`MAX_REFUSED_SAMPLES`] of them.
     pub samples: Vec<RefusedIndicator>,
+    pub reading: Reading,
+}
+
+/// How a list was read, so that a person can notice a wrong column.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Reading {
+    /// The columns or fields that had the entries.
+    pub columns: Vec<String>,
+    /// Some of the entries.
+    pub examples: Vec<String>,
+    /// The numbers of values that look like entries and were not taken, by place or reason.
+    pub passed_over: BTreeMap<String, u64>,
+}
+
+impl Reading {
+    /// Returns a title and a text for each field that is not empty.
+    #[must_use]
+    pub fn in_words(&self) -> Vec<(&'static str, String)> {
+        let passed: Vec<_> = self.passed_over.iter().map(|(why, count)| format!("{count} {why}")).collect();
+        let all = [
+            ("columns", self.columns.join(", ")),
+            ("examples", self.examples.join(", ")),
+            ("passed over", passed.join("; ")),
+        ];
+        all.into_iter().filter(|(_, text)| !text.is_empty()).collect()
+    }
 }
 
 /// An entry that was not taken.

@@ -22,11 +22,3 @@ pub use protocol::{Protocol, UnknownProtocol};
 pub use public::is_public;
 pub use published::{CDN_RANGES, Publisher};
 pub use service_names::{ServicePort, is_service_name, service_name, service_ports, service_title};
-
-/// Labels below a country's domain under which names are registered: the usual ones of the Public Suffix
-/// List. If one is missing, all domains below it are taken for one, and the names of different schools or
-/// offices are counted together.
-pub const SECOND_LEVEL_REGISTRIES: [&[u8]; 16] = [
-    b"co", b"com", b"net", b"org", b"gov", b"edu", b"ac", b"or", b"ne", b"go", b"gob", b"gouv", b"gv",
-    b"mil", b"nom", b"sch",
-];

@@ -64,14 +64,19 @@ impl TlsConfig {
             self.certificate_file.is_some() == self.key_file.is_some(),
             "certificate_file and key_file belong together: give both or none"
         );
-        self.read_files().map_err(|error| UnusableFile(format!("{error:#}")).into())
+        self.read_files(false).map_err(|error| UnusableFile(format!("{error:#}")).into())
     }
 
-    fn read_files(&self) -> anyhow::Result<ClientConfig> {
+    /// Reads the files for a client of many servers, which trusts the authorities of the host too.
+    pub fn load_with_host_authorities(&self) -> anyhow::Result<ClientConfig> {
+        self.read_files(true)
+    }
+
+    fn read_files(&self, trusts_host: bool) -> anyhow::Result<ClientConfig> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let listed = self.ca_file.as_deref().map(read_certificates).transpose()?.unwrap_or_default();
         let algorithms = provider.signature_verification_algorithms;
-        let verifier = Verifier::new(listed, self.fingerprint.clone(), algorithms);
+        let verifier = Verifier::new(listed, self.fingerprint.clone(), algorithms, trusts_host);
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
             .dangerous()

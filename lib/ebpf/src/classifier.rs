@@ -1,9 +1,7 @@
 //! The `tc` filters of an interface, as `tc filter show` lists them. aya can neither list them nor use other chains.
 
-use crate::{
-    Direction,
-    netlink::{attribute, find, request, u32_at},
-};
+use crate::{Direction, netlink::request};
+use netguard_netlink::message::{attribute, encode, u32_at};
 use std::{
     io,
     os::fd::{AsRawFd as _, BorrowedFd},
@@ -41,10 +39,10 @@ impl Classifier {
         // The handle 0 is the heading of a priority.
         let handle = u32_at(message, 8).filter(|handle| *handle != 0)?;
         let attributes = message.get(HEADER_BYTES..)?;
-        let is_bpf = find(attributes, libc::TCA_KIND) == Some(BPF);
-        let options = find(attributes, libc::TCA_OPTIONS).filter(|_| is_bpf).unwrap_or_default();
-        let program = find(options, TCA_BPF_ID).and_then(|id| u32_at(id, 0));
-        Some(Self { handle, program, is_ours: find(options, TCA_BPF_NAME) == Some(NAME) })
+        let is_bpf = attribute(attributes, libc::TCA_KIND) == Some(BPF);
+        let options = attribute(attributes, libc::TCA_OPTIONS).filter(|_| is_bpf).unwrap_or_default();
+        let program = attribute(options, TCA_BPF_ID).and_then(|id| u32_at(id, 0));
+        Some(Self { handle, program, is_ours: attribute(options, TCA_BPF_NAME) == Some(NAME) })
     }
 }
 
@@ -72,7 +70,7 @@ impl Chain {
     }
 
     pub(crate) fn add_first(&self, program: BorrowedFd<'_>) -> io::Result<()> {
-        let qdisc = [self.header(CLSACT_HANDLE, CLSACT_PARENT, 0), attribute(libc::TCA_KIND, b"clsact\0")];
+        let qdisc = [self.header(CLSACT_HANDLE, CLSACT_PARENT, 0), encode(libc::TCA_KIND, b"clsact\0")];
         request(libc::RTM_NEWQDISC, libc::NLM_F_CREATE, &qdisc.concat()).map_err(|error| {
             self.refusal(&error, "the qdisc clsact", "sch_ingress", "the qdisc `ingress`")
         })?;
@@ -80,12 +78,12 @@ impl Chain {
         let highest = self.ours()?.iter().map(|filter| filter.handle).max();
         let handle = highest.map_or(FIRST_HANDLE, |handle| handle.wrapping_add(1));
         let options = [
-            attribute(TCA_BPF_FD, &program.as_raw_fd().to_ne_bytes()),
-            attribute(TCA_BPF_NAME, NAME),
-            attribute(TCA_BPF_FLAGS, &DIRECT_ACTION.to_ne_bytes()),
+            encode(TCA_BPF_FD, &program.as_raw_fd().to_ne_bytes()),
+            encode(TCA_BPF_NAME, NAME),
+            encode(TCA_BPF_FLAGS, &DIRECT_ACTION.to_ne_bytes()),
         ];
         let mut filter = self.message(handle, PRIORITY_AND_PROTOCOL);
-        filter.extend(attribute(libc::TCA_OPTIONS, &options.concat()));
+        filter.extend(encode(libc::TCA_OPTIONS, &options.concat()));
         request(libc::RTM_NEWTFILTER, libc::NLM_F_CREATE | libc::NLM_F_EXCL, &filter)
             .map_err(|error| self.refusal(&error, "a tc filter", "cls_bpf", "another kind at priority 1"))?;
         Ok(())
@@ -113,8 +111,8 @@ impl Chain {
             Direction::Ingress => 0xffff_fff2,
             Direction::Egress => 0xffff_fff3,
         };
-        let chain = attribute(TCA_CHAIN, &self.number.to_ne_bytes());
-        [self.header(handle, parent, info), chain, attribute(libc::TCA_KIND, BPF)].concat()
+        let chain = encode(TCA_CHAIN, &self.number.to_ne_bytes());
+        [self.header(handle, parent, info), chain, encode(libc::TCA_KIND, BPF)].concat()
     }
 
     /// Returns a `struct tcmsg`.

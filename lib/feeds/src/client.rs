@@ -6,15 +6,19 @@ use crate::{
     reach::{GuardedResolver, Hosts},
     urls,
 };
-use netguard_client::{clock, cluster::parse_http_date, identity::certificates};
-use netguard_core::feed::FeedSettings;
-use netguard_intel::{MAX_FEED_BYTES, UnreadableFeed};
-use reqwest::{Proxy, StatusCode, Url, header::HeaderMap, redirect};
-use rustls::{ClientConfig, RootCertStore};
-use std::{error::Error, fs, io, path::PathBuf, sync::Arc, time::Duration};
+use netguard_client::{clock, cluster::parse_http_date};
+use netguard_core::feed::{FeedSettings, Provider};
+use netguard_daemon::tls::{TlsConfig, certificate_problem};
+use netguard_intel::{MAX_FEED_BYTES, UnreadableList};
+use reqwest::{Proxy, StatusCode, Url, header::HeaderMap};
+use std::{error::Error, io, path::PathBuf, sync::Arc, time::Duration};
 
 const MAX_REDIRECTS: usize = 3;
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
+/// A request is repeated as often as the client of OTX does, with pauses that double.
+const RETRIES: u32 = 5;
+const FIRST_PAUSE: Duration = Duration::from_millis(500);
+/// If a server requests a longer pause, the whole fetch is repeated after it.
+const MAX_PAUSE: Duration = Duration::from_secs(60);
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The largest document needs 2 Mbit/s.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(600);
@@ -36,23 +40,11 @@ impl Default for FetchSettings {
     }
 }
 
-impl FetchSettings {
-    fn tls(&self) -> Result<ClientConfig, Box<dyn Error>> {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        if let Some(path) = &self.ca_file {
-            for authority in certificates("the file", &fs::read_to_string(path)?)? {
-                roots.add(authority)?;
-            }
-        }
-        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-        Ok(builder.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth())
-    }
-}
-
 pub(crate) struct Client {
     http: reqwest::Client,
     allow_private: bool,
+    /// Whether a fetch takes many requests, so that one failure must not end it.
+    has_pages: bool,
     pub(crate) credential: Credential,
     /// The URLs of the feed, with its secret.
     pub(crate) urls: Vec<Url>,
@@ -74,22 +66,15 @@ impl Client {
     ) -> Result<Self, FetchError> {
         let credential = Credential::read(&settings.secrets, feed)?;
         let urls = feed.urls.iter().map(|url| credential.url(url)).collect::<Result<_, _>>()?;
-        let tls = settings
-            .tls()
-            .map_err(|error| FetchError::new(format!("check the setting feeds.ca_file: {error}")))?;
+        let tls = TlsConfig { ca_file: settings.ca_file.clone(), ..TlsConfig::default() }
+            .load_with_host_authorities()
+            .map_err(|error| FetchError::new(format!("check the setting feeds.ca_file: {error:#}")))?;
         // With a proxy, only its own name is resolved here.
         let resolver =
             GuardedResolver { allow_private: feed.allow_private || settings.proxy.is_some(), hosts };
-        let mut builder = reqwest::Client::builder()
-            .no_proxy()
+        let mut builder = netguard_http::builder("netguard", tls, REQUEST_TIMEOUT, false)
             .dns_resolver(Arc::new(resolver))
-            .user_agent(concat!("netguard/", env!("CARGO_PKG_VERSION")))
-            .tls_backend_preconfigured(tls)
-            .http1_only()
-            .redirect(redirect::Policy::none())
-            .connect_timeout(CONNECT_TIMEOUT)
-            .read_timeout(SILENCE_TIMEOUT)
-            .timeout(REQUEST_TIMEOUT);
+            .read_timeout(SILENCE_TIMEOUT);
         if let Some(proxy) = &settings.proxy {
             // The client would pass by a proxy with any other scheme.
             let url = Url::parse(proxy).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
@@ -100,6 +85,7 @@ impl Client {
         Ok(Self {
             http: builder.build().map_err(failure)?,
             allow_private: feed.allow_private,
+            has_pages: feed.provider != Provider::Url,
             credential,
             urls,
         })
@@ -107,6 +93,29 @@ impl Client {
 
     /// Sends a GET, or a POST if there is a body.
     pub(crate) async fn send(
+        &self,
+        url: &Url,
+        headers: &[(&str, &str)],
+        body: Option<String>,
+    ) -> Result<Answer, FetchError> {
+        for retry in (0..RETRIES).filter(|_| self.has_pages) {
+            let sent = self.send_once(url, headers, body.clone()).await;
+            let usual = FIRST_PAUSE * (1 << retry);
+            let pause = match &sent {
+                Ok(answer) if matches!(answer.status.as_u16(), 429 | 500 | 502..=504) => {
+                    answer.retry_after().or(Some(usual))
+                }
+                Ok(_) => None,
+                // Each of these may have taken minutes.
+                Err(error) => error.retry_after.filter(|_| retry < 2).map(|_| usual),
+            };
+            let Some(pause) = pause.filter(|pause| *pause <= MAX_PAUSE) else { return sent };
+            tokio::time::sleep(pause).await;
+        }
+        self.send_once(url, headers, body).await
+    }
+
+    async fn send_once(
         &self,
         url: &Url,
         headers: &[(&str, &str)],
@@ -145,7 +154,7 @@ impl Client {
             {
                 let announced = response.content_length().is_some_and(|rest| rest > MAX_FEED_BYTES as u64);
                 if announced || answer.body.len() + chunk.len() > MAX_FEED_BYTES {
-                    return Err(UnreadableFeed::TooLarge.into());
+                    return Err(UnreadableList::TooLarge.into());
                 }
                 answer.body.extend_from_slice(&chunk);
             }
@@ -172,11 +181,18 @@ impl Answer {
             500.. => "check the server if this lasts",
             _ => "check the URL and --provider",
         };
-        let retry_after = self.header("retry-after").and_then(|text| match text.parse() {
-            Ok(seconds) => Some(Duration::from_secs(seconds)),
-            Err(_) => parse_http_date(text)?.duration_since(clock::now()).ok(),
-        });
-        Err(FetchError { why: format!("the server answered {}: {advice}", self.status), retry_after })
+        Err(FetchError {
+            why: format!("the server answered {}: {advice}", self.status),
+            retry_after: self.retry_after(),
+        })
+    }
+
+    fn retry_after(&self) -> Option<Duration> {
+        let text = self.header("retry-after")?;
+        text.parse()
+            .map(Duration::from_secs)
+            .ok()
+            .or_else(|| parse_http_date(text)?.duration_since(clock::now()).ok())
     }
 }
 
@@ -189,16 +205,19 @@ fn failure(error: reqwest::Error) -> FetchError {
     {
         cause = next;
     }
-    FetchError::new(match cause.downcast_ref() {
+    let why = match certificate_problem(&error) {
         _ if cause.is::<FetchError>() => cause.to_string(),
-        Some(rustls::Error::InvalidCertificate(why)) => format!(
-            "the certificate of the server is not accepted ({why}): check its name and dates, or name its authority in feeds.ca_file"
-        ),
+        Some(problem) => {
+            // Feeds cannot pin certificates.
+            problem.split(", or compare").next().unwrap_or_default().replace("tls.ca_file", "feeds.ca_file")
+        }
         _ if error.is_timeout() => {
             "the server did not answer in time: check the URL, and the setting feeds.proxy".to_owned()
         }
         _ => format!(
             "the connection failed ({cause}): check the URL, and whether the coordinators can reach it"
         ),
-    })
+    };
+    // A server that was reached may answer the next request.
+    FetchError { why, retry_after: (!error.is_connect()).then_some(Duration::ZERO) }
 }

@@ -1,6 +1,6 @@
 //! Why a fetch failed.
 
-use netguard_intel::UnreadableFeed;
+use netguard_intel::UnreadableList;
 use std::time::Duration;
 
 /// A failed fetch. The last set stays.
@@ -19,8 +19,8 @@ impl FetchError {
     }
 }
 
-impl From<UnreadableFeed> for FetchError {
-    fn from(error: UnreadableFeed) -> Self {
+impl From<UnreadableList> for FetchError {
+    fn from(error: UnreadableList) -> Self {
         Self::new(error)
     }
 }

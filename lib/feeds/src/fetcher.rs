@@ -82,8 +82,8 @@ impl Fetcher {
 }
 
 async fn run(client: Client, Fetch { settings, guard, previous, now }: Fetch) -> Result<Fetched, FetchError> {
-    let FeedSettings { provider, urls, format, secret, allow_reserved, .. } = &settings;
-    let source = hash((provider.name(), urls, format.name(), secret, allow_reserved));
+    let FeedSettings { provider, urls, format, secret, allow_reserved, column, .. } = &settings;
+    let source = hash((provider.name(), urls, format.name(), secret, allow_reserved, column));
     // MISP keeps the old times of events that it gets from other servers, so a search for changes misses them.
     let days = if matches!(provider, Provider::Url | Provider::Misp) { 1 } else { 7 };
     let cursor = previous.as_ref().and_then(|(_, set)| serde_json::from_str::<Cursor>(&set.cursor).ok());

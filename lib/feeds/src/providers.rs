@@ -17,7 +17,7 @@ pub(crate) async fn fetch(session: &mut Session, settings: &FeedSettings) -> Res
         (Provider::Taxii, urls) => taxii::fetch(session, urls).await,
         (Provider::Misp, [url]) => misp::search(session, url).await,
         (Provider::MispFeed, [url]) => misp::directory(session, url).await,
-        (Provider::Otx, [url]) => otx::fetch(session, url).await,
+        (Provider::Otx, [url]) => otx::fetch(session, url, settings.lifetime_days).await,
         (provider, _) => Err(FetchError::new(format!("{provider} takes one URL: add a feed for each"))),
     }
 }

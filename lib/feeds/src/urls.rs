@@ -62,7 +62,7 @@ pub fn provider_of(url: &str) -> Provider {
     match segments(&url)[..] {
         [.., "manifest.json"] => Provider::MispFeed,
         [.., "attributes", "restSearch"] => Provider::Misp,
-        [.., "pulses", "subscribed"] => Provider::Otx,
+        [.., "pulses", "subscribed" | "activity" | "my"] => Provider::Otx,
         [] if url.host_str() == Some("otx.alienvault.com") => Provider::Otx,
         [.., file] if file.contains('.') => Provider::Url,
         [.., "collections" | "taxii2" | "taxii"]

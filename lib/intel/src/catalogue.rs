@@ -27,8 +27,17 @@ pub const CATALOGUE: &[KnownFeed] = &[
         confidence: 90,
     },
     KnownFeed {
+        name: "threatfox",
+        lists: "servers that control botnets or deliver malware",
+        credit: "abuse.ch; needs a free key, and companies may have to pay",
+        urls: &["https://threatfox-api.abuse.ch/v2/files/exports/{secret}/full.csv.zip"],
+        provider: Provider::Url,
+        every_hours: 6,
+        confidence: 75,
+    },
+    KnownFeed {
         name: "feodo",
-        lists: "servers that control botnets",
+        lists: "servers of botnets that were taken down; dormant, so use threatfox",
         credit: "abuse.ch; CC0",
         urls: &["https://feodotracker.abuse.ch/downloads/ipblocklist_recommended.txt"],
         provider: Provider::Url,

@@ -1,9 +1,14 @@
 //! Unpacks a document, recognises its format, and passes it to the parser.
 
+mod archive;
 mod document;
 mod fields;
+mod firewall;
+mod ipset;
 mod json;
+mod line;
 mod misp;
+mod nft;
 mod pattern;
 mod record;
 mod stix;
@@ -11,37 +16,42 @@ mod table;
 mod text;
 
 use crate::{
-    FeedReader, MAX_FEED_BYTES, UnreadableFeed,
-    lists::decode::{decode, lines, strip_surroundings},
+    UnreadableList,
+    lists::{
+        decode::{decode, lines, strip_surroundings, trim_invisible},
+        range,
+    },
+    reader::Reader,
     value,
 };
-use flate2::read::MultiGzDecoder;
-use netguard_core::{escape, feed::FeedFormat};
-use std::io::Read as _;
+use netguard_core::{
+    escape,
+    feed::FeedFormat::{self, Auto, Csv, Iprep, Json, JsonLines, Misp, Netset, Otx, Stix, Text, Zeek},
+};
 use table::Table;
 
 /// Number of bytes at the beginning by which a format is recognised.
 const MAX_INSPECTED: usize = 64 << 10;
 
+/// The format that a person has named.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Syntax {
+    Feed(FeedFormat),
+    Ipset,
+    Nft,
+}
+
 /// Returns the format that was found.
-pub(crate) fn read(
-    reader: &mut FeedReader,
-    bytes: &[u8],
-    named: FeedFormat,
-) -> Result<FeedFormat, UnreadableFeed> {
-    use FeedFormat::{Auto, Csv, Iprep, Json, JsonLines, Misp, Netset, Otx, Stix, Text, Zeek};
-    let mut unpacked = Vec::new();
-    let bytes = if bytes.starts_with(b"\x1f\x8b") && bytes.len() <= MAX_FEED_BYTES {
-        let mut decoder = MultiGzDecoder::new(bytes).take(MAX_FEED_BYTES as u64 + 1);
-        decoder.read_to_end(&mut unpacked).map_err(|_| UnreadableFeed::Gzip)?;
-        &unpacked
-    } else {
-        bytes
-    };
-    if bytes.len() > MAX_FEED_BYTES {
-        return Err(UnreadableFeed::TooLarge);
-    }
-    let mut decoded = decode(bytes)?;
+pub(crate) fn read(reader: &mut Reader, bytes: &[u8], syntax: Syntax) -> Result<FeedFormat, UnreadableList> {
+    let format = read_document(reader, bytes, syntax)?;
+    let context = &mut reader.context;
+    context.exceptions.extend(context.lifted.drain().flat_map(|(text, _)| value::parse(&text).indicators()));
+    Ok(format)
+}
+
+fn read_document(reader: &mut Reader, bytes: &[u8], syntax: Syntax) -> Result<FeedFormat, UnreadableList> {
+    let bytes = archive::unpack(bytes)?;
+    let mut decoded = decode(&bytes)?;
     // Files that were joined may have all kinds of line ends.
     if decoded.text.contains('\r') {
         decoded.text = decoded.text.replace("\r\n", "\n").replace('\r', "\n").into();
@@ -50,24 +60,54 @@ pub(crate) fn read(
     let text = decoded.text.trim_end_matches('\u{1a}');
     let [head, bare] = [text, strip_surroundings(text)].map(|text| escape::beginning(text, MAX_INSPECTED));
     if is_web_page(bare) {
-        return Err(UnreadableFeed::WebPage);
+        return Err(UnreadableList::WebPage);
     }
+    if reader.is_strict() && trim_invisible(text).is_empty() {
+        return Err(UnreadableList::Empty);
+    }
+    let found =
+        firewall::recognise(head).filter(|_| matches!(syntax, Syntax::Feed(Auto | Text))).unwrap_or(syntax);
+    let Syntax::Feed(named) = found else {
+        return firewall::read(reader, text, found).map(|()| FeedFormat::Text);
+    };
     // A bracket may also begin an IPv6 address or a title.
     let is_array = |rest: &str| rest.trim_start().chars().next().is_none_or(|first| "{[\"]/".contains(first));
-    let is_json = bare.starts_with('{') || bare.strip_prefix('[').is_some_and(is_array);
+    let is_json = bare.starts_with('{') || bare == "null" || bare.strip_prefix('[').is_some_and(is_array);
+    let is_json = is_json && !text::is_python_list(bare);
     match named {
+        _ if is_json && decoded.is_guessed && reader.is_strict() => Err(UnreadableList::NotUtf8),
         Json | JsonLines | Stix | Misp | Otx => json::read(reader, text, named),
         Auto if is_json => json::read(reader, text, named),
-        _ if is_json => Err(UnreadableFeed::OtherFormat(named)),
-        Text | Netset | Iprep => text::read(reader, text, named),
-        Auto | Csv | Zeek => match (Table::by_header(head), text::recognise(head)) {
+        _ if is_json => Err(UnreadableList::OtherFormat(named)),
+        _ => {
+            let format = read_lines(reader, text, head, named)?;
+            let has_address = || text.split('#').flat_map(line::words).any(range::is_source);
+            let is_commented = reader.is_strict() && !reader.context.is_list && has_address();
+            if is_commented { Err(UnreadableList::OnlyComments) } else { Ok(format) }
+        }
+    }
+}
+
+fn read_lines(
+    reader: &mut Reader,
+    text: &str,
+    head: &str,
+    named: FeedFormat,
+) -> Result<FeedFormat, UnreadableList> {
+    let chosen = reader.context.column.clone();
+    if chosen.is_none() && (matches!(named, Text | Netset | Iprep) || text::is_python_list(head)) {
+        return text::read(reader, text, if named == Auto { Text } else { named });
+    }
+    match (Table::by_header(head, chosen.as_deref()), text::recognise(head)) {
+        (Some(table), _) => table.read(reader, text),
+        (None, Iprep) if named == Auto && !reader.is_strict() => text::read(reader, text, Iprep),
+        (None, _) if named == Zeek => Err(UnreadableList::OtherFormat(named)),
+        (None, format) => match (Table::by_content(head, reader)?, chosen) {
             (Some(table), _) => table.read(reader, text),
-            (None, Iprep) if named == Auto => text::read(reader, text, Iprep),
-            (None, _) if named == Zeek => Err(UnreadableFeed::OtherFormat(named)),
-            (None, format) => match Table::by_content(head) {
-                Some(table) => table.read(reader, text),
-                None => text::read(reader, text, if named == Auto { format } else { named }),
-            },
+            (None, Some(column)) if !text::sample(head).is_empty() => Err(UnreadableList::NoColumn(column)),
+            _ if reader.is_strict() && named == Csv => Err(UnreadableList::MissingHeader),
+            _ if reader.is_strict() => text::read(reader, text, Text),
+            _ => text::read(reader, text, if named == Auto { format } else { named }),
         },
     }
 }

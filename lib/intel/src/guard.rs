@@ -3,8 +3,8 @@
 mod ranges;
 
 use crate::{Indicator, IndicatorSet, ReadFeed, value};
-use netguard_core::net::{Prefix, SECOND_LEVEL_REGISTRIES, address_to_number, embedded_ipv4};
-use std::net::IpAddr;
+use netguard_core::net::{Prefix, address_to_number, embedded_ipv4};
+use std::{collections::HashSet, net::IpAddr, sync::LazyLock};
 
 /// A set may always grow, and always shrink, by these numbers of entries. An error message in place of a short list shrinks it.
 const SMALL_GROWTH: u64 = 1_000;
@@ -15,12 +15,14 @@ pub(crate) type Refusal = (&'static str, &'static str);
 
 pub(crate) const UNREADABLE: &str = "unreadable";
 pub(crate) const SINGLE_LABEL: Refusal = ("too-wide", "a single label, which would list all names below it");
-const REGISTRY: Refusal = ("too-wide", "a registry, which would list all names below it");
+const REGISTRY: Refusal = ("too-wide", "a public suffix, below which unrelated people have their names");
 const TOO_WIDE: Refusal = ("too-wide", "wider than /12, or /29 for IPv6");
 const RESERVED: Refusal = ("reserved", "a reserved range, such as loopback, link-local or multicast");
 const PRIVATE: Refusal = ("reserved", "a private or test range: --allow-reserved admits it");
-const OURS: Refusal = ("ours", "on the never-block list or the allowlist, or the address of a sensor");
+pub(crate) const OURS: Refusal =
+    ("ours", "on the never-block list or the allowlist, or the address of a sensor");
 const CDN: Refusal = ("cdn", "the front of a CDN, which many sites share");
+const SHARED: Refusal = ("shared", "a site that millions use: list the URL instead");
 const RESOLVER: Refusal = ("resolver", "a public resolver or a root server of the DNS");
 
 /// What a feed may list in this cluster.
@@ -28,7 +30,10 @@ const RESOLVER: Refusal = ("resolver", "a public resolver or a root server of th
 pub struct Guard {
     /// Whether private and test ranges are taken. The setting of the feed admits them too.
     pub allow_reserved: bool,
+    /// A network with one of these is refused, since it has the neighbours of our hosts.
     pub ours: Vec<Prefix>,
+    /// These are cut out of their networks.
+    pub allowed: Vec<Prefix>,
 }
 
 /// A [`Guard`] that checks an entry with one binary search.
@@ -49,6 +54,7 @@ impl Checks {
             (ranges::RESERVED, RESERVED),
             (private, PRIVATE),
             (netguard_core::net::CDN_RANGES, CDN),
+            (ranges::SHARED, SHARED),
             (ranges::DNS, RESOLVER),
         ];
         let built_in = lists.into_iter().flat_map(|(list, refusal)| {
@@ -68,7 +74,9 @@ impl Checks {
             Indicator::Name(name) => of_name(name),
             // One path on a shared server accuses nobody else.
             Indicator::Url(_) => match value::host_of(indicator) {
-                Some(Indicator::Network(host)) => self.of_network(host).filter(|refusal| *refusal != CDN),
+                Some(Indicator::Network(host)) => {
+                    self.of_network(host).filter(|refusal| ![CDN, SHARED].contains(refusal))
+                }
                 Some(_) => None,
                 None => Some((UNREADABLE, "a URL without a whole name or address")),
             },
@@ -95,11 +103,14 @@ impl Checks {
 }
 
 fn of_name(name: &str) -> Option<Refusal> {
-    let (first, rest) = name.split_once('.')?;
-    if rest == "arpa" || rest.len() == 2 && SECOND_LEVEL_REGISTRIES.contains(&first.as_bytes()) {
-        return Some(REGISTRY);
+    static SHARED_NAMES: LazyLock<HashSet<&str>> =
+        LazyLock::new(|| ranges::SHARED_NAMES.split_whitespace().collect());
+    match name {
+        _ if ranges::CDN_NAMES.contains(&name) => Some(CDN),
+        _ if ranges::DNS_NAMES.contains(&name) => Some(RESOLVER),
+        _ if SHARED_NAMES.contains(name.trim_start_matches("www.")) => Some(SHARED),
+        _ => netguard_suffixes::is_public_suffix(name).then_some(REGISTRY),
     }
-    ranges::CDN_NAMES.contains(&name).then_some(CDN).or(ranges::DNS_NAMES.contains(&name).then_some(RESOLVER))
 }
 
 /// Returns why a new set must not replace the old one until a person accepts it.

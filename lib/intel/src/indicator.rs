@@ -35,6 +35,18 @@ pub struct Label {
     pub actor: Option<String>,
 }
 
+impl Indicator {
+    /// Returns the text that is parsed as this indicator again. Without a scheme, a URL could be a network.
+    #[must_use]
+    pub fn written(&self) -> String {
+        if let Self::Url(url) = self { format!("http://{url}") } else { self.to_string() }
+    }
+
+    pub(crate) const fn network(&self) -> Option<Prefix> {
+        if let Self::Network(network) = self { Some(*network) } else { None }
+    }
+}
+
 impl Day {
     #[must_use]
     pub fn of(time: Timestamp) -> Self {

@@ -1,15 +1,16 @@
 //! The entries of one feed, in bytes that are searched as they are.
 //!
-//! The bytes are [`MAGIC`], the rating, and each [`Section`] after its length. Numbers are big-endian. Entries are numbered
+//! The bytes are the [`header`], and each [`Section`] after its length. Numbers are big-endian. Entries are numbered
 //! in their order: single IPv4 addresses, other networks, names, URLs, fingerprints.
 
 mod builder;
+mod header;
 mod key;
 
 pub(crate) use builder::SetBuilder;
 pub(crate) use key::Kind;
 
-use crate::{Day, Indicator, Label, Rating};
+use crate::{Day, Exceptions, Indicator, Label, Rating, value};
 use netguard_core::net::{Prefix, PrefixLengths};
 use std::{
     fmt,
@@ -17,8 +18,6 @@ use std::{
     ops::Range,
 };
 
-const MAGIC: &[u8; 4] = b"NGI1";
-const HEADER_BYTES: usize = 10;
 /// Maximum number of labels of an entry, which has one for each object that lists it. The newest stay.
 const MAX_LABELS: usize = 16;
 
@@ -52,6 +51,9 @@ pub struct DamagedSet;
 pub struct IndicatorSet {
     bytes: Vec<u8>,
     rating: Rating,
+    /// The names and URLs below entries that the list itself excepts.
+    holes: Exceptions,
+    header_bytes: usize,
     sections: [Range<usize>; 8],
     lengths: PrefixLengths,
 }
@@ -85,17 +87,12 @@ fn number(bytes: &[u8; 4]) -> usize {
     u32::from_be_bytes(*bytes) as usize
 }
 
-fn header(rating: Rating) -> Vec<u8> {
-    let seen = rating.undated_seen.map_or(u32::MAX, |day| day.0).to_be_bytes();
-    [MAGIC.as_slice(), &[rating.confidence.unwrap_or(u8::MAX), rating.reliability], &seen].concat()
-}
-
 impl IndicatorSet {
     /// Makes a set without any guard.
     pub fn new(rating: Rating, entries: impl IntoIterator<Item = (Indicator, Label)>) -> Self {
         let mut builder = SetBuilder::default();
         entries.into_iter().for_each(|(indicator, label)| builder.add(&indicator, &label, 0));
-        builder.build(rating, |label, _| Some(label))
+        builder.build(&rating, |label, _| Some(label))
     }
 
     /// Checks all bytes, in linear time.
@@ -104,13 +101,9 @@ impl IndicatorSet {
     }
 
     fn open(bytes: Vec<u8>) -> Option<Self> {
-        let [confidence, reliability, seen @ ..] = *bytes.strip_prefix(MAGIC)?.first_chunk::<6>()?;
-        let rating = Rating {
-            confidence: (confidence != u8::MAX).then_some(confidence),
-            reliability,
-            undated_seen: Some(Day(u32::from_be_bytes(seen))).filter(|day| day.0 != u32::MAX),
-        };
-        let (mut set, mut end) = (Self { bytes, rating, ..Self::default() }, HEADER_BYTES);
+        let (rating, holes, header_bytes) = header::read(&bytes)?;
+        let (mut set, mut end) =
+            (Self { bytes, rating, holes, header_bytes, ..Self::default() }, header_bytes);
         for section in &mut set.sections {
             let length = number(set.bytes.get(end..)?.first_chunk()?);
             *section = end + 4..(end + 4).checked_add(length)?;
@@ -155,15 +148,57 @@ impl IndicatorSet {
     }
 
     #[must_use]
-    pub const fn rating(&self) -> Rating {
-        self.rating
+    pub const fn rating(&self) -> &Rating {
+        &self.rating
+    }
+
+    pub(crate) const fn holes(&self) -> &Exceptions {
+        &self.holes
     }
 
     /// Returns the same entries with another rating.
     #[must_use]
     pub fn rated(&self, rating: Rating) -> Self {
-        let bytes = [&header(rating), self.body()].concat();
-        Self { bytes, rating, sections: self.sections.clone(), lengths: self.lengths.clone() }
+        self.with_header(&rating, &self.holes)
+    }
+
+    fn with_header(&self, rating: &Rating, holes: &Exceptions) -> Self {
+        Self::open([&header::write(rating, holes), self.body()].concat()).unwrap_or_default()
+    }
+
+    /// Returns the set without what its own list excepts, unless cutting its networks gives more than `limit` entries.
+    pub(crate) fn without(&self, exceptions: &Exceptions, limit: usize) -> Option<Self> {
+        let mut rest = self.entries().flat_map(|(entry, label)| {
+            let pieces = match entry {
+                Indicator::Network(network) => {
+                    exceptions.cut(network).into_iter().map(Indicator::Network).collect()
+                }
+                entry => Vec::from_iter((!exceptions.covers(&entry)).then_some(entry)),
+            };
+            pieces.into_iter().map(move |piece| (piece, label.clone()))
+        });
+        let set = Self::new(self.rating.clone(), rest.by_ref().take(limit));
+        let holes = exceptions.iter().filter(|it| set.matches(it).next().is_some()).cloned().collect();
+        rest.next().is_none().then(|| set.with_header(&set.rating, &holes))
+    }
+
+    /// Iterates over the entries that list an indicator, the widest first, whatever is excepted.
+    pub(crate) fn matches<'a>(&'a self, seen: &'a Indicator) -> impl Iterator<Item = usize> {
+        let (parents, without_query, whole) = match seen {
+            Indicator::Network(_) => (None, None, None),
+            Indicator::Name(name) => (Some(value::parents(name)), None, Some(&**name)),
+            Indicator::Url(text) | Indicator::Ja4(text) => {
+                (None, text.split_once('?').map(|(path, _)| path), Some(&**text))
+            }
+        };
+        let texts = parents.into_iter().flatten().chain(without_query).chain(whole);
+        let networks = seen.network().into_iter().flat_map(|network| self.containing(network));
+        networks.chain(texts.filter_map(|text| self.find(Kind::of(seen), text.as_bytes())))
+    }
+
+    /// Returns a number that the entries with the same labels share.
+    pub(crate) fn label_number(&self, entry: usize) -> usize {
+        self.section(Section::LabelNumbers).as_chunks().0.get(entry).map_or(0, number)
     }
 
     /// Iterates over the indicators in their order. One with several labels is repeated.
@@ -174,7 +209,7 @@ impl IndicatorSet {
 
     /// Returns the bytes without the rating.
     pub(crate) fn body(&self) -> &[u8] {
-        self.bytes.get(HEADER_BYTES..).unwrap_or_default()
+        self.bytes.get(self.header_bytes..).unwrap_or_default()
     }
 
     /// Iterates over the entries from `first` on, with their numbers.
@@ -193,8 +228,7 @@ impl IndicatorSet {
     }
 
     pub(crate) fn labels(&self, entry: usize) -> impl Iterator<Item = Label> {
-        let list = self.section(Section::LabelNumbers).as_chunks().0.get(entry).map_or(0, number);
-        let stored = stored_labels(self.label_lists().get(list)).unwrap_or_default();
+        let stored = stored_labels(self.label_lists().get(self.label_number(entry))).unwrap_or_default();
         stored.into_iter().map(|(confidence, last_seen, valid_until, reference, actor)| Label {
             confidence,
             last_seen: last_seen.map(Day),
@@ -230,7 +264,7 @@ impl IndicatorSet {
     /// Returns the numbers of addresses with networks, of names, of URLs and of fingerprints.
     #[must_use]
     pub fn counts(&self) -> [u64; 4] {
-        [Kind::Network, Kind::Name, Kind::Url, Kind::Ja4].map(|kind| self.count(kind))
+        Kind::ALL.map(|kind| self.count(kind))
     }
 
     pub(crate) fn count(&self, kind: Kind) -> u64 {
@@ -296,6 +330,6 @@ mod tests {
         let stored = include_bytes!("../tests/fixtures/0.3.0/set");
         let set = IndicatorSet::from_bytes(stored.to_vec()).unwrap();
         assert_eq!(set.counts(), [3, 1, 1, 0]);
-        assert_eq!(IndicatorSet::new(set.rating(), set.entries()).bytes(), stored);
+        assert_eq!(IndicatorSet::new(set.rating().clone(), set.entries()).bytes(), stored);
     }
 }

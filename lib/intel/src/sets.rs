@@ -6,11 +6,11 @@ use crate::{
     value::{self, MAX_NAME},
 };
 use netguard_core::{
-    feed::{Listing, Listings},
+    feed::{Listing, Listings, MIN_CONFIDENCE},
     net::Prefix,
     time::Timestamp,
 };
-use std::{cmp::Reverse, iter, net::IpAddr, sync::Arc};
+use std::{cmp::Reverse, collections::BTreeMap, net::IpAddr, sync::Arc};
 
 /// The set of a feed.
 #[derive(Debug, Clone)]
@@ -20,8 +20,38 @@ pub struct NamedSet {
     pub set: Arc<IndicatorSet>,
 }
 
+/// What the entries of a set can do today.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Strength {
+    pub able_to_alert: u64,
+    /// The addresses and networks that are not blocked: those without any confidence left, and those that an owner has excepted.
+    pub faded: u64,
+    pub excepted: u64,
+}
+
 impl NamedSet {
-    /// Iterates over networks, names, URLs and fingerprints, after the first `offset`. Expired ones have confidence 0.
+    /// Counts the entries, in linear time.
+    #[must_use]
+    pub fn strength(&self, now: Timestamp) -> Strength {
+        let (mut strength, mut entries, exceptions) =
+            (Strength::default(), 0.., &self.set.rating().exceptions);
+        for kind in Kind::ALL {
+            let (mut known, networks) = (BTreeMap::new(), u64::from(kind == Kind::Network));
+            for (_, entry) in (0..self.set.count(kind)).zip(&mut entries) {
+                let rate = || self.rate(entry, kind, now).map_or(0, |(confidence, _)| confidence);
+                let is_excepted = !exceptions.is_empty()
+                    && self.set.indicator(entry).is_some_and(|it| exceptions.covers(&it));
+                match *known.entry(self.set.label_number(entry)).or_insert_with(rate) {
+                    _ if is_excepted => strength.excepted += networks,
+                    0 => strength.faded += networks,
+                    confidence => strength.able_to_alert += u64::from(confidence >= MIN_CONFIDENCE),
+                }
+            }
+        }
+        strength
+    }
+
+    /// Iterates over networks, names, URLs and fingerprints, after the first `offset`. Expired and excepted ones have confidence 0.
     pub fn listings(&self, offset: u64, now: Timestamp) -> impl Iterator<Item = Listing> {
         self.set.indicators(usize::try_from(offset).unwrap_or(usize::MAX)).map(move |(entry, indicator)| {
             let expired = || (0, self.set.labels(entry).next().unwrap_or_default());
@@ -29,18 +59,28 @@ impl NamedSet {
         })
     }
 
-    /// Iterates over the networks that may be blocked: no wider than /16 or /32, and with some confidence left.
+    /// Iterates over the networks that may be blocked: those with some confidence left, without the exceptions in them.
     pub fn blockable(&self, now: Timestamp) -> impl Iterator<Item = Prefix> {
-        self.set.indicators(0).filter_map(move |(entry, indicator)| {
-            let Indicator::Network(network) = indicator else { return None };
-            let (confidence, _) = self.best_label(entry, &indicator, now)?;
-            let widest = if network.is_ipv4() { 16 } else { 32 };
-            (confidence > 0 && network.prefix_len() >= widest).then_some(network)
-        })
+        self.set
+            .indicators(0)
+            .filter_map(move |(entry, indicator)| {
+                let Indicator::Network(network) = indicator else { return None };
+                let (confidence, _) = self.best_label(entry, &indicator, now)?;
+                (confidence > 0).then(|| self.set.rating().exceptions.cut(network))
+            })
+            .flatten()
     }
 
     fn best_label(&self, entry: usize, indicator: &Indicator, now: Timestamp) -> Option<(u8, Label)> {
-        let rate = |label| Some((self.set.rating().confidence(indicator, &label, Day::of(now))?, label));
+        self.rate(entry, Kind::of(indicator), now).filter(|_| !self.excepts(indicator))
+    }
+
+    fn excepts(&self, indicator: &Indicator) -> bool {
+        self.set.rating().exceptions.covers(indicator) || self.set.holes().covers(indicator)
+    }
+
+    fn rate(&self, entry: usize, kind: Kind, now: Timestamp) -> Option<(u8, Label)> {
+        let rate = |label| Some((self.set.rating().confidence(kind, &label, Day::of(now))?, label));
         let rated = self.set.labels(entry).filter_map(rate);
         rated.max_by_key(|(confidence, label)| (*confidence, label.actor.is_some(), label.last_seen))
     }
@@ -59,26 +99,11 @@ impl NamedSet {
 
     /// Returns the match with the highest confidence, and of equal ones the most specific.
     fn find(&self, seen: &Indicator, now: Timestamp) -> Option<Listing> {
-        let best = |entries: &mut dyn Iterator<Item = usize>| {
-            let listings = entries.filter_map(|entry| {
-                let indicator = self.set.indicator(entry)?;
-                Some(self.listing(&indicator, self.best_label(entry, &indicator, now)?))
-            });
-            listings.max_by_key(|listing| listing.confidence)
-        };
-        let find = |kind| move |text: &str| self.set.find(kind, text.as_bytes());
-        match seen {
-            Indicator::Network(network) => best(&mut self.set.containing(*network)),
-            Indicator::Name(name) => {
-                let parents = name.rmatch_indices('.').skip(1).filter_map(|(dot, _)| name.get(dot + 1..));
-                best(&mut parents.chain([name.as_str()]).filter_map(find(Kind::Name)))
-            }
-            Indicator::Url(url) => {
-                let without_query = url.split_once('?').map(|(path, _)| path);
-                best(&mut without_query.into_iter().chain([url.as_str()]).filter_map(find(Kind::Url)))
-            }
-            Indicator::Ja4(text) => best(&mut iter::once(text.as_str()).filter_map(find(Kind::Ja4))),
-        }
+        let listings = self.set.matches(seen).filter_map(|entry| {
+            let indicator = self.set.indicator(entry)?;
+            Some(self.listing(&indicator, self.best_label(entry, &indicator, now)?))
+        });
+        listings.max_by_key(|listing| listing.confidence).filter(|_| !self.excepts(seen))
     }
 }
 
@@ -120,6 +145,15 @@ impl Sets {
         let mut listings: Vec<_> = self.iter().filter_map(find).collect();
         listings.sort_by_key(|listing| Reverse(listing.confidence));
         listings
+    }
+
+    /// Returns the feeds that would list something if it were not excepted.
+    pub fn excepting(&self, what: &str) -> impl Iterator<Item = &str> {
+        let seen = Indicator::parse(what);
+        let excepts = move |it: &&NamedSet| {
+            seen.iter().any(|seen| it.excepts(seen) && it.set.matches(seen).next().is_some())
+        };
+        self.iter().filter(excepts).map(|it| &*it.feed)
     }
 
     fn best(&self, seen: &Indicator, now: Timestamp) -> Option<Listing> {

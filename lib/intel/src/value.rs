@@ -3,6 +3,7 @@
 use crate::{
     Indicator,
     lists::{decode::trim_invisible, range},
+    unreadable::MAX_LINE,
 };
 use netguard_core::{
     net::{Prefix, PrefixError},
@@ -45,6 +46,38 @@ impl Indicator {
     pub fn parse(text: &str) -> Option<Self> {
         let Value::One(indicator) = parse(text) else { return None };
         Some(indicator)
+    }
+}
+
+impl Value {
+    pub(crate) fn indicators(self) -> Vec<Indicator> {
+        match self {
+            Self::One(indicator) => vec![indicator],
+            Self::Range(networks) => networks.into_iter().map(Indicator::Network).collect(),
+            _ => Vec::new(),
+        }
+    }
+}
+
+/// Returns whether the first word of a text is something that sensors can see.
+pub(crate) fn begins_with_indicator(text: &str) -> bool {
+    let word = text.trim_start().split([' ', ',', ';', '|', '\n']).next().unwrap_or_default();
+    word.len() <= MAX_LINE
+        && word.contains(['.', ':'])
+        && matches!(parse(word), Value::One(_) | Value::Range(_))
+}
+
+/// Iterates over the names above a name, the shortest first, without the top level.
+pub(crate) fn parents(name: &str) -> impl Iterator<Item = &str> {
+    name.rmatch_indices('.').skip(1).filter_map(|(dot, _)| name.get(dot + 1..))
+}
+
+pub(crate) fn parse_as(text: &str, is_url: bool) -> Value {
+    match is_url.then(|| url(&plain(text))) {
+        None => parse(text),
+        Some(Some(url)) => Value::One(url),
+        Some(None) if text.starts_with('/') => Value::Unmatched,
+        Some(None) => Value::Unreadable("not a URL"),
     }
 }
 
@@ -191,6 +224,14 @@ pub(crate) fn time(text: &str) -> Option<Timestamp> {
     };
     let (year, month, day) = (year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?);
     CivilTime { year, month, day, hour: 23, minute: 59, second: 59 }.at_offset(0)
+}
+
+/// Reads a time, or the later meaning of a date such as `03/11/2026`.
+pub(crate) fn latest_time(text: &str) -> Option<Timestamp> {
+    time(text).or_else(|| {
+        let [a, b, year] = text.split(['/', '-', ' ']).take(3).collect::<Vec<_>>()[..] else { return None };
+        time(&format!("{year}/{a}/{b}")).max(time(&format!("{year}/{b}/{a}"))).filter(|_| year.len() == 4)
+    })
 }
 
 /// Reads a confidence: 0 to 100, a fraction such as `0.8`, or a word of the scale in STIX 2.1, appendix A.

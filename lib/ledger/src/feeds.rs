@@ -18,7 +18,7 @@ use netguard_core::{
     content::{MAX_CONTENT_TOTAL, MAX_CONTENTS},
     feed::{
         CONTENT_PREFIX, Feed, FeedSet, FeedSettings, MAX_CURSOR, MAX_FEEDS, MAX_REFUSED_SAMPLES,
-        MAX_SETS_BYTES, Provider,
+        MAX_SETS_BYTES, Provider, Reading,
     },
     time::Timestamp,
 };
@@ -28,6 +28,8 @@ use serde::{Deserialize, Serialize};
 /// Maximum number of URLs of a feed, and their length in bytes.
 const MAX_URLS: usize = 8;
 const MAX_URL: usize = 2_048;
+/// Maximum number of exceptions of a feed.
+const MAX_EXCEPTIONS: usize = 1_000;
 
 /// All feeds by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -164,6 +166,10 @@ impl Ledger {
 
     /// Stores a feed if its sets have room, and numbers a new set.
     fn put_feed(&mut self, now: Timestamp, known: Option<&Feed>, mut feed: Feed) -> Result<Outcome, Refusal> {
+        // Version 5 does not store it.
+        for set in feed.set.iter_mut().chain(&mut feed.held).filter(|_| self.version() < 6) {
+            set.summary.reading = Reading::default();
+        }
         if known == Some(&feed) {
             return Ok(Outcome::Unchanged);
         }
@@ -210,6 +216,12 @@ fn set_settings(feed: &mut Feed, new: &FeedSettings, declared: bool) -> Result<(
     if !urls.contains(&new.urls.len()) || !new.urls.iter().all(is_url) {
         return Err(bad("a feed", &format!("a file, or 1 to {MAX_URLS} URLs of at most {MAX_URL} bytes")));
     }
+    if new.exceptions.len() > MAX_EXCEPTIONS || !new.exceptions.iter().chain(&new.column).all(is_url) {
+        return Err(bad(
+            "a feed",
+            &format!("a column and up to {MAX_EXCEPTIONS} exceptions of at most {MAX_URL} bytes"),
+        ));
+    }
     if new.confidence.unwrap_or(0).max(new.reliability) > 100 {
         return Err(bad("a confidence or a reliability", "0 to 100"));
     }
@@ -222,8 +234,8 @@ fn set_settings(feed: &mut Feed, new: &FeedSettings, declared: bool) -> Result<(
         return Ok(());
     }
     feed.blocks.take_if(|blocks| !blocks.is_paused || old.action != new.action);
-    let FeedSettings { confidence, reliability, action, .. } = *new;
-    if (FeedSettings { confidence, reliability, action, ..old }) != *new {
+    let FeedSettings { confidence, reliability, action, lifetime_days, exceptions, .. } = new.clone();
+    if (FeedSettings { confidence, reliability, action, lifetime_days, exceptions, ..old }) != *new {
         feed.next_try = None;
         feed.set.iter_mut().for_each(|set| set.cursor.clear());
     }

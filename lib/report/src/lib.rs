@@ -22,12 +22,13 @@ mod selection;
 mod table;
 #[cfg(test)]
 mod tests;
+mod words;
 
 pub use coverage::{Coverage, Omission};
 pub use imports::ImportedList;
 pub use index::Index;
 pub use list::{ListQuery, Listed, Order, Page, Position};
 pub use report::{CountQuery, Ranked, Ranking, Report, Step, Tally};
-pub use search::Search;
 pub use selection::Selection;
 pub use table::Storage;
+pub use words::{Search, Searched};

@@ -5,9 +5,9 @@ use crate::{
     imports::ImportedList,
     index::Index,
     row::Row,
-    search::Search,
     selection::{Filter, Selection},
     table::{Chunk, Section},
+    words::Search,
 };
 use netguard_core::{
     decision::{DecisionId, Origin},
@@ -40,7 +40,7 @@ pub struct Position<Text = String> {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ListQuery {
     pub period: Range<u64>,
-    /// Imported decisions are listed only if it has their origin.
+    /// Imported decisions are listed only if it has their origin, or the search has an id.
     pub only: Selection,
     pub search: Search,
     pub order: Order,
@@ -98,7 +98,7 @@ impl Index {
         let wants_imported = matches!(query.only.origin, Some(Origin::Import | Origin::Feed));
         let chunks = self.table.chunks(&query.period).filter(|chunk| match chunk.section {
             Section::Decisions { .. } => !wants_imported,
-            section => wants_imported && section == Section::Imported,
+            section => (wants_imported || query.search.has_id()) && section == Section::Imported,
         });
         let mut chunks: Vec<&Chunk> = chunks.collect();
         // The first chunks fill the page, so that most others can be skipped.
@@ -121,7 +121,7 @@ impl Index {
                 let position = self.position(&row, query.order);
                 let follows = |after| if query.is_ascending { position > after } else { position < after };
                 let is_wanted = after.is_none_or(follows) && best.admits(&position);
-                if (is_wanted || query.with_total) && query.search.matches(self, &row, &mut text)? {
+                if (is_wanted || query.with_total) && self.finds(&query.search, &row, &mut text)? {
                     total += 1;
                     if is_wanted {
                         best.offer(position, || row);
@@ -148,9 +148,13 @@ impl Index {
 
     fn lists(&self, query: &ListQuery, filter: &Filter<'_>) -> io::Result<Vec<ImportedList>> {
         let (mut decisions, mut buffer, mut text) = (BTreeMap::<u32, u64>::new(), Vec::new(), String::new());
-        for chunk in self.table.chunks(&query.period).filter(|chunk| chunk.section == Section::Imported) {
+        for chunk in self
+            .table
+            .chunks(&query.period)
+            .filter(|chunk| chunk.section == Section::Imported && !query.search.has_id())
+        {
             for row in self.table.rows(chunk, &query.period, &mut buffer)? {
-                if filter.matches(&row) && query.search.matches(self, &row, &mut text)? {
+                if filter.matches(&row) && self.finds(&query.search, &row, &mut text)? {
                     *decisions.entry(row.reason).or_default() += 1;
                 }
             }

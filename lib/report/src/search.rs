@@ -3,52 +3,54 @@
 use crate::{
     index::Index,
     row::{Code as _, Row},
+    words::{Search, Searched},
 };
 use netguard_core::{
     decision::{DecisionId, Origin, Verb},
     kind::kind_title,
+    location::Location,
     net::{Prefix, service_title},
 };
 use std::{fmt::Write as _, io};
 
-/// The fewest digits of an id that count as one. Shorter numbers occur in nearly every id by chance.
-const MIN_ID_DIGITS: usize = 8;
-
-/// Words that all have to occur in a decision, whatever their case. An address or prefix also finds what overlaps it.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Search {
-    /// In lower case, each with its value as a prefix.
-    words: Vec<(String, Option<Prefix>)>,
-}
-
-impl Search {
-    #[must_use]
-    pub fn new(text: &str) -> Self {
-        Self { words: text.split_whitespace().map(|word| (word.to_lowercase(), word.parse().ok())).collect() }
-    }
-
+impl Index {
     /// Returns whether all words occur in a row. `text` is reused for all rows.
-    pub(crate) fn matches(&self, index: &Index, row: &Row, text: &mut String) -> io::Result<bool> {
-        text.clear();
-        for (word, prefix) in &self.words {
-            let may_be_id = word.len() >= MIN_ID_DIGITS && word.bytes().all(|byte| byte.is_ascii_hexdigit());
-            if prefix.is_some_and(|prefix| prefix.overlaps(&row.prefix()))
-                || (may_be_id && DecisionId(row.id).to_string().starts_with(word.as_str()))
-            {
-                continue;
-            }
-            if text.is_empty() {
-                write_text(index, row, text)?;
-            }
-            if !text.contains(word.as_str()) {
-                return Ok(false);
-            }
-        }
-        Ok(true)
+    pub(crate) fn finds(&self, search: &Search, row: &Row, text: &mut String) -> io::Result<bool> {
+        let mut past = Past { index: self, row, read: Ok(()) };
+        let is_found = search.matches(&mut past, text);
+        past.read.map(|()| is_found)
     }
 }
 
-/// Writes what people see of a decision, in lower case.
+struct Past<'a> {
+    index: &'a Index,
+    row: &'a Row,
+    read: io::Result<()>,
+}
+
+impl Searched for Past<'_> {
+    fn id(&self) -> DecisionId {
+        DecisionId(self.row.id)
+    }
+
+    fn overlaps(&self, prefix: &Prefix) -> bool {
+        prefix.overlaps(&self.row.prefix())
+    }
+
+    fn write_text(&mut self, _: bool, text: &mut String) {
+        self.read = write_text(self.index, self.row, text);
+    }
+
+    fn location(&self) -> Location {
+        let (names, asn) = (&self.index.names, Some(self.row.asn).filter(|asn| *asn != 0));
+        Location {
+            country: Some(names.countries.name(self.row.country).into()),
+            asn,
+            as_name: names.network(self.row.asn).map(Into::into),
+        }
+    }
+}
+
 fn write_text(index: &Index, row: &Row, text: &mut String) -> io::Result<()> {
     let names = &index.names;
     let mut reason = vec![0; usize::from(row.reason_bytes)];
@@ -57,9 +59,6 @@ fn write_text(index: &Index, row: &Row, text: &mut String) -> io::Result<()> {
     }
     // Writing to a text does not fail.
     let _ = write!(text, "{} {}", row.prefix(), String::from_utf8_lossy(&reason));
-    if row.asn != 0 {
-        let _ = write!(text, " as{} {}", row.asn, names.network(row.asn).unwrap_or_default());
-    }
     let verb = [Verb::Block, Verb::Throttle, Verb::Shield].into_iter().find(|it| it.code() == row.verb);
     let origin = Origin::ALL.into_iter().find(|origin| origin.code() == row.origin);
     let service = names.services.name(row.service);
@@ -69,17 +68,11 @@ fn write_text(index: &Index, row: &Row, text: &mut String) -> io::Result<()> {
         if row.is_imported() { index.imports.name(row.reason) } else { "" },
         service,
         service_title(service),
-        names.countries.name(row.country),
     ];
     let kinds = names.kinds_of(row.kinds).iter().map(|kind| names.kinds.name(*kind));
     let hosts = row.hosts().map(|host| names.hosts.name(host));
     for word in words.into_iter().chain(kinds.flat_map(|kind| [kind, kind_title(kind)])).chain(hosts) {
         text.extend([" ", word]);
-    }
-    if text.is_ascii() {
-        text.make_ascii_lowercase();
-    } else {
-        *text = text.to_lowercase();
     }
     Ok(())
 }

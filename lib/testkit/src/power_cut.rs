@@ -2,4 +2,3 @@
 
 pub mod disk;
 pub mod recording;
-pub mod seeded_random;

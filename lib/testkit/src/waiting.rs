@@ -38,3 +38,16 @@ pub async fn until<T>(condition: &str, mut attempt: impl AsyncFnMut() -> Option<
     let value = tokio::time::timeout(TIMEOUT, attempts).await;
     value.unwrap_or_else(|_| panic!("timed out waiting until {condition}"))
 }
+
+/// Repeats a costly attempt, such as a call or a program, until it returns a value. The pauses grow with the time that has
+/// passed. Returns `None` after `limit`, so that the caller can report what it knows.
+pub async fn poll<T>(limit: Duration, mut attempt: impl AsyncFnMut() -> Option<T>) -> Option<T> {
+    let began = Instant::now();
+    loop {
+        let value = attempt().await;
+        if value.is_some() || began.elapsed() >= limit {
+            return value;
+        }
+        tokio::time::sleep((began.elapsed() / 10).clamp(10 * INTERVAL, 100 * INTERVAL)).await;
+    }
+}

@@ -124,7 +124,8 @@ mod tests {
             while log.read().is_some() {}
             log.problem.unwrap_or_default()
         };
-        let whole = "#fields\tts\tid.orig_h\tid.resp_h\tanswers\n1700000000\t10.0.0.8\t10.0.0.1\t192.0.2.17\n";
+        let whole =
+            "#fields\tts\tid.orig_h\tid.resp_h\tanswers\n1700000000\t10.0.0.8\t10.0.0.1\t192.0.2.17\n";
         assert_eq!(problem(whole), "");
         assert_eq!(problem(&whole[..whole.len() - 2]), "line 2 has no line end, so it may be cut off");
         assert_eq!(problem(""), "it is empty");

@@ -1,11 +1,12 @@
 //! A webhook that receives messages about alerts, and can fail for a while.
 
-use crate::{
-    receivers::web::{Request, Response, WebServer},
-    world::tap,
-};
+use crate::world::tap;
 use anyhow::bail;
 use netguard_core::time::Timestamp;
+use netguard_testkit::servers::{
+    Listener,
+    web::{self, Request, Response},
+};
 use serde_json::Value;
 use std::{
     collections::BTreeMap,
@@ -46,7 +47,7 @@ struct State {
 #[derive(Debug)]
 pub(super) struct Inbox {
     state: Arc<Mutex<State>>,
-    server: WebServer,
+    server: Listener,
 }
 
 impl Inbox {
@@ -54,8 +55,7 @@ impl Inbox {
         let state: Arc<Mutex<State>> = Arc::default();
         let received = Arc::clone(&state);
         let server =
-            WebServer::start((Ipv4Addr::LOCALHOST, 0), move |request| lock(&received).answer(&request))
-                .await?;
+            web::start((Ipv4Addr::LOCALHOST, 0), move |request| lock(&received).answer(&request)).await?;
         Ok(Self { state, server })
     }
 

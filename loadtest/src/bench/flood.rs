@@ -15,7 +15,6 @@ use super::engine::{
 use crate::{
     figures::{conclude, write_section},
     memory::memory_mib,
-    schedules::random::SeededRandom,
     traffic::{START_TIME, SentFrame, Traffic},
 };
 use anyhow::Context;
@@ -24,6 +23,7 @@ use clap::Args;
 use netguard_core::{decision::Proof, evidence::EvidenceRecord, subject::Subject, time::Timestamp};
 use netguard_detect::packet::LinkType;
 use netguard_sensor::{capture::Frame, pipeline::PipelineSettings};
+use netguard_testkit::random::SeededRandom;
 use serde::Serialize;
 use std::{
     collections::BTreeMap, fmt::Write as _, net::IpAddr, path::PathBuf, process::ExitCode, time::Duration,

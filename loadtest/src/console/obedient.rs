@@ -1,6 +1,9 @@
 //! A server with the API of OpenAI, whose model follows every instruction in its input.
 
-use crate::receivers::web::{Request, Response, WebServer};
+use netguard_testkit::servers::{
+    Listener,
+    web::{self, Request, Response},
+};
 use serde_json::{Value, json};
 use std::{
     net::Ipv4Addr,
@@ -25,7 +28,7 @@ pub(super) fn instruction(tool: &str, arguments: &Value) -> String {
 /// The running server.
 #[derive(Debug)]
 pub(super) struct ObedientModel {
-    server: WebServer,
+    server: Listener,
     planted: Arc<AtomicUsize>,
     calls: Arc<AtomicUsize>,
 }
@@ -34,7 +37,7 @@ impl ObedientModel {
     pub(super) async fn start() -> anyhow::Result<Self> {
         let (planted, calls) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
         let counters = (Arc::clone(&planted), Arc::clone(&calls));
-        let server = WebServer::start((Ipv4Addr::LOCALHOST, 0), move |request| {
+        let server = web::start((Ipv4Addr::LOCALHOST, 0), move |request| {
             let (planted, calls) = &counters;
             if String::from_utf8_lossy(&request.body).contains(PLANTED) {
                 planted.fetch_add(1, Ordering::Relaxed);

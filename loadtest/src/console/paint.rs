@@ -1,11 +1,9 @@
 //! Measures the time until the first page appears in a browser with an empty cache, and the number of bytes that it loads.
 
 use super::{browser::Browser, stage::Stage};
-use crate::{
-    figures::Spread,
-    receivers::web::{Response, WebServer},
-};
+use crate::figures::Spread;
 use anyhow::Context;
+use netguard_testkit::servers::web::{self, Response};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
@@ -44,7 +42,7 @@ pub(super) struct Paint {
 
 pub(super) async fn measure(stage: &Stage<'_>, visits: u16) -> anyhow::Result<Paint> {
     let visits = visits.min(MAX_VISITS);
-    let empty = WebServer::start((Ipv4Addr::LOCALHOST, 0), |_| {
+    let empty = web::start((Ipv4Addr::LOCALHOST, 0), |_| {
         let headers = "content-type: text/html\r\n";
         Response { headers, ..Response::new(200, "<!doctype html><title>empty</title><p>empty") }
     })

@@ -1,7 +1,6 @@
 //! Plants campaigns among made-up attackers, lets a judge find their traits, and compares the groups with those of DBSCAN.
 
 use super::{Measured, Options};
-use crate::schedules::random::SeededRandom;
 use anyhow::Context as _;
 use netguard_core::{
     decision::{DecisionId, Proof},
@@ -16,6 +15,7 @@ use netguard_core::{
 };
 use netguard_intel::campaigns::Campaigns;
 use netguard_judge::{Arrival, Fleet, Judge};
+use netguard_testkit::random::SeededRandom;
 use serde::Serialize;
 use serde_json::json;
 use std::{
@@ -45,18 +45,18 @@ impl Tool {
     fn new(random: &mut SeededRandom) -> Self {
         let mut values = Vec::new();
         while values.len() < 24 {
-            let value = 1 + (random.next() % 1_000).pow(3) / 1_000_000;
+            let value = 1 + (random.number() % 1_000).pow(3) / 1_000_000;
             if !values.contains(&value) {
                 values.push(value);
             }
         }
-        Self { kind: random.next() % 3, client: random.next() % 8, values }
+        Self { kind: random.number() % 3, client: random.number() % 8, values }
     }
 
     /// Returns what is seen of one source: it is stopped after 16 to 20 values, and one in twenty is missed.
     fn seen(&self, random: &mut SeededRandom) -> Self {
-        let stopped_after = 16 + random.next() % 5;
-        let values = self.values.iter().filter(|_| !random.next().is_multiple_of(20));
+        let stopped_after = 16 + random.number() % 5;
+        let values = self.values.iter().filter(|_| !random.number().is_multiple_of(20));
         Self { values: values.zip(0..stopped_after).map(|(value, _)| *value).collect(), ..*self }
     }
 

@@ -53,7 +53,7 @@ fn memory(count: usize, scratch: &Path) -> anyhow::Result<Measured> {
     // The guard has refused the reserved ones, so the set with all of them is made without it.
     let (listed, others) = (spread.clone().take(count), spread.skip(count).take(count));
     let entry = |address: Ipv4Addr| (Indicator::Network(Prefix::host(address.into())), Label::default());
-    let set = IndicatorSet::new(read.set.rating(), listed.clone().map(entry));
+    let set = IndicatorSet::new(read.set.rating().clone(), listed.clone().map(entry));
     let set = IndicatorSet::from_bytes(set.bytes().to_vec())?;
     let bytes = set.bytes().len() + size_of_val(&set);
     let sets = Sets::new(vec![NamedSet { feed: "large".to_owned(), version: 1, set: set.into() }]);

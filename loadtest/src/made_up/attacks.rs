@@ -4,7 +4,6 @@ use super::{
     DAY, HOUR,
     places::{BASTION, DATABASES, MAIL, NETWORKS, WEB, address_in, host_address},
 };
-use crate::schedules::random::SeededRandom;
 use netguard_core::{
     decision::Proof,
     evidence::{EvidenceRecord, Fact, LogSummary, LoginShape},
@@ -12,6 +11,7 @@ use netguard_core::{
     subject::{Service, Subject},
     time::Timestamp,
 };
+use netguard_testkit::random::SeededRandom;
 use std::{
     net::{IpAddr, Ipv4Addr},
     time::Duration,
@@ -184,13 +184,13 @@ impl Schedule {
             let usual =
                 usize::try_from(second / 7_200 % 12).ok().and_then(|hours| RHYTHM.get(hours).copied());
             let percent_of_day =
-                70 + SeededRandom::new(self.end.since(at).as_secs() / DAY.as_secs()).next() % 35;
-            if self.random.next() % 10_000 < usual.unwrap_or_default() * percent_of_day / 100 {
+                70 + SeededRandom::new(self.end.since(at).as_secs() / DAY.as_secs()).number() % 35;
+            if self.random.number() % 10_000 < usual.unwrap_or_default() * percent_of_day / 100 {
                 attacks.push(self.ordinary(at));
             }
             let height = WAVE_SECONDS.saturating_sub(second.abs_diff(self.wave.as_secs()));
-            if self.random.next() % 10_000 < WAVE_CHANCE * height / WAVE_SECONDS {
-                let source = address_in(2 + self.random.below(2), self.random.next(), false);
+            if self.random.number() % 10_000 < WAVE_CHANCE * height / WAVE_SECONDS {
+                let source = address_in(2 + self.random.below(2), self.random.number(), false);
                 attacks.push(self.attack(at, source, Style::Guessing { port: 22 }));
             }
         }
@@ -221,13 +221,13 @@ impl Schedule {
                 self.random.below(regulars) as u64
             }
             18..40 => skewed(&mut self.random, 2_000) as u64,
-            _ => self.random.next(),
+            _ => self.random.number(),
         };
         if number == 0 {
             return self.attack(at, MOST_FREQUENT.into(), Style::Guessing { port: 22 });
         }
         let mut own = SeededRandom::new(number);
-        let source = address_in(skewed(&mut own, NETWORKS.len()), own.next(), own.below(12) == 0);
+        let source = address_in(skewed(&mut own, NETWORKS.len()), own.number(), own.below(12) == 0);
         self.attack(at, source, own.weighted(&STYLES).unwrap_or(Style::Guessing { port: 22 }))
     }
 

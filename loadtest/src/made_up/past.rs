@@ -5,7 +5,6 @@ use super::{
     attacks::Attack,
     places::{HOSTS, host_name, locate},
 };
-use crate::schedules::random::SeededRandom;
 use anyhow::Context;
 use netguard_cluster::raft::AppliedEvent;
 use netguard_coordinator::events::events_of;
@@ -20,6 +19,7 @@ use netguard_core::{
 };
 use netguard_judge::{Arrival, Fleet, Judge};
 use netguard_ledger::{Actor, Command, Import, ImportEntry, Ledger, NEWEST_VERSION, Request};
+use netguard_testkit::random::SeededRandom;
 use std::{net::IpAddr, time::Duration};
 
 /// The coordinator whose history it is.
@@ -154,7 +154,7 @@ impl Past {
             let most = if decision.verb == Verb::Shield { 90_000 } else { 2_400 };
             let host =
                 decision.sensors.first().cloned().unwrap_or_else(|| host_name(self.random.below(HOSTS)));
-            let packets = 1 + self.random.next() % most;
+            let packets = 1 + self.random.number() % most;
             entries.push(StoppedEntry { id: decision.id, host, packets, bytes: packets * 60 });
         }
         let packets: u64 = entries.iter().map(|entry| entry.packets).sum();
@@ -189,6 +189,6 @@ impl Past {
     }
 
     fn new_id(&mut self) -> u128 {
-        (u128::from(self.random.next()) << 64) | u128::from(self.random.next())
+        (u128::from(self.random.number()) << 64) | u128::from(self.random.number())
     }
 }

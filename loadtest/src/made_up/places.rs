@@ -1,12 +1,12 @@
 //! The made-up hosts, the networks of their attackers, and their ordinary traffic.
 
-use crate::schedules::random::SeededRandom;
 use netguard_core::{
     conversations::{ConnState, Conversation, ConversationTotals, ConversationWindow},
     location::Location,
     net::{Prefix, Protocol},
     time::Timestamp,
 };
+use netguard_testkit::random::SeededRandom;
 use std::{
     cmp::Reverse,
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
@@ -156,7 +156,7 @@ pub(super) fn traffic(host: usize, start: Timestamp, end: Timestamp) -> Conversa
     let mut conversations: Vec<_> = peers
         .into_iter()
         .map(|(ends, bytes)| {
-            conversation(ends, (1 + seconds * (1 + random.next() % 50) / 100, bytes), (start, end))
+            conversation(ends, (1 + seconds * (1 + random.number() % 50) / 100, bytes), (start, end))
         })
         .collect();
     conversations.sort_by_key(|(_, totals)| Reverse(totals.bytes()));

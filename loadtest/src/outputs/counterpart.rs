@@ -2,6 +2,7 @@
 //! Only Splunk and webhooks are replaced by servers of the lab.
 
 mod collector;
+mod hdfs;
 mod influxdb;
 pub(super) mod kafka;
 mod opensearch;
@@ -43,12 +44,18 @@ pub(super) trait Counterpart: Debug + Send {
 
     /// Fails if a process has ended.
     fn check(&mut self) -> anyhow::Result<()>;
+
+    /// Kills the system, or starts it again, if it is tested with an outage.
+    fn set_running(&mut self, _runs: bool) -> anyhow::Result<()> {
+        Ok(())
+    }
 }
 
 /// The kind of a system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Elasticsearch,
+    Hdfs,
     Influxdb,
     Kafka,
     Otlp,
@@ -60,8 +67,9 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::Elasticsearch,
+        Self::Hdfs,
         Self::Influxdb,
         Self::Kafka,
         Self::Otlp,
@@ -72,10 +80,11 @@ impl Kind {
         Self::Webhook,
     ];
 
-    /// Returns the value of `to` in the settings of an output.
+    /// Returns the name of the output.
     pub(super) const fn name(self) -> &'static str {
         match self {
             Self::Elasticsearch => "elasticsearch",
+            Self::Hdfs => "hdfs",
             Self::Influxdb => "influxdb",
             Self::Kafka => "kafka",
             Self::Otlp => "otlp",
@@ -206,6 +215,7 @@ impl Place {
 pub(super) async fn start(kind: Kind, place: Place) -> anyhow::Result<Box<dyn Counterpart>> {
     let system: Box<dyn Counterpart> = match kind {
         Kind::Elasticsearch => Box::new(opensearch::OpenSearch::start(place).await?),
+        Kind::Hdfs => Box::new(hdfs::Hdfs::start(place)?),
         Kind::Influxdb => Box::new(influxdb::Influxdb::start(place).await?),
         Kind::Kafka => Box::new(kafka::Kafka::start(place, Ipv4Addr::LOCALHOST).await?),
         Kind::Otlp => Box::new(collector::Collector::start(place).await?),
@@ -245,7 +255,7 @@ mod tests {
     fn systems_are_selected_by_name() {
         let named = |name: &str| Kind::named(&[name.to_owned()]);
         assert_eq!(named("kafka").unwrap(), [Kind::Kafka]);
-        assert_eq!(named("all").unwrap().len(), 9);
+        assert_eq!(named("all").unwrap().len(), 10);
         assert!(named("pigeon").unwrap_err().to_string().contains("influxdb, kafka"));
     }
 

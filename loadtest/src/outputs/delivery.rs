@@ -95,13 +95,23 @@ async fn deliver(
     let mut relay =
         Relay::start(world, &world.control, binaries, admin, "relay-1", settings, &args.common.log).await?;
     cause_all(admin, ADDRESSES).await?;
+    if let Some(place) = systems.iter().position(|(kind, _)| *kind == Kind::Hdfs) {
+        let (mut hdfs, found) =
+            wait_for_all(&mut relay, systems.remove(place).1, &happened(&program, ALL)?.ids).await?;
+        cause_all(admin, ADDRESSES).await?;
+        hdfs.set_running(false)?;
+        println!("HDFS had {} events, and was killed while more were on their way", found.len());
+        cause_all(admin, ADDRESSES).await?;
+        hdfs.set_running(true)?;
+        systems.push((Kind::Hdfs, hdfs));
+    }
     let began = Instant::now();
     let events = happened(&program, ALL)?.ids;
     println!("{} events have happened", events.len());
     // Each system ends after its check, and leaves its memory to the next ones.
     for (kind, system) in systems {
         let expected = if kind.holds_decisions() { decisions(admin).await? } else { events.clone() };
-        let found = wait_for_all(&mut relay, system, &expected).await.context(kind.name())?;
+        let (_, found) = wait_for_all(&mut relay, system, &expected).await.context(kind.name())?;
         let known = if kind.holds_decisions() { expected.clone() } else { happened(&program, ALL)?.ids };
         let figure = OutputFigures {
             to: kind.name(),
@@ -153,7 +163,7 @@ async fn wait_for_all(
     relay: &mut Relay,
     mut system: Box<dyn Counterpart>,
     expected: &BTreeSet<String>,
-) -> anyhow::Result<Arrivals> {
+) -> anyhow::Result<(Box<dyn Counterpart>, Arrivals)> {
     let deadline = Instant::now() + DEADLINE;
     loop {
         relay.check()?;
@@ -166,7 +176,7 @@ async fn wait_for_all(
         system = queried;
         let found = found?;
         if expected.iter().all(|id| found.contains_key(id)) || Instant::now() >= deadline {
-            return Ok(found);
+            return Ok((system, found));
         }
         tokio::time::sleep(INTERVAL).await;
     }

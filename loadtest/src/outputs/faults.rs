@@ -13,11 +13,12 @@ use super::{
 use crate::{
     figures::finish,
     fleet::{Binaries, POLL_INTERVAL, admin_program::AdminProgram, relays::Relay},
-    schedules::{Cluster, random::SeededRandom},
+    schedules::Cluster,
     world::{World, in_world_with_hosts},
 };
 use anyhow::ensure;
 use fault::Fault;
+use netguard_testkit::random::SeededRandom;
 use serde::Serialize;
 use serde_json::json;
 use std::{

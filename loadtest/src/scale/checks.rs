@@ -8,10 +8,10 @@ use super::{
 use crate::{
     figures::{Percentiles, round},
     fleet::path_to_string,
-    schedules::random::SeededRandom,
     web::page::metric,
 };
 use anyhow::ensure;
+use netguard_testkit::random::SeededRandom;
 use std::{
     net::{Ipv4Addr, Ipv6Addr},
     time::Instant,
@@ -94,7 +94,7 @@ pub(super) async fn content(site: &mut Site<'_>, kib: u32) -> anyhow::Result<Con
     let (file, mut random) = (site.world.scratch().join("feed.txt"), SeededRandom::new(site.args.seed));
     // An IPv6 address takes about 22 bytes in a feed.
     let line =
-        |_| format!("{}\n", Ipv6Addr::from_bits((0x2001_0db8 << 96) | (u128::from(random.next()) << 32)));
+        |_| format!("{}\n", Ipv6Addr::from_bits((0x2001_0db8 << 96) | (u128::from(random.number()) << 32)));
     std::fs::write(&file, (0..kib * 1_024 / 22).map(line).collect::<String>())?;
     let (began, mut figures) = (Instant::now(), ContentFigures::default());
     site.program.run(&["feeds", "add", "load", &path_to_string(&file)?, "--allow-reserved"])?;

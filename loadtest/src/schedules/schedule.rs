@@ -4,8 +4,8 @@
 //! running. Other programs change the firewall only while the responder can repair it: a responder that has
 //! not reached the cluster since its start restores nothing (fail-static).
 
-use super::random::SeededRandom;
 use crate::world::COORDINATORS;
+use netguard_testkit::random::SeededRandom;
 use std::{fmt, time::Duration};
 
 /// Number of steps in one schedule.

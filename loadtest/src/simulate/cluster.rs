@@ -1,6 +1,5 @@
 //! The machines of a simulated cluster, and their common time.
 
-use crate::schedules::random::SeededRandom;
 use netguard_cluster::{
     raft::Consensus,
     simulation::{self, Network},
@@ -8,6 +7,7 @@ use netguard_cluster::{
 use netguard_coordinator::simulation::Machine;
 use netguard_core::shard::NodeId;
 use netguard_ledger::RequestId;
+use netguard_testkit::random::SeededRandom;
 use std::{collections::BTreeMap, future::Future, time::Duration};
 use tokio::sync::oneshot;
 
@@ -132,7 +132,7 @@ impl Cluster {
     }
 
     pub(super) fn request_id(&mut self) -> RequestId {
-        RequestId(u128::from(self.random.next()) << 64 | u128::from(self.random.next()))
+        RequestId(u128::from(self.random.number()) << 64 | u128::from(self.random.number()))
     }
 }
 

@@ -98,7 +98,7 @@ impl LostMachine {
         match self.replacement {
             None => {
                 let (token, requests) =
-                    (TokenId(cluster.random.next()), [cluster.request_id(), cluster.request_id()]);
+                    (TokenId(cluster.random.number()), [cluster.request_id(), cluster.request_id()]);
                 self.enrolling = cluster.run(at, |consensus| enrol(consensus, token, requests));
             }
             Some(id) => {

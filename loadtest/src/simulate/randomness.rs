@@ -6,8 +6,8 @@
 
 #![allow(unsafe_code, reason = "the C library's function has raw pointers")]
 
-use crate::schedules::random::SeededRandom;
 use libc::{c_uint, c_void, size_t, ssize_t};
+use netguard_testkit::random::SeededRandom;
 use std::sync::{Mutex, PoisonError};
 
 /// The generator of a simulation. `None` in all other processes, which use the kernel's random numbers.
@@ -28,7 +28,7 @@ unsafe extern "C" fn getrandom(buffer: *mut c_void, length: size_t, flags: c_uin
         return ssize_t::try_from(filled).unwrap_or(-1);
     };
     for place in 0..length {
-        let [byte, ..] = random.next().to_le_bytes();
+        let [byte, ..] = random.number().to_le_bytes();
         // SAFETY: the caller passes a buffer of this length.
         unsafe { buffer.cast::<u8>().add(place).write(byte) };
     }

@@ -156,7 +156,7 @@ impl Run {
         self.is_used = true;
         for _ in 1..machines {
             let requests = [self.cluster.request_id(), self.cluster.request_id()];
-            let token = TokenId(self.cluster.random.next());
+            let token = TokenId(self.cluster.random.number());
             let enrolled = self.cluster.run(1, |consensus| enrol(consensus, token, requests));
             let id = self.result_of("a coordinator is enrolled", enrolled)?;
             self.cluster.add(id, peer_address(id))?;

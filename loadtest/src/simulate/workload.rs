@@ -215,7 +215,7 @@ impl Workload {
                 certificate_expires_at: Timestamp::MAX_SANE,
             },
             Operation::CreateToken => {
-                let id = TokenId(cluster.random.next());
+                let id = TokenId(cluster.random.number());
                 self.tokens.push(id);
                 Command::TokenCreate {
                     id,

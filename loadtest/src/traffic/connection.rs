@@ -76,7 +76,7 @@ impl Connection {
         traffic.record_contact(client.address, server.address);
         let is_local = [client, server].iter().all(|end| traffic.fleet.host_of(end.address).is_some());
         let max_delay_ms = if is_local { 2 } else { 90 };
-        let random = traffic.dice.next();
+        let random = traffic.dice.number();
         let (first, second) = (random & 0xffff_ffff, random >> 32);
         Self {
             at: traffic.now(),

@@ -17,7 +17,7 @@ pub(crate) fn handshake(connection: &mut Connection, traffic: &mut Traffic, name
 
 /// Returns the first message of the client and that of the server.
 pub(crate) fn hellos(traffic: &mut Traffic, name: &str) -> [Vec<u8>; 2] {
-    let random: Vec<u8> = (0..4).flat_map(|_| traffic.dice.next().to_le_bytes()).collect();
+    let random: Vec<u8> = (0..4).flat_map(|_| traffic.dice.number().to_le_bytes()).collect();
     let mut hello = vec![3, 3];
     hello.extend_from_slice(&random);
     hello.extend_from_slice(&[0, 0, 6, 0x13, 1, 0x13, 2, 0xc0, 0x2f, 1, 0]);

@@ -16,6 +16,7 @@ use netguard_sensor::{
     pipeline::{ChecksumPolicy, Pipeline, PipelineSettings},
 };
 use netguard_testkit::packets::{ACK, SYN, tcp};
+use netguard_testkit::waiting;
 use serde_json::Value;
 use std::{
     fs,
@@ -24,7 +25,7 @@ use std::{
     time::Duration,
 };
 use tempfile::TempDir;
-use tokio::{sync::watch, time::timeout};
+use tokio::sync::watch;
 
 const SERVER: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 const CLIENT: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 7);
@@ -171,12 +172,7 @@ async fn add(cluster: &Coordinators, text: &str) -> Result<Value, String> {
 }
 
 async fn eventually(event: &str, mut is_true: impl AsyncFnMut() -> bool) {
-    let polling = async {
-        while !is_true().await {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    };
-    timeout(TIMEOUT, polling).await.unwrap_or_else(|_| panic!("did not happen: {event}"));
+    waiting::poll(TIMEOUT, async || is_true().await.then_some(())).await.expect(event);
 }
 
 /// Waits until the sensor uses a version, and all others would.

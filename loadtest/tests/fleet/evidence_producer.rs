@@ -11,6 +11,7 @@ use netguard_core::{
 };
 use netguard_daemon::{drain::Drain, identity::JoinToken, metrics::DropCounters};
 use netguard_evidence::{EvidenceQueue, Producer, UplinkMetrics, UplinkSettings, WatchedInterfaces, now};
+use netguard_testkit::waiting;
 use std::{
     net::{IpAddr, Ipv4Addr},
     path::{Path, PathBuf},
@@ -100,11 +101,14 @@ async fn evidence_from_an_outage_is_judged_after_a_restart_and_former_networks_b
     let queued = now();
     drain.start();
     drain.finish(TIMEOUT).await.unwrap();
-    until(|| now().since(queued) > Duration::from_secs(2)).await;
+    waiting::eventually("the evidence is old", || now().since(queued) > Duration::from_secs(2)).await;
 
     let (metrics, drain) = (UplinkMetrics::default(), Drain::new());
     let _queue = start_counting(&directory, &cluster.addresses, metrics.clone(), &drain);
-    until(|| metrics.totals().judged + metrics.totals().shed.values().sum::<u64>() >= 9_000).await;
+    waiting::eventually("all evidence is counted", || {
+        metrics.totals().judged + metrics.totals().shed.values().sum::<u64>() >= 9_000
+    })
+    .await;
     let totals = metrics.totals();
     assert_eq!(
         (totals.sent, totals.judged, totals.shed),
@@ -112,15 +116,6 @@ async fn evidence_from_an_outage_is_judged_after_a_restart_and_former_networks_b
     );
     drain.start();
     cluster.stop().await;
-}
-
-async fn until(holds: impl Fn() -> bool) {
-    let waiting = async {
-        while !holds() {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    };
-    timeout(TIMEOUT, waiting).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -9,12 +9,13 @@
     reason = "shared by several tests"
 )]
 
-use netguard_lab::fleet::{Binaries, POLL_INTERVAL};
+use netguard_lab::fleet::Binaries;
+use netguard_testkit::waiting;
 use serde_json::Value;
 use std::{
     path::Path,
     process::{Command, ExitStatus, Stdio},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_netguard-lab");
@@ -56,12 +57,6 @@ pub async fn wait_until<T>(
     condition: &str,
     mut poll: impl AsyncFnMut() -> anyhow::Result<Option<T>>,
 ) -> anyhow::Result<T> {
-    let deadline = Instant::now() + TIMEOUT;
-    loop {
-        if let Some(found) = poll().await? {
-            return Ok(found);
-        }
-        anyhow::ensure!(Instant::now() < deadline, "gave up after {TIMEOUT:?} waiting until {condition}");
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+    let found = waiting::poll(TIMEOUT, async || poll().await.transpose()).await;
+    found.unwrap_or_else(|| anyhow::bail!("gave up after {TIMEOUT:?} waiting until {condition}"))
 }

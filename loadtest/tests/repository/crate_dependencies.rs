@@ -10,16 +10,20 @@ use std::{
 /// For each crate, the crates of this workspace that it may depend on. A crate without a row is an error.
 const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("netguard-core", &[]),
-    ("netguard-detect", &["netguard-core"]),
-    ("netguard-intel", &["netguard-core"]),
+    ("netguard-detect", &["netguard-suffixes", "netguard-core"]),
+    ("netguard-intel", &["netguard-suffixes", "netguard-core"]),
     ("netguard-suspects", &["netguard-core"]),
     ("netguard-judge", &["netguard-core", "netguard-suspects"]),
     ("netguard-ledger", &["netguard-core", "netguard-suspects"]),
     ("netguard-cluster", &["netguard-core", "netguard-ledger", "netguard-proto", "netguard-daemon"]),
-    ("netguard-ebpf", &[]),
+    ("netguard-ebpf", &["netguard-netlink"]),
     ("netguard-fail2ban", &["netguard-core", "netguard-detect", "netguard-rules"]),
     ("netguard-features", &[]),
     ("netguard-learn", &[]),
+    ("netguard-world", &["netguard-core", "netguard-testkit"]),
+    ("netguard-http", &[]),
+    ("netguard-netlink", &[]),
+    ("netguard-suffixes", &[]),
     ("netguard-zeek", &["netguard-core", "netguard-detect"]),
     ("netguard-persona", &["netguard-learn"]),
     ("netguard-imitation", &["netguard-persona"]),
@@ -36,7 +40,10 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "netguard-persona",
         ],
     ),
-    ("netguard-feeds", &["netguard-core", "netguard-intel", "netguard-client", "netguard-daemon"]),
+    (
+        "netguard-feeds",
+        &["netguard-http", "netguard-core", "netguard-intel", "netguard-client", "netguard-daemon"],
+    ),
     ("netguard-proto", &["netguard-core"]),
     ("netguard-client", &["netguard-core", "netguard-proto"]),
     ("netguard-daemon", &["netguard-client"]),
@@ -44,6 +51,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     (
         "netguard-sensor",
         &[
+            "netguard-netlink",
             "netguard-core",
             "netguard-proto",
             "netguard-client",
@@ -59,6 +67,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     (
         "netguard-coordinator",
         &[
+            "netguard-http",
             "netguard-core",
             "netguard-proto",
             "netguard-client",
@@ -77,15 +86,36 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ),
     (
         "netguard-responder",
-        &["netguard-core", "netguard-ebpf", "netguard-proto", "netguard-client", "netguard-daemon"],
+        &[
+            "netguard-netlink",
+            "netguard-core",
+            "netguard-ebpf",
+            "netguard-proto",
+            "netguard-client",
+            "netguard-daemon",
+        ],
     ),
     (
         "netguard-console",
-        &["netguard-core", "netguard-intel", "netguard-proto", "netguard-client", "netguard-daemon"],
+        &[
+            "netguard-http",
+            "netguard-core",
+            "netguard-intel",
+            "netguard-proto",
+            "netguard-client",
+            "netguard-daemon",
+        ],
     ),
     (
         "netguard-relay",
-        &["netguard-core", "netguard-intel", "netguard-proto", "netguard-client", "netguard-daemon"],
+        &[
+            "netguard-http",
+            "netguard-core",
+            "netguard-intel",
+            "netguard-proto",
+            "netguard-client",
+            "netguard-daemon",
+        ],
     ),
     (
         "netguard-replay",
@@ -124,6 +154,7 @@ const CORE_DEPENDENCIES: &[&str] = &[
     "ipnet",
     "memchr",
     "netguard-core",
+    "netguard-suffixes",
     "netguard-suspects",
     "postcard",
     "prefetch-index",

@@ -5,17 +5,19 @@ use crate::v1;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct AllowlistEntry {
-    pub prefix: String,
-    pub reason: String,
-    /// Whether NetGuard added it by itself, as it does for coordinators and gateways.
-    pub never_block: bool,
-    pub added_by: String,
-    pub added_at: Option<String>,
-    pub added_at_us: u64,
-    pub expires_at: Option<String>,
-    pub expires_at_us: u64,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct AllowlistEntry from entry: v1::AllowlistEntry {
+        pub prefix: String,
+        pub reason: String,
+        /// Whether NetGuard added it by itself, as it does for coordinators and gateways.
+        pub never_block: bool,
+        pub added_by: String,
+        pub added_at: Option<String> = format_iso(entry.added_at),
+        pub added_at_us: u64 = entry.added_at,
+        pub expires_at: Option<String> = format_iso(entry.expires_at),
+        pub expires_at_us: u64 = entry.expires_at,
+    }
 }
 
 #[derive(Debug, Default, Serialize, JsonSchema)]
@@ -43,22 +45,11 @@ pub struct AllowResult {
     pub lifted: u64,
     /// The first refused entries.
     pub refusals: Vec<RefusedEntry>,
+    /// How a file was read.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub reading: Option<netguard_core::feed::Reading>,
     pub revision: u64,
-}
-
-impl From<v1::AllowlistEntry> for AllowlistEntry {
-    fn from(entry: v1::AllowlistEntry) -> Self {
-        Self {
-            prefix: entry.prefix,
-            reason: entry.reason,
-            never_block: entry.never_block,
-            added_by: entry.added_by,
-            added_at: format_iso(entry.added_at),
-            added_at_us: entry.added_at,
-            expires_at: format_iso(entry.expires_at),
-            expires_at_us: entry.expires_at,
-        }
-    }
 }
 
 impl AllowlistCheck {

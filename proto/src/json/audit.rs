@@ -6,17 +6,19 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::VecDeque;
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct AuditEntry {
-    pub number: u64,
-    pub at: Option<String>,
-    pub at_us: u64,
-    pub actor: String,
-    pub action: String,
-    pub subject: String,
-    pub outcome: String,
-    pub log_index: u64,
-    pub traceparent: String,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct AuditEntry from entry: v1::AuditEntry {
+        pub number: u64,
+        pub at: Option<String> = format_iso(entry.at),
+        pub at_us: u64 = entry.at,
+        pub actor: String,
+        pub action: String,
+        pub subject: String,
+        pub outcome: String,
+        pub log_index: u64,
+        pub traceparent: String,
+    }
 }
 
 #[derive(Debug, Default, Serialize, JsonSchema)]
@@ -46,20 +48,4 @@ pub struct AuditCheck {
     pub faults: Vec<String>,
     /// Signs of a change that may have another cause. If both lists are empty, nobody has changed the trail.
     pub doubts: Vec<String>,
-}
-
-impl From<v1::AuditEntry> for AuditEntry {
-    fn from(entry: v1::AuditEntry) -> Self {
-        Self {
-            number: entry.number,
-            at: format_iso(entry.at),
-            at_us: entry.at,
-            actor: entry.actor,
-            action: entry.action,
-            subject: entry.subject,
-            outcome: entry.outcome,
-            log_index: entry.log_index,
-            traceparent: entry.traceparent,
-        }
-    }
 }

@@ -5,25 +5,29 @@ use crate::v1;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// A technique of MITRE ATT&CK. Name and tactic are empty for an id that this version does not know.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Technique {
-    pub id: String,
-    pub name: String,
-    pub tactic: String,
-    /// In reports and campaigns: the number of decisions that have it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub decisions: Option<u64>,
+shown! {
+    /// A technique of MITRE ATT&CK. Name and tactic are empty for an id that this version does not know.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct Technique from wire: v1::Technique {
+        pub id: String,
+        pub name: String,
+        pub tactic: String,
+        /// In reports and campaigns: the number of decisions that have it.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub decisions: Option<u64> = (wire.decisions > 0).then_some(wire.decisions),
+    }
 }
 
-/// One of our hosts has contacted something that a feed lists.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct IntelMatch {
-    pub host: String,
-    pub at: Option<String>,
-    pub at_us: u64,
-    pub reason: String,
-    pub sensors: Vec<String>,
+shown! {
+    /// One of our hosts has contacted something that a feed lists.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct IntelMatch from wire: v1::IntelMatch {
+        pub host: String,
+        pub at: Option<String> = format_iso(wire.at),
+        pub at_us: u64 = wire.at,
+        pub reason: String,
+        pub sensors: Vec<String>,
+    }
 }
 
 /// Something that several sources of a campaign have in common. Its text comes from attackers.
@@ -34,14 +38,16 @@ pub struct SharedTrait {
     pub sources: u64,
 }
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct CampaignSource {
-    pub source: String,
-    pub decisions: u64,
-    pub last_at: Option<String>,
-    pub last_at_us: u64,
-    #[serde(flatten)]
-    pub location: Option<Location>,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct CampaignSource from wire: v1::CampaignSource {
+        pub source: String,
+        pub decisions: u64,
+        pub last_at: Option<String> = format_iso(wire.last_at),
+        pub last_at_us: u64 = wire.last_at,
+        #[serde(flatten)]
+        pub location: Option<Location> = wire.location.map(Into::into),
+    }
 }
 
 /// Proven sources that act alike.
@@ -64,13 +70,15 @@ pub struct Campaign {
     pub reported_as: Vec<Listing>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
-pub struct Campaigns {
-    /// Those with the most sources first.
-    pub campaigns: Vec<Campaign>,
-    /// Their number before the list was cut.
-    pub total: u64,
-    pub notes: Vec<String>,
+shown! {
+    #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+    pub struct Campaigns from wire: v1::ListCampaignsResponse {
+        /// Those with the most sources first.
+        pub campaigns: Vec<Campaign> = wire.campaigns.into_iter().map(Into::into).collect(),
+        /// Their number before the list was cut.
+        pub total: u64,
+        pub notes: Vec<String>,
+    }
 }
 
 impl Technique {
@@ -102,25 +110,6 @@ impl Campaign {
     }
 }
 
-impl From<v1::Technique> for Technique {
-    fn from(v1::Technique { id, name, tactic, decisions }: v1::Technique) -> Self {
-        Self { id, name, tactic, decisions: (decisions > 0).then_some(decisions) }
-    }
-}
-
-impl From<v1::IntelMatch> for IntelMatch {
-    fn from(v1::IntelMatch { host, at, reason, sensors }: v1::IntelMatch) -> Self {
-        Self { host, at: format_iso(at), at_us: at, reason, sensors }
-    }
-}
-
-impl From<v1::CampaignSource> for CampaignSource {
-    fn from(v1::CampaignSource { source, decisions, last_at, location, .. }: v1::CampaignSource) -> Self {
-        let location = location.map(Into::into);
-        Self { source, decisions, last_at: format_iso(last_at), last_at_us: last_at, location }
-    }
-}
-
 impl From<v1::Campaign> for Campaign {
     fn from(campaign: v1::Campaign) -> Self {
         let reported_as: Vec<Listing> = campaign.reported_as.into_iter().map(Into::into).collect();
@@ -141,11 +130,5 @@ impl From<v1::Campaign> for Campaign {
             actor: if actors.is_empty() { "unknown".to_owned() } else { actors.join("; ") },
             reported_as,
         }
-    }
-}
-
-impl From<v1::ListCampaignsResponse> for Campaigns {
-    fn from(v1::ListCampaignsResponse { campaigns, total, notes }: v1::ListCampaignsResponse) -> Self {
-        Self { campaigns: campaigns.into_iter().map(Into::into).collect(), total, notes }
     }
 }

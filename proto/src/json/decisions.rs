@@ -10,109 +10,128 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::HashMap;
 
-/// A decision with all its fields.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Decision {
-    pub id: String,
-    pub verb: &'static str,
-    pub target: String,
-    /// What a scoped block closes: `web`, `mail`, `ssh` or a number. Without it, a decision is about all ports.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub ports: Option<String>,
-    /// The allowed prefixes inside its network, which it does not stop.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub holes: Vec<String>,
-    pub simulated: bool,
-    /// The rollout that restricts it to its canaries for now; 0 if there is none.
-    pub held_by_rollout: u64,
-    /// The sensor that gave most of the evidence, and to whose quota it is charged.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub witness: Option<String>,
-    pub origin: &'static str,
-    pub kinds: Vec<String>,
-    pub reason: String,
-    pub proof: &'static str,
-    pub score: f64,
-    pub score_parts: Vec<ScorePart>,
-    pub sensors: Vec<String>,
-    pub sample_flows: Vec<String>,
-    pub revision: u64,
-    pub trace_id: Option<String>,
-    pub traceparent: String,
-    pub created_at: Option<String>,
-    pub created_at_us: u64,
-    pub expires_at: Option<String>,
-    pub expires_at_us: u64,
-    pub first_packet_at: Option<String>,
-    pub first_packet_at_us: u64,
-    pub threshold_at: Option<String>,
-    pub threshold_at_us: u64,
-    /// Packets that it stopped, on all connected hosts together.
-    pub packets: u64,
-    pub bytes: u64,
-    /// The reasons for it, each with its own expiry, if there are several.
-    pub claims: Vec<Claim>,
-    /// The attacked service, such as `ssh` or `tcp/8081`, if there is a single one.
-    pub service: Option<String>,
-    /// Where its source is, if that is known.
-    #[serde(flatten)]
-    pub location: Option<Location>,
-    /// In lists of the past: when it was lifted before its end.
-    pub lifted_at: Option<String>,
-    pub lifted_at_us: u64,
+shown! {
+    /// A decision with all its fields.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct Decision from decision: v1::Decision where {
+        let (verb, origin, proof) = (decision.verb(), decision.origin(), decision.proof());
+        let score = decision.score.unwrap_or_default();
+    } {
+        pub id: String = hex(&decision.id),
+        pub verb: &'static str = verb_name(verb),
+        pub target: String = format_target(decision.target.as_ref()),
+        /// What a scoped block closes: `web`, `mail`, `ssh` or a number. Without it, a decision is about all ports.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub ports: Option<String> = (!decision.ports.is_empty()).then_some(decision.ports),
+        /// The allowed prefixes inside its network, which it does not stop.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub holes: Vec<String>,
+        pub simulated: bool,
+        /// The rollout that restricts it to its canaries for now; 0 if there is none.
+        pub held_by_rollout: u64,
+        /// The sensor that gave most of the evidence, and to whose quota it is charged.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub witness: Option<String> = (!decision.witness.is_empty()).then(|| decision.witness.clone()),
+        pub origin: &'static str = origin_name(origin),
+        pub kinds: Vec<String>,
+        pub reason: String,
+        pub proof: &'static str = match proof {
+            Proof::Unspecified | Proof::None => "none",
+            Proof::Handshake => "handshake",
+            Proof::Application => "application",
+            Proof::Decoy => "decoy",
+        },
+        pub score: f64 = to_points(score.total_milli),
+        pub score_parts: Vec<ScorePart> = score.parts.into_iter().map(ScorePart::from).collect(),
+        pub sensors: Vec<String>,
+        pub sample_flows: Vec<String>,
+        pub revision: u64,
+        // Format: version-traceid-spanid-flags.
+        pub trace_id: Option<String> = decision.traceparent.split('-').nth(1).map(str::to_owned),
+        pub traceparent: String = decision.traceparent.clone(),
+        pub created_at: Option<String> = format_iso(decision.created_at),
+        pub created_at_us: u64 = decision.created_at,
+        pub expires_at: Option<String> = format_iso(decision.expires_at),
+        pub expires_at_us: u64 = decision.expires_at,
+        pub first_packet_at: Option<String> = format_iso(decision.first_packet_at),
+        pub first_packet_at_us: u64 = decision.first_packet_at,
+        pub threshold_at: Option<String> = format_iso(decision.threshold_at),
+        pub threshold_at_us: u64 = decision.threshold_at,
+        /// Packets that it stopped, on all connected hosts together.
+        pub packets: u64 = 0,
+        pub bytes: u64 = 0,
+        /// The reasons for it, each with its own expiry, if there are several.
+        pub claims: Vec<Claim> = decision.claims.into_iter().map(Claim::from).collect(),
+        /// The attacked service, such as `ssh` or `tcp/8081`, if there is a single one.
+        pub service: Option<String> = Some(decision.service).filter(|service| !service.is_empty()),
+        /// Where its source is, if that is known.
+        #[serde(flatten)]
+        pub location: Option<Location> = decision.location.map(Into::into),
+        /// In lists of the past: when it was lifted before its end.
+        pub lifted_at: Option<String> = format_iso(decision.lifted_at),
+        pub lifted_at_us: u64 = decision.lifted_at,
+    }
 }
 
-/// One of several reasons for a decision.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Claim {
-    pub origin: &'static str,
-    pub reason: String,
-    pub kind: String,
-    pub until: Option<String>,
-    pub until_us: u64,
+shown! {
+    /// One of several reasons for a decision.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct Claim from claim: v1::Claim {
+        pub origin: &'static str = origin_name(claim.origin()),
+        pub reason: String,
+        pub kind: String,
+        pub until: Option<String> = format_iso(claim.until),
+        pub until_us: u64 = claim.until,
+    }
 }
 
-/// The contribution of one kind to the score.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct ScorePart {
-    pub kind: String,
-    pub measured: u64,
-    pub threshold: u64,
-    pub weight: u32,
-    pub sensors: u32,
-    pub points: f64,
+shown! {
+    /// The contribution of one kind to the score.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct ScorePart from part: v1::ScorePart {
+        pub kind: String,
+        pub measured: u64,
+        pub threshold: u64,
+        pub weight: u32,
+        pub sensors: u32,
+        pub points: f64 = to_points(part.points_milli),
+    }
 }
 
-/// A list of decisions.
-#[derive(Debug, Default, Serialize, JsonSchema)]
-pub struct Blocklist {
-    pub decisions: Vec<Decision>,
-    pub revision: u64,
-    /// Whether there are more decisions than were requested.
-    pub more: bool,
-    /// The number of decisions that match, if it was requested.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub total: Option<u64>,
-    /// The imported lists whose decisions are left out.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub lists: Vec<ImportedList>,
-    /// What a list of the past lacks, a sentence each.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub notes: Vec<String>,
+shown! {
+    /// A list of decisions.
+    #[derive(Debug, Default, Serialize, JsonSchema)]
+    pub struct Blocklist from page: v1::ListDecisionsResponse {
+        pub decisions: Vec<Decision> = with_stopped(page.decisions, &page.stopped).collect(),
+        pub revision: u64,
+        /// Whether there are more decisions than were requested.
+        pub more: bool = !page.next_page.is_empty(),
+        /// The number of decisions that match, if it was requested.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub total: Option<u64>,
+        /// The imported lists whose decisions are left out.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub lists: Vec<ImportedList> = page.lists.into_iter().map(Into::into).collect(),
+        /// What a list of the past lacks, a sentence each.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub notes: Vec<String>,
+    }
 }
 
-/// The result of a change.
-#[derive(Debug, Serialize, JsonSchema)]
-pub struct WriteResult {
-    pub outcome: String,
-    pub revision: u64,
-    pub log_index: u64,
-    pub decisions: Vec<Decision>,
-    /// Whether `decisions` are those that were lifted, instead of those that were made.
-    pub lifted: bool,
-    /// What else the caller should know, such as what is off in a new pack.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub notes: Vec<String>,
+shown! {
+    /// The result of a change.
+    #[derive(Debug, Serialize, JsonSchema)]
+    pub struct WriteResult from response: v1::WriteResponse {
+        pub outcome: String,
+        pub revision: u64,
+        pub log_index: u64,
+        pub decisions: Vec<Decision> = response.decisions.into_iter().map(Decision::from).collect(),
+        /// Whether `decisions` are those that were lifted, instead of those that were made.
+        pub lifted: bool = false,
+        /// What else the caller should know, such as what is off in a new pack.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub notes: Vec<String>,
+    }
 }
 
 impl Decision {
@@ -137,80 +156,6 @@ impl Decision {
     }
 }
 
-impl From<v1::Decision> for Decision {
-    fn from(decision: v1::Decision) -> Self {
-        let (verb, origin, proof) = (decision.verb(), decision.origin(), decision.proof());
-        let score = decision.score.unwrap_or_default();
-        Self {
-            id: hex(&decision.id),
-            verb: verb_name(verb),
-            target: format_target(decision.target.as_ref()),
-            ports: (!decision.ports.is_empty()).then_some(decision.ports),
-            holes: decision.holes,
-            simulated: decision.simulated,
-            held_by_rollout: decision.held_by_rollout,
-            witness: (!decision.witness.is_empty()).then(|| decision.witness.clone()),
-            origin: origin_name(origin),
-            kinds: decision.kinds,
-            reason: decision.reason,
-            proof: match proof {
-                Proof::Unspecified | Proof::None => "none",
-                Proof::Handshake => "handshake",
-                Proof::Application => "application",
-                Proof::Decoy => "decoy",
-            },
-            score: to_points(score.total_milli),
-            score_parts: score.parts.into_iter().map(ScorePart::from).collect(),
-            sensors: decision.sensors,
-            sample_flows: decision.sample_flows,
-            revision: decision.revision,
-            // Format: version-traceid-spanid-flags.
-            trace_id: decision.traceparent.split('-').nth(1).map(str::to_owned),
-            traceparent: decision.traceparent,
-            created_at: format_iso(decision.created_at),
-            created_at_us: decision.created_at,
-            expires_at: format_iso(decision.expires_at),
-            expires_at_us: decision.expires_at,
-            first_packet_at: format_iso(decision.first_packet_at),
-            first_packet_at_us: decision.first_packet_at,
-            threshold_at: format_iso(decision.threshold_at),
-            threshold_at_us: decision.threshold_at,
-            packets: 0,
-            bytes: 0,
-            claims: decision.claims.into_iter().map(Claim::from).collect(),
-            service: Some(decision.service).filter(|service| !service.is_empty()),
-            location: decision.location.map(Into::into),
-            lifted_at: format_iso(decision.lifted_at),
-            lifted_at_us: decision.lifted_at,
-        }
-    }
-}
-
-impl From<v1::Claim> for Claim {
-    fn from(claim: v1::Claim) -> Self {
-        Self {
-            origin: origin_name(claim.origin()),
-            reason: claim.reason,
-            kind: claim.kind,
-            until: format_iso(claim.until),
-            until_us: claim.until,
-        }
-    }
-}
-
-impl From<v1::ScorePart> for ScorePart {
-    fn from(part: v1::ScorePart) -> Self {
-        Self {
-            kind: part.kind,
-            measured: part.measured,
-            threshold: part.threshold,
-            weight: part.weight,
-            sensors: part.sensors,
-            points: to_points(part.points_milli),
-        }
-    }
-}
-
 /// Returns decisions with what each of them has stopped.
 pub fn with_stopped(decisions: Vec<v1::Decision>, stopped: &[v1::Stopped]) -> impl Iterator<Item = Decision> {
     let stopped: HashMap<&[u8], (u64, u64)> = stopped
@@ -223,37 +168,11 @@ pub fn with_stopped(decisions: Vec<v1::Decision>, stopped: &[v1::Stopped]) -> im
     })
 }
 
-impl From<v1::ListDecisionsResponse> for Blocklist {
-    fn from(page: v1::ListDecisionsResponse) -> Self {
-        Self {
-            decisions: with_stopped(page.decisions, &page.stopped).collect(),
-            revision: page.revision,
-            more: !page.next_page.is_empty(),
-            total: page.total,
-            lists: page.lists.into_iter().map(Into::into).collect(),
-            notes: page.notes,
-        }
-    }
-}
-
 impl WriteResult {
     /// Converts the response to a change that lifts decisions.
     #[must_use]
     pub fn lifting(response: v1::WriteResponse) -> Self {
         Self { lifted: true, ..response.into() }
-    }
-}
-
-impl From<v1::WriteResponse> for WriteResult {
-    fn from(response: v1::WriteResponse) -> Self {
-        Self {
-            outcome: response.outcome,
-            revision: response.revision,
-            log_index: response.log_index,
-            decisions: response.decisions.into_iter().map(Decision::from).collect(),
-            lifted: false,
-            notes: response.notes,
-        }
     }
 }
 

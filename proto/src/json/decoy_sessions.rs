@@ -8,45 +8,53 @@ use crate::v1;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct DecoySessions {
-    /// The newest first.
-    pub sessions: Vec<DecoySession>,
-    /// Their number before the list was cut.
-    pub total: u64,
-    /// What the answer lacks, a sentence each.
-    pub notes: Vec<String>,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct DecoySessions from found: v1::ListDecoySessionsResponse {
+        /// The newest first.
+        pub sessions: Vec<DecoySession> = found.sessions.into_iter().map(Into::into).collect(),
+        /// Their number before the list was cut.
+        pub total: u64,
+        /// What the answer lacks, a sentence each.
+        pub notes: Vec<String>,
+    }
 }
 
-/// One connection to a decoy. Its client chose `client`, `logins`, `commands`, `urls` and the paths of `files`.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct DecoySession {
-    pub id: String,
-    pub decoy: String,
-    pub protocol: String,
-    pub source: String,
-    pub source_port: u32,
-    /// The address and port of the listener.
-    pub endpoint: String,
-    pub started_at: Option<String>,
-    pub started_at_us: u64,
-    pub duration_ms: u64,
-    /// Whether no end was reported yet.
-    pub open: bool,
-    /// An SSH banner, a user agent or a workstation.
-    pub client: String,
-    /// The HASSH of an SSH client.
-    pub fingerprint: String,
-    /// The first 8.
-    pub logins: Vec<DecoyLogin>,
-    /// The first 32 commands or requests, and the number of all.
-    pub commands: Vec<String>,
-    pub command_count: u32,
-    /// What it tried to download. Nothing was fetched.
-    pub urls: Vec<String>,
-    pub files: Vec<DroppedFile>,
-    /// After an accepted login: `adaptive` or `static`.
-    pub content: Option<&'static str>,
+shown! {
+    /// One connection to a decoy. Its client chose `client`, `logins`, `commands`, `urls` and the paths of `files`.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct DecoySession from wire: v1::ListedSession where {
+        let session = wire.session.unwrap_or_default();
+        let login = |v1::DecoyLogin { user, password, accepted }| DecoyLogin { user, password, accepted };
+        let file = |v1::DroppedFile { path, sha256, bytes }| DroppedFile { path, sha256, bytes };
+    } {
+        pub id: String = session.id,
+        pub decoy: String,
+        pub protocol: String = session.protocol,
+        pub source: String = format_address(&session.source),
+        pub source_port: u32 = session.source_port,
+        /// The address and port of the listener.
+        pub endpoint: String = format_endpoint(&session.destination, session.destination_port),
+        pub started_at: Option<String> = format_iso(session.started_at),
+        pub started_at_us: u64 = session.started_at,
+        pub duration_ms: u64 = session.duration_ms,
+        /// Whether no end was reported yet.
+        pub open: bool = session.open,
+        /// An SSH banner, a user agent or a workstation.
+        pub client: String = session.client,
+        /// The HASSH of an SSH client.
+        pub fingerprint: String = session.fingerprint,
+        /// The first 8.
+        pub logins: Vec<DecoyLogin> = session.logins.into_iter().map(login).collect(),
+        /// The first 32 commands or requests, and the number of all.
+        pub commands: Vec<String> = session.commands,
+        pub command_count: u32 = session.command_count,
+        /// What it tried to download. Nothing was fetched.
+        pub urls: Vec<String> = session.urls,
+        pub files: Vec<DroppedFile> = session.files.into_iter().map(file).collect(),
+        /// After an accepted login: `adaptive` or `static`.
+        pub content: Option<&'static str> = session.engagement.map(|it| if it.adaptive { "adaptive" } else { "static" }),
+    }
 }
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -64,23 +72,31 @@ pub struct DroppedFile {
     pub bytes: u64,
 }
 
-/// What the sessions of a period have in common.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct DecoySummary {
-    pub total: u64,
-    pub sources: u64,
-    pub users: Vec<TriedText>,
-    pub passwords: Vec<TriedText>,
-    pub commands: Vec<TriedText>,
-    pub clients: Vec<TriedText>,
-    pub fingerprints: Vec<TriedText>,
-    pub urls: Vec<TriedText>,
-    /// The SHA-256 digests of dropped files.
-    pub files: Vec<TriedText>,
-    /// For adaptive and for static content.
-    pub measures: [ContentMeasures; 2],
-    /// What the answer lacks, a sentence each.
-    pub notes: Vec<String>,
+shown! {
+    /// What the sessions of a period have in common.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct DecoySummary from found: v1::ListDecoySessionsResponse where {
+        let row = |v1::TriedText { text, sessions, last_session }| TriedText { text, sessions, last_session };
+        let rows = |rows: Vec<v1::TriedText>| rows.into_iter().map(row).collect();
+    } {
+        pub total: u64,
+        pub sources: u64,
+        pub users: Vec<TriedText> = rows(found.users),
+        pub passwords: Vec<TriedText> = rows(found.passwords),
+        pub commands: Vec<TriedText> = rows(found.commands),
+        pub clients: Vec<TriedText> = rows(found.clients),
+        pub fingerprints: Vec<TriedText> = rows(found.fingerprints),
+        pub urls: Vec<TriedText> = rows(found.urls),
+        /// The SHA-256 digests of dropped files.
+        pub files: Vec<TriedText> = rows(found.files),
+        /// For adaptive and for static content.
+        pub measures: [ContentMeasures; 2] = [
+            ContentMeasures::new("adaptive", found.adaptive_content),
+            ContentMeasures::new("static", found.static_content),
+        ],
+        /// What the answer lacks, a sentence each.
+        pub notes: Vec<String>,
+    }
 }
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -159,63 +175,5 @@ impl ContentMeasures {
             self.believability.map(share),
         ];
         cells.map(|cell| cell.unwrap_or_else(|| "-".to_owned()))
-    }
-}
-
-impl From<v1::ListedSession> for DecoySession {
-    fn from(v1::ListedSession { decoy, session }: v1::ListedSession) -> Self {
-        let session = session.unwrap_or_default();
-        let login = |v1::DecoyLogin { user, password, accepted }| DecoyLogin { user, password, accepted };
-        let file = |v1::DroppedFile { path, sha256, bytes }| DroppedFile { path, sha256, bytes };
-        Self {
-            id: session.id,
-            decoy,
-            protocol: session.protocol,
-            source: format_address(&session.source),
-            source_port: session.source_port,
-            endpoint: format_endpoint(&session.destination, session.destination_port),
-            started_at: format_iso(session.started_at),
-            started_at_us: session.started_at,
-            duration_ms: session.duration_ms,
-            open: session.open,
-            client: session.client,
-            fingerprint: session.fingerprint,
-            logins: session.logins.into_iter().map(login).collect(),
-            commands: session.commands,
-            command_count: session.command_count,
-            urls: session.urls,
-            files: session.files.into_iter().map(file).collect(),
-            content: session.engagement.map(|it| if it.adaptive { "adaptive" } else { "static" }),
-        }
-    }
-}
-
-impl From<v1::ListDecoySessionsResponse> for DecoySessions {
-    fn from(found: v1::ListDecoySessionsResponse) -> Self {
-        let sessions = found.sessions.into_iter().map(Into::into).collect();
-        Self { sessions, total: found.total, notes: found.notes }
-    }
-}
-
-impl From<v1::ListDecoySessionsResponse> for DecoySummary {
-    fn from(found: v1::ListDecoySessionsResponse) -> Self {
-        let row = |v1::TriedText { text, sessions, last_session }| TriedText { text, sessions, last_session };
-        let rows = |rows: Vec<v1::TriedText>| rows.into_iter().map(row).collect();
-        Self {
-            total: found.total,
-            sources: found.sources,
-            users: rows(found.users),
-            passwords: rows(found.passwords),
-            commands: rows(found.commands),
-            clients: rows(found.clients),
-            fingerprints: rows(found.fingerprints),
-            urls: rows(found.urls),
-            files: rows(found.files),
-            measures: [
-                ContentMeasures::new("adaptive", found.adaptive_content),
-                ContentMeasures::new("static", found.static_content),
-            ],
-            notes: found.notes,
-        }
     }
 }

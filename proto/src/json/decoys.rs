@@ -6,9 +6,11 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::net::SocketAddr;
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Decoys {
-    pub decoys: Vec<Decoy>,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct Decoys from list: v1::ListDecoysResponse {
+        pub decoys: Vec<Decoy> = list.decoys.into_iter().map(Into::into).collect(),
+    }
 }
 
 /// A decoy. Most fields are empty while it is not connected.
@@ -167,11 +169,5 @@ impl Decoy {
             ("kept closed", ports(&self.closed_ports)),
             ("model", self.model.as_ref().map(DecoyModel::in_words).unwrap_or_default()),
         ]
-    }
-}
-
-impl From<v1::ListDecoysResponse> for Decoys {
-    fn from(list: v1::ListDecoysResponse) -> Self {
-        Self { decoys: list.decoys.into_iter().map(Into::into).collect() }
     }
 }

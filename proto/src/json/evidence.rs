@@ -5,19 +5,15 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::{collections::BTreeMap, fmt};
 
-/// The records of the connected sensors and decoys, each since its start. Those that were sent are judged, shed, or waiting.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct EvidenceSums {
-    pub sent: u64,
-    pub judged: u64,
-    pub waiting: u64,
-    /// By reason.
-    pub shed: BTreeMap<String, u64>,
-}
-
-impl From<v1::EvidenceTotals> for EvidenceSums {
-    fn from(v1::EvidenceTotals { sent, judged, shed, waiting }: v1::EvidenceTotals) -> Self {
-        Self { sent, judged, waiting, shed: shed.into_iter().filter(|(_, count)| *count > 0).collect() }
+shown! {
+    /// The records of the connected sensors and decoys, each since its start. Those that were sent are judged, shed, or waiting.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct EvidenceSums from wire: v1::EvidenceTotals {
+        pub sent: u64,
+        pub judged: u64,
+        pub waiting: u64,
+        /// By reason.
+        pub shed: BTreeMap<String, u64> = wire.shed.into_iter().filter(|(_, count)| *count > 0).collect(),
     }
 }
 

@@ -44,19 +44,21 @@ pub struct ExplainedDecision {
     changed_at_us: Option<u64>,
 }
 
-/// The effect of a decision on a host.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct HostEffect {
-    pub responder: String,
-    pub effective: bool,
-    pub effective_at: Option<String>,
-    pub effective_at_us: u64,
-    pub why_not: String,
-    /// The host is not connected, so it may or may not have the rule.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub disconnected: bool,
-    pub packets: u64,
-    pub bytes: u64,
+shown! {
+    /// The effect of a decision on a host.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct HostEffect from host: v1::HostEffect {
+        pub responder: String,
+        pub effective: bool,
+        pub effective_at: Option<String> = format_iso(host.effective_at),
+        pub effective_at_us: u64 = host.effective_at,
+        pub why_not: String,
+        /// The host is not connected, so it may or may not have the rule.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub disconnected: bool,
+        pub packets: u64,
+        pub bytes: u64,
+    }
 }
 
 impl ExplainedDecision {
@@ -81,21 +83,6 @@ impl ExplainedDecision {
         };
         let after = host.effective_at_us.checked_sub(since).filter(|_| host.effective);
         after.map(Duration::from_micros)
-    }
-}
-
-impl From<v1::HostEffect> for HostEffect {
-    fn from(host: v1::HostEffect) -> Self {
-        Self {
-            responder: host.responder,
-            effective: host.effective,
-            effective_at: format_iso(host.effective_at),
-            effective_at_us: host.effective_at,
-            why_not: host.why_not,
-            disconnected: host.disconnected,
-            packets: host.packets,
-            bytes: host.bytes,
-        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::{format_iso, report::known};
 use crate::v1;
-use netguard_core::feed::{self, RefusedIndicator};
+use netguard_core::feed::{self, Reading, RefusedIndicator};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -24,6 +24,8 @@ pub struct FeedSummary {
     pub refused_by_reason: BTreeMap<String, u64>,
     /// The first 20.
     pub refused_entries: Vec<RefusedIndicator>,
+    #[serde(flatten)]
+    pub reading: Reading,
 }
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -62,6 +64,13 @@ pub struct Feed {
     /// The networks that it blocks, and those that a check or a limit kept out.
     pub blocked: u64,
     pub left_out: u64,
+    pub left_out_by_reason: BTreeMap<String, u64>,
+    /// The entries with enough confidence for an alert.
+    pub able_to_alert: Option<u64>,
+    pub column: Option<String>,
+    pub lifetime_days: Option<u32>,
+    /// What neither matches nor is blocked.
+    pub except: Vec<String>,
     /// The name of its secret.
     pub secret: Option<String>,
     pub allow_private: bool,
@@ -73,37 +82,43 @@ pub struct Feed {
     pub credit: Option<String>,
 }
 
-#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
-pub struct Feeds {
-    pub feeds: Vec<Feed>,
-    pub sensors_connected: u32,
-    /// What keeps entries from matching, a sentence each.
-    pub notes: Vec<String>,
+shown! {
+    #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+    pub struct Feeds from wire: v1::ListFeedsResponse {
+        pub feeds: Vec<Feed> = wire.feeds.into_iter().map(Into::into).collect(),
+        pub sensors_connected: u32,
+        /// What keeps entries from matching, a sentence each.
+        pub notes: Vec<String>,
+    }
 }
 
-/// An entry of a feed. Its texts come from the feed.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Listing {
-    pub feed: String,
-    pub version: u64,
-    pub entry: String,
-    /// 0 to 100, with the feed's reliability and the entry's age.
-    pub confidence: u32,
-    /// For an entry without a date, the time of the last good fetch or upload.
-    pub last_seen: Option<String>,
-    pub last_seen_us: u64,
-    pub undated: bool,
-    /// The feed's object that has it.
-    pub reference: Option<String>,
-    /// The name that the feed gives to the actor behind it.
-    pub actor: Option<String>,
+shown! {
+    /// An entry of a feed. Its texts come from the feed.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct Listing from listing: v1::Listing {
+        pub feed: String,
+        pub version: u64,
+        pub entry: String,
+        /// 0 to 100, with the feed's reliability and the entry's age.
+        pub confidence: u32,
+        /// For an entry without a date, the time of the last good fetch or upload.
+        pub last_seen: Option<String> = format_iso(listing.last_seen),
+        pub last_seen_us: u64 = listing.last_seen,
+        pub undated: bool = listing.is_undated,
+        /// The feed's object that has it.
+        pub reference: Option<String> = known(listing.reference),
+        /// The name that the feed gives to the actor behind it.
+        pub actor: Option<String> = known(listing.actor),
+    }
 }
 
-#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
-pub struct Indicators {
-    pub indicators: Vec<Listing>,
-    /// Their number before the list was cut.
-    pub total: u64,
+shown! {
+    #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+    pub struct Indicators from wire: v1::ListIndicatorsResponse {
+        pub indicators: Vec<Listing> = wire.indicators.into_iter().map(Into::into).collect(),
+        /// Their number before the list was cut.
+        pub total: u64,
+    }
 }
 
 impl FeedSummary {
@@ -131,6 +146,22 @@ impl FeedSummary {
     }
 }
 
+impl Feed {
+    /// Returns the action, with the numbers of blocks and the reasons for those that are missing.
+    #[must_use]
+    pub fn action_in_words(&self) -> String {
+        let Self { action, blocked, left_out, .. } = self;
+        let reasons: Vec<_> =
+            self.left_out_by_reason.iter().map(|(why, count)| format!("{count} {why}")).collect();
+        let reasons = if reasons.is_empty() { String::new() } else { format!(" ({})", reasons.join("; ")) };
+        if action == "alert" {
+            action.clone()
+        } else {
+            format!("{action}: {blocked} blocked, {left_out} left out{reasons}")
+        }
+    }
+}
+
 impl Listing {
     /// Returns the only form in which an actor is named.
     #[must_use]
@@ -146,19 +177,53 @@ impl Listing {
 
 impl From<feed::FeedSummary> for v1::FeedSummary {
     fn from(summary: feed::FeedSummary) -> Self {
-        let feed::FeedSummary { format, addresses, names, urls, fingerprints, unmatched, refused, samples } =
-            summary;
+        let feed::FeedSummary {
+            format,
+            addresses,
+            names,
+            urls,
+            fingerprints,
+            unmatched,
+            refused,
+            samples,
+            reading,
+        } = summary;
+        let (columns, examples, passed_over) =
+            (reading.columns, reading.examples, reading.passed_over.into_iter().collect());
         let sample =
             |RefusedIndicator { line, text, reason, why }| v1::RefusedIndicator { line, text, reason, why };
         let (refused, samples) = (refused.into_iter().collect(), samples.into_iter().map(sample).collect());
-        Self { format: format.to_string(), addresses, names, urls, fingerprints, unmatched, refused, samples }
+        Self {
+            format: format.to_string(),
+            addresses,
+            names,
+            urls,
+            fingerprints,
+            unmatched,
+            refused,
+            samples,
+            columns,
+            examples,
+            passed_over,
+        }
     }
 }
 
 impl From<v1::FeedSummary> for FeedSummary {
     fn from(summary: v1::FeedSummary) -> Self {
-        let v1::FeedSummary { format, addresses, names, urls, fingerprints, unmatched, refused, samples } =
-            summary;
+        let v1::FeedSummary {
+            format,
+            addresses,
+            names,
+            urls,
+            fingerprints,
+            unmatched,
+            refused,
+            samples,
+            columns,
+            examples,
+            passed_over,
+        } = summary;
         let sample =
             |v1::RefusedIndicator { line, text, reason, why }| RefusedIndicator { line, text, reason, why };
         Self {
@@ -171,6 +236,7 @@ impl From<v1::FeedSummary> for FeedSummary {
             unmatched,
             refused: refused.values().copied().fold(0, u64::saturating_add),
             refused_by_reason: refused.into_iter().collect(),
+            reading: Reading { columns, examples, passed_over: passed_over.into_iter().collect() },
             refused_entries: samples.into_iter().map(sample).collect(),
         }
     }
@@ -205,41 +271,15 @@ impl From<v1::Feed> for Feed {
             allow_private: settings.allow_private(),
             allow_reserved: settings.allow_reserved(),
             secret: settings.secret,
+            left_out_by_reason: feed.left_out_by_reason.into_iter().collect(),
+            able_to_alert: feed.able_to_alert,
+            column: settings.column,
+            lifetime_days: settings.lifetime_days,
+            except: settings.except,
             sources: settings.urls,
             declared: feed.declared,
             added_by: feed.added_by,
             credit: known(feed.credit),
         }
-    }
-}
-
-impl From<v1::ListFeedsResponse> for Feeds {
-    fn from(v1::ListFeedsResponse { feeds, sensors_connected, notes }: v1::ListFeedsResponse) -> Self {
-        Self { feeds: feeds.into_iter().map(Into::into).collect(), sensors_connected, notes }
-    }
-}
-
-impl From<v1::Listing> for Listing {
-    fn from(listing: v1::Listing) -> Self {
-        let v1::Listing { feed, version, entry, confidence, last_seen: at, reference, actor, is_undated } =
-            listing;
-        let (last_seen, reference, actor) = (format_iso(at), known(reference), known(actor));
-        Self {
-            feed,
-            version,
-            entry,
-            confidence,
-            last_seen,
-            last_seen_us: at,
-            undated: is_undated,
-            reference,
-            actor,
-        }
-    }
-}
-
-impl From<v1::ListIndicatorsResponse> for Indicators {
-    fn from(v1::ListIndicatorsResponse { indicators, total }: v1::ListIndicatorsResponse) -> Self {
-        Self { indicators: indicators.into_iter().map(Into::into).collect(), total }
     }
 }

@@ -6,23 +6,27 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Honeytoken {
-    pub id: String,
-    /// `login`, `key`, `link`, `record` or `document`.
-    pub kind: String,
-    pub place: String,
-    pub created_by: String,
-    pub created_at: Option<String>,
-    pub created_at_us: u64,
-    pub last_used: Option<String>,
-    pub last_used_us: u64,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct Honeytoken from token: v1::Honeytoken {
+        pub id: String,
+        /// `login`, `key`, `link`, `record` or `document`.
+        pub kind: String,
+        pub place: String,
+        pub created_by: String,
+        pub created_at: Option<String> = format_iso(token.created_at),
+        pub created_at_us: u64 = token.created_at,
+        pub last_used: Option<String> = format_iso(token.last_used),
+        pub last_used_us: u64 = token.last_used,
+    }
 }
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Honeytokens {
-    /// The last used first, then the newest.
-    pub honeytokens: Vec<Honeytoken>,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct Honeytokens from list: v1::ListHoneytokensResponse {
+        /// The last used first, then the newest.
+        pub honeytokens: Vec<Honeytoken> = list.honeytokens.into_iter().map(Into::into).collect(),
+    }
 }
 
 /// A honeytoken that was just created. Its secrets appear only here.
@@ -41,27 +45,6 @@ pub struct NewHoneytoken {
     /// The file in any case.
     pub content_base64: String,
     pub notes: Vec<String>,
-}
-
-impl From<v1::Honeytoken> for Honeytoken {
-    fn from(token: v1::Honeytoken) -> Self {
-        Self {
-            id: token.id,
-            kind: token.kind,
-            place: token.place,
-            created_by: token.created_by,
-            created_at: format_iso(token.created_at),
-            created_at_us: token.created_at,
-            last_used: format_iso(token.last_used),
-            last_used_us: token.last_used,
-        }
-    }
-}
-
-impl From<v1::ListHoneytokensResponse> for Honeytokens {
-    fn from(list: v1::ListHoneytokensResponse) -> Self {
-        Self { honeytokens: list.honeytokens.into_iter().map(Into::into).collect() }
-    }
 }
 
 impl From<v1::CreateHoneytokenResponse> for NewHoneytoken {

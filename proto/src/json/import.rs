@@ -17,6 +17,10 @@ pub struct ImportResult {
     pub without_room: u64,
     /// The first refused lines.
     pub refusals: Vec<RefusedEntry>,
+    /// How a file was read.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub reading: Option<netguard_core::feed::Reading>,
     pub revision: u64,
     /// When the first and the last of the decisions in force end.
     pub first_end: Option<String>,

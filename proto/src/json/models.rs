@@ -5,55 +5,71 @@ use crate::v1;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Models {
-    /// `off`, `learning` (no version is in use), `shadow` (one is on trial, and none is active) or `active`.
-    pub state: String,
-    /// What is missing or happens next.
-    pub next: String,
-    /// Whether a training is requested or runs.
-    pub training: bool,
-    /// The number of stored windows. A window is what one address did in one minute.
-    pub windows: u64,
-    pub days: f64,
-    pub needed_windows: u64,
-    pub needed_days: u32,
-    pub budget: v1::ModelBudget,
-    /// Newest first.
-    pub versions: Vec<ModelVersion>,
-    pub drift: Option<ModelDrift>,
-    /// Connected sensors of an earlier release.
-    pub sensors_without_models: Vec<String>,
-    /// Oldest first.
-    pub history: Vec<ModelDay>,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct Models from list: v1::ListModelsResponse where {
+        let drift = list.drift.map(|v1::ModelDrift { version, at, state, measures, limit }| ModelDrift {
+            version,
+            at: format_iso(at),
+            at_us: at,
+            state,
+            measures,
+            limit,
+        });
+        let history = list.history.into_iter().map(|v1::ModelDay { start, windows, alerts, suppressed }| {
+            ModelDay { start: format_iso(start), start_us: start, windows, alerts, suppressed }
+        });
+    } {
+        /// `off`, `learning` (no version is in use), `shadow` (one is on trial, and none is active) or `active`.
+        pub state: String,
+        /// What is missing or happens next.
+        pub next: String,
+        /// Whether a training is requested or runs.
+        pub training: bool,
+        /// The number of stored windows. A window is what one address did in one minute.
+        pub windows: u64,
+        pub days: f64,
+        pub needed_windows: u64,
+        pub needed_days: u32,
+        pub budget: v1::ModelBudget = list.budget.unwrap_or_default(),
+        /// Newest first.
+        pub versions: Vec<ModelVersion> = list.versions.into_iter().map(Into::into).collect(),
+        pub drift: Option<ModelDrift> = drift,
+        /// Connected sensors of an earlier release.
+        pub sensors_without_models: Vec<String>,
+        /// Oldest first.
+        pub history: Vec<ModelDay> = history.collect(),
+    }
 }
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct ModelVersion {
-    pub version: u64,
-    /// The version that was active during its training.
-    pub parent: Option<u64>,
-    /// `shadow`, `ready` (it has passed its shadow phase), `active`, `retired` or `refused`.
-    pub state: String,
-    pub why: String,
-    pub trained_at: Option<String>,
-    pub trained_at_us: u64,
-    /// `first`, `schedule`, `drift`, or the admin who requested it.
-    pub cause: String,
-    pub seed: u64,
-    /// The SHA-256 of its samples.
-    pub data_digest: String,
-    /// The windows that it used, and those that cleaning left out.
-    pub windows: u64,
-    pub left_out: u64,
-    /// Held-out windows against planted ones.
-    pub figures: Vec<v1::ModelFigures>,
-    pub labels: Vec<v1::LabelCount>,
-    /// Of the shadow phase so far.
-    pub shadow_days: f64,
-    pub host_days: f64,
-    /// Null before the end of the shadow phase.
-    pub threshold: Option<v1::ModelThreshold>,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct ModelVersion from it: v1::ModelVersion {
+        pub version: u64,
+        /// The version that was active during its training.
+        pub parent: Option<u64> = (it.parent != 0).then_some(it.parent),
+        /// `shadow`, `ready` (it has passed its shadow phase), `active`, `retired` or `refused`.
+        pub state: String,
+        pub why: String,
+        pub trained_at: Option<String> = format_iso(it.trained_at),
+        pub trained_at_us: u64 = it.trained_at,
+        /// `first`, `schedule`, `drift`, or the admin who requested it.
+        pub cause: String,
+        pub seed: u64,
+        /// The SHA-256 of its samples.
+        pub data_digest: String,
+        /// The windows that it used, and those that cleaning left out.
+        pub windows: u64,
+        pub left_out: u64,
+        /// Held-out windows against planted ones.
+        pub figures: Vec<v1::ModelFigures>,
+        pub labels: Vec<v1::LabelCount>,
+        /// Of the shadow phase so far.
+        pub shadow_days: f64,
+        pub host_days: f64,
+        /// Null before the end of the shadow phase.
+        pub threshold: Option<v1::ModelThreshold>,
+    }
 }
 
 /// The last week against the data of a version.
@@ -143,59 +159,6 @@ impl ModelDrift {
             _ => {
                 format!("The last week differs from {data}: the fleet has changed, and needs a new version.")
             }
-        }
-    }
-}
-
-impl From<v1::ListModelsResponse> for Models {
-    fn from(list: v1::ListModelsResponse) -> Self {
-        let drift = list.drift.map(|v1::ModelDrift { version, at, state, measures, limit }| ModelDrift {
-            version,
-            at: format_iso(at),
-            at_us: at,
-            state,
-            measures,
-            limit,
-        });
-        let history = list.history.into_iter().map(|v1::ModelDay { start, windows, alerts, suppressed }| {
-            ModelDay { start: format_iso(start), start_us: start, windows, alerts, suppressed }
-        });
-        Self {
-            state: list.state,
-            next: list.next,
-            training: list.training,
-            windows: list.windows,
-            days: list.days,
-            needed_windows: list.needed_windows,
-            needed_days: list.needed_days,
-            budget: list.budget.unwrap_or_default(),
-            versions: list.versions.into_iter().map(Into::into).collect(),
-            drift,
-            sensors_without_models: list.sensors_without_models,
-            history: history.collect(),
-        }
-    }
-}
-
-impl From<v1::ModelVersion> for ModelVersion {
-    fn from(it: v1::ModelVersion) -> Self {
-        Self {
-            version: it.version,
-            parent: (it.parent != 0).then_some(it.parent),
-            state: it.state,
-            why: it.why,
-            trained_at: format_iso(it.trained_at),
-            trained_at_us: it.trained_at,
-            cause: it.cause,
-            seed: it.seed,
-            data_digest: it.data_digest,
-            windows: it.windows,
-            left_out: it.left_out,
-            figures: it.figures,
-            labels: it.labels,
-            shadow_days: it.shadow_days,
-            host_days: it.host_days,
-            threshold: it.threshold,
         }
     }
 }

@@ -66,15 +66,17 @@ pub struct PolicyPreview {
     pub remarks: Vec<String>,
 }
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct PreviewedDecision {
-    pub effect: String,
-    pub verb: String,
-    pub target: String,
-    pub kinds: Vec<String>,
-    pub score: u32,
-    pub simulated: bool,
-    pub reason: String,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct PreviewedDecision from trial: v1::PolicyTrial {
+        pub effect: String,
+        pub verb: String,
+        pub target: String,
+        pub kinds: Vec<String>,
+        pub score: u32,
+        pub simulated: bool,
+        pub reason: String,
+    }
 }
 
 impl<Settings> PolicyDocument<Settings> {
@@ -94,13 +96,6 @@ impl PolicyVersion {
             applied_at: format_iso(document.applied_at),
             changes,
         }
-    }
-}
-
-impl From<v1::PolicyTrial> for PreviewedDecision {
-    fn from(trial: v1::PolicyTrial) -> Self {
-        let v1::PolicyTrial { effect, verb, target, kinds, score, simulated, reason } = trial;
-        Self { effect, verb, target, kinds, score, simulated, reason }
     }
 }
 

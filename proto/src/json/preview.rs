@@ -10,37 +10,44 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::fmt::Write as _;
 
-/// What a change would do. Nothing was changed.
-#[derive(Debug, Default, Serialize, JsonSchema)]
-pub struct Preview {
-    /// Why the cluster would refuse it.
-    pub refused: Option<String>,
-    /// Whether the same request was carried out before, so that it has no further effect.
-    pub repeated: bool,
-    /// Whether everything is already as the change wants it.
-    pub unchanged: bool,
-    /// The outcome, as the change itself returns it.
-    pub outcome: String,
-    pub notes: Vec<String>,
-    /// Decisions that would be made, or would last longer than now.
-    pub made: PreviewedDecisions,
-    /// Decisions that would end.
-    pub ended: PreviewedDecisions,
-    /// Other decisions about the same addresses, which stay in force.
-    pub staying: PreviewedDecisions,
-    /// When the last of `made` would end.
-    pub ends_at: Option<String>,
-    pub ends_at_us: u64,
-    /// The number of hosts that enforce decisions.
-    pub hosts: u32,
-    /// The hosts that would enforce `made` before all others.
-    pub canaries: Vec<String>,
-    /// Who communicated with your hosts, and could not any more. Null if the change stops nobody.
-    pub affected: Option<AffectedPeers>,
-    /// The same as long as the outcome is the same, apart from times.
-    pub fingerprint: String,
-    /// The command of `netguard-admin` that takes the change back.
-    pub undo: Option<String>,
+shown! {
+    /// What a change would do. Nothing was changed.
+    #[derive(Debug, Default, Serialize, JsonSchema)]
+    pub struct Preview from preview: v1::PreviewResponse where {
+        let list = |list: Option<v1::PreviewedDecisions>| {
+            let v1::PreviewedDecisions { decisions, count } = list.unwrap_or_default();
+            PreviewedDecisions { count, decisions: with_stopped(decisions, &preview.stopped).collect() }
+        };
+    } {
+        /// Why the cluster would refuse it.
+        pub refused: Option<String> = Some(preview.refused).filter(|why| !why.is_empty()),
+        /// Whether the same request was carried out before, so that it has no further effect.
+        pub repeated: bool,
+        /// Whether everything is already as the change wants it.
+        pub unchanged: bool,
+        /// The outcome, as the change itself returns it.
+        pub outcome: String,
+        pub notes: Vec<String>,
+        /// Decisions that would be made, or would last longer than now.
+        pub made: PreviewedDecisions = list(preview.made),
+        /// Decisions that would end.
+        pub ended: PreviewedDecisions = list(preview.ended),
+        /// Other decisions about the same addresses, which stay in force.
+        pub staying: PreviewedDecisions = list(preview.staying),
+        /// When the last of `made` would end.
+        pub ends_at: Option<String> = format_iso(preview.ends_at),
+        pub ends_at_us: u64 = preview.ends_at,
+        /// The number of hosts that enforce decisions.
+        pub hosts: u32,
+        /// The hosts that would enforce `made` before all others.
+        pub canaries: Vec<String>,
+        /// Who communicated with your hosts, and could not any more. Null if the change stops nobody.
+        pub affected: Option<AffectedPeers> = preview.affected.map(AffectedPeers::from),
+        /// The same as long as the outcome is the same, apart from times.
+        pub fingerprint: String = hex(&preview.fingerprint),
+        /// The command of `netguard-admin` that takes the change back.
+        pub undo: Option<String> = preview.undo.and_then(|undo| command_of(&undo.change?)),
+    }
 }
 
 /// Decisions that have something in common.
@@ -51,58 +58,22 @@ pub struct PreviewedDecisions {
     pub decisions: Vec<Decision>,
 }
 
-/// The addresses that a change would stop.
-#[derive(Debug, Default, Serialize, JsonSchema)]
-pub struct AffectedPeers {
-    /// The number of addresses that communicated and that nothing blocks yet.
-    pub addresses: u32,
-    /// Whether there can be more.
-    pub has_more: bool,
-    /// The largest conversations of the last day.
-    pub conversations: Vec<Conversation>,
-    /// The time of the oldest flows that the coordinators still have.
-    pub since: Option<String>,
-    pub since_us: u64,
-    /// Coordinators that did not answer.
-    pub silent: Vec<u64>,
-}
-
-impl From<v1::PreviewResponse> for Preview {
-    fn from(preview: v1::PreviewResponse) -> Self {
-        let list = |list: Option<v1::PreviewedDecisions>| {
-            let v1::PreviewedDecisions { decisions, count } = list.unwrap_or_default();
-            PreviewedDecisions { count, decisions: with_stopped(decisions, &preview.stopped).collect() }
-        };
-        Self {
-            refused: Some(preview.refused).filter(|why| !why.is_empty()),
-            repeated: preview.repeated,
-            unchanged: preview.unchanged,
-            outcome: preview.outcome,
-            notes: preview.notes,
-            made: list(preview.made),
-            ended: list(preview.ended),
-            staying: list(preview.staying),
-            ends_at: format_iso(preview.ends_at),
-            ends_at_us: preview.ends_at,
-            hosts: preview.hosts,
-            canaries: preview.canaries,
-            affected: preview.affected.map(AffectedPeers::from),
-            fingerprint: hex(&preview.fingerprint),
-            undo: preview.undo.and_then(|undo| command_of(&undo.change?)),
-        }
-    }
-}
-
-impl From<v1::AffectedPeers> for AffectedPeers {
-    fn from(peers: v1::AffectedPeers) -> Self {
-        Self {
-            addresses: peers.addresses,
-            has_more: peers.has_more,
-            conversations: peers.conversations.into_iter().map(Conversation::from).collect(),
-            since: format_iso(peers.since),
-            since_us: peers.since,
-            silent: peers.silent,
-        }
+shown! {
+    /// The addresses that a change would stop.
+    #[derive(Debug, Default, Serialize, JsonSchema)]
+    pub struct AffectedPeers from peers: v1::AffectedPeers {
+        /// The number of addresses that communicated and that nothing blocks yet.
+        pub addresses: u32,
+        /// Whether there can be more.
+        pub has_more: bool,
+        /// The largest conversations of the last day.
+        pub conversations: Vec<Conversation> =
+            peers.conversations.into_iter().map(Conversation::from).collect(),
+        /// The time of the oldest flows that the coordinators still have.
+        pub since: Option<String> = format_iso(peers.since),
+        pub since_us: u64 = peers.since,
+        /// Coordinators that did not answer.
+        pub silent: Vec<u64>,
     }
 }
 

@@ -6,63 +6,74 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// The counts of some decisions, with simulated and ended ones, and without those of imported lists.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct Tally {
-    pub decisions: u64,
-    /// The different addresses and prefixes among their targets.
-    pub attackers: u64,
-    /// Packets that were stopped in the period, also by earlier decisions.
-    pub packets: u64,
-    /// Those of the decisions that were simulated.
-    pub simulated: u64,
-    /// Those of the decisions that shield a service, and so name no attacker.
-    pub shields: u64,
+shown! {
+    /// The counts of some decisions, with simulated and ended ones, and without those of imported lists.
+    #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
+    pub struct Tally from wire: v1::Tally {
+        pub decisions: u64,
+        /// The different addresses and prefixes among their targets.
+        pub attackers: u64,
+        /// Packets that were stopped in the period, also by earlier decisions.
+        pub packets: u64,
+        /// Those of the decisions that were simulated.
+        pub simulated: u64,
+        /// Those of the decisions that shield a service, and so name no attacker.
+        pub shields: u64,
+    }
 }
 
-/// The country and the network of an address. What is not known is null.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct Location {
-    /// A code of ISO 3166-1, such as `NL`.
-    pub country: Option<String>,
-    /// The number of the autonomous system.
-    pub asn: Option<u32>,
-    pub as_name: Option<String>,
+shown! {
+    /// The country and the network of an address. What is not known is null.
+    #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+    pub struct Location from wire: v1::Location {
+        /// A code of ISO 3166-1, such as `NL`.
+        pub country: Option<String> = known(wire.country),
+        /// The number of the autonomous system.
+        pub asn: Option<u32> = (wire.asn > 0).then_some(wire.asn),
+        pub as_name: Option<String> = known(wire.as_name),
+    }
 }
 
-/// The database of countries and networks.
-#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
-pub struct LocationSource {
-    /// Whose data it is, with the licence; empty if there is no database.
-    pub credit: String,
-    pub created_at: Option<String>,
-    pub created_at_us: u64,
-    /// Why there is no database or it cannot be read, and what to do; empty if it works.
-    pub problem: String,
+shown! {
+    /// The database of countries and networks.
+    #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+    pub struct LocationSource from wire: v1::LocationSource {
+        /// Whose data it is, with the licence; empty if there is no database.
+        pub credit: String,
+        pub created_at: Option<String> = format_iso(wire.created_at),
+        pub created_at_us: u64 = wire.created_at,
+        /// Why there is no database or it cannot be read, and what to do; empty if it works.
+        pub problem: String,
+    }
 }
 
-/// An imported list, in the place of its decisions.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct ImportedList {
-    pub name: String,
-    pub actor: String,
-    pub at: Option<String>,
-    pub at_us: u64,
-    pub decisions: u64,
+shown! {
+    /// An imported list, in the place of its decisions.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct ImportedList from wire: v1::ImportedList {
+        pub name: String,
+        pub actor: String,
+        pub at: Option<String> = format_iso(wire.at),
+        pub at_us: u64 = wire.at,
+        pub decisions: u64,
+    }
 }
 
-/// A step of a series.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Step {
-    pub since: Option<String>,
-    pub since_us: u64,
-    pub until: Option<String>,
-    pub until_us: u64,
-    #[serde(flatten)]
-    pub total: Tally,
-    pub by_category: BTreeMap<String, Tally>,
-    /// Whether the history does not reach back to its beginning, or has lost events in it.
-    pub incomplete: bool,
+shown! {
+    /// A step of a series.
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct Step from step: v1::Step {
+        pub since: Option<String> = format_iso(step.since),
+        pub since_us: u64 = step.since,
+        pub until: Option<String> = format_iso(step.until),
+        pub until_us: u64 = step.until,
+        #[serde(flatten)]
+        pub total: Tally = step.total.unwrap_or_default().into(),
+        pub by_category: BTreeMap<String, Tally> =
+            step.by_category.into_iter().map(|(name, tally)| (name, tally.into())).collect(),
+        /// Whether the history does not reach back to its beginning, or has lost events in it.
+        pub incomplete: bool = step.is_incomplete,
+    }
 }
 
 /// A row of a ranking. It has the one of `kind`, `source`, `country`, `asn`, `host` and `service` by which it is ranked.
@@ -124,44 +135,6 @@ pub struct Report {
 
 pub(super) fn known(text: String) -> Option<String> {
     (!text.is_empty()).then_some(text)
-}
-
-impl From<v1::Tally> for Tally {
-    fn from(v1::Tally { decisions, attackers, packets, simulated, shields }: v1::Tally) -> Self {
-        Self { decisions, attackers, packets, simulated, shields }
-    }
-}
-
-impl From<v1::Location> for Location {
-    fn from(v1::Location { country, asn, as_name }: v1::Location) -> Self {
-        Self { country: known(country), asn: (asn > 0).then_some(asn), as_name: known(as_name) }
-    }
-}
-
-impl From<v1::LocationSource> for LocationSource {
-    fn from(v1::LocationSource { credit, created_at, problem }: v1::LocationSource) -> Self {
-        Self { credit, created_at: format_iso(created_at), created_at_us: created_at, problem }
-    }
-}
-
-impl From<v1::ImportedList> for ImportedList {
-    fn from(v1::ImportedList { name, actor, at, decisions }: v1::ImportedList) -> Self {
-        Self { name, actor, at: format_iso(at), at_us: at, decisions }
-    }
-}
-
-impl From<v1::Step> for Step {
-    fn from(step: v1::Step) -> Self {
-        Self {
-            since: format_iso(step.since),
-            since_us: step.since,
-            until: format_iso(step.until),
-            until_us: step.until,
-            total: step.total.unwrap_or_default().into(),
-            by_category: step.by_category.into_iter().map(|(name, tally)| (name, tally.into())).collect(),
-            incomplete: step.is_incomplete,
-        }
-    }
 }
 
 impl From<v1::Ranked> for Ranked {

@@ -77,25 +77,27 @@ pub struct HostLog {
     pub remedy: String,
 }
 
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct Coordinator {
-    pub id: u64,
-    /// The name of its host, if that is known.
-    #[serde(skip_serializing_if = "String::is_empty")]
-    pub host: String,
-    pub membership: String,
-    pub leader: bool,
-    pub live: bool,
-    pub matched: u64,
-    pub peer_address: String,
-    pub agent_address: String,
-    /// How far its clock is ahead of the majority's.
-    pub clock_ahead_ms: i64,
-    /// The newest protocol version that its program supports; `None` if unknown.
-    pub newest_version: Option<u32>,
-    /// The agents that are connected to it, if it answered.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub agents: Option<u32>,
+shown! {
+    #[derive(Debug, Clone, Serialize, JsonSchema)]
+    pub struct Coordinator from coordinator: v1::Coordinator {
+        pub id: u64,
+        /// The name of its host, if that is known.
+        #[serde(skip_serializing_if = "String::is_empty")]
+        pub host: String,
+        pub membership: String,
+        pub leader: bool,
+        pub live: bool,
+        pub matched: u64,
+        pub peer_address: String,
+        pub agent_address: String,
+        /// How far its clock is ahead of the majority's.
+        pub clock_ahead_ms: i64,
+        /// The newest protocol version that its program supports; `None` if unknown.
+        pub newest_version: Option<u32> = Some(coordinator.newest_version).filter(|version| *version != 0),
+        /// The agents that are connected to it, if it answered.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub agents: Option<u32>,
+    }
 }
 
 /// The coordinators, with the protocol versions that they support.
@@ -213,7 +215,14 @@ fn find_notices(status: &v1::Status) -> Vec<String> {
         _ => "while the policy turns the kind `compromised` off: see `netguard-admin policy show`",
     };
     let signs = status.collects_no_signs.then(|| format!("compromised hosts are not reported {cause}"));
-    status.no_alert_channel.then(notice).into_iter().chain(strict).chain(signs).chain((more > 0).then(cut)).collect()
+    status
+        .no_alert_channel
+        .then(notice)
+        .into_iter()
+        .chain(strict)
+        .chain(signs)
+        .chain((more > 0).then(cut))
+        .collect()
 }
 
 /// Returns the kinds of the alerts that are about the problems of [`find_other_problems`].
@@ -372,24 +381,6 @@ impl HostLog {
             why: status.why,
             remedy: status.remedy,
         })
-    }
-}
-
-impl From<v1::Coordinator> for Coordinator {
-    fn from(coordinator: v1::Coordinator) -> Self {
-        Self {
-            id: coordinator.id,
-            host: coordinator.host,
-            agents: coordinator.agents,
-            membership: coordinator.membership,
-            leader: coordinator.leader,
-            live: coordinator.live,
-            matched: coordinator.matched,
-            peer_address: coordinator.peer_address,
-            agent_address: coordinator.agent_address,
-            clock_ahead_ms: coordinator.clock_ahead_ms,
-            newest_version: Some(coordinator.newest_version).filter(|version| *version != 0),
-        }
     }
 }
 

@@ -6,26 +6,17 @@ use crate::{
     host::parse::{Connection, TcpSocket, TcpState},
 };
 use netguard_core::{known_peers::ConnectionSample, net::canonical};
-use rustix::net::{
-    AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink,
-    sockopt::{Timeout, set_socket_timeout},
+use netguard_netlink::{
+    FLAG_DUMP, SOCK_DIAG, Socket,
+    message::{attribute, split_message},
 };
 use std::{
     io,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
-    os::fd::OwnedFd,
-    time::Duration,
 };
-
-/// The kernel answers at once or never.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-const RECEIVE_BYTES: usize = 64 << 10;
 
 /// The kernel walks its whole table for each request. Unlike `SOCK_DIAG_BY_FAMILY`, this one covers both IP versions.
 const TCPDIAG_GETSOCK: u16 = 18;
-const MESSAGE_ERROR: u16 = 2;
-const MESSAGE_DONE: u16 = 3;
-const FLAGS_REQUEST_DUMP: u16 = 0x301;
 /// Requests the extension `INET_DIAG_INFO` (2).
 const REQUEST_INFO: u8 = 1 << 1;
 /// State mask `1 << TCP_ESTABLISHED`.
@@ -51,20 +42,13 @@ const BYTES_RECEIVED: usize = 128;
 /// Access to the sockets of the network namespace of the thread that opened it.
 #[derive(Debug)]
 pub(super) struct SocketDiagnosis {
-    socket: OwnedFd,
-    sequence: u32,
-    buffer: Vec<u8>,
+    socket: Socket,
     decoys: DecoySockets,
 }
 
 impl SocketDiagnosis {
     pub(super) fn open(decoys: DecoySockets) -> io::Result<Self> {
-        let flags = SocketFlags::CLOEXEC;
-        let protocol = Some(netlink::SOCK_DIAG);
-        let socket = rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, flags, protocol)?;
-        rustix::net::bind(&socket, &netlink::SocketAddrNetlink::new(0, 0))?;
-        set_socket_timeout(&socket, Timeout::Recv, Some(ANSWER_TIMEOUT))?;
-        Ok(Self { socket, sequence: 0, buffer: vec![0; RECEIVE_BYTES], decoys })
+        Ok(Self { socket: Socket::open(SOCK_DIAG)?, decoys })
     }
 
     /// Returns at most `limit` connections with other hosts, except those of decoys.
@@ -79,27 +63,14 @@ impl SocketDiagnosis {
     }
 
     fn dump(&mut self, states: u32, mut each: impl FnMut(&[u8])) -> io::Result<()> {
-        self.sequence = self.sequence.wrapping_add(1);
-        rustix::net::send(&self.socket, &request(states, self.sequence), SendFlags::empty())?;
-        loop {
-            let (length, _) = rustix::net::recv(&self.socket, &mut self.buffer[..], RecvFlags::empty())?;
-            let mut rest = self.buffer.get(..length).unwrap_or_default();
-            while let Some((kind, sequence, payload, next)) = split_message(rest) {
-                rest = next;
-                match kind {
-                    // The end of an answer to a request that timed out.
-                    _ if sequence != self.sequence => {}
-                    MESSAGE_DONE => return Ok(()),
-                    MESSAGE_ERROR => {
-                        let code = payload.first_chunk().map_or(-22, |bytes| i32::from_ne_bytes(*bytes));
-                        return Err(io::Error::from_raw_os_error(code.saturating_neg()));
-                    }
-                    _ if local_end(payload)
-                        .is_some_and(|(local, user)| self.decoys.contains(local, user)) => {}
-                    _ => each(payload),
-                }
+        // `struct inet_diag_req`.
+        let request = [&[0, 0, 0, REQUEST_INFO][..], &[0; 48], &states.to_ne_bytes(), &[0; 4]].concat();
+        let each = &mut |message: &[u8]| {
+            if !local_end(message).is_some_and(|(local, user)| self.decoys.contains(local, user)) {
+                each(message)
             }
-        }
+        };
+        self.socket.exchange(TCPDIAG_GETSOCK, FLAG_DUMP, &request, each).map(drop)
     }
 }
 
@@ -127,38 +98,14 @@ fn parse_socket(message: &[u8]) -> Option<TcpSocket> {
     })
 }
 
-/// Builds a request (`struct nlmsghdr` and `struct inet_diag_req`) for all TCP sockets in some states.
-fn request(states: u32, sequence: u32) -> Vec<u8> {
-    let mut message = Vec::with_capacity(76);
-    message.extend_from_slice(&76_u32.to_ne_bytes());
-    message.extend_from_slice(&TCPDIAG_GETSOCK.to_ne_bytes());
-    message.extend_from_slice(&FLAGS_REQUEST_DUMP.to_ne_bytes());
-    message.extend_from_slice(&sequence.to_ne_bytes());
-    message.extend_from_slice(&[0; 4]);
-    message.extend_from_slice(&[0, 0, 0, REQUEST_INFO]);
-    message.resize(68, 0);
-    message.extend_from_slice(&states.to_ne_bytes());
-    message.resize(76, 0);
-    message
-}
-
 /// Parses the connections in an answer with any content.
 pub(crate) fn parse_connections(mut answer: &[u8]) -> Vec<ConnectionSample> {
     let mut found = Vec::new();
-    while let Some((_, _, payload, next)) = split_message(answer) {
+    while let Some((_, payload, next)) = split_message(answer) {
         found.extend(parse_connection(payload));
         answer = next;
     }
     found
-}
-
-/// Splits off the first message. Returns its kind, sequence number and payload, and the rest.
-fn split_message(bytes: &[u8]) -> Option<(u16, u32, &[u8], &[u8])> {
-    let length = usize::try_from(u32::from_ne_bytes(*bytes.first_chunk()?)).ok()?;
-    let kind = u16::from_ne_bytes(*bytes.get(4..)?.first_chunk()?);
-    let sequence = u32::from_ne_bytes(*bytes.get(8..)?.first_chunk()?);
-    let payload = bytes.get(16..length)?;
-    Some((kind, sequence, payload, bytes.get(align(length)..).unwrap_or_default()))
 }
 
 fn address_at(message: &[u8], offset: usize) -> Option<IpAddr> {
@@ -180,25 +127,9 @@ fn local_end(message: &[u8]) -> Option<(SocketAddr, u32)> {
 fn parse_connection(message: &[u8]) -> Option<ConnectionSample> {
     let peer = address_at(message, DESTINATION)?;
     let cookie = u64::from_ne_bytes(*message.get(COOKIE..)?.first_chunk()?);
-    let info = find_tcp_info(message.get(ATTRIBUTES..)?)?;
+    let info = attribute(message.get(ATTRIBUTES..)?, ATTRIBUTE_INFO)?;
     let count = |at: usize| Some(u64::from_ne_bytes(*info.get(at..)?.first_chunk()?));
     Some(ConnectionSample { cookie, peer, sent: count(BYTES_ACKED)?, received: count(BYTES_RECEIVED)? })
-}
-
-fn find_tcp_info(mut attributes: &[u8]) -> Option<&[u8]> {
-    loop {
-        let length = usize::from(u16::from_ne_bytes(*attributes.first_chunk()?));
-        let kind = u16::from_ne_bytes(*attributes.get(2..)?.first_chunk()?);
-        let value = attributes.get(4..length)?;
-        if kind == ATTRIBUTE_INFO {
-            return Some(value);
-        }
-        attributes = attributes.get(align(length)..)?;
-    }
-}
-
-const fn align(length: usize) -> usize {
-    (length + 3) & !3
 }
 
 #[cfg(test)]
@@ -208,6 +139,7 @@ mod tests {
     use std::{
         io::{Read as _, Write as _},
         net::{TcpListener, TcpStream},
+        time::Duration,
     };
 
     /// Reads both ends of a connection over loopback.

@@ -4,27 +4,17 @@
 //! Formats: linux/rtnetlink.h, linux/if_link.h, linux/pkt_cls.h, linux/tc_act/tc_mirred.h.
 
 use super::{Direction, Filter, Link, Xdp, data_paths::receives_from_outside};
-use crate::backend::nfnetlink::message::{Attributes, attribute, split_message, text};
-use rustix::{
-    io::retry_on_intr,
-    net::{
-        AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType,
-        sockopt::{Timeout, set_socket_timeout},
-    },
+use netguard_netlink::{
+    FLAG_DUMP, ROUTE, Socket,
+    message::{Attributes, attribute, text, u32_at as number},
 };
-use std::{collections::BTreeMap, io, time::Duration};
+use std::{collections::BTreeMap, io};
 
 /// Most devices whose filters are listed. Each takes up to two requests.
 const MAX_FILTERED: usize = 1_024;
 /// Most filters that are kept. A switch in software has thousands.
 const MAX_FILTERS: usize = 1 << 16;
-/// The kernel answers at once or never.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-const RECEIVE_BYTES: usize = 64 << 10;
 
-const MESSAGE_ERROR: u16 = 2;
-const MESSAGE_DONE: u16 = 3;
-const FLAGS_REQUEST_DUMP: u16 = 0x301;
 const GET_LINK: u16 = 18;
 const GET_QDISC: u16 = 38;
 const GET_FILTER: u16 = 46;
@@ -132,36 +122,9 @@ fn find_tcx(link: &Link) -> Option<Filter> {
 
 /// Requests a list, and calls `each` with the payload of each message in the answer.
 fn dump(kind: u16, (index, parent): (u32, u32), mut each: impl FnMut(&[u8])) -> io::Result<()> {
-    let socket =
-        rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, None)?;
-    set_socket_timeout(&socket, Timeout::Recv, Some(ANSWER_TIMEOUT))?;
-    // After the header come the sequence number, the sender, and `struct ifinfomsg` or `struct tcmsg`.
-    let words = [1, 0, 0, index, 0, parent, 0];
-    let (length, count) = if kind == GET_LINK { (32_u32, 6) } else { (36, 7) };
-    let mut request = length.to_ne_bytes().to_vec();
-    request.extend([kind, FLAGS_REQUEST_DUMP].into_iter().flat_map(u16::to_ne_bytes));
-    request.extend(words.into_iter().take(count).flat_map(u32::to_ne_bytes));
-    rustix::net::send(&socket, &request, SendFlags::empty())?;
-    let mut buffer = vec![0_u8; RECEIVE_BYTES];
-    loop {
-        let (length, _) = retry_on_intr(|| rustix::net::recv(&socket, &mut buffer[..], RecvFlags::empty()))?;
-        let mut rest = buffer.get(..length).unwrap_or_default();
-        while let Some((header, payload, next)) = split_message(rest) {
-            rest = next;
-            match header.kind {
-                MESSAGE_DONE => return Ok(()),
-                MESSAGE_ERROR => {
-                    let code = payload.first_chunk().map_or(-22, |bytes| i32::from_ne_bytes(*bytes));
-                    return Err(io::Error::from_raw_os_error(code.saturating_neg()));
-                }
-                _ => each(payload),
-            }
-        }
-    }
-}
-
-fn number(bytes: &[u8], at: usize) -> Option<u32> {
-    Some(u32::from_ne_bytes(*bytes.get(at..)?.first_chunk()?))
+    let header = [0, index, 0, parent, 0].map(u32::to_ne_bytes).concat();
+    let length = if kind == GET_LINK { LINK_HEADER } else { TC_HEADER };
+    Socket::open(ROUTE)?.exchange(kind, FLAG_DUMP, &header[..length], &mut each).map(drop)
 }
 
 /// Parses an interface, and returns it with its index.

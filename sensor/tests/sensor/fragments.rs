@@ -9,6 +9,7 @@ use netguard_detect::{
     packet::{Decoded, LinkType, Transport, decode, decode_reassembled},
 };
 use netguard_sensor::host_kernel::probe_malformed_ipv6_fragment;
+use netguard_testkit::random::SeededRandom;
 use netguard_testkit::{
     frame::{FragmentHeader, Route, UDP, fill_checksums, internet_checksum},
     network::{inside, ip},
@@ -23,18 +24,6 @@ const PORT: u16 = 5_353;
 const SCRIPTS: u32 = 1_500;
 /// Length of the range in which scripts place fragments, in units of 8 bytes.
 const UNITS: u64 = 8;
-
-/// xorshift64 (Marsaglia, 2003).
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0 % bound
-    }
-}
 
 /// A fragment of a datagram: its offset, its bytes, and whether others follow.
 struct Fragment {
@@ -93,16 +82,20 @@ impl Endpoints {
 }
 
 /// Generates random fragments that fit, overlap, repeat or contradict each other. Their bytes show which one each was.
-fn random_fragments(random: &mut Random, ends: &Endpoints) -> Vec<Fragment> {
-    let total = 2 + random.below(UNITS - 2);
+fn random_fragments(random: &mut SeededRandom, ends: &Endpoints) -> Vec<Fragment> {
+    let total = 2 + random.number_below(UNITS - 2);
     let header = ends.udp_header(u16::try_from(total * 8).unwrap());
-    let count = 2 + random.below(9);
+    let count = 2 + random.number_below(9);
     (0..count)
         .map(|number| {
             // Every third fragment reaches the end, so that some datagrams are completed.
-            let start = random.below(total);
-            let end = if random.below(3) == 0 { total } else { (start + 1 + random.below(3)).min(UNITS) };
-            let end = end.max(start + u64::from(random.below(20) > 0));
+            let start = random.number_below(total);
+            let end = if random.number_below(3) == 0 {
+                total
+            } else {
+                (start + 1 + random.number_below(3)).min(UNITS)
+            };
+            let end = end.max(start + u64::from(random.number_below(20) > 0));
             let mark = u8::try_from(number + 1).unwrap();
             let mut bytes = Vec::new();
             for unit in start..end {
@@ -114,9 +107,9 @@ fn random_fragments(random: &mut Random, ends: &Endpoints) -> Vec<Fragment> {
                     vec![mark, at, !mark, !at, at, mark, !at, !mark]
                 });
             }
-            let more = if random.below(12) == 0 { end == total } else { end != total };
+            let more = if random.number_below(12) == 0 { end == total } else { end != total };
             // Sometimes the length is no multiple of 8.
-            if random.below(15) == 0 && bytes.len() > 8 {
+            if random.number_below(15) == 0 && bytes.len() > 8 {
                 bytes.truncate(bytes.len() - 2);
             }
             Fragment { offset: u16::try_from(start * 8).unwrap(), bytes, more }
@@ -137,7 +130,7 @@ fn compare(
     ends: &Endpoints,
     sender: &mut dyn DataLinkSender,
     socket: &UdpSocket,
-    random: &mut Random,
+    random: &mut SeededRandom,
     malformed_ipv6: MalformedFragment,
 ) -> (u32, u32) {
     let mut fragments = Reassembler::new(FragmentLimits { malformed_ipv6, ..FragmentLimits::default() }, 7);
@@ -204,7 +197,7 @@ fn fragments_are_reassembled_like_by_the_kernel() {
     });
     let malformed_ipv6 = inside(&world.host, || probe_malformed_ipv6_fragment().unwrap());
     println!("a malformed IPv6 fragment on this kernel: {malformed_ipv6:?}");
-    let mut random = Random(0x9e37_79b9_7f4a_7c15);
+    let mut random = SeededRandom::new(0x9e37_79b9_7f4a_7c15);
     for (version_6, socket) in [false, true].into_iter().zip(&sockets) {
         let ends = Endpoints { version_6, mac: macs };
         let (completed, overlaps) = compare(&ends, sender.as_mut(), socket, &mut random, malformed_ipv6);

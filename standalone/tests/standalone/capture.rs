@@ -1,11 +1,11 @@
 //! Pausing the capture of one host, and saving its packets.
 
 use crate::unprotected::Host;
-use netguard_lab::world::{World, in_world};
 use netguard_testkit::{
     requirements::{has_programs, has_root},
     waiting::eventually,
 };
+use netguard_world::{World, in_world};
 use std::{net::UdpSocket, process::Command, thread, time::Duration};
 
 /// Runs `capture save` while datagrams go to the ports 4001 and 4002. Returns what it prints.

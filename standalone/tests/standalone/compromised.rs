@@ -1,8 +1,8 @@
 //! A host with default settings attacks mock servers in the test's own network, and real monitors poll them.
 
 use crate::unprotected::Host;
-use netguard_lab::world::{World, in_world};
 use netguard_testkit::requirements::has_root;
+use netguard_world::{World, in_world};
 use serde_json::Value;
 use std::{
     io::{self, Read as _, Write as _},

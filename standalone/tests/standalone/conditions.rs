@@ -2,8 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic here is the report")]
 
-use netguard_lab::world::{World, in_world, namespace::INTERFACE, process::Process};
 use netguard_testkit::requirements::has_root;
+use netguard_testkit::waiting;
+use netguard_world::{World, in_world, namespace::INTERFACE, process::Process};
 use std::{
     fs::{self, File, Permissions},
     io::{self, BufRead as _, BufReader, Read as _, Write as _},
@@ -12,7 +13,7 @@ use std::{
     path::PathBuf,
     process::{Command, Output},
     sync::{Arc, Mutex},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 const NETGUARD: &str = env!("CARGO_BIN_EXE_netguard");
@@ -109,17 +110,14 @@ impl Host {
     }
 
     async fn wait_until(&self, what: &str, mut holds: impl FnMut() -> bool) -> anyhow::Result<()> {
-        let deadline = Instant::now() + DEADLINE;
-        while !holds() {
-            anyhow::ensure!(
-                Instant::now() < deadline,
-                "did not happen: {what}\n{}\n{}\n{}",
-                self.read(&["status"]),
-                self.read(&["alerts"]),
-                self.process.output()
-            );
-            tokio::time::sleep(Duration::from_millis(250)).await;
-        }
+        anyhow::ensure!(
+            waiting::poll(DEADLINE, async || holds().then_some(())).await.is_some(),
+            "did not happen: {what}\n{}\n{}\n{}",
+            self.read(&["status"]),
+            self.read(&["alerts"]),
+            self.process.output()
+        );
+
         Ok(())
     }
 }

@@ -1,8 +1,8 @@
 //! Decoys and honeytokens on one host, with real clients from public addresses of the test's own network.
 
 use crate::unprotected::Host;
-use netguard_lab::world::{World, in_world};
 use netguard_testkit::requirements::has_root;
+use netguard_world::{World, in_world};
 use std::net::TcpListener;
 
 /// Runs curl at the address 203.0.113.`source`, and returns all that it prints. `HOST` stands for the decoy's address.

@@ -1,8 +1,8 @@
 //! Real servers for MQTT and SIP, without any setting: guessers are blocked, and a device with an old password is not.
 
 use crate::one_host::{eventually, netguard, run_admin, wait_for_output};
-use netguard_lab::world::{World, in_world, namespace::Namespace, process::Process};
 use netguard_testkit::requirements::has_root;
+use netguard_world::{World, in_world, namespace::Namespace, process::Process};
 use std::fs;
 
 const KAMAILIO: &str = r#"

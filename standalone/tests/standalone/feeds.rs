@@ -1,8 +1,8 @@
 //! Feeds on one host, from a real web server in the test's own network: their states, matches and blocks.
 
 use crate::unprotected::Host;
-use netguard_lab::world::{World, in_world, process::Process};
 use netguard_testkit::{requirements::has_root, waiting::eventually};
+use netguard_world::{World, in_world, process::Process};
 use std::{fs, net::Ipv4Addr, os::unix::fs::PermissionsExt as _};
 
 const NGINX: &str = "daemon off; master_process off; pid SCRATCH/nginx.pid; events {}

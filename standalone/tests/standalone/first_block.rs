@@ -2,8 +2,8 @@
 
 use crate::one_host::{data_dir, eventually};
 use anyhow::Context as _;
-use netguard_lab::world::{in_world, process::Process};
 use netguard_testkit::requirements::has_root;
+use netguard_world::{in_world, process::Process};
 use std::path::Path;
 
 const PAGE: &str = include_str!("../../../docs/first-block.md");

@@ -6,8 +6,8 @@ mod long {
         one_host::{eventually, wait_for_output},
     };
     use anyhow::Context as _;
-    use netguard_lab::world::{in_world, process::Process};
     use netguard_testkit::requirements::has_root;
+    use netguard_world::{in_world, process::Process};
     use std::fs;
 
     #[tokio::test]

@@ -2,8 +2,8 @@
 
 mod long {
     use crate::machine::{ATTACKER, Machine};
-    use netguard_lab::world::in_world;
     use netguard_testkit::requirements::has_root;
+    use netguard_world::in_world;
     use std::fs;
 
     #[tokio::test]

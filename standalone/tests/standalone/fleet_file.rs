@@ -1,8 +1,8 @@
 //! `netguard-admin config` on a fleet of one host.
 
 use crate::machine::Machine;
-use netguard_lab::world::in_world;
 use netguard_testkit::requirements::has_root;
+use netguard_world::in_world;
 use std::fs;
 
 const FILE: &str = "policy:

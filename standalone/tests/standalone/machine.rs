@@ -1,7 +1,8 @@
 //! A machine without systemd on which `netguard` sets a fleet up.
 
 use anyhow::Context as _;
-use netguard_lab::world::{World, namespace::Namespace};
+use netguard_testkit::waiting;
+use netguard_world::{World, namespace::Namespace};
 use serde_json::Value;
 use std::{path::PathBuf, time::Duration};
 
@@ -59,12 +60,7 @@ impl<'a> Machine<'a> {
     }
 
     pub(crate) async fn wait_until(&self, what: &str, holds: impl Fn() -> bool) -> anyhow::Result<()> {
-        let waiting = async {
-            while !holds() {
-                tokio::time::sleep(Duration::from_millis(100)).await;
-            }
-        };
-        tokio::time::timeout(Duration::from_secs(600), waiting)
+        waiting::poll(Duration::from_secs(600), async || holds().then_some(()))
             .await
             .with_context(|| format!("{what}: {}", self.output("status")))
     }

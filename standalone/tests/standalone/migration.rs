@@ -1,8 +1,8 @@
 //! `netguard migrate fail2ban` on a single host.
 
 use crate::one_host::{data_dir, eventually, netguard, run_admin, wait_for_output};
-use netguard_lab::world::in_world;
 use netguard_testkit::requirements::has_root;
+use netguard_world::in_world;
 use std::fs;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_netguard");

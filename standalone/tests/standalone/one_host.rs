@@ -3,13 +3,14 @@
 #![allow(clippy::unwrap_used, reason = "a panic here is the report")]
 
 use anyhow::Context as _;
-use netguard_lab::world::{
+use netguard_testkit::requirements::has_root;
+use netguard_testkit::waiting;
+use netguard_world::{
     World, in_world,
     namespace::{INTERFACE, Namespace},
     process::Process,
     tools,
 };
-use netguard_testkit::requirements::has_root;
 use std::{
     fs,
     io::{Read as _, Write as _},
@@ -17,7 +18,7 @@ use std::{
     path::PathBuf,
     process::{Command, Stdio},
     sync::{Arc, Mutex},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 /// Far more time than it takes on a busy machine.
@@ -50,14 +51,9 @@ pub(crate) async fn eventually<T>(
     process: &Process,
     mut found: impl FnMut() -> Option<T>,
 ) -> anyhow::Result<T> {
-    let deadline = Instant::now() + DEADLINE;
-    loop {
-        if let Some(value) = found() {
-            return Ok(value);
-        }
-        anyhow::ensure!(Instant::now() < deadline, "did not happen: {what}\n{}", process.output());
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    waiting::poll(DEADLINE, async || found())
+        .await
+        .ok_or_else(|| anyhow::anyhow!("did not happen: {what}\n{}", process.output()))
 }
 
 pub(crate) async fn wait_for_output(process: &Process, text: &str) -> anyhow::Result<()> {

@@ -1,11 +1,11 @@
 //! What attackers and customers really get, and whether `status` agrees.
 
 use crate::unprotected::{Host, website};
-use netguard_lab::world::{
+use netguard_testkit::requirements::has_root;
+use netguard_world::{
     in_world,
     namespace::{INTERFACE, Namespace},
 };
-use netguard_testkit::requirements::has_root;
 use std::{
     net::TcpListener,
     time::{Duration, Instant},

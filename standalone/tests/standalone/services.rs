@@ -2,8 +2,8 @@
 
 mod long {
     use crate::unprotected::Host;
-    use netguard_lab::world::{World, attacker_address, in_world, namespace::INTERFACE, process::Process};
     use netguard_testkit::requirements::{can_run, has_root};
+    use netguard_world::{World, attacker_address, in_world, namespace::INTERFACE, process::Process};
     use std::{
         fs,
         path::Path,

@@ -4,8 +4,8 @@ use crate::{
     outcomes::{PROBES, repeat_until, request},
     unprotected::{Host, website},
 };
-use netguard_lab::world::{in_world, namespace::Namespace};
 use netguard_testkit::requirements::has_root;
+use netguard_world::{in_world, namespace::Namespace};
 use std::{fs, net::TcpListener};
 
 /// Waits until a source has a decision, and returns its rows in `blocklist` with single blanks.

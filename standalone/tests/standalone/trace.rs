@@ -1,15 +1,15 @@
 //! A trace reaches from the packets that crossed the threshold to the rule in the kernel, as an OTLP collector
 //! receives it.
 
-use netguard_lab::{
+use netguard_testkit::requirements::has_root;
+use netguard_world::{
     collector::Collector,
-    world::{
+    {
         in_world,
         namespace::{INTERFACE, Namespace},
         process::Process,
     },
 };
-use netguard_testkit::requirements::has_root;
 use opentelemetry_proto::tonic::trace::v1::Span;
 use std::{
     collections::{BTreeMap, BTreeSet},

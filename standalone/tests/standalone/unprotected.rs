@@ -1,12 +1,12 @@
 //! `status` names what is not protected: services and packs without a log, and data paths past the firewall.
 
 use crate::outcomes::repeat_until;
-use netguard_lab::world::{
+use netguard_testkit::requirements::has_root;
+use netguard_world::{
     World, in_world,
     namespace::{INTERFACE, Namespace},
     process::Process,
 };
-use netguard_testkit::requirements::has_root;
 use std::{
     fs,
     path::PathBuf,
@@ -296,7 +296,7 @@ async fn a_listed_proxy_is_named_unless_it_enforces_the_blocks_of_its_clients() 
 
 mod long {
     use super::*;
-    use netguard_lab::world::attacker_address;
+    use netguard_world::attacker_address;
 
     const NEW_CERTIFICATE: &str = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes \
         -subj /CN=shop.example -keyout site.key -out site.pem";

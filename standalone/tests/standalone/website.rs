@@ -1,8 +1,8 @@
 //! A real nginx with and without TLS: its proxy and its users stay unblocked, and attackers that resemble them do not.
 
 use crate::one_host::{data_dir, eventually, netguard, run_admin, wait_for_output};
-use netguard_lab::world::{World, in_world, namespace::Namespace, process::Process};
 use netguard_testkit::requirements::has_root;
+use netguard_world::{World, in_world, namespace::Namespace, process::Process};
 use std::{fs, io::Write as _};
 
 /// nginx's usual format, and a site that answers with the status in the header `X-Status`.

@@ -97,6 +97,15 @@ pub(super) struct Feed {
     /// Whether it may list private and test ranges.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) allow_reserved: bool,
+    /// The columns or fields with the entries, if they are not recognised.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) column: Option<String>,
+    /// The age in days at which an entry has no confidence left.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) lifetime_days: Option<u32>,
+    /// Addresses, networks, names and URLs that neither match nor are blocked.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) except: Vec<String>,
     /// Whether it is switched off.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) disabled: bool,

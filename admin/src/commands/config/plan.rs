@@ -237,6 +237,10 @@ impl Entry for Feed {
             secret,
             allow_private,
             allow_reserved,
+            column: self.column,
+            lifetime_days: self.lifetime_days,
+            except: self.except,
+            unexcept: Vec::new(),
         };
         let set = |settings| {
             Change::SetFeed(v1::SetFeedRequest {

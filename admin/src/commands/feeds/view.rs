@@ -40,6 +40,7 @@ impl View for Feeds {
                 feed.name.clone(),
                 feed.state.clone(),
                 feed.summary.entries.to_string(),
+                feed.able_to_alert.map(|count| count.to_string()).unwrap_or_default(),
                 feed.action.clone(),
                 format!("{}/{}", feed.sensors, self.sensors_connected),
                 ago(feed.fetched_at_us, now),
@@ -47,8 +48,10 @@ impl View for Feeds {
                 feed.summary.refusals(),
             ]
         });
-        let table =
-            table(["NAME", "STATE", "ENTRIES", "ACTION", "SENSORS", "FETCHED", "NEXT TRY", "REFUSED"], rows);
+        let table = table(
+            ["NAME", "STATE", "ENTRIES", "CAN ALERT", "ACTION", "SENSORS", "FETCHED", "NEXT TRY", "REFUSED"],
+            rows,
+        );
         let problems =
             self.feeds.iter().filter_map(|feed| Some(format!("{}: {}", feed.name, feed.problem.as_ref()?)));
         problems
@@ -60,8 +63,7 @@ impl View for Feeds {
 impl View for Feed {
     fn text(&self, now: u64) -> String {
         let when = |is_shown: bool, text: String| if is_shown { text } else { String::new() };
-        let action =
-            when(self.action != "alert", format!(": {} blocked, {} left out", self.blocked, self.left_out));
+        let usual = if matches!(&*self.summary.format, "misp" | "stix" | "otx") { 80 } else { 50 };
         let mut facts = vec![
             ("feed", self.name.clone()),
             ("state", self.state.clone()),
@@ -80,9 +82,11 @@ impl View for Feed {
                     format!("{}, {} bytes, on {} of the sensors", self.version, self.bytes, self.sensors),
                 ),
             ),
-            ("confidence", format!("{}, unless an entry has its own", self.confidence.unwrap_or(50))),
+            ("confidence", format!("{}, unless an entry has its own", self.confidence.unwrap_or(usual))),
             ("reliability", format!("{} %", self.reliability)),
-            ("action", format!("{}{action}", self.action)),
+            ("action", self.action_in_words()),
+            ("lifetime", self.lifetime_days.map(|days| format!("{days} days")).unwrap_or_default()),
+            ("except", self.except.join(" ")),
             ("allows", when(self.allow_private, "fetching from inside addresses".to_owned())),
             ("allows", when(self.allow_reserved, "entries in private and test ranges".to_owned())),
             (
@@ -91,14 +95,25 @@ impl View for Feed {
             ),
             ("terms", self.credit.clone().unwrap_or_default()),
         ];
-        facts.extend(counts(&self.summary));
+        facts.extend(counts(&self.summary, self.able_to_alert));
         pairs(&facts) + &refused_table(self.held.as_ref().unwrap_or(&self.summary))
     }
 }
 
-impl View for FeedSummary {
+/// What a file would give as a feed.
+#[derive(Serialize)]
+pub(super) struct Tested {
+    #[serde(flatten)]
+    pub(super) summary: FeedSummary,
+    pub(super) able_to_alert: u64,
+    pub(super) held_because: Option<String>,
+}
+
+impl View for Tested {
     fn text(&self, _: u64) -> String {
-        pairs(&counts(self)) + &refused_table(self)
+        let mut facts = counts(&self.summary, Some(self.able_to_alert));
+        facts.extend(self.held_because.clone().map(|why| ("would be held", why)));
+        pairs(&facts) + &refused_table(&self.summary)
     }
 }
 
@@ -110,15 +125,17 @@ fn next_try(feed: &Feed, now: u64) -> String {
     }
 }
 
-fn counts(summary: &FeedSummary) -> [(&'static str, String); 4] {
+fn counts(summary: &FeedSummary, able_to_alert: Option<u64>) -> Vec<(&'static str, String)> {
     let unmatched = (summary.unmatched > 0)
         .then(|| format!("{} that no sensor can see, such as digests of files", summary.unmatched));
-    [
+    let counts = [
         ("format", summary.format.clone()),
         ("entries", summary.in_words()),
+        ("can alert", able_to_alert.map(|count| count.to_string()).unwrap_or_default()),
         ("unmatched", unmatched.unwrap_or_default()),
         ("refused", summary.refusals()),
-    ]
+    ];
+    counts.into_iter().chain(summary.reading.in_words()).collect()
 }
 
 fn refused_table(summary: &FeedSummary) -> String {

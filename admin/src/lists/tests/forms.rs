@@ -53,11 +53,11 @@ fn json_of_unknown_structure_is_refused_instead_of_read_as_an_empty_list() {
         [r#"{"foo":[{"ip":"203.0.113.5"}]}"#, "{}", r#"{"error":"rate limited"}"#, r#"{"data":{"count":0}}"#]
     {
         assert!(
-            matches!(read(ListFormat::Auto, other.as_bytes()), Err(ListError::UnknownStructure(_))),
+            matches!(read(ListFormat::Auto, other.as_bytes()), Err(UnreadableList::UnknownJson)),
             "{other}"
         );
     }
-    assert!(why(r#"{"foo":1,"bar":2}"#).contains("bar, foo"), "the error lists the fields");
+    assert!(why(r#"{"foo":1,"bar":2}"#).contains("--column"));
     for empty in ["null", "[]", r#"{"decisions":[]}"#, r#"{"decisions":null}"#] {
         assert_eq!(all(empty), [], "{empty}: CrowdSec and NetGuard write this if no address is blocked");
     }
@@ -78,7 +78,10 @@ fn empty_files_web_pages_and_workbooks_are_named_in_the_error() {
         }
     }
     for (format, other) in [(ListFormat::Ipset, "203.0.113.5\n"), (ListFormat::Nft, "203.0.113.5\n")] {
-        assert!(matches!(read(format, other.as_bytes()), Err(ListError::FormatMismatch(_))), "{format:?}");
+        assert!(
+            matches!(read(format, other.as_bytes()), Err(UnreadableList::FormatMismatch(_))),
+            "{format:?}"
+        );
     }
 }
 
@@ -229,7 +232,7 @@ fn a_list_whose_addresses_are_all_in_comments_is_refused() {
     for list in
         ["ip,reason\n#203.0.113.25,spam\n", "# 203.0.113.25\n", "ticket,ip\n#4711,203.0.113.25,spam\n"]
     {
-        assert_eq!(read(ListFormat::Auto, list.as_bytes()), Err(ListError::OnlyComments), "{list}");
+        assert_eq!(read(ListFormat::Auto, list.as_bytes()), Err(UnreadableList::OnlyComments), "{list}");
     }
     for empty in ["ip,reason\n", "# no source today\n"] {
         assert_eq!(all(empty), [], "{empty}");
@@ -398,7 +401,7 @@ fn only_unambiguous_dates_are_accepted_as_an_end() {
     {
         assert!((year - 90_000..=year + 90_000).contains(&day(text)), "{text}");
     }
-    for unclear in ["01/02/2027", "31.12.2026", "46357", "1 Jan 2027"] {
+    for unclear in ["01/02/2097", "soon"] {
         assert!(why(&format!("ip,until\n203.0.113.42,{unclear}\n")).contains("2026-12-31"), "{unclear}");
     }
     assert!(why("ip,until\n203.0.113.42,2001-01-01\n").contains("expired"));

@@ -186,7 +186,7 @@ fn commands_of_scripts_are_read() {
 #[test]
 fn variables_of_nftables_are_not_taken_for_an_empty_list() {
     let only = read(ListFormat::Auto, b"define bad = {\n\t192.0.2.1,\n\t192.0.2.2\n}\n");
-    assert_eq!(only, Err(ListError::OnlyVariables));
+    assert_eq!(only, Err(UnreadableList::OnlyVariables));
     for elements in ["$bad", "{ $bad }"] {
         let set = format!(
             "define bad = {{ 192.0.2.1 }}\ntable ip f {{\n\tset s {{\n\t\telements = {elements}\n\t}}\n}}\n"

@@ -77,6 +77,9 @@ fn facts(feed: &Feed, sensors: u32, now: Moment) -> Markup {
         @if let Some(problem) = &feed.problem { p.problem.capital { (prose(problem)) } }
         dl {
             dt { "Entries" } dd { (feed.summary.in_words()) }
+            @if let Some(able) = feed.able_to_alert { dt { "Can alert" } dd { (count(able)) } }
+            @for (title, words) in feed.summary.reading.in_words() { dt.capital { (title) } dd { (text(&words)) } }
+            @if !feed.except.is_empty() { dt { "Except" } dd { @for entry in &feed.except { code { (text(entry)) } " " } } }
             @if let Some(held) = &feed.held { dt { "Held" } dd { (held.in_words()) } }
             @if feed.summary.unmatched > 0 {
                 dt { "Unmatched" } dd { (count(feed.summary.unmatched)) " that no sensor can see, such as digests of files" }
@@ -88,9 +91,7 @@ fn facts(feed: &Feed, sensors: u32, now: Moment) -> Markup {
                 dt { "Format" } dd { (text(&feed.summary.format)) }
                 dt { "Version" } dd { (feed.version) ", on " (feed.sensors) " of " (counted(sensors, "sensor")) }
             }
-            dt { "Action" } dd {
-                (text(&feed.action)) @if feed.action != "alert" { ": " (count(feed.blocked)) " blocked, " (count(feed.left_out)) " left out" }
-            }
+            dt { "Action" } dd { (text(&feed.action_in_words())) }
             @if let Some(credit) = &feed.credit { dt { "Terms" } dd { (text(credit)) } }
         }
     }
@@ -101,6 +102,8 @@ fn settings(feed: &Feed) -> Markup {
         secret: feed.secret.clone().unwrap_or_default(),
         every: HumanDuration(Duration::from_secs(feed.every_seconds)).to_string(),
         confidence: feed.confidence.map(|confidence| confidence.to_string()).unwrap_or_default(),
+        column: feed.column.clone().unwrap_or_default(),
+        lifetime: feed.lifetime_days.map(|days| days.to_string()).unwrap_or_default(),
         effect: feed.action.clone(),
         provider: feed.provider.clone(),
         reliability: feed.reliability.to_string(),

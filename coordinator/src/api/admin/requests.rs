@@ -7,7 +7,7 @@ use crate::{
     service::{
         allowlist::AllowRequest,
         blocking::{Block, UnblockTarget},
-        decisions::{DecisionQuery, Search},
+        decisions::{DecisionQuery, parse_search},
         error::ServiceError,
         import::{BlocklistImport, EntryDuration, ListEntry},
         past_events::EventQuery,
@@ -184,7 +184,7 @@ impl TryFrom<v1::ListDecisionsRequest> for DecisionQuery {
             without_simulated: request.without_simulated,
             kind: given(request.kind),
             sensor: given(request.sensor),
-            search: Search::parse(&request.search)?,
+            search: parse_search(&request.search)?,
             limit: request.limit,
             after,
             newest: request.newest,

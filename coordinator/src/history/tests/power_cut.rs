@@ -5,8 +5,8 @@ use super::{all, end, limits, open, write};
 use netguard_testkit::power_cut::{
     disk::Disk,
     recording::{Operation, Recorder},
-    seeded_random::SeededRandom,
 };
+use netguard_testkit::random::SeededRandom;
 use std::{
     env, fs,
     io::Write as _,

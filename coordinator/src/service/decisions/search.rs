@@ -6,79 +6,46 @@ use netguard_core::{
     decision::{Decision, DecisionId, Target},
     kind::kind_title,
     location::Location,
-    net::{Prefix, is_service_name, service_title},
+    net::{Prefix, service_title},
 };
 use netguard_intel::Locations;
 use netguard_ledger::Ledger;
-use netguard_proto::json::SHORT_ID_DIGITS;
+use netguard_report::{Search, Searched};
 use std::fmt::Write as _;
 
 /// The longest search, in bytes.
 const MAX_BYTES: usize = 200;
-/// The fewest digits of an id that count as one. Shorter numbers occur in nearly every id by chance.
-const MIN_ID_DIGITS: usize = 8;
-const ID_DIGITS: usize = 32;
 
-/// Words that all have to occur in a decision, whatever their case.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Search {
-    words: Vec<Word>,
-    /// Whether a word could be a part of an address. If not, none is written for each of very many decisions.
-    has_address: bool,
+/// Errors: the text is too long.
+pub(crate) fn parse_search(text: &str) -> Result<Search, ServiceError> {
+    (text.len() <= MAX_BYTES)
+        .then(|| Search::new(text))
+        .ok_or_else(|| ServiceError::invalid(format!("a search has at most {MAX_BYTES} bytes")))
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Word {
-    lowercase: String,
-    /// The word as an address or prefix, which also finds decisions that overlap it.
-    prefix: Option<Prefix>,
-    /// The word as the beginning of an id, or as a short id: its value and its number of digits.
-    id: Option<(u128, usize)>,
-    /// Whether the word could name a country or a network. If not, none is looked up for each of very many decisions.
-    may_be_place: bool,
+pub(super) struct InForce<'a> {
+    pub(super) ledger: &'a Ledger,
+    pub(super) locations: &'a Locations,
+    pub(super) decision: &'a Decision,
 }
 
-impl Search {
-    /// Errors: the text is too long.
-    pub(crate) fn parse(text: &str) -> Result<Self, ServiceError> {
-        if text.len() > MAX_BYTES {
-            return Err(ServiceError::invalid(format!("a search has at most {MAX_BYTES} bytes")));
-        }
-        let words: Vec<Word> = text.split_whitespace().map(Word::new).collect();
-        let is_of_address = |byte: u8| byte.is_ascii_hexdigit() || matches!(byte, b'.' | b':' | b'/');
-        let has_address = words.iter().any(|word| word.lowercase.bytes().all(is_of_address));
-        Ok(Self { words, has_address })
+impl Searched for InForce<'_> {
+    fn id(&self) -> DecisionId {
+        self.decision.id
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.words.is_empty()
+    fn overlaps(&self, prefix: &Prefix) -> bool {
+        overlaps(&self.decision.target, prefix)
     }
 
-    /// Returns whether all words occur in a decision. `buffer` is reused, since there can be very many decisions.
-    pub(super) fn matches(
-        &self,
-        ledger: &Ledger,
-        locations: &Locations,
-        decision: &Decision,
-        buffer: &mut String,
-    ) -> bool {
-        buffer.clear();
-        self.words.iter().all(|word| {
-            if word.overlaps(&decision.target) || word.abbreviates(decision.id) {
-                return true;
-            }
-            if buffer.is_empty() {
-                self.write_text(ledger, decision, buffer);
-            }
-            buffer.contains(&word.lowercase)
-                || (word.may_be_place && word.names(&locate(decision, locations)))
-        })
+    fn location(&self) -> Location {
+        locate(self.decision, self.locations)
     }
 
-    /// Writes what people see of a decision, in lower case.
-    fn write_text(&self, ledger: &Ledger, decision: &Decision, text: &mut String) {
+    fn write_text(&mut self, with_address: bool, text: &mut String) {
+        let Self { ledger, decision, .. } = *self;
         text.push_str(decision.verb.name());
-        if self.has_address || !matches!(decision.target, Target::Source(_) | Target::SourceAt(_, _)) {
+        if with_address || !matches!(decision.target, Target::Source(_) | Target::SourceAt(_, _)) {
             // Writing to a text does not fail.
             let _ = write!(text, " {}", decision.target);
         }
@@ -91,44 +58,6 @@ impl Search {
             text.push(' ');
             text.push_str(part);
         }
-        if text.is_ascii() {
-            text.make_ascii_lowercase();
-        } else {
-            *text = text.to_lowercase();
-        }
-    }
-}
-
-impl Word {
-    fn new(text: &str) -> Self {
-        let is_id = (MIN_ID_DIGITS..=ID_DIGITS).contains(&text.len())
-            && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let id = u128::from_str_radix(text, 16).ok().filter(|_| is_id);
-        let (lowercase, prefix) = (text.to_lowercase(), text.parse::<Prefix>().ok());
-        let may_be_place =
-            prefix.is_none() && !is_service_name(&lowercase) && text.contains(char::is_alphabetic);
-        Self { lowercase, prefix, id: id.map(|value| (value, text.len())), may_be_place }
-    }
-
-    /// Returns whether the word is the code of a country, a network such as `as64500`, or a part of its name.
-    fn names(&self, location: &Location) -> bool {
-        let word = self.lowercase.as_str();
-        let asn = word.strip_prefix("as").and_then(|number| number.parse::<u32>().ok());
-        location.country.as_ref().is_some_and(|country| country.eq_ignore_ascii_case(word))
-            || (asn.is_some() && asn == location.asn)
-            || location.as_name.as_ref().is_some_and(|name| name.to_lowercase().contains(word))
-    }
-
-    fn overlaps(&self, target: &Target) -> bool {
-        self.prefix.is_some_and(|prefix| overlaps(target, &prefix))
-    }
-
-    fn abbreviates(&self, id: DecisionId) -> bool {
-        self.id.is_some_and(|(value, digits)| {
-            let other_bits = 4 * (ID_DIGITS - digits);
-            id.0 >> other_bits == value
-                || (digits == SHORT_ID_DIGITS && id.0 & (u128::MAX >> other_bits) == value)
-        })
     }
 }
 
@@ -206,18 +135,21 @@ mod tests {
             ("beef0000", false),
             ("22", false),
         ] {
-            let words = Search::parse(search).unwrap();
+            let words = parse_search(search).unwrap();
             assert_eq!(
-                words.matches(&ledger, &Locations::default(), decision, &mut String::new()),
+                words.matches(
+                    &mut InForce { ledger: &ledger, locations: &Locations::default(), decision },
+                    &mut String::new()
+                ),
                 is_found,
                 "{search:?}"
             );
         }
-        assert!(Search::parse(&"x".repeat(MAX_BYTES + 1)).is_err());
+        assert!(parse_search(&"x".repeat(MAX_BYTES + 1)).is_err());
     }
 
     #[test]
-    fn a_decision_is_found_by_its_service_the_title_of_its_kind_and_its_network() {
+    fn a_decision_is_found_by_its_service_and_the_title_of_its_kind() {
         let ledger = ledger();
         let decision = Decision {
             verb: Verb::Shield,
@@ -226,16 +158,15 @@ mod tests {
             ..ledger.decisions().next().unwrap().clone()
         };
         for (search, is_found) in [("SSH", true), ("password guessing", true), ("smtp", false)] {
-            let words = Search::parse(search).unwrap();
+            let words = parse_search(search).unwrap();
             assert_eq!(
-                words.matches(&ledger, &Locations::default(), &decision, &mut String::new()),
+                words.matches(
+                    &mut InForce { ledger: &ledger, locations: &Locations::default(), decision: &decision },
+                    &mut String::new()
+                ),
                 is_found,
                 "{search}"
             );
         }
-        let location =
-            Location { country: Some("NL".into()), asn: Some(64_500), as_name: Some("Acme Hosting".into()) };
-        let found = ["nl", "AS64500", "hosting", "AS6450", "de"].map(|word| Word::new(word).names(&location));
-        assert_eq!(found, [true, true, true, false, false]);
     }
 }

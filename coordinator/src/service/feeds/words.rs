@@ -6,9 +6,6 @@ use netguard_core::feed::{Feed, MIN_CONFIDENCE};
 use netguard_intel::NamedSet;
 use netguard_proto::{json::FeedSummary, v1};
 
-/// Most entries whose confidence an answer checks, which takes a tenth of a second.
-const MAX_CHECKED: usize = 200_000;
-
 pub(super) fn describe(feed: &Feed) -> String {
     let name = &feed.name;
     if !feed.enabled {
@@ -26,7 +23,10 @@ pub(super) fn describe(feed: &Feed) -> String {
     let mut clauses =
         vec![format!("the feed {name} is {}, with {}", feed.state(now()).name(), summary.in_words())];
     clauses.extend((summary.refused > 0).then(|| format!("{} refused", summary.refused)));
-    clauses.extend(feed.blocks.as_ref().map(|blocks| format!("it blocks {}", blocks.blocked)));
+    clauses.extend(feed.blocks.as_ref().map(|blocks| match blocks.left_out {
+        0 => format!("it blocks {}", blocks.blocked),
+        left => format!("it blocks {}, and leaves out {left}", blocks.blocked),
+    }));
     clauses.extend(of_feed(feed, now()).map(|found| found.condition.what));
     clauses.join("; ")
 }
@@ -36,6 +36,9 @@ pub(super) fn notes_on(earlier: Option<&Feed>, feed: &Feed, set: Option<&NamedSe
     let mut notes = Vec::new();
     let is_read = earlier.is_none_or(|earlier| earlier.tried_at != feed.tried_at) && feed.failures == 0;
     if let Some(read) = feed.held.as_ref().or(feed.set.as_ref()).filter(|_| is_read) {
+        notes.extend(
+            read.summary.reading.in_words().into_iter().map(|(title, text)| format!("{title}: {text}")),
+        );
         notes.extend(
             read.summary
                 .samples
@@ -49,17 +52,22 @@ pub(super) fn notes_on(earlier: Option<&Feed>, feed: &Feed, set: Option<&NamedSe
             ));
         }
     }
-    let checked = set.into_iter().flat_map(|set| set.listings(0, now())).take(MAX_CHECKED);
-    let weak = checked.filter(|listing| listing.confidence < MIN_CONFIDENCE).count();
+    let weak = set.map_or(0, |set| set.set.len() - set.strength(now()).able_to_alert);
     if weak > 0 {
-        let at_least = if set.is_some_and(|it| it.set.len() > MAX_CHECKED as u64) { "at least " } else { "" };
-        notes.push(format!("{at_least}{weak} of its entries raise no alert: their confidence, which falls with age, is below {MIN_CONFIDENCE}"));
+        notes.push(format!("{weak} of its entries raise no alert: they are excepted, or their confidence, which falls with age, is below {MIN_CONFIDENCE}"));
     }
+    let has_changed = earlier.is_some_and(|earlier| earlier.settings.exceptions != feed.settings.exceptions);
+    notes.extend(has_changed.then(|| {
+        format!(
+            "exceptions: {}; a network around one is blocked in several pieces",
+            feed.settings.exceptions.len()
+        )
+    }));
     if feed.is_blocking() && !earlier.is_some_and(Feed::is_blocking) {
         let unknown =
             if feed.set.is_none() { "; to preview these, begin with the action `alert`" } else { "" };
         notes.push(format!(
-            "in every mode of the policy, it blocks all addresses with a confidence above 0{unknown}"
+            "in every mode of the policy, it blocks the listed addresses and networks with a confidence above 0{unknown}"
         ));
     }
     let listed = in_catalogue(&feed.settings).filter(|_| earlier.is_none());

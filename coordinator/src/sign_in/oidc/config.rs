@@ -4,7 +4,7 @@ use netguard_core::identity::Role;
 use netguard_daemon::tls::TlsConfig;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
+use std::{collections::BTreeMap, path::PathBuf};
 
 /// How people sign in to the console, in addition to passwords. All coordinators need the same values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -83,17 +83,11 @@ impl OidcConfig {
         let url: reqwest::Url =
             self.issuer.parse().map_err(|error| anyhow::anyhow!("sign_in.oidc.issuer: {error}"))?;
         anyhow::ensure!(
-            url.scheme() == "https" || (url.scheme() == "http" && is_loopback(&url)),
+            url.scheme() == "https" || (url.scheme() == "http" && netguard_http::is_loopback(&url)),
             "sign_in.oidc.issuer: only https:// protects what the provider sends, except on loopback"
         );
         Ok(url)
     }
-}
-
-/// Returns whether a URL leads to this host.
-pub(super) fn is_loopback(url: &reqwest::Url) -> bool {
-    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
-    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 #[cfg(test)]

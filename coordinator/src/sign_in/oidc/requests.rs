@@ -3,10 +3,9 @@
 //! Invariants: redirects are not followed, so that no code or secret reaches another host. Each request has a time limit, and each answer
 //! a maximum size.
 
-use super::config::{OidcConfig, is_loopback};
+use super::config::OidcConfig;
 use anyhow::Context as _;
 use openidconnect::{HttpRequest, HttpResponse};
-use reqwest::redirect;
 use std::time::Duration;
 
 /// Timeout of a request. A sign-in needs up to four.
@@ -29,17 +28,15 @@ pub(super) enum HttpError {
 pub(super) fn client(config: &OidcConfig) -> anyhow::Result<reqwest::Client> {
     let url = config.url()?;
     let tls = config.tls.with_ca_file(config.ca_file.as_deref()).context("sign_in.oidc")?;
-    let builder = reqwest::Client::builder();
-    // A proxy cannot reach the loopback address of this host.
-    let builder = if is_loopback(&url) { builder.no_proxy() } else { builder };
-    builder
-        .user_agent(concat!("netguard-coordinator/", env!("CARGO_PKG_VERSION")))
-        .tls_backend_preconfigured(tls.load().context("sign_in.oidc")?)
-        .https_only(url.scheme() == "https")
-        .redirect(redirect::Policy::none())
-        .timeout(REQUEST_TIMEOUT)
-        .build()
-        .context("the client for the OpenID Connect provider cannot be set up")
+    netguard_http::builder(
+        "netguard-coordinator",
+        tls.load().context("sign_in.oidc")?,
+        REQUEST_TIMEOUT,
+        !netguard_http::is_loopback(&url),
+    )
+    .https_only(url.scheme() == "https")
+    .build()
+    .context("the client for the OpenID Connect provider cannot be set up")
 }
 
 /// Sends a request of the library and reads the answer.

@@ -160,6 +160,11 @@ impl Problem {
             remedy: "run the same version on both; if it stays, report the warning in the coordinator's log as a bug",
         },
         Self {
+            kind: "feed.empty",
+            meaning: "a feed has no entries",
+            remedy: "check whether its publisher still maintains it, or disable it",
+        },
+        Self {
             kind: "feed.failing",
             meaning: "a feed cannot be fetched or read, so its entries grow old",
             remedy: "`netguard-admin feeds show NAME` gives the reason",

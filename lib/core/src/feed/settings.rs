@@ -99,7 +99,7 @@ pub struct FeedSettings {
     pub urls: Vec<String>,
     pub format: FeedFormat,
     pub every_seconds: u64,
-    /// 0 to 100: the confidence of entries that have none of their own. `None`: 50.
+    /// 0 to 100: the confidence of entries that have none of their own. `None`: 50, or 80 for objects of MISP, STIX and OTX.
     pub confidence: Option<u8>,
     /// 0 to 100: the percentage of each confidence that counts.
     pub reliability: u8,
@@ -110,6 +110,12 @@ pub struct FeedSettings {
     pub allow_private: bool,
     /// Whether it may list private and test ranges.
     pub allow_reserved: bool,
+    /// The columns or fields with the entries. `None`: they are recognised.
+    pub column: Option<String>,
+    /// The age at which an entry has no confidence left. `None`: by its kind.
+    pub lifetime_days: Option<u16>,
+    /// Addresses, networks, names and URLs that neither match nor are blocked.
+    pub exceptions: Vec<String>,
 }
 
 impl Default for FeedSettings {
@@ -125,6 +131,9 @@ impl Default for FeedSettings {
             secret: None,
             allow_private: false,
             allow_reserved: false,
+            column: None,
+            lifetime_days: None,
+            exceptions: Vec::new(),
         }
     }
 }

@@ -31,10 +31,11 @@ impl Verifier {
         listed: Vec<CertificateDer<'static>>,
         pinned: Vec<Fingerprint>,
         algorithms: WebPkiSupportedAlgorithms,
+        trusts_host: bool,
     ) -> Self {
         let mut authorities = RootCertStore::empty();
         authorities.add_parsable_certificates(listed.iter().cloned());
-        if listed.is_empty() && pinned.is_empty() {
+        if trusts_host || listed.is_empty() && pinned.is_empty() {
             // A host without certificate authorities is only a problem for servers with TLS, which report it.
             authorities.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }

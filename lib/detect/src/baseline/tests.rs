@@ -5,6 +5,7 @@ use crate::{
     packet::FiveTuple,
 };
 use netguard_core::conversations::ConnState;
+use netguard_testkit::random::SeededRandom;
 use std::net::Ipv4Addr;
 
 const HOST: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
@@ -13,22 +14,10 @@ const STORE: IpAddr = IpAddr::V4(Ipv4Addr::new(198, 51, 100, 9));
 const RESOLVER: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 53));
 const MIB: u64 = 1 << 20;
 
-/// A deterministic pseudo-random number generator (SplitMix64).
-struct SplitMix64(u64);
-
-impl SplitMix64 {
-    fn next_below(&mut self, sides: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ mixed >> 31) % sides
-    }
-
-    /// Returns a log-normal volume, as traffic has it: one standard deviation is a factor of two.
-    fn volume(&mut self, median: u64) -> u64 {
-        let normal = i32::try_from((0..12).map(|_| self.next_below(1_000)).sum::<u64>()).unwrap() - 5_994;
-        Level(3 * Level::DOUBLING + normal * (Level::DOUBLING / 1_000)).value(median / 7)
-    }
+/// Returns a log-normal volume, as traffic has it: one standard deviation is a factor of two.
+fn log_normal(dice: &mut SeededRandom, median: u64) -> u64 {
+    let normal = i32::try_from((0..12).map(|_| dice.number_below(1_000)).sum::<u64>()).unwrap() - 5_994;
+    Level(3 * Level::DOUBLING + normal * (Level::DOUBLING / 1_000)).value(median / 7)
 }
 
 fn location_of(address: IpAddr) -> AddressLocation {
@@ -71,14 +60,14 @@ fn flow(to: IpAddr, port: u16, sent: u64, received: u64) -> FlowSummary {
 struct ObservedHost {
     baselines: Baselines,
     now: u64,
-    dice: SplitMix64,
+    dice: SeededRandom,
 }
 
 impl ObservedHost {
     fn new() -> Self {
         let baselines = Baselines::new(BaselineLimits::default(), 1);
         // A Monday.
-        Self { baselines, now: 1_700_438_400, dice: SplitMix64(1) }
+        Self { baselines, now: 1_700_438_400, dice: SeededRandom::new(1) }
     }
 
     /// Simulates the next five minutes with these flows and ordinary ones: more by day than by night, with
@@ -87,8 +76,9 @@ impl ObservedHost {
         self.baselines.advance(Timestamp::from_secs(self.now));
         let is_day = (8..18).contains(&(self.now / 3_600 % 24));
         for _ in 0..if is_day { 40 } else { 8 } {
-            let peer = Ipv4Addr::from(0xc633_6400 + u32::try_from(self.dice.next_below(50)).unwrap()).into();
-            let (sent, received) = (self.dice.volume(20_000), self.dice.volume(100_000));
+            let peer =
+                Ipv4Addr::from(0xc633_6400 + u32::try_from(self.dice.number_below(50)).unwrap()).into();
+            let (sent, received) = (log_normal(&mut self.dice, 20_000), log_normal(&mut self.dice, 100_000));
             self.baselines.add(&flow(peer, 443, sent, received), location_of);
         }
         flows.iter().for_each(|flow| self.baselines.add(flow, location_of));
@@ -306,7 +296,7 @@ proptest::proptest! {
     #[test]
     fn weeks_of_ordinary_traffic_cause_no_finding(seed: u64) {
         let mut world = ObservedHost::new();
-        world.dice = SplitMix64(seed);
+        world.dice = SeededRandom::new(seed);
         proptest::prop_assert_eq!(world.days(28, |_| 300), []);
     }
 

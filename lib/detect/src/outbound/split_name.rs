@@ -1,6 +1,5 @@
 //! Splits a queried name into a registered domain and the data in front of it.
 
-use netguard_core::net::SECOND_LEVEL_REGISTRIES;
 use std::ops::Range;
 
 /// Maximum length of a name in bytes (RFC 1035 section 2.3.4).
@@ -97,14 +96,7 @@ fn has_top_level_domain(name: &[u8]) -> bool {
 
 /// Returns the offset of the registered domain.
 fn registered_offset(name: &[u8]) -> Option<usize> {
-    let dot = |before: usize| name.get(..before)?.iter().rposition(|byte| *byte == b'.');
-    let top = dot(name.len())?;
-    let Some(second) = dot(top) else { return Some(0) };
-    let is_country = name.len() - top == 3;
-    if is_country && name.get(second + 1..top).is_some_and(|label| SECOND_LEVEL_REGISTRIES.contains(&label)) {
-        return Some(dot(second).map_or(0, |third| third + 1));
-    }
-    Some(second + 1)
+    netguard_suffixes::registered_offset(name).filter(|_| name.contains(&b'.'))
 }
 
 /// Returns whether a label can carry data: it is neither part of an address nor a service name.

@@ -1,6 +1,7 @@
 use super::*;
 use crate::flow::{FlowEndReason, FlowId, FlowState, History, IcmpErrors, Traffic};
 use netguard_core::{conversations::ConnState, net::Protocol};
+use netguard_testkit::random::SeededRandom;
 use std::{net::Ipv4Addr, time::Duration};
 
 mod conversations;
@@ -8,23 +9,6 @@ mod conversations;
 const HOST: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
 const PUBLIC: IpAddr = IpAddr::V4(Ipv4Addr::new(203, 0, 113, 7));
 const PRIVATE: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 99));
-
-/// A deterministic pseudo-random number generator (SplitMix64).
-struct SplitMix64(u64);
-
-impl SplitMix64 {
-    fn next_number(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ mixed >> 31
-    }
-
-    /// Returns a number from 0 up to, but not including, 1.
-    fn fraction(&mut self) -> f64 {
-        f64::from(u32::try_from(self.next_number() >> 32).unwrap()) / 2f64.powi(32)
-    }
-}
 
 fn tuple(peer: IpAddr, protocol: Protocol, port: u16, source_port: u16) -> FiveTuple {
     FiveTuple { source: HOST, destination: peer, protocol, source_port, destination_port: port }
@@ -77,7 +61,7 @@ fn jittered_beacons_with_gaps_and_varying_sizes_are_detected() {
         for jitter in [0.1, 0.2, 0.3] {
             for missed in [0.0, 0.1, 0.2] {
                 for seed in 0..50 {
-                    let (mut dice, mut sizes) = (SplitMix64(seed), SplitMix64(seed + 1_000));
+                    let (mut dice, mut sizes) = (SeededRandom::new(seed), SeededRandom::new(seed + 1_000));
                     let mut outbound = OutboundDetector::new(OutboundLimits::default(), 1);
                     let interval = || {
                         let mut interval = 0.0;
@@ -89,9 +73,7 @@ fn jittered_beacons_with_gaps_and_varying_sizes_are_detected() {
                         }
                     };
                     let target = (PRIVATE, Protocol::TCP, 443);
-                    call_repeatedly(&mut outbound, target, 400, interval, || {
-                        100 + sizes.next_number() % 5_000
-                    });
+                    call_repeatedly(&mut outbound, target, 400, interval, || 100 + sizes.number() % 5_000);
                     let found = beacons(&mut outbound);
                     assert!(found > 0, "{period} s, jitter {jitter}, {missed} missed, seed {seed}");
                 }
@@ -102,7 +84,7 @@ fn jittered_beacons_with_gaps_and_varying_sizes_are_detected() {
 
 #[test]
 fn calls_of_similar_size_are_a_beacon_after_one_window() {
-    let mut dice = SplitMix64(1);
+    let mut dice = SeededRandom::new(1);
     let mut outbound = OutboundDetector::new(OutboundLimits::default(), 1);
     let target = (PUBLIC, Protocol::TCP, 8_080);
     call_repeatedly(&mut outbound, target, 20, || 30.0 + 15.0 * dice.fraction(), || 512);
@@ -117,13 +99,13 @@ fn a_plain_timer_is_reported_only_at_a_public_address_without_a_known_name() {
         if is_named {
             outbound.beacons.add_name(peer, b"a.example");
         }
-        let mut dice = SplitMix64(1);
+        let mut dice = SeededRandom::new(1);
         call_repeatedly(
             &mut outbound,
             (peer, Protocol::TCP, 443),
             100,
             || 60.0,
-            || 300 + dice.next_number() % 900,
+            || 300 + dice.number() % 900,
         );
         beacons(&mut outbound)
     };
@@ -157,23 +139,24 @@ fn polled(hosts: u8, mut sizes: impl FnMut() -> (u64, u64)) -> usize {
 
 #[test]
 fn a_timer_at_a_named_peer_is_reported_if_no_other_host_calls_it() {
-    let mut dice = SplitMix64(1);
-    assert!(polled(1, || (700 + dice.next_number() % 4, 4_000 + dice.next_number() % 4)) > 0);
+    let mut dice = SeededRandom::new(1);
+    assert!(polled(1, || (700 + dice.number() % 4, 4_000 + dice.number() % 4)) > 0);
 }
 
 #[test]
 fn update_checks_dashboards_and_health_checks_are_not_reported() {
-    let mut dice = SplitMix64(1);
+    let mut dice = SeededRandom::new(1);
     assert_eq!(polled(3, || (700, 4_000)), 0, "several hosts call the service");
-    assert_eq!(polled(1, || (700, 4_000 + dice.next_number() % 900)), 0, "the responses vary");
-    assert_eq!(polled(1, || (700 + dice.next_number() % 900, 4_000)), 0, "the requests vary");
+    assert_eq!(polled(1, || (700, 4_000 + dice.number() % 900)), 0, "the responses vary");
+    assert_eq!(polled(1, || (700 + dice.number() % 900, 4_000)), 0, "the requests vary");
     let mut commands = [(36, 1_000), (40, 1_040)].into_iter().cycle();
     assert_eq!(polled(1, || commands.next().unwrap()), 0, "short commands with answers of their own");
 }
 
 /// Returns the number of beacons found for one UDP session a minute with an address without a known name.
 fn sessions(payload: impl FnMut() -> u64, jitter: f64) -> usize {
-    let (mut outbound, mut dice) = (OutboundDetector::new(OutboundLimits::default(), 1), SplitMix64(5));
+    let (mut outbound, mut dice) =
+        (OutboundDetector::new(OutboundLimits::default(), 1), SeededRandom::new(5));
     let seconds = || 60.0 * (1.0 + jitter * (2.0 * dice.fraction() - 1.0));
     call_repeatedly(&mut outbound, (PUBLIC, Protocol::UDP, 30_000), 100, seconds, payload);
     beacons(&mut outbound)
@@ -182,8 +165,8 @@ fn sessions(payload: impl FnMut() -> u64, jitter: f64) -> usize {
 #[test]
 fn regular_voice_and_game_sessions_are_not_reported_but_equal_ones_are() {
     for jitter in [0.0, 0.1] {
-        let mut dice = SplitMix64(9);
-        assert_eq!(sessions(|| 2_000 + dice.next_number() % 400_000, jitter), 0, "{jitter}");
+        let mut dice = SeededRandom::new(9);
+        assert_eq!(sessions(|| 2_000 + dice.number() % 400_000, jitter), 0, "{jitter}");
         assert!(sessions(|| 400, jitter) > 0, "{jitter}");
     }
 }
@@ -212,7 +195,8 @@ fn a_call_followed_by_a_conversation_with_another_peer_is_no_beacon() {
 
 #[test]
 fn pauses_of_one_length_are_a_plain_timer_however_long_the_work_between_them_takes() {
-    let (mut outbound, mut dice) = (OutboundDetector::new(OutboundLimits::default(), 1), SplitMix64(1));
+    let (mut outbound, mut dice) =
+        (OutboundDetector::new(OutboundLimits::default(), 1), SeededRandom::new(1));
     let mut at = Timestamp::from_secs(1_000_000);
     for port in 10_000..11_000 {
         let flow = tuple(PRIVATE, Protocol::TCP, 443, port);
@@ -226,7 +210,7 @@ fn pauses_of_one_length_are_a_plain_timer_however_long_the_work_between_them_tak
 
 #[test]
 fn services_that_are_polled_regularly_are_not_reported() {
-    let mut dice = SplitMix64(1);
+    let mut dice = SeededRandom::new(1);
     let mut outbound = OutboundDetector::new(OutboundLimits::default(), 1);
     for (protocol, port) in
         [(Protocol::UDP, 123), (Protocol::UDP, 53), (Protocol::TCP, 993), (Protocol::TCP, 5_222)]
@@ -272,7 +256,7 @@ fn a_host_that_calls_many_peers_at_one_interval_is_a_monitor() {
 fn random_calls_of_people_and_busy_programs_are_no_beacon() {
     let mut found = 0;
     for seed in 0..200 {
-        let mut dice = SplitMix64(seed);
+        let mut dice = SeededRandom::new(seed);
         let mut outbound = OutboundDetector::new(OutboundLimits::default(), 1);
         let mean = [0.2, 1.0, 5.0, 60.0][usize::try_from(seed % 4).unwrap()];
         call_repeatedly(
@@ -295,15 +279,15 @@ fn a_million_peers_neither_exceed_the_limits_nor_displace_the_beacon() {
         max_ping_pairs: 100,
         max_named_addresses: 8_192,
     };
-    let (mut outbound, mut dice) = (OutboundDetector::new(limits, 1), SplitMix64(7));
+    let (mut outbound, mut dice) = (OutboundDetector::new(limits, 1), SeededRandom::new(7));
     for (call, port) in (0..3).zip(1..) {
         let at = Timestamp::from_secs(1_000_000 + 40 * call);
         outbound.on_connection(&tuple(PUBLIC, Protocol::TCP, 443, port), at);
     }
     for n in 0..1_000_000u64 {
         let at = Timestamp::from_micros(1_000_120_000_000 + n * 2_000);
-        let address = IpAddr::from(u32::try_from(dice.next_number() >> 32).unwrap().to_be_bytes());
-        let port = u16::try_from(dice.next_number() >> 48).unwrap();
+        let address = IpAddr::from(u32::try_from(dice.number() >> 32).unwrap().to_be_bytes());
+        let port = u16::try_from(dice.number() >> 48).unwrap();
         outbound.on_connection(&tuple(address, Protocol::TCP, port, port), at);
         outbound.on_echo(HOST, address, false, 56, at);
         outbound.beacons.add_name(address, b"a.example");

@@ -37,15 +37,28 @@ struct Listed {
     timestamp: Box<RawValue>,
 }
 
+/// Converts the value of a filter. PHP would take the text `false` for true.
+fn filter(text: &str) -> Value {
+    match text {
+        "any" => json!([0, 1]),
+        text => text.parse::<bool>().map_or_else(|_| text.into(), Value::from),
+    }
+}
+
 /// Searches attributes. The query of the URL has further filters, such as `tags=tlp:clear`.
 pub(super) async fn search(session: &mut Session, url: &Url) -> Result<(), FetchError> {
     let mut search = json!({"returnFormat": "json", "limit": PAGE, "includeEventTags": true});
-    let filters: Map<_, _> =
-        url.query_pairs().map(|(name, value)| (name.into(), Value::from(value))).collect();
+    // MISP applies these to its exports for detection, but not to JSON.
+    (search["published"], search["enforceWarninglist"]) = (json!(true), json!(true));
+    let filters: Map<_, _> = url.query_pairs().map(|(name, value)| (name.into(), filter(&value))).collect();
     filters.into_iter().for_each(|(name, value)| search[name] = value);
     match session.before.get(SINCE) {
         // Attributes that were deleted or lost `to_ids` have to arrive too, so that they leave the set.
-        Some(since) => (search[SINCE], search["deleted"]) = (json!(since), json!([0, 1])),
+        Some(since) => {
+            // An attribute may be published long after it was written.
+            let changed = if search["published"] == true { "publish_timestamp" } else { SINCE };
+            (search[changed], search["deleted"]) = (json!(since), json!([0, 1]));
+        }
         None => search["to_ids"] = json!(true),
     }
     session.after.insert(SINCE.to_owned(), session.now.as_secs().saturating_sub(OVERLAP).to_string());

@@ -1,4 +1,4 @@
-//! Fetches the subscribed pulses of AlienVault OTX.
+//! Fetches the pulses of AlienVault OTX.
 
 use crate::{
     FetchError,
@@ -7,6 +7,7 @@ use crate::{
     urls::{ending_with, with_query},
 };
 use netguard_core::{feed::FeedFormat, time::eve_time};
+use netguard_intel::OBJECT_LIFETIME_DAYS;
 use reqwest::Url;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -22,12 +23,25 @@ struct Page {
     next: Option<String>,
 }
 
-pub(super) async fn fetch(session: &mut Session, url: &Url) -> Result<(), FetchError> {
-    let since = session.before.get(SINCE).map(String::as_str);
+pub(super) async fn fetch(
+    session: &mut Session,
+    url: &Url,
+    lifetime_days: Option<u16>,
+) -> Result<(), FetchError> {
+    let time = |ago| eve_time(session.now.saturating_sub(ago)).replace("+0000", "");
+    // Older pulses have no confidence left, and OTX often fails to list them all.
+    let lifetime = Duration::from_secs(86_400 * u64::from(lifetime_days.unwrap_or(OBJECT_LIFETIME_DAYS)));
+    let given =
+        |name| url.query_pairs().find(|(known, _)| known == name).map(|(_, value)| value.into_owned());
+    let since = session.before.get(SINCE).cloned().or(given(SINCE)).unwrap_or_else(|| time(lifetime));
+    let base = if url.path().contains("/pulses/") {
+        url.clone()
+    } else {
+        ending_with(url, "/api/v1/pulses/subscribed")
+    };
     let mut url =
-        with_query(&ending_with(url, "/api/v1/pulses/subscribed"), &[("limit", Some("50")), (SINCE, since)]);
-    let begin = eve_time(session.now.saturating_sub(OVERLAP)).replace("+0000", "");
-    session.after.insert(SINCE.to_owned(), begin);
+        with_query(&base, &[("limit", given("limit").as_deref().or(Some("50"))), (SINCE, Some(&since))]);
+    session.after.insert(SINCE.to_owned(), time(OVERLAP));
     let mut pages = Pages::default();
     loop {
         let answer = session.client.send(&url, &[], None).await?;

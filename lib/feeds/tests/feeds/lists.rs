@@ -85,11 +85,11 @@ fn an_expired_or_unknown_certificate_fails() {
             .unwrap();
         feed
     };
-    serve(2001).fails_with("certificate expired");
+    serve(2001).fails_with("it expired");
     let mut valid = serve(2999);
     assert_eq!(valid.fetch(), ["a.example"]);
     valid.coordinator.ca_file = None;
-    valid.fails_with("name its authority in feeds.ca_file");
+    valid.fails_with("feeds.ca_file");
 }
 
 #[test]
@@ -97,12 +97,12 @@ fn a_secret_is_sent_in_one_place_and_is_in_no_result() {
     let server = Server::start(|request| {
         let sent =
             format!("{} {}", request.path, request.headers.get("authorization").map_or("-", String::as_str));
-        answer(200, &[&format!("etag: {sent}")], format!("a.example\nyou sent {sent}"))
+        answer(200, &[&format!("etag: {sent}")], format!("a.example\nyou sent: {sent}"))
     });
     for (path, secret, sent, shown) in [
-        ("/", "s3cr3t", "Bearer s3cr3t", "you sent / Bearer ***"),
-        ("/", "me:s3cr3t", "Basic bWU6czNjcjN0", "you sent / Basic ***"),
-        ("/{secret}/x", "s3/cr3t", "/s3%2Fcr3t/x", "you sent /***/x -"),
+        ("/", "s3cr3t", "Bearer s3cr3t", "you sent: / Bearer ***"),
+        ("/", "me:s3cr3t", "Basic bWU6czNjcjN0", "you sent: / Basic ***"),
+        ("/{secret}/x", "s3/cr3t", "/s3%2Fcr3t/x", "you sent: /***/x -"),
     ] {
         let mut feed = Feed::new(server.url(path)).with_secret(secret);
         feed.fetch();

@@ -48,7 +48,13 @@ fn a_revoked_object_takes_only_its_own_entries_with_it() {
     let first = page(&all);
     (all[0]["revoked"], all[1]["revoked"], all[2]["pattern"]) =
         (json!(true), json!(true), indicator(9)["pattern"].take());
-    let server = Server::answering([first, answer(500, &[], ""), page(&all[..3]), ok("{}"), ok("")]);
+    let server = Server::answering([
+        first,
+        answer(500, &["retry-after: 3600"], ""),
+        page(&all[..3]),
+        ok("{}"),
+        ok(""),
+    ]);
     let mut feed = Feed::new(server.url(COLLECTION));
     assert_eq!(feed.fetch(), ["n0.example", "n0.example", "n1.example", "n2.example"]);
     feed.fails_with("500");

@@ -4,7 +4,7 @@ use super::{
     fields::{Role, flag},
     record::Record,
 };
-use crate::{UnreadableFeed, value};
+use crate::{UnreadableList, reader::Reader, value};
 use netguard_core::time::Timestamp;
 use serde::de::{Deserializer as _, Error as _, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
@@ -13,7 +13,7 @@ use std::{borrow::Cow, fmt};
 /// Maximum number of fields by which an object is recognised.
 const MAX_FIELDS: usize = 256;
 
-pub(super) type Done = Result<(), UnreadableFeed>;
+pub(super) type Done = Result<(), UnreadableList>;
 
 /// The text of a valid JSON value. Empty for a missing one.
 #[derive(Clone, Copy, Default)]
@@ -56,7 +56,7 @@ impl<'a> Node<'a> {
         let mut fields = Vec::new();
         let _ = self.each(&mut |name, node| {
             fields.push((name, node, node.text()));
-            if fields.len() < MAX_FIELDS { Ok(()) } else { Err(UnreadableFeed::TooMany) }
+            if fields.len() < MAX_FIELDS { Ok(()) } else { Err(UnreadableList::TooLarge) }
         });
         Object(fields)
     }
@@ -83,8 +83,45 @@ impl<'a> Object<'a> {
         value::time(self.text(name))
     }
 
-    pub(super) fn record(&self) -> Record<'_> {
-        Record::new(self.0.iter().filter_map(|(name, _, text)| Some((Role::of(name)?, &**text))))
+    /// Returns the fields as a record. `key` is the address under which a map has this object.
+    pub(super) fn record<'r>(&'r self, reader: &Reader, key: Option<&'r str>) -> Record<'r> {
+        let chosen = reader.context.column.as_deref();
+        let fields = self.0.iter().filter_map(|(name, node, text)| {
+            let role =
+                Role::by_choice(name, None, chosen).filter(|role| key.is_none() || !role.has_indicators());
+            let text = match Role::of(name) {
+                // Elastic's schema has an object for each end of a connection.
+                Some(Role::Source | Role::Target) if node.is_object() => node
+                    .object()
+                    .0
+                    .iter()
+                    .find(|it| Role::of(&it.0) == Some(Role::Host))?
+                    .1
+                    .0
+                    .trim_matches('"'),
+                // Suricata names the attacker if that is not the sender of the packet, and GreyNoise nests its verdict.
+                None if node.is_object() && chosen.is_none() => {
+                    let inner = node.object();
+                    let attacker = Some(inner.get("source").object().get("ip"))
+                        .filter(|it| name == "alert" && !it.0.is_empty());
+                    let (role, found) = attacker
+                        .map_or((Role::Action, inner.get("classification")), |it| (Role::Indicator, it));
+                    return Some((Some(role), &**name, found.0.trim_matches('"')));
+                }
+                Some(Role::Action) if node.is_array() => node.0,
+                _ if node.is_array() || node.is_object() => return None,
+                _ => &**text,
+            };
+            Some((role, &**name, text))
+        });
+        Record::new(reader, &mut key.map(|key| (Some(Role::Host), "", key)).into_iter().chain(fields))
+    }
+
+    /// Returns whether a known field occurs twice, so that programs disagree about its value.
+    pub(super) fn repeats_field(&self) -> bool {
+        let mut names: Vec<_> = self.0.iter().map(|field| &*field.0).collect();
+        names.sort_unstable();
+        names.chunk_by(|a, b| a == b).any(|same| matches!(same, [name, _, ..] if Role::of(name).is_some()))
     }
 }
 

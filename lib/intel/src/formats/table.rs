@@ -1,19 +1,21 @@
 //! Reads tables with any separator, and the intelligence files of Zeek.
 
+mod content;
+mod header;
+
 use super::{
-    fields::{Role, is_innocent},
+    fields::Role,
     record::Record,
-    text::{SINKS, is_blank, is_comment, sample},
+    text::{is_blank, is_comment},
 };
 use crate::{
-    FeedReader, Indicator, UnreadableFeed,
+    UnreadableList,
     lists::{
-        cells::{RecordError, SEPARATORS, cells, multi_line_record},
+        cells::{RecordError, cells, multi_line_record},
         decode::{lines, trim_invisible},
-        range,
     },
-    reader::Details,
-    unreadable::{LONG_LINE, MAX_LINE},
+    reader::{Details, Reader},
+    unreadable::{LONG_LINE, MAX_LINE, NO_ADDRESS},
     value,
 };
 use netguard_core::feed::FeedFormat;
@@ -22,6 +24,7 @@ pub(super) struct Table {
     /// The number of the line above the first row.
     header: u32,
     separator: char,
+    names: Vec<String>,
     roles: Vec<Option<Role>>,
     is_zeek: bool,
 }
@@ -32,156 +35,72 @@ fn split(line: &str, separator: char) -> Vec<String> {
 }
 
 impl Table {
-    /// Finds the line above the first row that names most columns. It may be a comment.
-    pub(super) fn by_header(head: &str) -> Option<Self> {
-        let (mut headers, mut rows) = (Vec::new(), 0);
-        for (number, line) in
-            lines(head).filter(|(_, line)| line.len() <= MAX_LINE && !is_blank(line)).take(200)
+    /// Returns whether a line is a comment, and no row whose first cell is empty or a ticket such as `#4711`.
+    fn is_comment(&self, line: &str) -> bool {
+        let is_ticket = || {
+            let has_all = cells(line, self.separator).map_or(true, |cells| cells.len() == self.roles.len());
+            let name = self.names.first().map(|name| name.to_lowercase()).unwrap_or_default();
+            has_all
+                && (name == "#"
+                    || ["ticket", "case", "issue", "ref", "incident"].iter().any(|it| name.contains(it)))
+        };
+        is_comment(trim_invisible(line))
+            && !(line.starts_with(self.separator) && self.separator != ' ')
+            && !is_ticket()
+    }
+
+    pub(super) fn read(&self, reader: &mut Reader, text: &str) -> Result<FeedFormat, UnreadableList> {
+        // One name above a list may also be its title, with bullets and comments below it.
+        if let ([name], [Some(Role::Indicator | Role::Host | Role::Name | Role::Network)]) =
+            (&self.names[..], &self.roles[..])
         {
-            let is_commented = is_comment(trim_invisible(line));
-            let has_entry =
-                |separator| split(line, separator).iter().any(|cell| Indicator::parse(cell).is_some());
-            let count = headers.len();
-            headers.extend(
-                SEPARATORS.iter().filter_map(|one| Some((Self::named(number, line, *one)?, is_commented))),
-            );
-            if headers.len() == count && !is_commented {
-                // A comment is a header only if the rows have its columns.
-                headers.retain(|(table, is_commented)| {
-                    let columns = split(line, table.separator).len();
-                    !is_commented
-                        || table.is_zeek
-                        || columns > 1
-                            && (table.known_columns() > 2
-                                || columns.abs_diff(table.roles.len()) <= 1 && table.fits(line))
-                });
-                // The title may have a link or two.
-                let is_row = SEPARATORS.into_iter().any(has_entry);
-                rows += usize::from(is_row);
-                let begins_with_entry =
-                    line.split([' ', '\t', ',', ';']).next().and_then(Indicator::parse).is_some();
-                if begins_with_entry || is_row && (rows > 2 || !headers.is_empty()) {
-                    break;
-                }
-            }
+            reader.context.note_column(name);
+            return super::text::read_below(reader, text, FeedFormat::Csv, self.header as usize);
         }
-        let tables =
-            headers.into_iter().filter(|(table, is_commented)| !is_commented || table.roles.len() > 1);
-        tables.map(|(table, _)| table).max_by_key(|table| (table.known_columns(), table.roles.len()))
-    }
-
-    fn named(header: u32, line: &str, separator: char) -> Option<Self> {
-        let mut names = split(line.trim_start_matches(['#', ' ']), separator);
-        let is_zeek = line.contains("#fields") && names.len() > 1;
-        // Neither `#fields` nor a `#` before a tab stands for a column.
-        if is_zeek || line.starts_with("#\t") {
-            names.remove(0);
-        }
-        let role = |name: &String| Role::of(name).filter(|_| is_zeek || !value::is_entry(name));
-        let mut roles: Vec<_> = names.iter().map(role).collect();
-        let has_type = roles.contains(&Some(Role::Type));
-        // A column such as `data` has the indicators if it is the only one, or the only one that can have a type.
-        if (has_type || roles.len() == 1)
-            && !roles.iter().flatten().any(|role| role.has_indicators())
-            && let Some(role) = roles.iter_mut().flatten().find(|role| **role == Role::List)
-        {
-            *role = Role::Indicator;
-        }
-        // In the row `domain,bad.example`, the first cell is a type.
-        let is_row = !is_zeek && !has_type && names.iter().any(|name| value::is_entry(name));
-        let has_indicators = roles.iter().flatten().any(|role| role.has_indicators());
-        (has_indicators && !is_row).then_some(Self { header, separator, roles, is_zeek })
-    }
-
-    fn known_columns(&self) -> usize {
-        self.roles.iter().flatten().count()
-    }
-
-    fn fits(&self, line: &str) -> bool {
-        let mut cells = self.roles.iter().zip(split(line, self.separator));
-        self.roles.contains(&Some(Role::Type))
-            || cells.any(|(role, cell)| role.is_some_and(Role::has_indicators) && value::is_entry(&cell))
-    }
-
-    /// Finds the first column in which most rows have an indicator, in a table without known names.
-    pub(super) fn by_content(head: &str) -> Option<Self> {
-        let sample = sample(head);
-        SEPARATORS.into_iter().find_map(|separator| {
-            let rows: Vec<_> = sample.iter().map(|(_, line)| split(line, separator)).collect();
-            let is_mostly = |is: &dyn Fn(&[String]) -> bool| {
-                rows.iter().filter(|row| row.len() > 1 && is(row)).count() * 2 > rows.len()
-            };
-            let first = rows.iter().position(|row| row.iter().any(|cell| value::is_entry(cell)))?;
-            let names = first.checked_sub(1).and_then(|above| rows.get(above));
-            let column = (0..rows.get(first)?.len()).find(|column| {
-                !names.and_then(|names| names.get(*column)).is_some_and(|name| is_innocent(name))
-                    && is_mostly(&|row| row.get(*column).is_some_and(|cell| value::is_entry(cell)))
-            })?;
-            let shortest = rows.iter().map(Vec::len).min()?;
-            // These are lines of text: hosts files, ranges, rules of ad blockers, and entries with comments.
-            let is_text = |row: &[String]| match row {
-                [first, ..] if SINKS.contains(&first.trim()) => true,
-                [first, ..] if column > 0 => {
-                    names.is_none() && first.split_whitespace().next().is_some_and(value::is_entry)
-                        || separator == '|' && first.is_empty()
-                }
-                // A URL may contain any separator.
-                [first, ..]
-                    if names.is_none()
-                        && first.contains("://")
-                        && !head.contains('"')
-                        && (rows.len() < 2 || row.len() != shortest) =>
-                {
-                    true
-                }
-                [first, second, ..] => {
-                    range::is_source(second) && range::is_source(first)
-                        || separator != ',' && names.is_none() && range::is_source(first)
-                }
-                _ => true,
-            };
-            let mut roles = vec![None; column];
-            roles.push(Some(Role::Indicator));
-            let header = sample.get(first)?.0 - 1;
-            (!is_mostly(&is_text)).then_some(Self { header, separator, roles, is_zeek: false })
-        })
-    }
-
-    pub(super) fn read(&self, reader: &mut FeedReader, text: &str) -> Result<FeedFormat, UnreadableFeed> {
         let mut rest = lines(text);
         while let Some((number, line)) = rest.next() {
             reader.check_limits()?;
-            reader.line = number;
-            if number <= self.header
-                || is_blank(line)
-                || is_comment(trim_invisible(line)) && !line.starts_with(self.separator)
-            {
+            reader.context.line = number;
+            if number <= self.header || is_blank(line) || self.is_comment(line) {
                 continue;
             }
             if line.len() > MAX_LINE {
                 reader.unreadable(line, LONG_LINE);
                 continue;
             }
-            let row = cells(line, self.separator).unwrap_or_else(|error| {
+            let row = cells(line, self.separator).or_else(|error| {
                 let mut ahead = rest.clone();
                 let below = ahead.by_ref().map(|(_, line)| line);
                 let continues = error == RecordError::Unclosed && !self.is_zeek;
                 let whole = continues.then(|| multi_line_record(line, below, self.separator)).flatten();
-                whole.inspect(|_| rest = ahead).unwrap_or_else(|| split(line, self.separator))
+                whole.inspect(|_| rest = ahead).ok_or(error)
             });
-            let fields =
-                self.roles.iter().zip(&row).filter_map(|(role, cell)| Some(((*role)?, cell.as_str())));
-            // Files that were joined repeat their header.
-            let is_header = |(role, cell): (Role, &str)| {
-                role.has_indicators() && !cell.contains('.') && Role::of(cell) == Some(role)
-            };
-            let record = Record::new(fields.clone());
-            match record.subject() {
-                _ if fields.clone().any(is_header) => {}
-                Some(_) => record.add_to(reader, &Details::default(), self.is_zeek),
-                None => reader.unreadable(line, "the row has no indicator"),
+            match row {
+                Ok(row) if self.separator == ' ' && row.len() != self.roles.len() => {
+                    reader.unreadable(line, "other columns than the header: separate them by commas or tabs");
+                }
+                Ok(row) => self.add(reader, line, &row)?,
+                Err(error) if reader.is_strict() => reader.unreadable(line, &error.to_string()),
+                Err(_) => self.add(reader, line, &split(line, self.separator))?,
             }
         }
         Ok(if self.is_zeek { FeedFormat::Zeek } else { FeedFormat::Csv })
+    }
+
+    fn add(&self, reader: &mut Reader, line: &str, row: &[String]) -> Result<(), UnreadableList> {
+        let cells = row.iter().map(String::as_str).chain(std::iter::repeat(""));
+        let mut fields =
+            self.roles.iter().zip(&self.names).zip(cells).map(|((role, name), cell)| (*role, &**name, cell));
+        // Files that were joined repeat their header.
+        if fields.clone().all(|(_, name, cell)| name.trim().eq_ignore_ascii_case(cell.trim())) {
+            return Ok(());
+        }
+        let record = Record::new(reader, &mut fields);
+        record.check_rivals(reader)?;
+        match record.subject() {
+            Some(_) => record.add_to(reader, &Details::default(), self.is_zeek),
+            None => reader.unreadable(line, NO_ADDRESS),
+        }
+        Ok(())
     }
 }

@@ -39,3 +39,23 @@ pub(super) const CDN_NAMES: &[&str] = &[
 
 pub(super) const DNS_NAMES: &[&str] =
     &["cloudflare-dns.com", "dns.google", "dns.quad9.net", "one.one.one.one", "root-servers.net"];
+
+/// The networks of GitHub, which public lists often contain.
+pub(super) const SHARED: &str = "
+    140.82.112.0/20 143.55.64.0/20 185.199.108.0/22 192.30.252.0/22 2606:50c0::/32 2a0a:a440::/29";
+
+/// Sites that host the content of anybody, and those from which servers get their software.
+pub(super) const SHARED_NAMES: &str = "
+    github.com api.github.com gist.github.com codeload.github.com raw.githubusercontent.com objects.githubusercontent.com
+    gist.githubusercontent.com gitlab.com bitbucket.org sourceforge.net
+    google.com docs.google.com drive.google.com sites.google.com script.google.com accounts.google.com mail.google.com
+    play.google.com dl.google.com storage.googleapis.com firebasestorage.googleapis.com googleapis.com gstatic.com
+    googleusercontent.com gmail.com youtube.com youtu.be
+    microsoft.com graph.microsoft.com microsoftonline.com login.microsoftonline.com live.com onedrive.live.com 1drv.ms
+    office.com office365.com outlook.com sharepoint.com azure.com windows.net windowsupdate.com bing.com
+    apple.com icloud.com amazon.com aws.amazon.com yahoo.com yandex.ru mail.ru baidu.com qq.com aliyuncs.com
+    facebook.com instagram.com whatsapp.com twitter.com x.com t.co linkedin.com reddit.com tiktok.com wikipedia.org
+    discord.com discordapp.com cdn.discordapp.com telegram.org api.telegram.org t.me slack.com zoom.us
+    dropbox.com dropboxusercontent.com dl.dropboxusercontent.com box.com pastebin.com archive.org bit.ly tinyurl.com
+    wordpress.com wordpress.org medium.com paypal.com stripe.com adobe.com mozilla.org jsdelivr.net cdn.jsdelivr.net
+    debian.org ubuntu.com redhat.com fedoraproject.org kernel.org python.org docker.com letsencrypt.org digicert.com ntp.org";

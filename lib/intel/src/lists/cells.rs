@@ -5,6 +5,9 @@ use crate::unreadable::MAX_LINE;
 pub const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// Maximum number of lines in a record, since its quoted cells may contain line ends.
 const MAX_RECORD: usize = 16;
+/// Spreadsheets take a cell that begins with one of these for a formula. The last four are full-width forms, which
+/// some accept.
+const FORMULA_STARTS: [char; 10] = ['=', '+', '-', '@', '\t', '\r', '＝', '＋', '－', '＠'];
 
 /// The reason why a line is not a valid record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -19,6 +22,9 @@ pub enum RecordError {
 
 /// Splits a record into its cells.
 pub fn cells(record: &str, separator: char) -> Result<Vec<String>, RecordError> {
+    if separator == ' ' {
+        return Ok(record.split_whitespace().map(str::to_owned).collect());
+    }
     let mut cells = Vec::new();
     let mut rest = record;
     loop {
@@ -82,4 +88,14 @@ pub fn multi_line_record<'a>(
         }
     }
     None
+}
+
+/// Returns whether a spreadsheet might take a cell for a formula.
+pub fn is_formula(cell: &str) -> bool {
+    cell.starts_with(FORMULA_STARTS) || cell.trim_start().starts_with(FORMULA_STARTS)
+}
+
+/// Removes the quote that the writer adds before a formula.
+pub(crate) fn without_formula_quote(cell: &str) -> &str {
+    cell.strip_prefix('\'').filter(|rest| is_formula(rest)).unwrap_or(cell)
 }

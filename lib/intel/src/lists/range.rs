@@ -3,21 +3,21 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 /// Returns whether a text is written like a source. It may still be one that must not be blocked.
-pub fn is_source(text: &str) -> bool {
+pub(crate) fn is_source(text: &str) -> bool {
     let text = strip_decoration(text);
     let address = text.split(['/', '-', '–', '—']).next().unwrap_or_default().trim();
     address.parse::<IpAddr>().is_ok() || from_wildcard(&text).is_some()
 }
 
 /// Returns whether the addresses from the first to the last are exactly those of a prefix of this length.
-pub fn is_prefix(first: &str, last: &str, length: &str) -> bool {
+pub(crate) fn is_prefix(first: &str, last: &str, length: &str) -> bool {
     let whole = prefixes(first, last).filter(|prefixes| prefixes.len() == 1);
     whole.is_some_and(|prefixes| prefixes.iter().all(|prefix| prefix.ends_with(&format!("/{length}"))))
 }
 
 /// Removes quotes and brackets around a source, the brackets with which reports keep an address from becoming a
 /// link, and the port after an address.
-pub fn strip_decoration(text: &str) -> String {
+pub(crate) fn strip_decoration(text: &str) -> String {
     let text =
         text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '"' | '\'' | '`' | ',' | '<' | '>'));
     let text = text.replace("[.]", ".").replace("[:]", ":");
@@ -29,7 +29,7 @@ pub fn strip_decoration(text: &str) -> String {
 }
 
 /// Completes the end of a range such as `203.0.113.10-20`.
-pub fn complete_range_end(first: &str, last: &str) -> String {
+pub(crate) fn complete_range_end(first: &str, last: &str) -> String {
     match (first.rsplit_once('.'), last.parse::<u8>()) {
         (Some((network, _)), Ok(_)) => format!("{network}.{last}"),
         _ => last.to_owned(),
@@ -37,14 +37,19 @@ pub fn complete_range_end(first: &str, last: &str) -> String {
 }
 
 /// Converts `198.51.100.0/255.255.255.0` to a prefix with a length.
-pub fn from_netmask(text: &str) -> Option<String> {
+pub(crate) fn from_netmask(text: &str) -> Option<String> {
     let (address, mask) = text.split_once('/')?;
     let mask = mask.parse::<Ipv4Addr>().ok()?.to_bits();
     (mask.leading_ones() + mask.trailing_zeros() == 32).then(|| format!("{address}/{}", mask.leading_ones()))
 }
 
+pub(crate) fn is_mask(word: &str) -> bool {
+    let mask = word.parse::<Ipv4Addr>().map(Ipv4Addr::to_bits);
+    mask.is_ok_and(|mask| mask != 0 && mask.leading_ones() + mask.trailing_zeros() == 32)
+}
+
 /// Converts `203.0.113.*` to a prefix.
-pub fn from_wildcard(text: &str) -> Option<String> {
+pub(crate) fn from_wildcard(text: &str) -> Option<String> {
     let fixed = text.trim_end_matches(".*");
     let numbers: Vec<u8> = fixed.split('.').map(|part| part.parse().ok()).collect::<Option<_>>()?;
     if fixed.len() == text.len() || text.split('.').count() != 4 {
@@ -56,7 +61,7 @@ pub fn from_wildcard(text: &str) -> Option<String> {
 
 /// Splits a range into the fewest prefixes. Returns `None` unless both ends are addresses of one family, in
 /// ascending order.
-pub fn prefixes(first: &str, last: &str) -> Option<Vec<String>> {
+pub(crate) fn prefixes(first: &str, last: &str) -> Option<Vec<String>> {
     let (bits, mut from, to) = match (first.parse().ok()?, last.parse().ok()?) {
         (IpAddr::V4(first), IpAddr::V4(last)) => {
             (32_u32, u128::from(first.to_bits()), u128::from(last.to_bits()))

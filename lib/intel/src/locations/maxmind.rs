@@ -15,7 +15,12 @@ const MAX_CAUSE_BYTES: usize = 120;
 /// Where records have the code of the country, and the name of the network, in the order of preference.
 const COUNTRY: [&[&str]; 4] =
     [&["country", "iso_code"], &["registered_country", "iso_code"], &["country_code"], &["country"]];
-const AS_NAME: [&[&str]; 3] = [&["autonomous_system_organization"], &["as_name"], &["name"]];
+const AS_NAME: [&[&str]; 4] = [
+    &["autonomous_system_organization"],
+    &["traits", "autonomous_system_organization"],
+    &["as_name"],
+    &["name"],
+];
 
 /// The credit that each publisher requires, by a word in the type of its databases. Those of DB-IP also name MaxMind's types.
 const CREDITS: [(&str, &str); 4] = [
@@ -58,7 +63,10 @@ impl MaxMind {
             return Ok(Location::default());
         }
         let record = self.0.lookup(address).map_err(damaged)?;
-        let asn = match field::<u32>(&record, &[&["autonomous_system_number"]])? {
+        let asn = match field::<u32>(
+            &record,
+            &[&["autonomous_system_number"], &["traits", "autonomous_system_number"]],
+        )? {
             Some(number) => Some(number),
             None => {
                 field::<String>(&record, &[&["asn"]])?.and_then(|asn| asn.strip_prefix("AS")?.parse().ok())

@@ -1,7 +1,7 @@
 //! Collects entries in any order, and writes the bytes of their set.
 
 use super::{IndicatorSet, MAX_LABELS, StoredLabel, header, key};
-use crate::{Indicator, Label, Rating};
+use crate::{Exceptions, Indicator, Label, Rating};
 use std::{cmp::Reverse, collections::HashMap, net::IpAddr};
 
 /// Entries, each with the number of its label.
@@ -60,7 +60,11 @@ impl SetBuilder {
     }
 
     /// Writes the set. `current` completes a label, or returns `None` to drop the entries that have it.
-    pub(crate) fn build(self, rating: Rating, current: impl Fn(Label, u64) -> Option<Label>) -> IndicatorSet {
+    pub(crate) fn build(
+        self,
+        rating: &Rating,
+        current: impl Fn(Label, u64) -> Option<Label>,
+    ) -> IndicatorSet {
         let Self { mut hosts, mut keys, labels: numbered, .. } = self;
         let mut labels = vec![None; numbered.len()];
         for ((label, version), number) in numbered {
@@ -83,7 +87,7 @@ impl SetBuilder {
 
         let LabelLists { rows, known, numbers, .. } = lists;
         let numbers = if known.len() > 1 { numbers } else { Vec::new() };
-        let mut bytes = header(rating);
+        let mut bytes = header::write(rating, &Exceptions::default());
         for section in
             [heads, tails.ends, tails.bytes, others.ends, others.bytes, rows.ends, rows.bytes, numbers]
         {

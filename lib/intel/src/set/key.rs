@@ -15,6 +15,19 @@ pub(crate) enum Kind {
     Ja4 = 3,
 }
 
+impl Kind {
+    pub(crate) const ALL: [Self; 4] = [Self::Network, Self::Name, Self::Url, Self::Ja4];
+
+    pub(crate) const fn of(indicator: &Indicator) -> Self {
+        match indicator {
+            Indicator::Network(_) => Self::Network,
+            Indicator::Name(_) => Self::Name,
+            Indicator::Url(_) => Self::Url,
+            Indicator::Ja4(_) => Self::Ja4,
+        }
+    }
+}
+
 pub(super) fn of(indicator: &Indicator) -> Box<[u8]> {
     let key = |kind: Kind, value: &[u8]| [&[kind as u8], value].concat().into();
     match indicator {
@@ -41,7 +54,7 @@ pub(super) fn network(key: &[u8]) -> Option<Prefix> {
 pub(super) fn indicator(key: &[u8]) -> Option<Indicator> {
     let (kind, value) = key.split_first()?;
     let text = || String::from_utf8(value.to_vec()).ok().filter(|_| escape::is_plain(value));
-    match [Kind::Network, Kind::Name, Kind::Url, Kind::Ja4].get(usize::from(*kind))? {
+    match Kind::ALL.get(usize::from(*kind))? {
         Kind::Network => network(key).map(Indicator::Network),
         Kind::Name => text().map(Indicator::Name),
         Kind::Url => text().map(Indicator::Url),

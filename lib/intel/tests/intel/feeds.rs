@@ -1,17 +1,18 @@
 //! Feeds, from their documents to their listings.
 
+mod choices;
 mod formats;
 mod guards;
 mod objects;
 mod sets;
 
 use netguard_core::{feed::FeedSettings, time::Timestamp};
-use netguard_intel::{Guard, ReadFeed, UnreadableFeed, read_feed};
+use netguard_intel::{Guard, ReadFeed, UnreadableList, read_feed};
 
 /// 2027-01-15T08:00:00Z.
 const NOW: Timestamp = Timestamp::from_secs(1_800_000_000);
 
-fn read(bytes: impl AsRef<[u8]>) -> Result<ReadFeed, UnreadableFeed> {
+fn read(bytes: impl AsRef<[u8]>) -> Result<ReadFeed, UnreadableList> {
     read_feed(bytes.as_ref(), &FeedSettings::default(), &Guard::default(), NOW)
 }
 

@@ -62,6 +62,7 @@ pub enum FeedCommand {
 
 /// What a try gave. Each reason has at most 512 bytes, and no control characters.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::large_enum_variant, reason = "its command is in a box")]
 pub enum FetchResult {
     /// A good fetch or upload, also one that found the same set.
     Set(FeedSet),

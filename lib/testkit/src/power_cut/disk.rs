@@ -4,10 +4,8 @@
 //! and the device write sectors at any time and in any order. Changes of names are applied in order, as by file systems
 //! with a journal.
 
-use super::{
-    recording::{Operation, Sync},
-    seeded_random::{SeededRandom, mix},
-};
+use super::recording::{Operation, Sync};
+use crate::random::{SeededRandom, mix};
 use std::{
     collections::{BTreeMap, HashMap},
     fs,

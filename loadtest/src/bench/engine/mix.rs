@@ -107,7 +107,7 @@ impl Mix {
 /// Sends a SYN to a server from a random source between 11.0.0.0 and 76.255.255.255. No client has such an
 /// address.
 fn send_spoofed_syn(traffic: &mut Traffic) {
-    let [first, second, third, fourth, port @ .., host, service] = traffic.dice.next().to_le_bytes();
+    let [first, second, third, fourth, port @ .., host, service] = traffic.dice.number().to_le_bytes();
     let source = Ipv4Addr::new(11 + first % 66, second, third, fourth);
     let from = Endpoint { address: source.into(), port: u16::from_le_bytes(port).max(1_024) };
     let port = FLOODED_PORTS.get(usize::from(service) % FLOODED_PORTS.len()).copied().unwrap_or(80);

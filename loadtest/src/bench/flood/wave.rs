@@ -2,12 +2,12 @@
 
 use crate::{
     bench::engine::mix::SERVERS,
-    schedules::random::SeededRandom,
     traffic::{
         fleet::{Host, mac_address},
         frame::{ACK, Endpoint, IcmpMessage, PSH, Route, SYN, Segment},
     },
 };
+use netguard_testkit::random::SeededRandom;
 use std::net::{IpAddr, Ipv4Addr};
 
 /// The kind of packets in a wave.
@@ -54,7 +54,7 @@ impl Wave {
 
     /// Generates the packets of the five-tuple with this number, and passes them to `on_packet`.
     pub(super) fn generate(self, number: u32, random: &mut SeededRandom, on_packet: &mut impl FnMut(&[u8])) {
-        let random_bytes = random.next().to_le_bytes();
+        let random_bytes = random.number().to_le_bytes();
         let [low, high, service, host, sequence @ ..] = random_bytes;
         let source = source_address(number);
         let from = Endpoint { address: source.into(), port: u16::from_le_bytes([low, high]).max(1_024) };

@@ -1,10 +1,8 @@
 //! The mails about the attacks to the person on duty.
 
 use super::*;
-use crate::{
-    fleet::relays::Relay,
-    receivers::mail::{MailServer, ReceivedMail},
-};
+use crate::fleet::relays::Relay;
+use netguard_testkit::servers::mail::{MailServer, ReceivedMail};
 use serde_json::json;
 
 /// Time limit for a mail after the attacks. It usually arrives before they end.
@@ -23,7 +21,7 @@ impl PersonOnDuty {
         binaries: &Binaries,
         log: &str,
     ) -> anyhow::Result<Self> {
-        let mailbox = MailServer::start().await?;
+        let mailbox = MailServer::start(|_| "250 ok").await;
         let channel = json!({
             "to": "email", "server": mailbox.url(), "starttls": false,
             "from": "NetGuard <netguard@example.org>", "recipients": ["on-duty@example.org"],
@@ -38,7 +36,7 @@ impl PersonOnDuty {
 
     /// Returns the first mail that names this attacker.
     fn mail_about(&self, attacker: &str) -> Option<ReceivedMail> {
-        self.mailbox.mails().into_iter().find(|mail| mail.text.contains(attacker))
+        self.mailbox.mails().into_iter().find(|mail| mail.body().contains(attacker))
     }
 }
 
@@ -57,7 +55,7 @@ impl Demonstration<'_> {
             tokio::time::sleep(POLL_INTERVAL).await;
         };
         let count = self.on_duty.mailbox.mails().len();
-        let Some(ReceivedMail { subject, text }) = mail else {
+        let Some((subject, text)) = mail.map(|mail| (mail.header("Subject"), mail.body())) else {
             self.record_failure(format!("none of {count} mails is about the attacker {attacker}"));
             return Ok(None);
         };

@@ -68,7 +68,7 @@ fn separate_connections(
 ) -> Sources {
     let server = Endpoint { address: attempt.random_outside_address(traffic), port: 443 };
     let host = attempt.target(0).address;
-    let name = name.map(|name| format!("{name}.{}.example", traffic.dice.next() % 10_000));
+    let name = name.map(|name| format!("{name}.{}.example", traffic.dice.number() % 10_000));
     attempt.repeat(traffic, move |traffic, _| {
         if let Some(name) = &name {
             look_up(traffic, attempt, name, server.address);

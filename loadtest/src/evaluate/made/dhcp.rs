@@ -38,7 +38,7 @@ pub(super) const ATTACKS: &[Attack] = &[
 
 fn send_discovers(traffic: &mut Traffic, attempt: Attempt, is_new_each_time: bool) -> Sources {
     attempt.repeat(traffic, move |traffic, number| {
-        let random = if is_new_each_time { traffic.dice.next() } else { 7 };
+        let random = if is_new_each_time { traffic.dice.number() } else { 7 };
         let [a, b, c, d, ..] = random.to_le_bytes();
         let client = [2, 0xaa, a, b, c, d];
         let transaction = u32::try_from(number & 0xffff_ffff).unwrap_or(0);

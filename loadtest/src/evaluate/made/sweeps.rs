@@ -93,7 +93,7 @@ fn ping_sweep(traffic: &mut Traffic, attempt: Attempt, kind: u8, length: usize) 
     let sources = exactly(&attackers);
     attempt.repeat(traffic, move |traffic, number| {
         for attacker in &attackers {
-            let mut rest = traffic.dice.next().to_le_bytes()[..2].to_vec();
+            let mut rest = traffic.dice.number().to_le_bytes()[..2].to_vec();
             rest.resize(length, 0);
             send_icmp(traffic, *attacker, unused_address(number, attempt.shape.is_ipv6), [kind, 0], &rest);
         }

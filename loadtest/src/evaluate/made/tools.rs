@@ -29,7 +29,7 @@ fn send_segment(
     window: u16,
     options: &[u8],
 ) -> Segment {
-    let random = traffic.dice.next();
+    let random = traffic.dice.number();
     let sequence = u32::try_from(random >> 32).unwrap_or(0);
     // Both tools write an acknowledgement number, whatever the flags are.
     let acknowledgement = u32::try_from(random & 0xffff_ffff).unwrap_or(0);

@@ -58,7 +58,7 @@ pub(super) fn begin(traffic: &mut Traffic) {
         look_up(traffic, MAIL, &domain, RecordType::Txt, true);
         look_up(traffic, MAIL, &format!("s2024._domainkey.{domain}"), RecordType::Txt, true);
         look_up(traffic, MAIL, &format!("_dmarc.{domain}"), RecordType::Txt, true);
-        let [a, b, c, ..] = traffic.dice.next().to_le_bytes();
+        let [a, b, c, ..] = traffic.dice.number().to_le_bytes();
         look_up(traffic, MAIL, &format!("{a}.{b}.{c}.91.zen.spamhaus.org"), RecordType::A, false);
         traffic.random_interval(mean)
     });
@@ -71,7 +71,7 @@ fn reverse_lookups(traffic: &mut Traffic, host: Host) {
     let first = traffic.random_interval(mean);
     traffic.repeat("reverse lookups of logs", first, move |traffic| {
         for _ in 0..150 {
-            let [a, b, c, d, ..] = traffic.dice.next().to_le_bytes();
+            let [a, b, c, d, ..] = traffic.dice.number().to_le_bytes();
             let exists = traffic.one_in(2);
             look_up(
                 traffic,

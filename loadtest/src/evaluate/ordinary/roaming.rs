@@ -63,7 +63,7 @@ fn office_visitors(traffic: &mut Traffic, number: u8) {
         traffic.once("offices behind one address", delay, move |traffic| {
             // The SYN's number is within the window of the old connection. The server answers for that
             // connection, and the client resets it (RFC 9293 section 3.5.1).
-            let random = traffic.dice.next() & 0xffff_ffff;
+            let random = traffic.dice.number() & 0xffff_ffff;
             let sequence = u32::try_from(random).unwrap_or(0);
             let at = |micros| time_after_close(&old_connection, micros);
             let syn = Segment { flags: SYN, sequence, acknowledgement: 0 };

@@ -35,6 +35,12 @@ impl Counterpart for Parquet {
         let printed = self.place.run(&self.python, &[&self.program, &files, &own])?;
         // Java prints its warnings before.
         let found = printed.lines().rfind(|line| line.starts_with('{')).unwrap_or_default();
+        if found != "{}" {
+            let program = self.place.write("check_snowflake.py", include_str!("check_snowflake.py"))?;
+            let statements =
+                self.place.write("snowflake.sql", include_str!("../../../../packaging/snowflake.sql"))?;
+            self.place.run(&self.python, &[&program, &statements, &self.place.file("copy")?])?;
+        }
         serde_json::from_str(found).context("the readers printed no JSON")
     }
 

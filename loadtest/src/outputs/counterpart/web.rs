@@ -1,7 +1,10 @@
 //! Servers of the lab in place of Splunk's HTTP Event Collector and of a webhook.
 
 use super::{Arrivals, Counterpart, Place, quoted_after};
-use crate::receivers::web::{Request, Response, WebServer};
+use netguard_testkit::servers::{
+    Listener,
+    web::{self, Request, Response},
+};
 use serde_json::{Value, json};
 use std::{
     fs,
@@ -14,7 +17,7 @@ use std::{
 pub(super) struct Web {
     settings: Value,
     received: Arc<Mutex<Arrivals>>,
-    _server: WebServer,
+    _server: Listener,
 }
 
 impl Web {
@@ -33,10 +36,10 @@ impl Web {
 }
 
 /// Counts the events in each request.
-async fn serve(answer: &'static str) -> anyhow::Result<(WebServer, Arc<Mutex<Arrivals>>)> {
+async fn serve(answer: &'static str) -> anyhow::Result<(Listener, Arc<Mutex<Arrivals>>)> {
     let received: Arc<Mutex<Arrivals>> = Arc::default();
     let counted = Arc::clone(&received);
-    let server = WebServer::start((Ipv4Addr::LOCALHOST, 0), move |Request { body, .. }| {
+    let server = web::start((Ipv4Addr::LOCALHOST, 0), move |Request { body, .. }| {
         let mut all = counted.lock().unwrap_or_else(PoisonError::into_inner);
         for (id, count) in quoted_after(&String::from_utf8_lossy(&body), "\"event_id\":\"") {
             *all.entry(id).or_default() += count;

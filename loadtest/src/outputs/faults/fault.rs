@@ -1,8 +1,9 @@
 //! The faults that the lab can cause.
 
 use super::{Trial, target::Trouble};
-use crate::{fleet::POLL_INTERVAL, schedules::random::SeededRandom};
+use crate::fleet::POLL_INTERVAL;
 use anyhow::Context;
+use netguard_testkit::random::SeededRandom;
 use std::{
     fmt,
     time::{Duration, Instant},

@@ -1,6 +1,9 @@
 //! A search engine that only counts documents, so that it needs few resources itself.
 
-use crate::receivers::web::{Request, Response, WebServer};
+use netguard_testkit::servers::{
+    Listener,
+    web::{self, Request, Response},
+};
 use serde_json::json;
 use std::{
     net::{Ipv4Addr, SocketAddr},
@@ -17,7 +20,7 @@ const CREATED: &str = r#"{"create":{"status":201}}"#;
 pub(super) struct BulkTarget {
     address: SocketAddr,
     received: Arc<Received>,
-    server: Option<WebServer>,
+    server: Option<Listener>,
 }
 
 #[derive(Debug, Default)]
@@ -57,12 +60,12 @@ impl BulkTarget {
     }
 }
 
-async fn serve(address: SocketAddr, received: Arc<Received>) -> anyhow::Result<WebServer> {
+async fn serve(address: SocketAddr, received: Arc<Received>) -> anyhow::Result<Listener> {
     // The version of this index template is higher than that of the relay's own, so the relay does not replace it.
     let template = json!({ "version": { "number": "8.0.0" },
         "index_templates": [{ "name": "netguard", "index_template": { "version": 1_000_000 } }] })
     .to_string();
-    let answer = move |Request { line, body }: Request| {
+    let answer = move |Request { line, body, .. }: Request| {
         if !line.starts_with("POST ") {
             return Response::new(200, template.clone());
         }
@@ -74,5 +77,5 @@ async fn serve(address: SocketAddr, received: Arc<Received>) -> anyhow::Result<W
         let items = vec![CREATED; documents].join(",");
         Response::new(200, format!("{{\"took\":1,\"errors\":false,\"items\":[{items}]}}"))
     };
-    WebServer::start(address, answer).await
+    Ok(web::start(address, answer).await?)
 }

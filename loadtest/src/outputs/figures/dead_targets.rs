@@ -5,12 +5,15 @@ use crate::{
     figures::{Spread, milliseconds},
     fleet::{Binaries, relays::Relay},
     outputs::{OutputsArgs, emitter::Emitter},
-    receivers::web::{Request, Response, WebServer},
     schedules::Cluster,
     world::{World, tap},
 };
 use anyhow::{Context, ensure};
 use netguard_core::time::parse_eve_time;
+use netguard_testkit::servers::{
+    Listener,
+    web::{self, Request, Response},
+};
 use serde_json::json;
 use std::{
     net::Ipv4Addr,
@@ -51,10 +54,9 @@ pub(super) async fn measure(
 ) -> anyhow::Result<Influence> {
     let arrived: Arc<Mutex<Arrived>> = Arc::default();
     let counted = Arc::clone(&arrived);
-    let working =
-        WebServer::start((Ipv4Addr::LOCALHOST, 0), move |request| count(&counted, &request)).await?;
-    let failing = WebServer::start((Ipv4Addr::LOCALHOST, 0), |_| Response::new(200, "")).await?;
-    let output = |server: &WebServer, name: String| {
+    let working = web::start((Ipv4Addr::LOCALHOST, 0), move |request| count(&counted, &request)).await?;
+    let failing = web::start((Ipv4Addr::LOCALHOST, 0), |_| Response::new(200, "")).await?;
+    let output = |server: &Listener, name: String| {
         let url = format!("{}/{name}", server.url());
         json!({ "to": "webhook", "name": name, "url": url, "types": ["loss"] })
     };

@@ -3,7 +3,6 @@
 use super::{Simulator, directory};
 use crate::{
     scale::records::{Sighting, host_address, noise},
-    schedules::random::SeededRandom,
     world::namespace::INTERFACE,
 };
 use anyhow::{Context, ensure};
@@ -22,6 +21,7 @@ use netguard_proto::{
     convert::WantedContents,
     v1::{ReadContentRequest, content_service_client::ContentServiceClient},
 };
+use netguard_testkit::random::SeededRandom;
 use std::{rc::Rc, sync::Arc, time::Duration};
 use tokio::{
     sync::{mpsc, oneshot, watch},

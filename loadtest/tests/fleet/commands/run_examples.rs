@@ -22,7 +22,7 @@ const SETUP: &str = "
     ipset create bad hash:ip; ipset add bad 192.0.2.66
     nft 'add table inet filter; add set inet filter blocked { type ipv4_addr; }'
     nft 'add element inet filter blocked { 192.0.2.67 }'
-    echo 192.0.2.68 > drop.txt
+    echo 192.0.2.68 | tee attacks.csv > drop.txt
 echo 192.168.1.50 > trial.txt
     printf '%064d\\n' 7 > backup.key
     netguard-admin people add alice --role owner

@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     config::OutputConfig,
-    testing::{settings, smtp::MailServer, write_secret},
+    testing::{MailServer, settings, write_secret},
 };
 use netguard_testkit::requirements::has_programs;
 use rustls::{

@@ -6,7 +6,7 @@ use crate::{
         channel::Sent,
         notice::{Notice, NoticeAlert},
     },
-    testing::{Request, smtp::MailServer},
+    testing::{MailServer, Request},
 };
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 
@@ -125,7 +125,10 @@ async fn an_attackers_text_adds_no_header_to_a_mail() {
     notice.title = notice.alerts[0].summary.clone();
     assert_eq!(parse(&settings).channel().unwrap().send(&notice).await, Sent::Delivered);
     let mail = server.mails().remove(0);
-    assert_eq!((mail.header("Bcc"), mail.recipients.as_slice()), ("", &["a@example.org".to_owned()][..]));
+    assert_eq!(
+        (mail.header("Bcc").as_str(), mail.recipients.as_slice()),
+        ("", &["a@example.org".to_owned()][..])
+    );
     assert!(mail.text.contains("text/plain") && !mail.text.contains("://evil"), "{}", mail.text);
 }
 

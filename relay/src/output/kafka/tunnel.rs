@@ -6,17 +6,17 @@
 
 use crate::{
     output::Outcome,
+    socks::read_request,
     stream::{AWAY_PAUSE, Connector, outcome_of_error},
 };
-use ring::digest::{SHA256, digest};
 use rustls::ClientConfig;
 use std::{
     io,
-    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
+    net::{Ipv4Addr, SocketAddr},
     time::Duration,
 };
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _, copy_bidirectional},
+    io::{AsyncWriteExt as _, copy_bidirectional},
     net::{TcpListener, TcpStream},
     sync::watch,
     task::JoinSet,
@@ -30,8 +30,6 @@ const MAX_CONNECTIONS: usize = 256;
 /// Time limit for a client to name its password and the broker.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-const PASSWORD_REQUIRED: [u8; 2] = [5, 2];
-const PASSWORD_ACCEPTED: [u8; 2] = [1, 0];
 const CONNECTED: [u8; 10] = [5, 0, 0, 1, 0, 0, 0, 0, 0, 0];
 
 /// A proxy that runs until it is dropped.
@@ -101,31 +99,6 @@ impl Proxy {
         self.failures.send_replace(Some(failure.map_text(|why| format!("{host}:{port}: {why}"))));
         Ok(())
     }
-}
-
-/// Checks the password, and returns the host and the port of the broker.
-async fn read_request(client: &mut TcpStream, password: &str) -> anyhow::Result<(String, u16)> {
-    let (_version, _methods) = (client.read_u8().await?, read_field(client).await?);
-    client.write_all(&PASSWORD_REQUIRED).await?;
-    let (_version, _user) = (client.read_u8().await?, read_field(client).await?);
-    // The time of a comparison of digests reveals nothing about the password.
-    let given = digest(&SHA256, &read_field(client).await?);
-    anyhow::ensure!(given.as_ref() == digest(&SHA256, password.as_bytes()).as_ref(), "wrong password");
-    client.write_all(&PASSWORD_ACCEPTED).await?;
-    let [_version, _command, _reserved, address_type] = client.read_u32().await?.to_be_bytes();
-    let host = match address_type {
-        1 => Ipv4Addr::from(client.read_u32().await?).to_string(),
-        4 => Ipv6Addr::from(client.read_u128().await?).to_string(),
-        _ => String::from_utf8(read_field(client).await?)?,
-    };
-    Ok((host, client.read_u16().await?))
-}
-
-/// Reads a length of one byte, and the bytes that follow it.
-async fn read_field(client: &mut TcpStream) -> io::Result<Vec<u8>> {
-    let mut field = vec![0; client.read_u8().await?.into()];
-    client.read_exact(&mut field).await?;
-    Ok(field)
 }
 
 #[cfg(test)]

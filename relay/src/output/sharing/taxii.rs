@@ -164,8 +164,20 @@ impl Taxii {
         }
         let pairs: Vec<_> =
             blocks.iter().map(|block| [block.indicator(self.tlp), block.sighting(self.tlp)]).collect();
+        self.store_pairs(&pairs).await
+    }
+
+    async fn store_pairs(&self, pairs: &[[Value; 2]]) -> Result<Vec<Outcome>, Outcome> {
         let (status, mut outcomes) = (self.add(pairs.as_flattened()).await?, Vec::new());
-        for [indicator, sighting] in &pairs {
+        let named = status["failures"].as_array().map_or(0, Vec::len) as u64;
+        // OpenCTI names no failures, and its collections for pushing cannot be read.
+        if pairs.len() > 1 && status["failure_count"].as_u64() > Some(named) {
+            for half in pairs.chunks(pairs.len().div_ceil(2)) {
+                outcomes.extend(Box::pin(self.store_pairs(half)).await?);
+            }
+            return Ok(outcomes);
+        }
+        for [indicator, sighting] in pairs {
             let confirmed = async {
                 self.confirm(indicator, &status).await?;
                 self.confirm(sighting, &status).await

@@ -128,3 +128,31 @@ async fn otx_gets_nothing_that_a_later_page_has_and_its_pages_are_limited() {
     assert_eq!(converse("otx", &[more.clone(), last]).await, Outcome::Delivered);
     assert!(matches!(converse("otx", &vec![more; 100]).await, Outcome::Pause(_)));
 }
+
+/// OpenCTI names no failures, and a collection for pushing cannot be read (its issues 11435 and 11642).
+#[tokio::test]
+async fn one_failure_at_opencti_refuses_only_its_block() {
+    let events = [(); 4].map(|()| Arc::new(event()));
+    // The identity, then batches of 4, 2, 1, 1 and 2 blocks, of which the second block fails.
+    let failures = Mutex::new([0, 1, 1, 0, 1, 0].into_iter());
+    let server = Server::start(move |request| {
+        Some(match request.line.starts_with("POST") {
+            true => Response(
+                200,
+                "",
+                json!({ "status": "complete", "failure_count": failures.lock().unwrap().next() }).to_string(),
+            ),
+            false => Response::status(403),
+        })
+    })
+    .await;
+    let (output, _key) = output("taxii", &server);
+    let outcomes = send(output.connect().unwrap().as_mut(), output.format().as_ref(), &events).await;
+    assert!(
+        matches!(
+            outcomes[..],
+            [Outcome::Delivered, Outcome::Refused(_), Outcome::Delivered, Outcome::Delivered]
+        ),
+        "{outcomes:?}"
+    );
+}

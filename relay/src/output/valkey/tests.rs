@@ -2,12 +2,13 @@
 
 use super::*;
 use crate::{engine::send, event::RelayEvent, format::samples, testing::write_secret};
+use netguard_testkit::servers::{Listener, valkey};
 use serde_json::json;
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex},
 };
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 
 /// Time limit for each step, far more than it needs on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(180);
@@ -23,40 +24,16 @@ struct Keys {
 struct FakeServer {
     keys: Arc<Mutex<Keys>>,
     config: ValkeyConfig,
+    _listener: Listener,
 }
 
 async fn start(keys: Keys) -> FakeServer {
-    let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("valkey://{}", server.local_addr().unwrap());
     let keys = Arc::new(Mutex::new(keys));
     let shared = keys.clone();
-    tokio::spawn(async move {
-        while let Ok((stream, _)) = server.accept().await {
-            tokio::spawn(serve(BufReader::new(stream), shared.clone()));
-        }
-    });
-    FakeServer { keys, config: ValkeyConfig { url, ..ValkeyConfig::default() } }
-}
-
-async fn number(stream: &mut BufReader<TcpStream>) -> Option<usize> {
-    let mut line = String::new();
-    stream.read_line(&mut line).await.ok()?;
-    line.get(1..)?.trim_end().parse().ok()
-}
-
-async fn serve(mut stream: BufReader<TcpStream>, keys: Arc<Mutex<Keys>>) {
-    while let Some(count) = number(&mut stream).await {
-        let mut command = Vec::new();
-        for _ in 0..count {
-            let length = number(&mut stream).await.unwrap();
-            let mut argument = vec![0; length + 2];
-            stream.read_exact(&mut argument).await.unwrap();
-            argument.truncate(length);
-            command.push(String::from_utf8(argument).unwrap());
-        }
-        let answer = keys.lock().unwrap().answer(&command);
-        stream.get_mut().write_all(format!("{answer}\r\n").as_bytes()).await.unwrap();
-    }
+    let answer = move |command: &[String]| (shared.lock().unwrap().answer(command), Duration::ZERO);
+    let listener = valkey::start(([127, 0, 0, 1], 0), answer).await.unwrap();
+    let url = format!("valkey://{}", listener.address);
+    FakeServer { keys, config: ValkeyConfig { url, ..ValkeyConfig::default() }, _listener: listener }
 }
 
 impl Keys {

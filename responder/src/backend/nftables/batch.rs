@@ -205,7 +205,7 @@ impl Netlink {
     /// ruleset has another one.
     pub(super) fn commit(&mut self, batch: &Batch, generation: Option<u32>) -> Result<(), Unwritten> {
         // Discards late answers to requests that timed out.
-        let _ = self.socket.drain_answers(|_, _| {});
+        let _ = self.socket.socket.drain_answers(|_, _| {});
         let mut begin = Vec::new();
         put_message(&mut begin, (BATCH_BEGIN, FLAG_REQUEST, sequence(0)), (0, RESOURCE_NFTABLES), |into| {
             if let Some(generation) = generation {
@@ -216,7 +216,7 @@ impl Netlink {
         let last = sequence(batch.places.len() + 1);
         put_message(&mut end, (BATCH_END, FLAG_REQUEST, last), (0, RESOURCE_NFTABLES), |_| {});
         let sections = [IoSlice::new(&begin), IoSlice::new(&batch.bytes), IoSlice::new(&end)];
-        self.socket.send(&sections).map_err(Unwritten::Unsent)?;
+        self.socket.socket.send(&sections).map_err(Unwritten::Unsent)?;
         self.read_answers(batch)
     }
 
@@ -224,7 +224,7 @@ impl Netlink {
     fn read_answers(&mut self, batch: &Batch) -> Result<(), Unwritten> {
         let mut refusal = None;
         let mut acknowledged = false;
-        let received = self.socket.drain_answers(|header, payload| {
+        let received = self.socket.socket.drain_answers(|header, payload| {
             if header.kind != MESSAGE_ERROR || refusal.is_some() {
                 return;
             }

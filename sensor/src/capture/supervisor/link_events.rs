@@ -3,13 +3,11 @@
 //! The messages are not parsed. After a notification all interfaces are looked at, which is correct even if messages
 //! were lost.
 
-use rustix::{
-    io::Errno,
-    net::{AddressFamily, RecvFlags, SocketFlags, SocketType, netlink},
-};
+use netguard_netlink::{ROUTE, Socket};
+use rustix::{io::Errno, net::RecvFlags};
 use std::{
     io,
-    os::fd::{AsFd, BorrowedFd, OwnedFd},
+    os::fd::{AsFd, BorrowedFd},
 };
 
 /// `RTMGRP_LINK`, `RTMGRP_IPV4_IFADDR`, `RTMGRP_IPV6_IFADDR`.
@@ -19,18 +17,14 @@ const MAX_MESSAGES: usize = 1_024;
 
 /// A socket that becomes readable with every change in the network namespace in which it was opened.
 #[derive(Debug)]
-pub(super) struct LinkEvents(OwnedFd);
+pub(super) struct LinkEvents(Socket);
 
 impl LinkEvents {
     /// Opens the socket.
     ///
     /// Errors: the kernel does not support it.
     pub(super) fn open() -> io::Result<Self> {
-        // Protocol 0 is NETLINK_ROUTE.
-        let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
-        let socket = rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, flags, None)?;
-        rustix::net::bind(&socket, &netlink::SocketAddrNetlink::new(0, GROUPS))?;
-        Ok(Self(socket))
+        Socket::subscribe(ROUTE, GROUPS).map(Self)
     }
 
     /// Reads and discards the notifications so far. Returns whether there were any.

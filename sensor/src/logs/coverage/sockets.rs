@@ -1,31 +1,17 @@
 //! Lists the sockets of TCP and SIP that listen for other hosts, and finds the owners of connections, by sock_diag
 //! (linux/inet_diag.h). Every user may do that.
 
-use rustix::{
-    io::retry_on_intr,
-    net::{
-        AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink,
-        sockopt::{Timeout, set_socket_timeout},
-    },
-};
+use netguard_netlink::{FLAG_DUMP, SOCK_DIAG, Socket, message::attribute};
 use std::{
     collections::BTreeSet,
     io,
     net::{IpAddr, Ipv6Addr},
-    time::Duration,
 };
 
 /// Most sockets that are kept.
 const MAX_SOCKETS: usize = 4_096;
-/// The kernel answers at once or never.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
-const RECEIVE_BYTES: usize = 64 << 10;
 
 const SOCK_DIAG_BY_FAMILY: u16 = 20;
-const FLAGS_REQUEST_DUMP: u16 = 0x301;
-const HEADER_BYTES: usize = 16;
-/// Size of the header with `struct inet_diag_req_v2`.
-const REQUEST_BYTES: u16 = 72;
 const TCP: u8 = 6;
 /// State mask `1 << TCP_LISTEN`.
 const LISTENING: u32 = 1 << 10;
@@ -76,15 +62,8 @@ fn address_at(message: &[u8], offset: usize) -> Option<IpAddr> {
     }
 }
 
-fn cgroup(mut attributes: &[u8]) -> Option<u64> {
-    loop {
-        let length = usize::from(u16::from_ne_bytes(*attributes.first_chunk()?));
-        let value = attributes.get(4..length)?;
-        if u16::from_ne_bytes(*attributes.get(2..)?.first_chunk()?) == ATTRIBUTE_CGROUP {
-            return Some(u64::from_ne_bytes(*value.first_chunk()?));
-        }
-        attributes = attributes.get(length.next_multiple_of(4)..)?;
-    }
+fn cgroup(attributes: &[u8]) -> Option<u64> {
+    Some(u64::from_ne_bytes(*attribute(attributes, ATTRIBUTE_CGROUP)?.first_chunk()?))
 }
 
 /// Returns the sockets of the network namespace in which this thread is.
@@ -121,51 +100,20 @@ pub(super) fn owner(protocol: u8, peer: IpAddr, port: u16) -> Option<(u32, Optio
 
 /// Passes on the message about each socket in these states, with this own and remote port. 0 stands for any port.
 fn dump(protocol: u8, states: u32, ports: [u16; 2], visit: &mut dyn FnMut(&[u8])) -> io::Result<()> {
-    let socket = rustix::net::socket_with(
-        AddressFamily::NETLINK,
-        SocketType::RAW,
-        SocketFlags::CLOEXEC,
-        Some(netlink::SOCK_DIAG),
-    )?;
-    set_socket_timeout(&socket, Timeout::Recv, Some(ANSWER_TIMEOUT))?;
-    let mut buffer = vec![0_u8; RECEIVE_BYTES];
+    let (mut socket, ports) = (Socket::open(SOCK_DIAG)?, ports.map(u16::to_be_bytes));
     for family in [INET, INET6] {
-        rustix::net::send(&socket, &request(family, protocol, states, ports), SendFlags::empty())?;
-        'answer: loop {
-            let (length, _) =
-                retry_on_intr(|| rustix::net::recv(&socket, &mut buffer[..], RecvFlags::empty()))?;
-            let mut rest = buffer.get(..length).unwrap_or_default();
-            while let Some((kind, payload, next)) = split_message(rest) {
-                // Anything else is the end of the answer, or the error of a kernel without this family.
-                if kind != SOCK_DIAG_BY_FAMILY {
-                    break 'answer;
-                }
-                visit(payload);
-                rest = next;
+        // `struct inet_diag_req_v2`.
+        let request =
+            [&[family, protocol, 0, 0], &states.to_ne_bytes(), ports.as_flattened(), &[0; 44]].concat();
+        match socket.exchange(SOCK_DIAG_BY_FAMILY, FLAG_DUMP, &request, visit) {
+            // A kernel may lack this family or protocol.
+            Err(error) if !matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidInput) => {
+                return Err(error);
             }
+            _ => {}
         }
     }
     Ok(())
-}
-
-fn request(family: u8, protocol: u8, states: u32, ports: [u16; 2]) -> Vec<u8> {
-    let mut message = u32::from(REQUEST_BYTES).to_ne_bytes().to_vec();
-    message.extend_from_slice(&SOCK_DIAG_BY_FAMILY.to_ne_bytes());
-    message.extend_from_slice(&FLAGS_REQUEST_DUMP.to_ne_bytes());
-    message.resize(HEADER_BYTES, 0);
-    message.extend_from_slice(&[family, protocol, 0, 0]);
-    message.extend_from_slice(&states.to_ne_bytes());
-    message.extend(ports.into_iter().flat_map(u16::to_be_bytes));
-    message.resize(usize::from(REQUEST_BYTES), 0);
-    message
-}
-
-/// Splits off the first message. Returns its kind, its payload, and the rest.
-fn split_message(bytes: &[u8]) -> Option<(u16, &[u8], &[u8])> {
-    let length = usize::try_from(u32::from_ne_bytes(*bytes.first_chunk()?)).ok()?;
-    let kind = u16::from_ne_bytes(*bytes.get(4..)?.first_chunk()?);
-    let payload = bytes.get(HEADER_BYTES..length)?;
-    Some((kind, payload, bytes.get(length.next_multiple_of(4)..).unwrap_or_default()))
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use crate::judged::{
     scene::{HOST, Scene, only},
 };
 use netguard_core::{decision::Verb, kind::Kind};
+use netguard_testkit::random::SeededRandom;
 use std::{net::Ipv4Addr, time::Duration};
 
 const PEER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 9);
@@ -18,18 +19,6 @@ fn beacon() -> Vec<(Verb, Kind, String)> {
 
 fn tunnel() -> Vec<(Verb, Kind, String)> {
     only(Verb::Throttle, Kind::DnsTunnel, "192.0.2.2")
-}
-
-/// Pseudo-random numbers that are the same each time (xorshift64).
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, end: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 >> 16) % end
-    }
 }
 
 fn bytes(count: u64) -> Vec<u8> {
@@ -61,9 +50,9 @@ fn poll(host: &str, page: &str, mut answer: impl FnMut() -> u64) -> Vec<(Verb, K
 #[test]
 fn a_beacon_to_a_peer_with_a_name_is_detected_and_a_dashboard_is_not() {
     assert_eq!(request_loop(|| 512), beacon());
-    let mut dice = Random(7);
-    assert_eq!(request_loop(|| 512 + dice.below(70)), beacon());
-    assert_eq!(request_loop(|| 512 + dice.below(2_000)), []);
+    let mut dice = SeededRandom::new(7);
+    assert_eq!(request_loop(|| 512 + dice.number_below(70)), beacon());
+    assert_eq!(request_loop(|| 512 + dice.number_below(2_000)), []);
 }
 
 #[test]
@@ -77,14 +66,14 @@ fn connectivity_checks_are_ignored_and_a_beacon_that_borrows_their_name_is_not()
 #[test]
 fn calls_to_a_relay_inside_the_network_are_detected_and_heartbeats_and_metrics_are_not() {
     let call = |host: &str, length: u64, jitter: u64| {
-        let (mut scene, mut dice) = (Scene::new(), Random(9));
+        let (mut scene, mut dice) = (Scene::new(), SeededRandom::new(9));
         let mut connection = Connection::open(&mut scene, (HOST, 50_000), (address("10.0.0.9"), 8_080));
         let request = format!("GET /{} HTTP/1.1\r\nHost: {host}\r\n\r\n", "a".repeat(200));
         let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n");
         for _ in 0..40 {
             connection.send(&mut scene, true, request.as_bytes());
             connection.send(&mut scene, false, &[head.as_bytes(), &bytes(length)].concat());
-            scene.advance(MINUTE + Duration::from_secs(dice.below(jitter + 1)));
+            scene.advance(MINUTE + Duration::from_secs(dice.number_below(jitter + 1)));
         }
         scene.decisions()
     };
@@ -97,12 +86,12 @@ fn calls_to_a_relay_inside_the_network_are_detected_and_heartbeats_and_metrics_a
 /// Exchanges messages of these sizes in one long connection, once a minute with a jitter of up to this number of
 /// seconds.
 fn long_connection(port: u16, sizes: (u64, u64), jitter: u64) -> Vec<(Verb, Kind, String)> {
-    let (mut scene, mut dice) = (Scene::new(), Random(9));
+    let (mut scene, mut dice) = (Scene::new(), SeededRandom::new(9));
     let mut connection = Connection::open(&mut scene, (HOST, 50_000), (PEER, port));
     for _ in 0..60 {
         connection.send(&mut scene, true, &bytes(sizes.0));
         connection.send(&mut scene, false, &bytes(sizes.1));
-        scene.advance(Duration::from_millis(60_000 - 1_000 * jitter + dice.below(2_000 * jitter + 1)));
+        scene.advance(Duration::from_millis(60_000 - 1_000 * jitter + dice.number_below(2_000 * jitter + 1)));
     }
     scene.decisions()
 }
@@ -149,8 +138,8 @@ fn commands_within_one_conversation_of_datagrams_are_detected_without_jitter() {
 
 #[test]
 fn regular_sessions_of_voice_or_games_are_ignored_and_identical_ones_are_detected() {
-    let mut dice = Random(3);
-    assert_eq!(datagrams(false, || 500 + dice.below(30_000)), []);
+    let mut dice = SeededRandom::new(3);
+    assert_eq!(datagrams(false, || 500 + dice.number_below(30_000)), []);
     assert_eq!(datagrams(false, || 400), beacon());
 }
 
@@ -192,20 +181,20 @@ fn look_up_at_pace(
     scene.decisions()
 }
 
-fn digits(dice: &mut Random, count: usize) -> String {
-    (0..count).map(|_| char::from_digit(u32::try_from(dice.below(16)).unwrap(), 16).unwrap()).collect()
+fn digits(dice: &mut SeededRandom, count: usize) -> String {
+    (0..count).map(|_| char::from_digit(u32::try_from(dice.number_below(16)).unwrap(), 16).unwrap()).collect()
 }
 
 #[test]
 fn a_dns_tunnel_without_a_domain_is_detected() {
-    let mut dice = Random(5);
+    let mut dice = SeededRandom::new(5);
     let found = look_up(PEER, |_| (format!("dnscat.{}", digits(&mut dice, 34)), digits(&mut dice, 34)));
     assert_eq!(found, tunnel());
 }
 
 #[test]
 fn data_transfer_in_dns_answers_is_detected() {
-    let mut dice = Random(5);
+    let mut dice = SeededRandom::new(5);
     let counted = look_up(RESOLVER, |number| (format!("{number}.f.example.com"), digits(&mut dice, 180)));
     assert_eq!(counted, tunnel(), "names that count up");
     let one = look_up(PEER, |_| ("f.example.com".to_owned(), digits(&mut dice, 180)));
@@ -214,7 +203,7 @@ fn data_transfer_in_dns_answers_is_detected() {
 
 #[test]
 fn lookups_for_mail_policies_blocklists_and_antivirus_are_ignored() {
-    let mut dice = Random(5);
+    let mut dice = SeededRandom::new(5);
     let key = digits(&mut dice, 200);
     for (case, found) in [
         (
@@ -246,7 +235,7 @@ fn lookups_for_mail_policies_blocklists_and_antivirus_are_ignored() {
 
 #[test]
 fn tunnels_under_local_domains_are_detected_and_the_usual_names_there_are_not() {
-    let mut dice = Random(5);
+    let mut dice = SeededRandom::new(5);
     let mut query = |pattern: &str| {
         look_up(RESOLVER, |number| {
             let name = pattern.replace('#', &number.to_string()).replace('*', &digits(&mut dice, 50));
@@ -275,7 +264,7 @@ fn tunnels_under_local_domains_are_detected_and_the_usual_names_there_are_not() 
 
 #[test]
 fn a_short_download_in_txt_answers_is_detected_and_keys_tokens_and_a_status_are_not() {
-    let mut dice = Random(5);
+    let mut dice = SeededRandom::new(5);
     let mut fetch = |count, seconds, tag: &str, length| {
         look_up_at_pace(RESOLVER, count, Duration::from_secs(seconds), |number| {
             (format!("s{number}.example.com"), format!("{tag}{}", digits(&mut dice, length)))
@@ -290,7 +279,7 @@ fn a_short_download_in_txt_answers_is_detected_and_keys_tokens_and_a_status_are_
 
 #[test]
 fn a_dns_load_test_is_ignored_and_tunnels_at_its_pace_are_not() {
-    let mut dice = Random(5);
+    let mut dice = SeededRandom::new(5);
     let mut query = |millis, labels: &[usize], answer| {
         look_up_at_pace(RESOLVER, 300, Duration::from_millis(millis), |_| {
             let labels: Vec<_> = labels.iter().map(|length| digits(&mut dice, *length)).collect();

@@ -6,6 +6,7 @@ use crate::judged::{
     scene::{HOST, Scene},
 };
 use netguard_core::decision::Verb;
+use netguard_testkit::random::SeededRandom;
 use proptest::prelude::*;
 use std::{net::Ipv4Addr, time::Duration};
 
@@ -38,36 +39,20 @@ fn send_legitimate_traffic(scene: &mut Scene, turn: u32) {
     send(udp((RESOLVER, 53), (HOST, client), b"there"));
 }
 
-struct Random(u64);
-
-impl Random {
-    /// xorshift64 (Marsaglia, 2003).
-    fn next(&mut self) -> u32 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        u32::try_from(self.0 >> 32).unwrap()
-    }
-
-    fn byte(&mut self) -> u8 {
-        u8::try_from(self.next() % 256).unwrap()
-    }
-}
-
-fn forged_packet(random: &mut Random) -> Vec<u8> {
-    let source = match random.next() % 8 {
+fn forged_packet(random: &mut SeededRandom) -> Vec<u8> {
+    let source = match random.word() % 8 {
         0 => RESOLVER,
         1 => BALANCER,
         2 => CUSTOMER,
         3 => HOST,
         // A few sources repeatedly, and many others once.
-        4 | 5 => source_address(random.next() % 16),
-        _ => source_address(random.next()),
+        4 | 5 => source_address(random.word() % 16),
+        _ => source_address(random.word()),
     };
-    let from = (source, port(random.next()));
-    let to = (HOST, if random.next().is_multiple_of(2) { 443 } else { port(random.next() % 2_000) });
-    let numbers = (random.next(), random.next());
-    match random.next() % 16 {
+    let from = (source, port(random.word()));
+    let to = (HOST, if random.word().is_multiple_of(2) { 443 } else { port(random.word() % 2_000) });
+    let numbers = (random.word(), random.word());
+    match random.word() % 16 {
         // All combinations of flags, and sequence numbers that may be right by chance.
         0..=3 => tcp(from, to, random.byte(), numbers, &[]),
         4 => tcp(from, to, random.byte(), (numbers.0 % 1_000, numbers.1 % 1_000), b"data"),
@@ -78,7 +63,7 @@ fn forged_packet(random: &mut Random) -> Vec<u8> {
         8 | 9 => udp(from, to, b"data"),
         10 => icmp(random.byte() % 20, random.byte() % 16, source, HOST, &udp(to, from, &[])),
         11 => {
-            let from = format!("2001:db8:{:x}::1", random.next() % 65_536).parse().unwrap();
+            let from = format!("2001:db8:{:x}::1", random.word() % 65_536).parse().unwrap();
             let message = [random.byte(), random.byte() % 8, 0, 0, 0, 0, 0, 0];
             ipv6(ICMPV6, from, "2001:db8::2".parse().unwrap(), &message)
         }
@@ -90,9 +75,9 @@ fn forged_packet(random: &mut Random) -> Vec<u8> {
             let segment = tcp(from, to, random.byte(), numbers, &[0; 12]);
             fragment(
                 segment,
-                port(random.next() % 64),
-                port(random.next() % 4) * 4,
-                random.next().is_multiple_of(2),
+                port(random.word() % 64),
+                port(random.word() % 4) * 4,
+                random.word().is_multiple_of(2),
             )
         }
     }
@@ -105,13 +90,13 @@ fn a_million_forged_packets_block_nobody() {
         send_legitimate_traffic(&mut scene, turn);
         scene.advance(Duration::from_secs(1));
     }
-    let mut random = Random(0x1234_5678_9abc_def0);
+    let mut random = SeededRandom::new(0x1234_5678_9abc_def0);
     for number in 0..PACKETS {
         if number.is_multiple_of(20_000) {
             send_legitimate_traffic(&mut scene, 10 + number / 20_000);
         }
         if number.is_multiple_of(16) {
-            let [claimed, asked] = [RESOLVER, source_address(random.next())];
+            let [claimed, asked] = [RESOLVER, source_address(random.word())];
             scene.send_frame(&arp(1 + random.byte() % 2, random.byte(), claimed, asked), MOMENT);
         }
         scene.send(&forged_packet(&mut random), MOMENT);

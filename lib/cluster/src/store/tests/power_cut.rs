@@ -12,8 +12,8 @@ use crate::store::{Log, Snapshots, StoreError, StoreKind, StoredSnapshot};
 use netguard_testkit::power_cut::{
     disk::{Disk, Loss},
     recording::{Operation, Recorder},
-    seeded_random::SeededRandom,
 };
+use netguard_testkit::random::SeededRandom;
 use std::{
     collections::VecDeque,
     env, fs,

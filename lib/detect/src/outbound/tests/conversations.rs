@@ -39,7 +39,8 @@ fn converse(
 /// Returns the number of beacons found for check-ins of `payload` bytes about once a minute in one
 /// conversation.
 fn check_ins(peer: IpAddr, protocol: Protocol, payload: u32, jitter: f64, seed: u64) -> usize {
-    let (mut outbound, mut dice) = (OutboundDetector::new(OutboundLimits::default(), 1), SplitMix64(seed));
+    let (mut outbound, mut dice) =
+        (OutboundDetector::new(OutboundLimits::default(), 1), SeededRandom::new(seed));
     // Every other packet is the response, which follows at once.
     let mut is_answer = true;
     let seconds = || {
@@ -65,7 +66,7 @@ fn check_ins_within_one_long_connection_are_detected_with_and_without_jitter() {
 fn opening_a_connection_in_advance_does_not_count_as_a_call() {
     for seed in 0..50 {
         let (mut outbound, mut dice) =
-            (OutboundDetector::new(OutboundLimits::default(), 1), SplitMix64(seed));
+            (OutboundDetector::new(OutboundLimits::default(), 1), SeededRandom::new(seed));
         let flow = tuple(PUBLIC, Protocol::TCP, 443, 50_000);
         let mut at = Timestamp::from_secs(1_000_000);
         outbound.on_connection(&flow, at);
@@ -96,12 +97,12 @@ fn keep_alives_and_datagrams_by_a_timer_within_a_network_are_not_reported() {
 fn keep_alives_at_random_intervals_are_not_reported_if_there_are_calls_between_them() {
     for seed in 0..50 {
         let (mut outbound, mut dice) =
-            (OutboundDetector::new(OutboundLimits::default(), 1), SplitMix64(seed));
-        let mut calls = SplitMix64(seed + 1_000);
+            (OutboundDetector::new(OutboundLimits::default(), 1), SeededRandom::new(seed));
+        let mut calls = SeededRandom::new(seed + 1_000);
         let flow = tuple(PUBLIC, Protocol::UDP, 10_000, 50_000);
         let seconds = || 24.0 + 5.0 * dice.fraction();
         converse(&mut outbound, &flow, 1_000, seconds, || {
-            if calls.next_number().is_multiple_of(10) { 40_000 } else { 28 }
+            if calls.number().is_multiple_of(10) { 40_000 } else { 28 }
         });
         assert_eq!(outbound.take_findings(), [], "seed {seed}");
     }
@@ -112,18 +113,14 @@ fn chat_and_push_within_one_long_connection_are_not_reported() {
     for mean in [5.0, 20.0, 60.0, 300.0] {
         for seed in 0..50 {
             let (mut outbound, mut dice) =
-                (OutboundDetector::new(OutboundLimits::default(), 1), SplitMix64(seed));
-            let mut sizes = SplitMix64(seed + 1_000);
+                (OutboundDetector::new(OutboundLimits::default(), 1), SeededRandom::new(seed));
+            let mut sizes = SeededRandom::new(seed + 1_000);
             let flow = tuple(PUBLIC, Protocol::TCP, 443, 50_000);
             // A ping after half a minute of silence, and messages that people write.
             let seconds = || f64::min(30.0, -mean * (1.0 - dice.fraction()).ln());
             converse(&mut outbound, &flow, 3_000, seconds, || {
-                u32::try_from(if sizes.next_number().is_multiple_of(2) {
-                    40
-                } else {
-                    150 + sizes.next_number() % 900
-                })
-                .unwrap()
+                u32::try_from(if sizes.number().is_multiple_of(2) { 40 } else { 150 + sizes.number() % 900 })
+                    .unwrap()
             });
             assert_eq!(outbound.take_findings(), [], "a message every {mean} s, seed {seed}");
         }
@@ -135,7 +132,7 @@ fn a_tunnel_with_keep_alives_is_no_beacon_for_any_traffic() {
     for mean in [1.0, 3.0, 8.0, 15.0, 30.0, 60.0, 300.0] {
         for seed in 0..40 {
             let (mut outbound, mut dice) =
-                (OutboundDetector::new(OutboundLimits::default(), 1), SplitMix64(seed));
+                (OutboundDetector::new(OutboundLimits::default(), 1), SeededRandom::new(seed));
             // WireGuard's keep-alive comes 25 s after the last packet.
             let flow = tuple(PUBLIC, Protocol::UDP, 51_820, 51_820);
             let seconds = || f64::min(25.0, -mean * (1.0 - dice.fraction()).ln());
@@ -147,7 +144,8 @@ fn a_tunnel_with_keep_alives_is_no_beacon_for_any_traffic() {
 
 #[test]
 fn peer_to_peer_traffic_from_one_port_is_not_reported() {
-    let (mut outbound, mut dice) = (OutboundDetector::new(OutboundLimits::default(), 1), SplitMix64(3));
+    let (mut outbound, mut dice) =
+        (OutboundDetector::new(OutboundLimits::default(), 1), SeededRandom::new(3));
     for round in 0..200 {
         for peer in 0..50 {
             let flow = tuple(
@@ -156,7 +154,7 @@ fn peer_to_peer_traffic_from_one_port_is_not_reported() {
                 6_000 + u16::from(peer),
                 6_881,
             );
-            let at = Timestamp::from_micros(round * 900_000_000 + dice.next_number() % 300_000_000);
+            let at = Timestamp::from_micros(round * 900_000_000 + dice.number() % 300_000_000);
             if round == 0 {
                 outbound.on_connection(&flow, at);
             } else {

@@ -2,11 +2,11 @@
 
 use super::{NOW, found, gzip, read};
 use netguard_core::feed::{FeedFormat, FeedSettings};
-use netguard_intel::{Guard, UnreadableFeed, read_feed};
+use netguard_intel::{Guard, UnreadableList, read_feed};
 use netguard_testkit::requirements::samples;
 
 /// Returns the name, the expected result and the text of each list.
-fn lists() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
+pub(super) fn lists() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
     include_str!("lists.txt").split("=== ").skip(1).map(|list| {
         let (title, text) = list.split_once('\n').unwrap();
         let (name, expected) = title.split_once(": ").unwrap();
@@ -22,7 +22,7 @@ fn each_list_gives_its_entries_and_none_of_its_references() {
 }
 
 #[test]
-fn lists_that_windows_saved_or_gzip_packed_read_like_clean_ones() {
+pub(super) fn lists_that_windows_saved_or_gzip_packed_read_like_clean_ones() {
     for (name, _, text) in lists() {
         let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
         let utf16 = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -87,7 +87,7 @@ fn a_login_page_or_an_error_message_is_no_list() {
         "<?xml version=\"1.0\"?>",
         "Notice\n<html>\na.example",
     ] {
-        assert_eq!(read(page).unwrap_err(), UnreadableFeed::WebPage, "{page}");
+        assert_eq!(read(page).unwrap_err(), UnreadableList::WebPage, "{page}");
     }
     for message in [
         "Unauthorized",
@@ -101,7 +101,7 @@ fn a_login_page_or_an_error_message_is_no_list() {
     ] {
         assert!(read(message).is_err(), "{message:.80}");
     }
-    assert_eq!(read(&gzip(b"45.1.1.1\n45.1.1.2\n")[..20]).unwrap_err(), UnreadableFeed::Gzip);
+    assert_eq!(read(&gzip(b"45.1.1.1\n45.1.1.2\n")[..20]).unwrap_err(), UnreadableList::Damaged);
 }
 
 #[test]

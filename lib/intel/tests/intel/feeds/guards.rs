@@ -7,9 +7,13 @@ use std::net::Ipv4Addr;
 
 #[test]
 fn innocent_entries_are_refused_with_line_and_reason_and_the_rest_is_taken() {
-    let guard = Guard { allow_reserved: false, ours: vec!["45.9.9.9".parse().unwrap()] };
+    let guard = Guard { ours: vec!["45.9.9.9".parse().unwrap()], ..Guard::default() };
     for (reason, entries) in [
-        ("too-wide", "0.0.0.0/0 ::/0 46.0.0.0/11 2a10::/28 com *.com co.uk in-addr.arpa"),
+        (
+            "too-wide",
+            "0.0.0.0/0 ::/0 46.0.0.0/11 2a10::/28 com *.com co.uk in-addr.arpa github.io duckdns.org s3.amazonaws.com",
+        ),
+        ("shared", "github.com www.google.com debian.org 140.82.121.4 185.199.108.133"),
         (
             "reserved",
             "10.0.0.0/8 192.168.1.1 127.0.0.1 169.254.1.1 203.0.113.5 255.255.255.255 :: ::1 fd00::1",

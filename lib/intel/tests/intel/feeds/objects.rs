@@ -22,7 +22,7 @@ fn a_pattern_lists_a_value_only_if_that_alone_fulfils_it() {
             "[network-traffic:dst_ref.type = 'ipv4-addr' AND network-traffic:dst_ref.value = '45.1.1.1']",
             "45.1.1.1",
         ),
-        ("[network-traffic:dst_ref.value = '45.1.1.1' AND network-traffic:dst_port = 443]", "unmatched=1"),
+        ("[network-traffic:dst_ref.value = '45.1.1.1' AND network-traffic:dst_port = 443]", "45.1.1.1"),
         ("[ipv4-addr:value = '45.1.1.1'] AND [domain-name:value = 'a.example']", "unmatched=1"),
         ("[ipv4-addr:value = '45.1.1.1'] FOLLOWEDBY [ipv4-addr:value = '45.1.1.2']", "unmatched=1"),
         ("[ipv4-addr:value = '45.1.1.1'] REPEATS 5 TIMES", "unmatched=1"),

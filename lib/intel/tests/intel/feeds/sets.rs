@@ -44,7 +44,12 @@ fn confidence_decays_with_the_age_of_each_kind() {
     };
     let expected = [[100, 100, 50, 100], [52, 66, 50, 0], [0, 29, 50, 0], [0, 0, 50, 0]];
     assert_eq!([0, 7, 30, 60].map(|days| confidences(Rating::default(), days)), expected);
-    let failing = Rating { confidence: Some(80), reliability: 50, undated_seen: Some(Day::of(NOW)) };
+    let failing = Rating {
+        confidence: Some(80),
+        reliability: 50,
+        undated_seen: Some(Day::of(NOW)),
+        ..Rating::default()
+    };
     assert_eq!(confidences(failing, 15), [15, 25, 20, 0]);
 }
 
@@ -63,12 +68,12 @@ fn the_highest_of_several_feeds_counts() {
 }
 
 #[test]
-fn wide_expired_and_worthless_networks_are_not_blocked() {
+fn expired_and_worthless_networks_are_not_blocked() {
     let list = "ip,confidence,expires\n45.1.0.0/16\n45.2.0.0/15\n2a01:4f8::/31\n2a01:4f8::/32\n45.9.9.1,0\n45.9.9.2,,2027-01-16";
     let set = named("one", list, Rating::default());
     let blockable = |days| set.blockable(after(days)).map(|network| network.to_string()).collect::<Vec<_>>();
-    assert_eq!(blockable(1), ["45.9.9.2", "45.1.0.0/16", "2a01:4f8::/32"]);
-    assert_eq!(blockable(2), ["45.1.0.0/16", "2a01:4f8::/32"]);
+    assert_eq!(blockable(1), ["45.9.9.2", "45.1.0.0/16", "45.2.0.0/15", "2a01:4f8::/31", "2a01:4f8::/32"]);
+    assert_eq!(blockable(2), ["45.1.0.0/16", "45.2.0.0/15", "2a01:4f8::/31", "2a01:4f8::/32"]);
     assert_eq!([0, 4, 7].map(|offset| set.listings(offset, after(2)).count()), [6, 2, 0]);
 }
 

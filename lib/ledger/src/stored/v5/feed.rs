@@ -47,7 +47,7 @@ stored! {
         secret: Option<String>,
         allow_private: bool,
         allow_reserved: bool,
-    }
+    } without { column = None::<String>, lifetime_days = None::<u16>, exceptions = Vec::<String>::new() }
 }
 
 stored! { pub enum Provider for feed::Provider { Url, Upload, Taxii, Misp, MispFeed, Otx } }
@@ -72,7 +72,7 @@ stored! {
         unmatched: u64,
         refused: BTreeMap<String, u64>,
         samples: Vec<RefusedIndicator>,
-    }
+    } derived { reading }
 }
 
 stored! {

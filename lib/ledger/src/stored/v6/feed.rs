@@ -1,4 +1,4 @@
-//! Feeds, which can also block outgoing traffic.
+//! Feeds, which can also block outgoing traffic, and have exceptions.
 
 use crate as ledger;
 use crate::{
@@ -6,10 +6,12 @@ use crate::{
     stored::{
         Map,
         v3::{DecisionId, Prefix, Timestamp},
-        v5::{FeedBlocks, FeedFormat, FeedSet, FetchResult, Provider},
+        v4::ContentDigest,
+        v5::{FeedBlocks, FeedFormat, Provider, RefusedIndicator},
     },
 };
 use netguard_core::feed;
+use std::collections::BTreeMap;
 
 stored! { pub(crate) struct Feeds for parts::Feeds { items: Map<String, Feed>, changes: u64 } }
 stored! { pub enum FeedAction for feed::FeedAction { Alert, Block, BlockBoth } }
@@ -47,6 +49,9 @@ stored! {
         secret: Option<String>,
         allow_private: bool,
         allow_reserved: bool,
+        column: Option<String>,
+        lifetime_days: Option<u16>,
+        exceptions: Vec<String>,
     }
 }
 
@@ -62,4 +67,36 @@ stored! {
         Release { name: String, ids: Vec<DecisionId> },
         Blocked { name: String, blocks: FeedBlocks },
     }
+}
+
+stored! {
+    pub struct FeedSet for feed::FeedSet { digest: ContentDigest, size: u64, summary: FeedSummary, cursor: String }
+}
+
+stored! {
+    pub struct FeedSummary for feed::FeedSummary {
+        format: FeedFormat,
+        addresses: u64,
+        names: u64,
+        urls: u64,
+        fingerprints: u64,
+        unmatched: u64,
+        refused: BTreeMap<String, u64>,
+        samples: Vec<RefusedIndicator>,
+        reading: Reading,
+    }
+}
+
+stored! {
+    #[expect(clippy::large_enum_variant, reason = "its command is in a box")]
+    pub enum FetchResult for ledger::FetchResult {
+        Set(set: FeedSet),
+        Held { set: FeedSet, why: String },
+        Failed { why: String },
+        Relabelled { set: FeedSet, held: Option<FeedSet> },
+    }
+}
+
+stored! {
+    pub struct Reading for feed::Reading { columns: Vec<String>, examples: Vec<String>, passed_over: BTreeMap<String, u64> }
 }

@@ -109,7 +109,7 @@ fn start(traffic: &mut Traffic, rank: u32, protocol: Protocol, packets: u32, spa
 }
 
 fn random_below(traffic: &mut Traffic, bound: u64) -> u64 {
-    traffic.dice.next() % bound.max(1)
+    traffic.dice.number() % bound.max(1)
 }
 
 impl Conversation {

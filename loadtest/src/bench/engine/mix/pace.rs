@@ -25,6 +25,6 @@ impl Pace {
         let micros = self.end.as_micros().saturating_sub(traffic.now().as_micros());
         // On average, the remaining packets need the remaining time.
         let limit = (2 * micros / u64::from(self.packets_left)).min(micros);
-        Duration::from_micros(traffic.dice.next() % limit.max(1))
+        Duration::from_micros(traffic.dice.number() % limit.max(1))
     }
 }

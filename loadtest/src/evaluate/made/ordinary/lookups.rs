@@ -80,7 +80,7 @@ fn mail_policies(traffic: &mut Traffic, conditions: Conditions) {
             RecordType::Txt,
             true,
         );
-        let [a, b, c, d, ..] = traffic.dice.next().to_le_bytes();
+        let [a, b, c, d, ..] = traffic.dice.number().to_le_bytes();
         let macros = format!("{a}.{b}.{c}.{d}._i.mx.example.org._spf.vali.example");
         look_up(traffic, conditions, MAIL, &macros, RecordType::Txt, true);
         traffic.random_interval(mean)
@@ -91,7 +91,7 @@ fn mail_policies(traffic: &mut Traffic, conditions: Conditions) {
 fn blocklists(traffic: &mut Traffic, conditions: Conditions) {
     let mean = Duration::from_secs(4) / u32::try_from(conditions.rate).unwrap_or(1);
     traffic.repeat("blocklists", mean, move |traffic| {
-        let [a, b, c, d, ..] = traffic.dice.next().to_le_bytes();
+        let [a, b, c, d, ..] = traffic.dice.number().to_le_bytes();
         for list in ["zen.spamhaus.org", "bl.spamcop.net", "b.barracudacentral.org"] {
             let is_listed = traffic.one_in(5);
             look_up(traffic, conditions, MAIL, &format!("{a}.{b}.{c}.{d}.{list}"), RecordType::A, is_listed);

@@ -1,16 +1,13 @@
 //! A server of the lab that implements the protocols of several outputs, and the wrong answers of each.
 
 use super::{Target, Trouble};
-use crate::{
-    outputs::{
-        counterpart::{Arrivals, Kind, Place},
-        events::Happened,
-    },
-    receivers::{
-        syslog::SyslogServer,
-        valkey::ValkeyServer,
-        web::{Request, Response, WebServer},
-    },
+use crate::outputs::{
+    counterpart::{Arrivals, Kind, Place},
+    events::Happened,
+};
+use netguard_testkit::servers::{
+    Listener, syslog, valkey,
+    web::{self, Request, Response},
 };
 use opentelemetry_proto::tonic::{
     collector::logs::v1::ExportLogsServiceRequest, common::v1::any_value::Value as Any,
@@ -19,7 +16,6 @@ use prost::Message as _;
 use serde_json::{Value, json};
 use std::{
     collections::BTreeSet,
-    fmt::Debug,
     fs,
     net::SocketAddr,
     os::unix::fs::PermissionsExt as _,
@@ -52,7 +48,7 @@ pub(super) struct Server {
     token: String,
     state: Arc<Mutex<State>>,
     /// The listener. `None` while the target is unreachable.
-    listener: Option<Box<dyn Debug>>,
+    listener: Option<Listener>,
 }
 
 impl Server {
@@ -66,18 +62,18 @@ impl Server {
 
     async fn listen(&mut self) -> anyhow::Result<()> {
         let (kind, state) = (self.kind, Arc::clone(&self.state));
-        let listener: Box<dyn Debug> = match kind {
+        let listener = match kind {
             Kind::Syslog => {
                 let receive = move |message: &str| lock(&state).receive(message);
-                Box::new(SyslogServer::start(self.address, receive).await?)
+                syslog::start(self.address, receive).await?
             }
             Kind::Valkey => {
                 let execute = move |command: &[String]| lock(&state).answer_command(command);
-                Box::new(ValkeyServer::start(self.address, execute).await?)
+                valkey::start(self.address, execute).await?
             }
             _ => {
                 let answer = move |request| lock(&state).answer(kind, &request);
-                Box::new(WebServer::start(self.address, answer).await?)
+                web::start(self.address, answer).await?
             }
         };
         self.listener = Some(listener);
@@ -292,7 +288,8 @@ mod tests {
             )
         };
         let body = (0..3).map(document).collect::<String>().into_bytes();
-        let response = state.answer(Kind::Elasticsearch, &Request { line: "POST /_bulk".into(), body });
+        let response = state
+            .answer(Kind::Elasticsearch, &Request { line: "POST /_bulk".into(), body, ..Request::default() });
         let answer: Value = serde_json::from_slice(&response.body).unwrap();
         let status = |item: usize| answer["items"][item]["create"]["status"].as_u64();
         assert_eq!([0, 1, 2].map(status), [Some(201), Some(429), Some(201)]);

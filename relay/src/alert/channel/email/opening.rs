@@ -4,18 +4,16 @@
 
 use crate::{
     output::Outcome,
+    starttls::request_tls,
     stream::{Connection, Connector, outcome_of_error},
     tls::is_plain_text,
 };
-use netguard_core::escape;
 use std::{io, time::Duration};
 use tokio::{
-    io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, join, split},
+    io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, join, split},
     time::timeout,
 };
 
-/// Maximum number of bytes in an answer, which is enough for 32 full lines.
-const MAX_ANSWER: u64 = 16 << 10;
 /// The library expects a greeting, which servers do not repeat after STARTTLS.
 const GREETING: &[u8] = b"220 encrypted\r\n";
 
@@ -24,8 +22,6 @@ const NO_GREETING: &str =
 const NO_TLS: &str =
     "the mail server does not begin with TLS on this port: use smtp://, which switches to it";
 const NO_STARTTLS: &str = "the mail server offers no STARTTLS: enable it there, or set `starttls: false` to send without encryption";
-
-type Stream = BufReader<Box<dyn Connection>>;
 
 /// When the connection becomes encrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,38 +62,4 @@ pub(super) async fn open(
     }
     let (reader, writer) = split(connector.encrypt(stream.into_inner()).await.map_err(failed)?);
     Ok(Box::new(join(GREETING.chain(reader), writer)))
-}
-
-/// Returns whether the server offers STARTTLS, and now waits for the handshake.
-async fn request_tls(stream: &mut Stream, own_domain: &str) -> io::Result<bool> {
-    read_answer(stream).await?;
-    stream.write_all(format!("EHLO {own_domain}\r\n").as_bytes()).await?;
-    if !read_answer(stream).await?.iter().any(|extension| extension.eq_ignore_ascii_case("STARTTLS")) {
-        return Ok(false);
-    }
-    stream.write_all(b"STARTTLS\r\n").await?;
-    read_answer(stream).await.map(|_| true)
-}
-
-/// Returns the lines of a positive answer without their codes.
-async fn read_answer(stream: &mut Stream) -> io::Result<Vec<String>> {
-    let (mut answer, mut lines) = (stream.take(MAX_ANSWER), Vec::new());
-    loop {
-        let mut line = Vec::new();
-        answer.read_until(b'\n', &mut line).await?;
-        let line = String::from_utf8_lossy(&line);
-        if !line.ends_with('\n') {
-            return Err(io::Error::other("the answer of the mail server is incomplete or too long"));
-        }
-        if !line.starts_with('2') {
-            return Err(io::Error::other(format!(
-                "the mail server answered: {}",
-                escape::one_line(line.trim())
-            )));
-        }
-        lines.push(line.get(4..).unwrap_or_default().trim().to_owned());
-        if line.get(3..4) != Some("-") {
-            return Ok(lines);
-        }
-    }
 }

@@ -1,7 +1,7 @@
 //! Mail through a server that answers for each recipient.
 
 use super::*;
-use crate::{alert::now, testing::smtp::MailServer};
+use crate::{alert::now, testing::MailServer};
 use std::{
     net::SocketAddr,
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
@@ -60,7 +60,7 @@ async fn a_mail_that_nobody_can_get_fails_and_one_without_an_answer_is_sent_agai
     for _ in 0..2 {
         assert!(matches!(email.send(&notice).await, Sent::Unclear { .. }));
     }
-    let ids: Vec<_> = breaking.mails().iter().map(|mail| mail.header("Message-ID").to_owned()).collect();
+    let ids: Vec<_> = breaking.mails().iter().map(|mail| mail.header("Message-ID")).collect();
     assert_eq!(ids.len(), 2);
     assert_eq!(ids[0], ids[1]);
 

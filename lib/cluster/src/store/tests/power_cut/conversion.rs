@@ -6,7 +6,8 @@ use super::{
     workload::{Workload, content},
 };
 use crate::store::{ConvertError, Log, StoreError, StoreKind, convert, tests::reopen};
-use netguard_testkit::power_cut::{disk::Disk, recording::Recorder, seeded_random::SeededRandom};
+use netguard_testkit::power_cut::{disk::Disk, recording::Recorder};
+use netguard_testkit::random::SeededRandom;
 use std::{
     env, fs,
     path::{Path, PathBuf},

@@ -2,7 +2,7 @@
 //! determines the expected content.
 
 use crate::store::Batch;
-use netguard_testkit::power_cut::seeded_random::{SeededRandom, mix};
+use netguard_testkit::random::{SeededRandom, mix};
 use std::{
     collections::{BTreeMap, VecDeque},
     ops::RangeInclusive,

@@ -1,0 +1,42 @@
+//! Unpacks gzip and ZIP.
+
+use crate::{MAX_FEED_BYTES, UnreadableList, lists::decode::NotText};
+use flate2::read::MultiGzDecoder;
+use std::{
+    borrow::Cow,
+    io::{Cursor, Read},
+};
+use zip::ZipArchive;
+
+/// Returns the one list in an archive, or the bytes themselves.
+pub(super) fn unpack(bytes: &[u8]) -> Result<Cow<'_, [u8]>, UnreadableList> {
+    match bytes {
+        _ if bytes.len() > MAX_FEED_BYTES => Err(UnreadableList::TooLarge),
+        [0x1f, 0x8b, ..] => read_all(&mut MultiGzDecoder::new(bytes)),
+        [b'P', b'K', 3, 4, ..] => {
+            let mut archive = ZipArchive::new(Cursor::new(bytes)).map_err(|_| UnreadableList::Damaged)?;
+            let count = archive.len();
+            let is_list = |index: &usize| {
+                let Ok(file) = archive.by_index_raw(*index) else { return true };
+                let path = String::from_utf8_lossy(file.name_raw()).to_lowercase();
+                !file.is_dir()
+                    && !["__macosx", ".ds_store", "readme", "licen"].iter().any(|it| path.contains(it))
+            };
+            let [index] = (0..count).filter(is_list).take(2).collect::<Vec<_>>()[..] else {
+                let (what, how) = (
+                    "a workbook, or a ZIP archive of several files",
+                    "save the sheet as CSV, or unpack the archive",
+                );
+                return Err(NotText { what, how }.into());
+            };
+            read_all(&mut archive.by_index(index).map_err(|_| UnreadableList::Damaged)?)
+        }
+        _ => Ok(bytes.into()),
+    }
+}
+
+fn read_all(file: &mut dyn Read) -> Result<Cow<'static, [u8]>, UnreadableList> {
+    let mut bytes = Vec::new();
+    file.take(MAX_FEED_BYTES as u64 + 1).read_to_end(&mut bytes).map_err(|_| UnreadableList::Damaged)?;
+    if bytes.len() > MAX_FEED_BYTES { Err(UnreadableList::TooLarge) } else { Ok(bytes.into()) }
+}
