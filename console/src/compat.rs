@@ -1,9 +1,12 @@
 //! The routes of older systems, at their own paths, so that programs written for them go on working.
 //!
-//! Most are operations of our API under other names. Answers have the JSON of this API.
+//! Most are operations of our API under other names. Answers have the JSON of this API, and beside it the fields that
+//! the callers of these systems read.
 
 mod answers;
 mod fields;
+mod lists;
+mod series;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -23,6 +26,9 @@ use fields::{Fields, Rule};
 use http::{Method, StatusCode};
 use std::fmt;
 
+/// The number of requests as which a whole list counts.
+const LIST_COST: u32 = 10;
+
 /// A route of an older system.
 #[derive(Debug)]
 pub struct OlderRoute {
@@ -36,6 +42,8 @@ pub struct OlderRoute {
 enum Answer {
     /// An operation of our API, and where its fields come from.
     Operation(&'static str, &'static [Rule]),
+    /// The same with all its pages, and the names of its list: ours, and then theirs.
+    List(&'static str, &'static [Rule], &'static [&'static str]),
     /// A stream of these types of events.
     Events(&'static str),
     /// An answer of its own, and what that is.
@@ -53,6 +61,7 @@ impl fmt::Display for OlderRoute {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.answer {
             Answer::Operation(name, _) => write!(f, "the operation `{name}`"),
+            Answer::List(name, ..) => write!(f, "the operation `{name}`, without pages"),
             Answer::Events(types) => write!(f, "a stream of the events `{types}`"),
             Answer::Own(_, what) => f.write_str(what),
             Answer::Health => f.write_str("whether the cluster answers; needs no token"),
@@ -93,11 +102,20 @@ async fn answer(route: &'static OlderRoute, console: Console, request: Request) 
     let (mut parts, body) = request.into_parts();
     let context = rest::context(&console, &parts)?;
     match route.answer {
-        Answer::Operation(name, rules) => {
+        Answer::List(name, rules, names) if !fields::accepts(&parts, fields::OWN_TYPE) => {
+            let fields = Fields::read(&mut parts, body).await?;
+            let list = lists::all(&context, name, rules, names, &fields);
+            answers::respond(&context, &rest::within_budget(&context, LIST_COST, list).await?)
+        }
+        Answer::Operation(name, rules) | Answer::List(name, rules, _) => {
             let fields = Fields::read(&mut parts, body).await?;
             let operation = find(name).ok_or_else(rest::not_found)?;
-            let json = rest::carry_out(operation, context, Input::Address(fields.translate(rules))).await?;
-            Ok(rest::json_response(&console, json))
+            let json =
+                rest::carry_out(operation, context.clone(), Input::Address(fields.translate(rules))).await?;
+            answers::respond(
+                &context,
+                &answers::with_their_fields(serde_json::from_slice(&json).unwrap_or_default()),
+            )
         }
         Answer::Events(types) => {
             let input = Input::Address(vec![("types".to_owned(), types.to_owned())]);

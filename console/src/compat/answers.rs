@@ -1,6 +1,9 @@
 //! Answers that are no operation of our API, but made of what the cluster returns.
 
-use super::{Answering, Fields};
+use super::{
+    Answering, Fields,
+    fields::{LEVELS, their_level},
+};
 use crate::{
     cluster::Outage,
     operations::{Context, Failure, Input, find, is_blocked},
@@ -17,26 +20,22 @@ use netguard_core::{
 };
 use netguard_proto::{
     change::with_id,
-    json::{Blocklist, Channels, Event, Responders, Sensors, WriteResult, format_iso},
+    json::{Channels, Event, Responders, Sensors, WriteResult, format_iso},
     v1::{
-        self, GetPolicyRequest, ListAgentsRequest, ListChannelsRequest, ListDecisionsRequest,
-        ListEventsRequest, ListFlowsRequest, TestChannelRequest, WatchRequest,
+        self, GetPolicyRequest, ListAgentsRequest, ListChannelsRequest, ListEventsRequest, ListFlowsRequest,
+        TestChannelRequest, WatchRequest,
     },
 };
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use std::fmt::Write as _;
 
-/// Decisions among which the highest scores are searched.
-const MAX_SORTED: u32 = 1_000;
-/// Entries of a list if the program wants no other number.
-const DEFAULT_ENTRIES: usize = 50;
 /// Longer ago than the first event of any cluster.
 const EVER_SECONDS: u64 = 100 * 366 * 86_400;
 /// The format of Prometheus, version 0.0.4.
 const PROMETHEUS: &str = "text/plain; version=0.0.4";
 
-fn respond(context: &Context, answer: &impl Serialize) -> Result<Response, Failure> {
+pub(super) fn respond(context: &Context, answer: &impl Serialize) -> Result<Response, Failure> {
     let json = serde_json::to_vec(answer).map_err(|error| Failure::internal(error.to_string()))?;
     Ok(json_response(&context.console, json))
 }
@@ -52,7 +51,11 @@ pub(super) fn health(console: &Console) -> Result<Response, Failure> {
 }
 
 /// Returns the answer of an operation.
-async fn run(context: Context, operation: &str, fields: &[(&str, &str)]) -> Result<Value, Failure> {
+pub(super) async fn run(
+    context: Context,
+    operation: &str,
+    fields: &[(&str, &str)],
+) -> Result<Value, Failure> {
     let operation = find(operation).ok_or_else(not_found)?;
     let fields = fields.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
     let json = operation.run(context, Input::Address(fields)).await?;
@@ -60,7 +63,7 @@ async fn run(context: Context, operation: &str, fields: &[(&str, &str)]) -> Resu
 }
 
 /// Returns the numbers in the state of the cluster, by name.
-async fn counters(context: Context) -> Result<Map<String, Value>, Failure> {
+pub(super) async fn counters(context: Context) -> Result<Map<String, Value>, Failure> {
     let Value::Object(status) = run(context, "get_status", &[]).await? else { return Ok(Map::new()) };
     Ok(status.into_iter().filter(|(_, value)| value.is_number()).collect())
 }
@@ -78,33 +81,32 @@ pub(super) fn metrics(context: Context, _: Fields) -> Answering {
     })
 }
 
-pub(super) fn metric(context: Context, fields: Fields) -> Answering {
-    Box::pin(async move {
-        let counters = counters(context.clone()).await?;
-        let name = fields.get("metric").unwrap_or_default();
-        let Some(value) = counters.get(name) else {
-            let names: Vec<&str> = counters.keys().map(String::as_str).collect();
-            let why = format!("there is no such counter: use one of {}", names.join(", "));
-            return Err(Failure::new(StatusCode::NOT_FOUND, why));
-        };
-        respond(&context, &json!({ "metric": name, "value": value }))
-    })
+pub(super) fn metrics_as_accepted(context: Context, fields: Fields) -> Answering {
+    if fields.wants_text {
+        return metrics(context, fields);
+    }
+    Box::pin(async move { respond(&context, &counters(context.clone()).await?) })
 }
 
-pub(super) fn threats(context: Context, fields: Fields) -> Answering {
+/// Adds the fields that the callers of older systems read to the answer of an operation.
+pub(super) fn with_their_fields(mut answer: Value) -> Value {
+    if let Some(outcome) = answer.get("outcome").cloned() {
+        (answer["message"], answer["success"]) = (outcome, true.into());
+    }
+    if let Some(flows) = answer["conversations"].as_array().cloned() {
+        (answer["count"], answer["flows"]) = (flows.len().into(), flows.into());
+    }
+    answer
+}
+
+pub(super) fn alerting(context: Context, _: Fields) -> Answering {
     Box::pin(async move {
-        let request = ListDecisionsRequest {
-            newest: true,
-            with_total: true,
-            limit: MAX_SORTED,
-            ..ListDecisionsRequest::default()
-        };
-        let mut found: Blocklist = context.cluster().list_decisions(request).await?.into_inner().into();
-        let limit = fields.get("limit").and_then(|limit| limit.parse().ok()).unwrap_or(DEFAULT_ENTRIES);
-        found.decisions.sort_by(|a, b| b.score.total_cmp(&a.score));
-        found.more |= found.decisions.len() > limit;
-        found.decisions.truncate(limit);
-        respond(&context, &found)
+        let mut answer = run(context.clone(), "list_alerts", &[("limit", "1")]).await?;
+        let rules =
+            context.cluster().list_channels(ListChannelsRequest {}).await?.into_inner().channels.len();
+        answer["statistics"] = json!({ "total_alerts": answer["count"], "active_alerts": answer["count"], "rules_count": rules });
+        answer["alerting_enabled"] = (rules > 0).into();
+        respond(&context, &answer)
     })
 }
 
@@ -121,7 +123,11 @@ pub(super) fn responders(context: Context, _: Fields) -> Answering {
     Box::pin(async move {
         let request = ListAgentsRequest { role: "responder".to_owned(), hosts: None };
         let found = context.cluster().list_agents(request).await?.into_inner();
-        respond(&context, &Responders::from(found))
+        let mut answer = json!(Responders::from(found));
+        answer["backend"] = answer["responders"][0]["backend"].clone();
+        let blocks = [("verb", "block"), ("enforced", "true"), ("limit", "1")];
+        answer["blocked_ips_count"] = run(context.clone(), "list_decisions", &blocks).await?["total"].take();
+        respond(&context, &answer)
     })
 }
 
@@ -232,13 +238,32 @@ pub(super) fn templates(context: Context, _: Fields) -> Answering {
 
 pub(super) fn test_channel(context: Context, fields: Fields) -> Answering {
     Box::pin(async move {
-        let Some(name) = fields.get("channel") else {
-            return Err(Failure::at("channel", "name a channel of relay.yaml, which gets the message"));
+        let names = match fields.get("channel") {
+            Some(name) => vec![name.to_owned()],
+            None => channels_for(&context, their_level(fields.get("severity").unwrap_or("medium"))?).await?,
         };
-        let request = TestChannelRequest { name: name.to_owned() };
-        let sent = context.cluster().test_channel(request).await?.into_inner();
-        respond(&context, &WriteResult::from(sent))
+        let (mut outcomes, mut last) = (Vec::new(), v1::WriteResponse::default());
+        for name in names {
+            last = context.cluster().test_channel(TestChannelRequest { name }).await?.into_inner();
+            outcomes.push(last.outcome.clone());
+        }
+        respond(
+            &context,
+            &with_their_fields(json!(WriteResult { outcome: outcomes.join("; "), ..last.into() })),
+        )
     })
+}
+
+/// Returns the channels that get the alerts of a level, or else those that come closest.
+async fn channels_for(context: &Context, level: &str) -> Result<Vec<String>, Failure> {
+    let all =
+        Channels::from(context.cluster().list_channels(ListChannelsRequest {}).await?.into_inner()).channels;
+    let rank = |level: &str| LEVELS.iter().rposition(|(ours, theirs)| [*ours, *theirs].contains(&level));
+    let lowest = all.iter().map(|channel| rank(&channel.severity)).min();
+    let lowest = lowest.ok_or_else(|| {
+        Failure::new(StatusCode::CONFLICT, "no channel is set up: add one to the setting `alerts`")
+    })?;
+    Ok(all.into_iter().filter(|it| rank(&it.severity) <= rank(level).max(lowest)).map(|it| it.name).collect())
 }
 
 /// Changes the settings in the body, and keeps the others. Scripts also call this route without a body, to reload.

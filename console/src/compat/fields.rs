@@ -11,6 +11,34 @@ use serde_json::{Map, Value, json};
 /// Most entries of a list of ours. Older systems allowed more.
 const MAX_ENTRIES: u32 = 200;
 
+/// With this in `Accept`, lists have one page and our levels.
+pub(super) const OWN_TYPE: &str = "application/vnd.netguard+json";
+/// Our levels of alerts in ascending order, and theirs.
+pub(super) const LEVELS: [(&str, &str); 5] = [
+    ("informational", "low"),
+    ("notice", "low"),
+    ("warning", "medium"),
+    ("error", "high"),
+    ("critical", "critical"),
+];
+
+pub(super) fn their_level(level: &str) -> Result<&'static str, Failure> {
+    let found =
+        LEVELS.iter().find(|(ours, theirs)| [ours, theirs].iter().any(|it| it.eq_ignore_ascii_case(level)));
+    found
+        .map(|(_, theirs)| *theirs)
+        .ok_or_else(|| Failure::at("severity", "use low, medium, high or critical"))
+}
+
+pub(super) fn accepts(parts: &Parts, media_type: &str) -> bool {
+    parts
+        .headers
+        .get_all(http::header::ACCEPT)
+        .iter()
+        .flat_map(|it| it.to_str())
+        .any(|it| it.contains(media_type))
+}
+
 /// Where a field of an operation comes from.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Rule {
@@ -32,6 +60,9 @@ pub(super) struct Fields {
     /// From path, query and body, in this order.
     texts: Vec<(String, String)>,
     pub(super) body: Map<String, Value>,
+    /// Whether the caller accepts the text of Prometheus, and names no JSON.
+    pub(super) wants_text: bool,
+    is_paged: bool,
 }
 
 impl Fields {
@@ -41,7 +72,19 @@ impl Fields {
         // The body was read within its limit before, so it is in memory.
         let body = read_object(&to_bytes(body, usize::MAX).await.unwrap_or_default())?;
         texts.extend(operations::texts(&body));
-        Ok(Self { texts, body })
+        let wants_text = accepts(parts, "text") && !accepts(parts, "text/html") && !accepts(parts, "json");
+        Ok(Self { texts, body, wants_text, is_paged: accepts(parts, OWN_TYPE) })
+    }
+
+    /// Returns the number of entries that the caller wants.
+    pub(super) fn limit(&self) -> Result<usize, Failure> {
+        let limit = self
+            .get("limit")
+            .or(self.get("size"))
+            .map_or(Ok(if self.is_paged { 50 } else { usize::MAX }), str::parse);
+        limit
+            .map(|limit| limit.clamp(1, super::lists::MAX_ENTRIES))
+            .map_err(|_| Failure::at("limit", "it is not a number"))
     }
 
     /// Returns a field, unless it is missing or empty.
@@ -75,7 +118,11 @@ impl Fields {
                 Some(("since_seconds", hours.saturating_mul(3_600).to_string()))
             }
             Rule::Acknowledged => {
-                let state = if self.get("acknowledged")? == "true" { "acknowledged" } else { "open" };
+                let state = if matches!(self.get("acknowledged")?, "true" | "True" | "1") {
+                    "acknowledged"
+                } else {
+                    "open"
+                };
                 Some(("state", state.to_owned()))
             }
         });

@@ -1,9 +1,10 @@
 //! The table of routes, by system.
 
 use super::{
-    Answer::{self, Documentation, Events, Health, Operation, Own, Refused},
+    Answer::{self, Documentation, Events, Health, List, Operation, Own, Refused},
     OlderRoute, answers,
     fields::Rule::{Acknowledged, Always, Hours, Limit, Named},
+    lists, series,
 };
 use http::StatusCode;
 
@@ -24,13 +25,13 @@ const fn post(system: &'static str, path: &'static str, answer: Answer) -> Older
 pub(super) static ROUTES: &[OlderRoute] = &[
     get(SENTINEL, "/health", Health),
     get(SENTINEL, "/metrics", Own(answers::metrics, "counters of the cluster for Prometheus")),
-    get(SENTINEL, "/threats", Own(answers::threats, "decisions, the highest score first")),
+    get(SENTINEL, "/threats", Own(lists::threats, "decisions, the highest score first")),
     get(SENTINEL, "/threats/{ip}", Operation("explain", &[Named("ip", "what")])),
     get(SENTINEL, "/firewall/status", Own(answers::responders, "responders")),
     get(
         SENTINEL,
         "/firewall/blocked",
-        Operation("list_decisions", &[Always("verb", "block"), Limit("limit")]),
+        Own(lists::blocked, "the blocks, and all their addresses in `blocked_ips`"),
     ),
     get(SENTINEL, "/firewall/check/{ip}", Own(answers::check, "whether an address is blocked, and why")),
     post(
@@ -44,11 +45,28 @@ pub(super) static ROUTES: &[OlderRoute] = &[
         Operation("unblock", &[Named("ip", "prefix"), Named("reason", "reason")]),
     ),
     get(SENTINEL, "/packet/status", Own(answers::sensors, "sensors")),
-    get(SENTINEL, "/packet/flows", Operation("list_flows", &[Named("src_ip", "source"), Limit("limit")])),
+    get(
+        SENTINEL,
+        "/packet/flows",
+        Operation(
+            "list_flows",
+            &[
+                Named("src_ip", "source"),
+                Named("dst_ip", "destination"),
+                Named("dst_port", "port"),
+                Hours,
+                Limit("limit"),
+            ],
+        ),
+    ),
     get(
         SENTINEL,
         "/packet/anomalies",
-        Operation("list_events", &[Always("types", SUSPICIOUS), Named("src_ip", "search"), Limit("limit")]),
+        List(
+            "list_events",
+            &[Always("types", SUSPICIOUS), Named("src_ip", "search"), Limit("limit")],
+            &["events", "anomalies"],
+        ),
     ),
     post(
         SENTINEL,
@@ -67,7 +85,7 @@ pub(super) static ROUTES: &[OlderRoute] = &[
     get(
         SENTINEL,
         "/threat-intel/indicators",
-        Operation("list_indicators", &[Named("type", "type"), Limit("limit")]),
+        List("list_indicators", &[Named("type", "type"), Limit("limit")], &["indicators"]),
     ),
     get(SENTINEL, "/threat-intel/check/{indicator}", Operation("explain", &[Named("indicator", "what")])),
     get(SENTINEL, "/threat-intel/feeds", Operation("list_feeds", &[])),
@@ -81,30 +99,38 @@ pub(super) static ROUTES: &[OlderRoute] = &[
     get(
         SENTINEL,
         "/db/search/events",
-        Operation("list_events", &[Named("type", "types"), Named("src_ip", "search"), Hours, Limit("size")]),
+        List(
+            "list_events",
+            &[Named("type", "types"), Named("src_ip", "search"), Hours, Limit("size")],
+            &["events"],
+        ),
     ),
     get(
         SENTINEL,
         "/db/events/recent",
-        Operation("list_events", &[Named("type", "types"), Hours, Limit("limit")]),
+        List("list_events", &[Named("type", "types"), Hours, Limit("limit")], &["events"]),
     ),
     get(
         SENTINEL,
         "/db/anomalies/recent",
-        Operation("list_events", &[Always("types", SUSPICIOUS), Hours, Limit("limit")]),
+        List("list_events", &[Always("types", SUSPICIOUS), Hours, Limit("limit")], &["events", "anomalies"]),
     ),
-    get(SENTINEL, "/db/metrics/{metric}", Own(answers::metric, "one counter of the cluster")),
+    get(
+        SENTINEL,
+        "/db/metrics/{metric}",
+        Own(series::metric, "a counter, or a series over `hours` in `data`"),
+    ),
     get(
         SENTINEL,
         "/alerts",
-        Operation("list_alerts", &[Acknowledged, Named("severity", "severity"), Limit("limit")]),
+        List("list_alerts", &[Acknowledged, Named("severity", "severity"), Limit("limit")], &["alerts"]),
     ),
     get(
         SENTINEL,
         "/alerts/",
-        Operation("list_alerts", &[Acknowledged, Named("severity", "severity"), Limit("limit")]),
+        List("list_alerts", &[Acknowledged, Named("severity", "severity"), Limit("limit")], &["alerts"]),
     ),
-    get(SENTINEL, "/alerts/status", Operation("list_alerts", &[Always("limit", "1")])),
+    get(SENTINEL, "/alerts/status", Own(answers::alerting, "the numbers of alerts and channels")),
     get(SENTINEL, "/alerts/rules", Own(answers::rules, "which channel gets which alerts")),
     get(SENTINEL, "/alerts/templates", Own(answers::templates, "the kinds of alerts, with their wording")),
     post(SENTINEL, "/alerts/{id}/acknowledge", Operation("acknowledge_alert", &[Named("id", "id")])),
@@ -113,17 +139,35 @@ pub(super) static ROUTES: &[OlderRoute] = &[
         "/alerts/{id}/resolve",
         Operation("resolve_alert", &[Named("id", "id"), Always("verdict", "real")]),
     ),
-    post(SENTINEL, "/alerts/test", Own(answers::test_channel, "a test message to the `channel` in the body")),
+    post(
+        SENTINEL,
+        "/alerts/test",
+        Own(
+            answers::test_channel,
+            "a test message to the `channel` in the body, or to those for its `severity`",
+        ),
+    ),
     get(SENTINEL, "/ml/model-info", Operation("list_models", &[])),
     post(SENTINEL, "/ml/train", Operation("train_model", &[Named("seed", "seed")])),
     get(AGENT, "/status", Operation("get_status", &[])),
-    get(AGENT, "/api/v1/metrics", Own(answers::metrics, "counters of the cluster for Prometheus")),
+    get(
+        AGENT,
+        "/api/v1/metrics",
+        Own(
+            answers::metrics_as_accepted,
+            "counters of the cluster in JSON, or with `Accept: text/plain` for Prometheus",
+        ),
+    ),
     get(
         AGENT,
         "/api/v1/stats",
         Own(answers::stats, "the status, with the report of the last day in `last_day`"),
     ),
-    get(AGENT, "/api/v1/blocklist", Operation("list_decisions", &[Always("verb", "block"), Limit("limit")])),
+    get(
+        AGENT,
+        "/api/v1/blocklist",
+        Own(lists::blocked, "the blocks, and all their addresses in `blocked_ips`"),
+    ),
     post(
         AGENT,
         "/api/v1/blocklist",

@@ -213,3 +213,61 @@ async fn a_reload_keeps_every_setting_that_its_body_does_not_have() {
         );
     }
 }
+
+#[tokio::test]
+async fn lists_are_complete_and_only_enforced_blocks_are_blocked_addresses() {
+    let (fake, program) = start().await;
+    fake.answer("ListDecisions", |request: v1::ListDecisionsRequest| {
+        let page = request.page.len();
+        let decision = |host| {
+            let prefix: netguard_core::net::Prefix = format!("198.18.{page}.{host}").parse().unwrap();
+            let target =
+                Some(v1::Target { of: Some(v1::target::Of::Source(prefix.into())), ..Default::default() });
+            v1::Decision { target, simulated: host == 0, ..Default::default() }
+        };
+        Ok(v1::ListDecisionsResponse {
+            decisions: (0..200).map(decision).collect(),
+            next_page: "x".repeat((page + 1) % 3),
+            ..Default::default()
+        })
+    });
+    for path in ["/firewall/blocked", "/api/v1/blocklist"] {
+        let all: Value = program.get(path).await.body.parse().unwrap();
+        assert_eq!(
+            (all["decisions"].as_array().unwrap().len(), all["blocked_ips"].as_object().unwrap().len()),
+            (600, 597)
+        );
+    }
+}
+
+#[tokio::test]
+async fn levels_and_metrics_are_theirs_unless_accept_names_the_earlier_answer() {
+    let (fake, mut program) = start().await;
+    let levels = [v1::Severity::Notice, v1::Severity::Warning, v1::Severity::Error];
+    fake.answer("ListAlerts", move |()| {
+        let alerts = levels.map(|it| v1::Alert { severity: it.into(), ..Default::default() }).to_vec();
+        Ok(v1::ListAlertsResponse { alerts, ..Default::default() })
+    });
+    fake.answer("ListChannels", move |()| {
+        let route = |it: v1::Severity| v1::AlertRoute {
+            channel: format!("{it:?}"),
+            severity: it.into(),
+            ..Default::default()
+        };
+        Ok(v1::ListChannelsResponse { channels: levels.map(route).to_vec() })
+    });
+    for level in ["low", "high", "error"] {
+        let found: Value = program.get(&format!("/alerts?severity={level}")).await.body.parse().unwrap();
+        assert_eq!((&found["count"], &found["alerts"][0]["severity"]), (&json!(1), &json!(level)));
+    }
+    program.send("POST", "/alerts/test", json!({ "severity": "medium", "message": "x" }).to_string()).await;
+    let tested = fake.requests::<v1::TestChannelRequest>("TestChannel");
+    assert_eq!(Vec::from_iter(tested.iter().map(|it| &it.name)), ["Notice", "Warning"]);
+    assert_eq!(program.get("/api/v1/metrics").await.body.parse::<Value>().unwrap()["decisions"], 0);
+
+    program
+        .set("accept", "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5,*/*;q=0.1");
+    assert!(program.get("/api/v1/metrics").await.body.starts_with("# TYPE"));
+    program.set("accept", fields::OWN_TYPE);
+    assert!(program.get("/alerts").await.body.contains(r#""severity":"error""#));
+}
