@@ -48,6 +48,8 @@ mod decoy_log;
 mod decoy_modbus;
 #[path = "../fuzz_targets/decoy_mysql.rs"]
 mod decoy_mysql;
+#[path = "../fuzz_targets/decoy_sftp.rs"]
+mod decoy_sftp;
 #[path = "../fuzz_targets/decoy_shell.rs"]
 mod decoy_shell;
 #[path = "../fuzz_targets/decoy_smb.rs"]
@@ -146,10 +148,14 @@ mod sigma;
 mod sign_in;
 #[path = "../fuzz_targets/sock_diag.rs"]
 mod sock_diag;
+#[path = "../fuzz_targets/socks.rs"]
+mod socks;
 #[path = "../fuzz_targets/spiffe_id.rs"]
 mod spiffe_id;
 #[path = "../fuzz_targets/ssh.rs"]
 mod ssh;
+#[path = "../fuzz_targets/starttls.rs"]
+mod starttls;
 #[path = "../fuzz_targets/syslog.rs"]
 mod syslog;
 #[path = "../fuzz_targets/syslog_frames.rs"]
@@ -203,6 +209,9 @@ const TARGETS: &[Target] = &[
     ("decoy_mysql", decoy_mysql::run),
     ("decoy_shell", decoy_shell::run),
     ("decoy_smb", decoy_smb::run),
+    ("starttls", starttls::run),
+    ("socks", socks::run),
+    ("decoy_sftp", decoy_sftp::run),
     ("decoy_ssh", decoy_ssh::run),
     ("decoy_ssh_channel", decoy_ssh_channel::run),
     ("decoy_telnet", decoy_telnet::run),

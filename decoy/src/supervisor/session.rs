@@ -28,6 +28,8 @@ pub(super) struct Session {
     /// The supervisor's copy, with which it ends the connection whatever the worker does.
     pub(super) socket: Arc<TcpStream>,
     pub(super) is_web: bool,
+    /// Whether a link can make a client send requests of its choice.
+    pub(super) follows_links: bool,
     pub(super) observed_at: Instant,
     pub(super) summarised_at: Option<Instant>,
     pub(super) has_acted: bool,
@@ -44,6 +46,10 @@ impl Session {
             transcript: Transcript::new(&accepted, is_adaptive),
             socket: Arc::new(accepted.socket),
             is_web: matches!(accepted.listener.protocol, Protocol::Http | Protocol::Https),
+            follows_links: matches!(
+                accepted.listener.protocol,
+                Protocol::Http | Protocol::Https | Protocol::Smb
+            ),
             observed_at: Instant::now(),
             summarised_at: None,
             has_acted: false,

@@ -141,7 +141,8 @@ impl Sessions {
         let Some(session) = self.open.get_mut(&connection) else {
             return self.dropped.count("decoy", "unknown_connection");
         };
-        let (source, touch) = (session.source(), Touch::of(&observation, session.is_web, &self.honeytokens));
+        let (source, touch) =
+            (session.source(), Touch::of(&observation, session.follows_links, &self.honeytokens));
         session.observed_at = Instant::now();
         session.has_acted |= touch.act.is_some() || touch.honeytoken.is_some();
         if touch.opens_link {

@@ -15,8 +15,8 @@ pub(super) struct Touch {
 }
 
 impl Touch {
-    pub(super) fn of(observation: &Observation, is_web: bool, honeytokens: &Honeytokens) -> Self {
-        let opens_link = is_web
+    pub(super) fn of(observation: &Observation, follows_links: bool, honeytokens: &Honeytokens) -> Self {
+        let opens_link = follows_links
             && matches!(observation, Observation::Request { line, .. } if opens_link(line, honeytokens));
         let (act, texts): (_, [&[u8]; 2]) = match observation {
             Observation::Login { user, password, .. } => (
@@ -32,6 +32,7 @@ impl Touch {
             // The command that wrote the file was the act.
             Observation::File { path, content } => (None, [path.as_bytes(), content]),
             Observation::Client { version: text }
+            | Observation::LargeFile { path: text, .. }
             | Observation::ServerName { name: text }
             | Observation::OfferedKey { user: text, .. }
             | Observation::Download { url: text } => (None, [text.as_bytes(), b""]),
@@ -43,7 +44,7 @@ impl Touch {
             .max_by_key(|found| found.is_credential);
         // A foreign page can put a secret into the requests of an innocent browser.
         let uses_credential =
-            honeytoken.is_some_and(|found| found.is_credential) && (act.is_some() || !is_web);
+            honeytoken.is_some_and(|found| found.is_credential) && (act.is_some() || !follows_links);
         Self { act, honeytoken, uses_credential, opens_link }
     }
 }

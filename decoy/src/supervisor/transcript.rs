@@ -182,19 +182,15 @@ impl Transcript {
             Observation::File { path, content } => {
                 let (path, sha256) = (short(path), format!("{:x}", Sha256::digest(content)));
                 records.keep_file(&sha256, content);
-                if summary.files.len() < 4 && take(space, path.len() + sha256.len()) {
-                    summary.files.push(v1::DroppedFile {
-                        path: path.clone(),
-                        sha256: sha256.clone(),
-                        bytes: content.len() as u64,
-                    });
-                }
-                (
-                    "session.file_upload",
-                    format!("Dropped file: {path}"),
-                    json!({ "filename": path, "shasum": sha256, "size": content.len() }),
-                )
+                add_file(summary, space, path, sha256, content.len() as u64)
             }
+            Observation::LargeFile { path, size, sha256 } => add_file(
+                summary,
+                space,
+                short(path),
+                sha256.map(|byte| format!("{byte:02x}")).concat(),
+                *size,
+            ),
             Observation::Forward { host, port } => (
                 "direct-tcpip.request",
                 "Forwarding refused".to_owned(),
@@ -246,4 +242,22 @@ const fn take(space: &mut usize, bytes: usize) -> bool {
 
 fn millis_since(start: Instant) -> u64 {
     u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Adds a dropped file to a summary, and returns its record.
+fn add_file(
+    summary: &mut v1::DecoySession,
+    space: &mut usize,
+    path: String,
+    sha256: String,
+    bytes: u64,
+) -> (&'static str, String, serde_json::Value) {
+    if summary.files.len() < 4 && take(space, path.len() + sha256.len()) {
+        summary.files.push(v1::DroppedFile { path: path.clone(), sha256: sha256.clone(), bytes });
+    }
+    (
+        "session.file_upload",
+        format!("Dropped file: {path}"),
+        json!({ "filename": path, "shasum": sha256, "size": bytes }),
+    )
 }

@@ -17,6 +17,11 @@ pub(crate) trait Dialogue: Send {
     /// then passes the same input again, with more bytes.
     fn step(&mut self, input: &mut &[u8], now: OffsetDateTime) -> Option<Step>;
 
+    /// Returns the memory that its uploads take.
+    fn held_bytes(&self) -> usize {
+        0
+    }
+
     /// Answers the end of an SSH channel's input, of which no step has used `rest`.
     fn finish(&mut self, _rest: &[u8]) -> Step {
         Step::last([])

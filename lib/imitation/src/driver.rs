@@ -69,7 +69,7 @@ pub(crate) async fn drive(stream: &mut dyn Stream, mut dialogue: Box<dyn Dialogu
         if rest.len() < input.len() {
             input = rest.to_vec();
         }
-        if input.len() > MAX_LINE && reservation.is_none() {
+        if input.len() + dialogue.held_bytes() > MAX_LINE && reservation.is_none() {
             reservation = Some(reserve_memory()?);
         }
     }

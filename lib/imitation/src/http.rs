@@ -128,6 +128,10 @@ impl Http {
         }
         let login = text(&BASE64_STANDARD_NO_PAD.decode(credentials("basic")?.trim_end_matches('=')).ok()?);
         let (user, password) = login.split_once(':').unwrap_or((&login, ""));
+        if request.is_from_browser() {
+            report_harmless(&self.visit, "login of a browser", &login);
+            return Some(false);
+        }
         Some(log_in(&self.visit, user, password))
     }
 

@@ -3,6 +3,7 @@
 use crate::wire::{der, take_counted};
 use anyhow::Context as _;
 use netguard_persona::Persona;
+use rand::{SeedableRng as _, rngs::StdRng};
 use rcgen::{
     CertificateParams, DnType, PKCS_ECDSA_P256_SHA256, PublicKeyData, SignatureAlgorithm, SigningKey,
 };
@@ -12,7 +13,7 @@ use russh::keys::{
     signature::Signer as _,
     ssh_key::{
         Signature,
-        private::{EcdsaKeypair, Ed25519Keypair},
+        private::{EcdsaKeypair, Ed25519Keypair, RsaKeypair},
     },
 };
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -22,6 +23,9 @@ use time::{Duration, OffsetDateTime};
 const P256_PREFIX: &[u8] = b"\x30\x41\x02\x01\0\x30\x13\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\
     \x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07\x04\x27\x30\x25\x02\x01\x01\x04\x20";
 
+/// The key is derived at each start, and a longer one would take seconds.
+const RSA_BITS: usize = 2_048;
+
 fn p256_key(persona: &Persona, label: &str) -> anyhow::Result<PrivateKey> {
     Ok(decode_pkcs8(&[P256_PREFIX, &persona.derive(label)].concat(), None)?)
 }
@@ -30,6 +34,7 @@ pub(crate) fn host_keys(persona: &Persona) -> anyhow::Result<Vec<PrivateKey>> {
     Ok(vec![
         p256_key(persona, "ssh ecdsa")?,
         Ed25519Keypair::from_seed(&persona.derive("ssh ed25519")).into(),
+        RsaKeypair::random(&mut StdRng::from_seed(persona.derive("ssh rsa")), RSA_BITS)?.into(),
     ])
 }
 

@@ -3,8 +3,10 @@
 mod client;
 mod programs;
 mod resumed;
+mod sftp;
 
 pub use resumed::hassh;
+pub use sftp::answer_sftp;
 
 use crate::{
     driver::{Stream, receive},
@@ -32,9 +34,9 @@ const KEY_EXCHANGES: &str = "curve25519-sha256,curve25519-sha256@libssh.org,diff
 const CIPHERS: &str = "chacha20-poly1305@openssh.com,aes256-gcm@openssh.com,aes128-gcm@openssh.com,\
     aes256-ctr,aes192-ctr,aes128-ctr";
 const MACS: &str = "hmac-sha2-512-etm@openssh.com,hmac-sha2-256-etm@openssh.com,hmac-sha2-512,hmac-sha2-256";
-/// The keys that clients may offer. The host has the first two.
-const KEYS: &str = "ecdsa-sha2-nistp256,ssh-ed25519,sk-ssh-ed25519@openssh.com,ecdsa-sha2-nistp384,\
-    ecdsa-sha2-nistp521,sk-ecdsa-sha2-nistp256@openssh.com,ssh-rsa,rsa-sha2-256,rsa-sha2-512";
+/// The keys that clients may offer. The host has those of RSA, P-256 and Ed25519.
+const KEYS: &str = "rsa-sha2-512,rsa-sha2-256,ecdsa-sha2-nistp256,ssh-ed25519,sk-ssh-ed25519@openssh.com,ecdsa-sha2-nistp384,\
+    ecdsa-sha2-nistp521,sk-ecdsa-sha2-nistp256@openssh.com,ssh-rsa";
 
 pub(crate) fn config(persona: &Persona) -> anyhow::Result<Config> {
     let mut config = Config::default();

@@ -20,6 +20,6 @@ pub use model::{Model, Training};
 pub use observation::Observation;
 pub use persona::Persona;
 pub use sessions::{Sessions, UnreadableLog};
-pub use shell::{Output, Shell};
+pub use shell::{FileStatus, Output, Shell, Upload};
 pub use sources::SourceMemory;
 pub use view::Visitor;

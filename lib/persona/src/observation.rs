@@ -25,6 +25,8 @@ pub enum Observation {
     Download { url: String },
     /// A file that the client wrote, once it is complete.
     File { path: String, content: Vec<u8> },
+    /// An upload of more than 1 MiB.
+    LargeFile { path: String, size: u64, sha256: [u8; 32] },
     /// The target of a refused port forwarding.
     Forward { host: String, port: u16 },
     /// What the source has to meet again, also after a restart.

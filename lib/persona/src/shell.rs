@@ -9,6 +9,9 @@ mod interpret;
 mod pattern;
 mod run;
 mod syntax;
+mod transfer;
+
+pub use transfer::{FileStatus, Upload};
 
 use crate::{
     Observation, Visit,
@@ -100,29 +103,6 @@ impl Shell {
     /// Returns whether a line would wait for its standard input, as `cat > x` does.
     pub fn reads_stdin(line: &[u8]) -> bool {
         syntax::parse(&text(line)).is_ok_and(|list| reads_stdin(&list))
-    }
-
-    /// Returns whether the target of an upload is a directory.
-    pub fn is_directory(&self, path: &str) -> bool {
-        let name = text(format!("{path}/.").trim_start_matches("~/").as_bytes());
-        self.visit.view(&self.user, |view| view.resolve(&self.scope.directory, &name, true).is_ok())
-    }
-
-    /// Stores and reports an uploaded file. Returns false if it has no directory or does not fit.
-    pub fn store(&mut self, path: &str, mut content: Vec<u8>) -> bool {
-        let name = text(path.strip_prefix("~/").unwrap_or(path).as_bytes());
-        self.visit.view(&self.user, |view| {
-            let resolved = view.resolve(&self.scope.directory, &name, true);
-            let stored = resolved
-                .as_ref()
-                .is_ok_and(|path| view.open(path, false).and_then(|()| view.append(path, &content)).is_ok());
-            // An upload is evidence also where it cannot be stored.
-            let path = resolved.unwrap_or(name);
-            view.source.changes.take_unreported(&path);
-            content.truncate(MAX_SOURCE_BYTES);
-            view.observe(Observation::File { path, content });
-            stored
-        })
     }
 }
 

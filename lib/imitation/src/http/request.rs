@@ -78,14 +78,20 @@ impl Request {
         checks.into_iter().find_map(|(applies, page)| applies.then_some(page))
     }
 
+    /// Returns whether a browser has sent this. It also sends the login of a link such as `http://user:password@host/`.
+    pub(super) fn is_from_browser(&self) -> bool {
+        self.header("accept-language").is_some()
+            && self.header("user-agent").is_some_and(|it| it.starts_with("Mozilla/"))
+    }
+
     /// Returns whether a crawler, a link or a page of another site can have caused this.
     pub(super) fn is_harmless(&self) -> bool {
         let (host, _) = self.host_and_path();
         let own_host = self.header("host").unwrap_or_default();
         let mut pages = self.headers("referer").chain(self.headers("origin"));
         host.is_empty() && matches!(&*self.method, "GET" | "HEAD")
-            // Word sends this before it loads a remote image.
-            || self.method == "OPTIONS"
+            // Word sends the first before it loads a remote image, and Windows both for a link to a share.
+|| matches!(&*self.method, "OPTIONS" | "PROPFIND")
             || matches!(self.header("sec-fetch-site"), Some("cross-site" | "same-site"))
             || pages.any(|page| !page.is_empty() && !split_url(page).0.eq_ignore_ascii_case(own_host))
     }

@@ -2,8 +2,8 @@
 
 use crate::{
     dialogue::MAX_LINE,
-    intent::{report_refused_login, report_user},
-    wire::{der, little, number_at, text},
+    intent::{report_harmless, report_refused_login, report_user},
+    wire::{der, from_utf16, little, number_at, text},
 };
 use netguard_persona::{Observation, Visit};
 
@@ -17,11 +17,13 @@ const SIGNATURE: &[u8] = b"NTLMSSP\0";
 /// The flags that a challenge always has, and those that it has at the client's request.
 const FIXED_FLAGS: usize = 0x0282_0205;
 const OPTIONAL_FLAGS: usize = 0xe008_8030;
+const HAS_VERSION: usize = 0x0200_0000;
 
 /// The answer to a token.
 pub(super) enum Outcome {
     Challenge(Vec<u8>),
     Anonymous(Vec<u8>),
+    Guest(Vec<u8>),
     Refused,
 }
 
@@ -59,8 +61,7 @@ fn authenticate(visit: &Visit, message: &[u8], success: &[u8]) -> Option<Outcome
     let is_unicode = number_at(message, 60, 4)? & 1 != 0;
     let name = |at| {
         let bytes = field(at).filter(|bytes| bytes.len() <= MAX_LINE)?;
-        let units: Vec<_> = bytes.as_chunks().0.iter().copied().map(u16::from_le_bytes).collect();
-        Some(if is_unicode { String::from_utf16_lossy(&units) } else { text(bytes) })
+        Some(if is_unicode { from_utf16(bytes) } else { text(bytes) })
     };
     let (domain, user, workstation) = (name(28)?, name(36)?, name(44)?);
     if !workstation.is_empty() {
@@ -72,10 +73,42 @@ fn authenticate(visit: &Visit, message: &[u8], success: &[u8]) -> Option<Outcome
     // File managers try the guest by themselves. Without a password, both responses have at most one byte.
     let is_attempt = !user.eq_ignore_ascii_case("guest") && field(12)?.len().max(field(20)?.len()) > 1;
     let user = if domain.is_empty() { user } else { format!("{domain}\\{user}") };
-    if is_attempt {
-        report_refused_login(visit, &user);
-    } else {
+    // For a link to a share, Windows sends the login of its user by itself. Samba and attack tools name no build of Windows.
+    let is_windows = number_at(message, 60, 4)? & HAS_VERSION != 0
+        && number_at(message, 66, 2).is_some_and(|build| build > 0);
+    if !is_attempt {
         report_user(visit, &user);
+        return Some(Outcome::Guest(success.to_vec()));
+    } else if is_windows {
+        report_harmless(visit, format!("automatic login of {user}"), "");
+    } else {
+        report_refused_login(visit, &user);
     }
     Some(Outcome::Refused)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use netguard_persona::{Machine, Persona, SourceMemory, Visitor};
+
+    #[test]
+    fn the_login_that_windows_sends_for_a_link_is_no_attempt() {
+        let is_attempt = |build: usize| {
+            let ((sender, observed), peer) = (std::sync::mpsc::channel(), "192.0.2.7:1".parse().unwrap());
+            let visitor =
+                Visitor { source: 7, peer, local: peer, adaptive: false, memory: SourceMemory::default() };
+            let visit = Machine::new(Persona::new([1; 32], 1_750_000_000, None))
+                .visit(visitor, Box::new(move |it| sender.send(it).unwrap()));
+            let fields = [24, 24, 0, 4, 0, 0].map(|length| [length, 72]);
+            let numbers = [&[3], fields.as_flattened(), &[HAS_VERSION, build << 16 | 10, 0]].concat();
+            let message: Vec<_> = numbers.into_iter().flat_map(little::<4>).collect();
+            assert!(matches!(
+                answer(&visit, &[SIGNATURE, &message, &[b'a'; 24]].concat(), &[]),
+                Some(Outcome::Refused)
+            ));
+            observed.try_iter().any(|it| !matches!(it, Observation::Request { harmless: true, .. }))
+        };
+        assert_eq!([0, 22_621].map(is_attempt), [true, false]);
+    }
 }

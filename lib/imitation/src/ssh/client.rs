@@ -1,6 +1,6 @@
 //! Answers the logins and channels of one SSH client.
 
-use super::programs::{MAX_UPLOAD, select};
+use super::programs::{MAX_UPLOAD, SFTP_SERVER, select};
 use crate::{
     dialogue::{Dialogue, MAX_LINE, Step},
     driver::{MAX_PACKET, next_step},
@@ -99,7 +99,9 @@ impl Client {
         if let Some(channel) = self.channels.get_mut(&id) {
             (channel.program, channel.input) = (Some(program), input);
         }
-        require(self.channels.values().map(|it| it.input.len()).sum::<usize>() <= MAX_UPLOAD + MAX_PACKET)
+        let held =
+            |it: &Channel| it.input.len() + it.program.as_ref().map_or(0, |program| program.held_bytes());
+        require(self.channels.values().map(held).sum::<usize>() <= MAX_UPLOAD + MAX_PACKET)
     }
 
     fn report_forward(&self, host: &str, port: u32) -> Result {
@@ -207,6 +209,9 @@ impl Handler for Client {
     }
 
     async fn subsystem_request(&mut self, id: ChannelId, name: &str, session: &mut Session) -> Result {
+        if name == "sftp" {
+            return self.exec_request(id, SFTP_SERVER.as_bytes(), session).await;
+        }
         report_harmless(&self.visit, format!("subsystem {name:.255}"), "");
         session.channel_failure(id)
     }

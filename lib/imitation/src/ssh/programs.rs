@@ -1,15 +1,19 @@
-//! The programs of a channel: a shell, one command, or the receiving end of `scp`.
+//! The programs of a channel: a shell, one command, SFTP, or the receiving end of `scp`.
 
+use super::sftp::Sftp;
 use crate::{
     dialogue::{Dialogue, MAX_LINE, Step},
+    handles::Handles,
     terminal::{Editor, Terminal, with_returns},
     wire::{take_line, text},
 };
 use netguard_persona::{Observation, Output, Shell, Visit};
+use std::ops::Range;
 use time::OffsetDateTime;
 
-/// The largest upload, which is all the space that a source has.
+/// The largest input of a command, which is all the space that a source has.
 pub(super) const MAX_UPLOAD: usize = 1 << 20;
+pub(super) const SFTP_SERVER: &str = "/usr/lib/openssh/sftp-server";
 
 /// Returns the program for a command, or the shell if there is none.
 pub(super) fn select(visit: &Visit, user: &str, command: &[u8], has_terminal: bool) -> Box<dyn Dialogue> {
@@ -18,11 +22,12 @@ pub(super) fn select(visit: &Visit, user: &str, command: &[u8], has_terminal: bo
     let program: Box<dyn Dialogue> = match input.split_whitespace().collect::<Vec<_>>()[..] {
         [] | ["sh" | "/bin/sh"] if has_terminal => Box::new(Terminal::new(visit, user, Editor::default())),
         [] | ["sh" | "/bin/sh"] => Box::new(Script { shell: shell(), status: 0 }),
+        [SFTP_SERVER] => Box::new(Sftp::new(Handles::new(shell()))),
         ["scp" | "/usr/bin/scp", ref options @ .., target]
             if options.iter().all(|it| it.starts_with('-')) && options.iter().any(|it| it.contains('t')) =>
         {
             Box::new(Upload {
-                shell: shell(),
+                files: Handles::new(shell()),
                 target: target.trim_matches(['"', '\'']).to_owned(),
                 file: None,
             })
@@ -86,10 +91,10 @@ impl Dialogue for Command {
 
 /// `scp -t`. The files of subdirectories also go into the target.
 struct Upload {
-    shell: Shell,
+    files: Handles,
     target: String,
-    /// The name and size of the file whose content follows.
-    file: Option<(String, usize)>,
+    /// The handle of the file whose content follows, and the offsets that are missing.
+    file: Option<(u32, Range<u64>)>,
 }
 
 impl Upload {
@@ -99,26 +104,43 @@ impl Upload {
 }
 
 impl Dialogue for Upload {
+    fn held_bytes(&self) -> usize {
+        self.files.held_bytes()
+    }
+
     fn start(&mut self) -> Step {
         Step::send([0])
     }
 
     fn step(&mut self, input: &mut &[u8], _: OffsetDateTime) -> Option<Step> {
-        if let Some((name, size)) = &self.file {
-            let content = input.split_off(..=*size)?.get(..*size)?;
-            let target = &self.target;
-            let path =
-                if self.shell.is_directory(target) { format!("{target}/{name}") } else { target.clone() };
-            self.file = None;
-            let is_stored = self.shell.store(&path, content.to_vec());
-            return Some(if is_stored { Step::send([0]) } else { self.fail("No such file or directory") });
+        if let Some((id, missing)) = &mut self.file {
+            if missing.is_empty() {
+                input.split_off_first()?;
+                self.files.close(*id);
+                self.file = None;
+                return Some(Step::send([0]));
+            }
+            let data = input.split_off(..input.len().min((missing.end - missing.start).try_into().ok()?))?;
+            self.files.write(*id, missing.start, data);
+            missing.start += data.len() as u64;
+            return Some(Step::default());
         }
         let line = text(take_line(input, MAX_LINE)?.unwrap_or_default());
         match line.splitn(3, ' ').collect::<Vec<_>>()[..] {
-            [mode, size, name] if mode.starts_with('C') => match size.parse() {
-                Ok(size @ ..=MAX_UPLOAD) => self.file = Some((name.to_owned(), size)),
-                _ => return Some(self.fail("No space left on device")),
-            },
+            [mode, size, name] if mode.starts_with('C') => {
+                let target = &self.target;
+                let path = if self.files.shell.is_directory(target) {
+                    format!("{target}/{name}")
+                } else {
+                    target.clone()
+                };
+                // An upload is evidence also where it has no directory.
+                let id = self.files.open(&path, true).or_else(|| self.files.open(name, true));
+                self.file = id.zip(size.parse().ok().map(|size| 0..size));
+                if self.file.is_none() {
+                    return Some(self.fail("No such file or directory"));
+                }
+            }
             _ if line.starts_with(['D', 'E', 'T']) => {}
             _ => return Some(self.fail("protocol error: expected control record")),
         }

@@ -117,17 +117,42 @@ mod long {
     }
 
     #[tokio::test]
+    async fn a_guest_lists_and_reads_the_share_without_an_act_and_an_upload_is_one() {
+        if !has_programs(&["smbclient"]) {
+            return;
+        }
+        let (decoy, client) = (Decoy::new(), "smbclient -p $PORT --use-kerberos=off -N");
+        assert_contains(&decoy.run(Protocol::Smb, &format!("{client} -gL 127.0.0.1")).await, "Disk|data|");
+        let browse = format!("{client} //127.0.0.1/data -c 'recurse; prompt; mget *'; cat */*");
+        assert_contains(&decoy.run(Protocol::Smb, &browse).await, "target = ");
+        assert_eq!(decoy.acts(), [""; 0]);
+
+        let upload = format!(
+            "head -c 3000000 /dev/urandom >a; sha256sum a; echo >Thumbs.db
+            {client} //127.0.0.1/data -c 'put Thumbs.db; put a; rename a b; del Thumbs.db; ls'"
+        );
+        let output = decoy.run(Protocol::Smb, &upload).await;
+        assert!(!output.contains("NT_STATUS"), "{output}");
+        assert_eq!(
+            decoy.acts(),
+            ["file /srv/Thumbs.db 1", &format!("file /srv/a 3000000 {}", &output[..64]), "write /srv/a"]
+        );
+    }
+
+    #[tokio::test]
     async fn smbclient_is_refused_and_only_a_password_is_an_act() {
         if !has_programs(&["smbclient"]) {
             return;
         }
         let decoy = Decoy::new();
         for dialect in ["", "-m SMB2_02", "--option=clientminprotocol=NT1"] {
-            for (login, status) in
-                [("-N", "ACCESS_DENIED"), ("-U guest%", "LOGON_FAILURE"), ("-U CORP/a%x", "LOGON_FAILURE")]
-            {
+            for (login, status) in [
+                ("-N", "BAD_NETWORK_NAME"),
+                ("-U guest%", "BAD_NETWORK_NAME"),
+                ("-U CORP/a%x", "LOGON_FAILURE"),
+            ] {
                 let script = format!(
-                    "smbclient //127.0.0.1/share -p $PORT -n DESK --use-kerberos=off {dialect} {login}"
+                    "smbclient //127.0.0.1/other -p $PORT -n DESK --use-kerberos=off {dialect} {login}"
                 );
                 assert_contains(&decoy.run(Protocol::Smb, &script).await, status);
             }

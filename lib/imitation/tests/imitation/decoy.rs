@@ -62,6 +62,9 @@ impl Decoy {
             Observation::Command { input: line } | Observation::Request { line, harmless: false, .. } => {
                 Some(line)
             }
+            Observation::LargeFile { path, size, sha256 } => {
+                Some(format!("file {path} {size} {}", sha256.map(|byte| format!("{byte:02x}")).concat()))
+            }
             Observation::File { path, content } => Some(format!("file {path} {}", content.len())),
             Observation::Forward { host, port } => Some(format!("forward {host}:{port}")),
             _ => None,

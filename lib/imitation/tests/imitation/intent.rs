@@ -25,6 +25,8 @@ async fn browsers_crawlers_and_requests_of_foreign_pages_are_no_acts() {
         ("GET /favicon.ico", "Referer: http://nas/"),
         ("GET /apple-touch-icon-120x120.png", ""),
         ("OPTIONS /images/", ""),
+        ("PROPFIND /data", ""),
+        ("GET /", "User-Agent: Mozilla/5.0\r\nAccept-Language: en\r\nAuthorization: Basic YTpi"),
         ("GET /", "Authorization: Basic Og=="),
         ("GET /.env", "Referer: http://nas.other.example/nas"),
         ("GET /%zz", "Referer: http://other.example/"),

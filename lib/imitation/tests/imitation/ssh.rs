@@ -55,12 +55,27 @@ async fn ssh_runs_commands_and_shells() {
 
 #[tokio::test]
 async fn files_arrive_by_standard_input_and_scp() {
-    let script = "head -c 100000 /dev/urandom >a; head -c 2000000 /dev/zero >large
-                  ssh nas 'cat >/tmp/b' <a; scp -Op a nas:/tmp; scp -O a nas:/tmp/c; scp -O large nas:/tmp";
-    let Some((decoy, output)) = run(script).await else { return };
-    assert_contains(&output, "scp: /tmp: No space left on device");
+    let script = "head -c 100000 /dev/urandom >a
+                  ssh nas 'cat >/tmp/b' <a; scp -Op a nas:/tmp; scp -O a nas:/tmp/c";
+    let Some((decoy, _)) = run(script).await else { return };
     let files: Vec<_> = decoy.acts().into_iter().filter(|act| act.starts_with("file")).collect();
     assert_eq!(files, ["file /tmp/b 100000", "file /tmp/a 100000", "file /tmp/c 100000"]);
+}
+
+#[tokio::test]
+async fn a_large_upload_leaves_its_digest_with_sftp_and_both_kinds_of_scp() {
+    let script = "head -c 3000000 /dev/urandom >a; sha256sum a; scp -O a nas:/tmp/b; scp a nas:/tmp/c
+                  printf '%s\\n' 'mkdir d' 'put a d' 'rename d/a d/e' 'chmod 700 d/e' 'ls -l d' 'get /etc/passwd' |
+                  sftp -F config -o HostKeyAlgorithms=rsa-sha2-256 nas; cat passwd";
+    let Some((decoy, output)) = run(script).await else { return };
+    let files: Vec<_> = decoy.acts().into_iter().filter(|act| act.starts_with("file")).collect();
+    assert_eq!(
+        files,
+        ["/tmp/b", "/tmp/c", "/root/d/a"].map(|path| format!("file {path} 3000000 {}", &output[..64])),
+        "{output}"
+    );
+    assert_contains(&output, "-rwx------");
+    assert_contains(&output, "root:x:0:0");
 }
 
 #[tokio::test]
