@@ -48,6 +48,7 @@ install -D -m 644 -t "$tree/etc/netguard" packaging/etc/*.yaml
 install -D -m 644 -t "$doc/examples" packaging/etc/*.yaml
 install -m 644 relay/src/format/ecs/template.json "$doc/examples/elasticsearch-template.json"
 install -D -m 644 -t "$share/netguard/alerts" packaging/alerts/*.yaml
+install -D -m 644 -t "$share/netguard" packaging/snowflake.sql
 install -D -m 644 -t "$share/netguard/dashboards" packaging/dashboards/*
 install -D -m 644 -t "$doc" docs/*.md
 install -D -m 644 -t "$doc/images" docs/images/*

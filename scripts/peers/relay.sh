@@ -38,11 +38,13 @@ conda valkey-server 9.1.0
 conda mailpit 1.30.1
 conda ntfy 2.21.0
 
-if [ ! -d "$place/kafka" ] && needs java Kafka && needs mvn Kafka; then
-    echo "unpacking Kafka"
-    mvn --quiet --batch-mode --file scripts/peers/kafka/pom.xml dependency:copy-dependencies -DoutputDirectory="$place/kafka.new"
-    mv "$place/kafka.new" "$place/kafka"
-fi
+for name in kafka hadoop; do
+    if [ ! -d "$place/$name" ] && needs java "$name" && needs mvn "$name"; then
+        echo "unpacking $name"
+        mvn --quiet --batch-mode --file "scripts/peers/$name/pom.xml" dependency:copy-dependencies -DoutputDirectory="$place/$name.new"
+        mv "$place/$name.new" "$place/$name"
+    fi
+done
 if [ ! -x "$place/collector" ]; then
     go=$(scripts/go.sh)
     echo "building the OpenTelemetry Collector (takes some minutes, only once)"

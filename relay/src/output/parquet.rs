@@ -1,4 +1,4 @@
-//! Parquet files by day, in a directory or in a bucket (`s3://`).
+//! Parquet files by day, in a directory, in a bucket (`s3://`) or in HDFS (`webhdfs://`).
 //!
 //! Events wait in open files, and count as delivered once their file is complete under its name. After a failure,
 //! the relay reads them again from the history.
@@ -6,7 +6,10 @@
 mod bucket;
 mod directory;
 mod file;
+mod hdfs;
 mod open_files;
+#[cfg(test)]
+mod snowflake;
 
 use super::{Batch, BatchLimits, Outcome, Output, Sink};
 use crate::{
@@ -39,7 +42,8 @@ const MAX_OPEN_DAYS: usize = 3;
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct ParquetConfig {
-    /// The directory, or `s3://BUCKET/PREFIX`. Files are `events/date=2026-12-23/INSTALLATION.FIRST-LAST.parquet` below it, with the ids of
+    /// The directory, `s3://BUCKET/PREFIX`, or `webhdfs://NAMENODE:9870/DIRECTORY` (with TLS: `swebhdfs://`).
+    /// Files are `events/date=2026-12-23/INSTALLATION.FIRST-LAST.parquet` below it, with the ids of
     /// their first and last event.
     pub path: String,
     /// Time until a file is closed. Its events cannot be read before.
@@ -59,7 +63,11 @@ pub struct ParquetConfig {
     pub secret_key_env: Option<String>,
     /// Whether to use the role of the host or pod at Amazon instead of a key.
     pub use_role: bool,
-    /// Certificates for the connection to the bucket.
+    /// The user in HDFS.
+    pub user: Option<String>,
+    /// File with a delegation token, for HDFS with Kerberos.
+    pub delegation_token_file: Option<PathBuf>,
+    /// Certificates for the connection to the bucket or to HDFS.
     pub tls: TlsConfig,
 }
 
@@ -75,6 +83,8 @@ impl Default for ParquetConfig {
             secret_key_file: None,
             secret_key_env: None,
             use_role: false,
+            user: None,
+            delegation_token_file: None,
             tls: TlsConfig::default(),
         }
     }
@@ -83,9 +93,12 @@ impl Default for ParquetConfig {
 impl ParquetConfig {
     fn place(&self) -> anyhow::Result<Place> {
         anyhow::ensure!(!self.path.is_empty(), "`path` is missing");
+        if self.path.starts_with("webhdfs:") || self.path.starts_with("swebhdfs:") {
+            return Ok(Place::Hdfs(Arc::new(hdfs::Hdfs::new(self)?)));
+        }
         if !self.path.starts_with("s3:") {
             let path = Path::new(&self.path);
-            anyhow::ensure!(path.is_absolute(), "`path` has to begin with / or s3://");
+            anyhow::ensure!(path.is_absolute(), "`path` has to begin with / or s3://, or with webhdfs://");
             return Ok(Place::Directory(Directory::new(path)));
         }
         let url = Url::parse(&self.path)?;
@@ -119,7 +132,7 @@ impl Output for ParquetConfig {
     fn validate(&self) -> anyhow::Result<()> {
         anyhow::ensure!(!self.close_after.0.is_zero(), "`close_after` has to be longer");
         match self.place()? {
-            Place::Directory(_) => Ok(()),
+            Place::Directory(_) | Place::Hdfs(_) => Ok(()),
             Place::Bucket(bucket) => bucket.connect().map(drop),
         }
     }
@@ -210,6 +223,7 @@ impl Sink for ParquetFiles {
         match &self.place {
             Place::Directory(directory) => directory.check(),
             Place::Bucket(bucket) => bucket.clone().check().await,
+            Place::Hdfs(hdfs) => hdfs.check().await.map_err(super::endpoint::reason),
         }
     }
 
@@ -224,9 +238,13 @@ impl Sink for ParquetFiles {
 
     async fn flush(&mut self) -> Result<usize, Outcome> {
         let finished = self.with_files(OpenFiles::finish).await.map_err(|error| outcome_of_error(&error))?;
-        if let Place::Bucket(bucket) = &self.place {
-            for file in finished {
-                bucket.clone().upload(file).await.map_err(|error| outcome_of_error(&error))?;
+        for file in finished {
+            match &self.place {
+                Place::Bucket(bucket) => {
+                    bucket.clone().upload(file).await.map_err(|error| outcome_of_error(&error))?
+                }
+                Place::Hdfs(hdfs) => hdfs.upload(file).await?,
+                Place::Directory(_) => {}
             }
         }
         self.opened_at = None;

@@ -4,16 +4,23 @@ use super::{
     bucket::Bucket,
     directory::{Directory, Draft},
     file::EventFile,
+    hdfs::Hdfs,
 };
 use crate::format::row::EventRow;
 use anyhow::Context as _;
-use std::{collections::BTreeMap, fs::File, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher},
+    sync::Arc,
+};
 
 /// The destination of files.
 #[derive(Debug, Clone)]
 pub(super) enum Place {
     Directory(Directory),
     Bucket(Arc<Bucket>),
+    Hdfs(Arc<Hdfs>),
 }
 
 /// A complete file that was not uploaded yet.
@@ -22,6 +29,26 @@ pub(super) struct FinishedFile {
     /// The path below the destination.
     pub(super) path: String,
     pub(super) file: File,
+    /// The beginning of its name.
+    pub(super) first: String,
+    installation: String,
+    events: Vec<u64>,
+}
+
+fn hash(id: &str) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(id)
+}
+
+impl FinishedFile {
+    /// Returns whether this file has the first and the last event of the file with this name.
+    pub(super) fn repeats(&self, name: &str) -> bool {
+        let Some(ids) = name.strip_suffix(".parquet").and_then(|it| it.strip_prefix(&self.installation))
+        else {
+            return false;
+        };
+        let has = |id: Option<&str>| id.is_some_and(|id| self.events.binary_search(&hash(id)).is_ok());
+        ids.match_indices('-').any(|(dash, _)| has(ids.get(..dash)) && has(ids.get(dash + 1..)))
+    }
 }
 
 /// All open files by day.
@@ -34,7 +61,11 @@ struct OpenFile {
     file: EventFile,
     first: String,
     last: String,
-    /// Missing if the file has no name yet, since it goes to a bucket.
+    /// What precedes the ids in its name.
+    installation: String,
+    /// For HDFS, the hashes of all ids.
+    events: Vec<u64>,
+    /// Missing if the file has no name yet, since it is uploaded.
     draft: Option<Draft>,
 }
 
@@ -66,26 +97,33 @@ impl OpenFiles {
             Some(open) => open,
             None => {
                 // Installations that share a destination must not replace each other's files.
-                let first = match event.installation.as_deref() {
-                    Some(installation) => format!("{installation}.{}", &*event.id),
-                    None => event.id.to_string(),
-                };
+                let installation =
+                    event.installation.as_deref().map(|id| format!("{id}.")).unwrap_or_default();
+                let first = format!("{installation}{}", &*event.id);
                 let (file, draft) = match &self.place {
                     Place::Directory(directory) => {
                         let (file, draft) = directory.create(&day, &first)?;
                         (file, Some(draft))
                     }
-                    Place::Bucket(_) => (
+                    Place::Bucket(_) | Place::Hdfs(_) => (
                         tempfile::tempfile().context("cannot write to the directory for temporary files")?,
                         None,
                     ),
                 };
                 let last = String::new();
-                self.files.entry(day).or_insert(OpenFile { file: EventFile::new(file)?, first, last, draft })
+                self.files.entry(day).or_insert(OpenFile {
+                    file: EventFile::new(file)?,
+                    first,
+                    last,
+                    installation,
+                    events: Vec::new(),
+                    draft,
+                })
             }
         };
         open.file.add(row).context("cannot write a Parquet file")?;
         open.last = event.id.to_string();
+        open.events.extend(matches!(self.place, Place::Hdfs(_)).then(|| hash(&event.id)));
         if let Some(draft) = &mut open.draft {
             draft.add(&event.id);
         }
@@ -95,12 +133,21 @@ impl OpenFiles {
     /// Completes all files. Files in a directory are then in their place; the others are returned.
     pub(super) fn finish(&mut self) -> anyhow::Result<Vec<FinishedFile>> {
         let mut finished = Vec::new();
-        while let Some((day, OpenFile { file, first, last, draft })) = self.files.pop_first() {
+        while let Some((day, OpenFile { file, first, last, installation, mut events, draft })) =
+            self.files.pop_first()
+        {
             let (file, rows) = file.finish().context("cannot write a Parquet file")?;
             let name = format!("{first}-{last}.parquet");
+            events.sort_unstable();
             match draft {
                 Some(draft) => draft.publish(&file, &name, rows)?,
-                None => finished.push(FinishedFile { path: format!("{day}/{name}"), file }),
+                None => finished.push(FinishedFile {
+                    path: format!("{day}/{name}"),
+                    file,
+                    first,
+                    installation,
+                    events,
+                }),
             }
         }
         Ok(finished)

@@ -239,3 +239,45 @@ async fn installations_that_share_a_directory_keep_their_files() {
     let expected = samples::INSTALLATIONS.map(|id| format!("events/date=2026-01-01/{id}.41.1-41.1.parquet"));
     assert_eq!(names(directory.path()), expected);
 }
+
+/// The server follows Hadoop's "WebHDFS REST API". It fails after its first rename, as a name node that dies.
+#[tokio::test]
+async fn a_file_in_hdfs_whose_rename_was_not_confirmed_is_replaced_by_the_longer_one() {
+    let files = Arc::new(std::sync::Mutex::new(BTreeMap::from([("39.1-40.1.parquet".to_owned(), 9)])));
+    let stored = Arc::clone(&files);
+    let server = Server::start(move |request| {
+        let mut url =
+            Url::parse(&format!("http://{}{}", request.header("host"), request.line.split(' ').nth(1)?))
+                .ok()?;
+        let query: BTreeMap<_, _> = url.query_pairs().into_owned().collect();
+        let (name, mut files) = (url.path().rsplit('/').next()?.to_owned(), stored.lock().unwrap());
+        url.set_query(None);
+        let answer = match query.get("op").map(String::as_str) {
+            Some("CREATE") => json!({ "Location": url.as_str() }),
+            None => json!(files.insert(name, request.body.len())),
+            Some("LISTSTATUS") => {
+                let all: Vec<_> = files
+                    .iter()
+                    .map(|(name, length)| json!({ "pathSuffix": name, "length": length }))
+                    .collect();
+                json!({ "FileStatuses": { "FileStatus": all } })
+            }
+            Some("RENAME") => {
+                let length = files.remove(&name)?;
+                files.insert(query["destination"].rsplit('/').next()?.to_owned(), length);
+                if files.len() == 2 {
+                    return Some(Response::status(503));
+                }
+                json!({ "boolean": true })
+            }
+            _ => json!({ "boolean": files.remove(&name).is_some() }),
+        };
+        Some(Response(200, "", answer.to_string()))
+    })
+    .await;
+    let (config, events) =
+        (to(Path::new(&format!("webhdfs://{}/lake", server.address))), [41, 42, 43].map(|id| event(id, 1)));
+    assert!(matches!(write(&config, &events[..2]).await.flush().await, Err(Outcome::Retry { .. })));
+    assert_eq!(write(&config, &events).await.flush().await, Ok(3));
+    assert_eq!(Vec::from_iter(files.lock().unwrap().keys()), ["39.1-40.1.parquet", "41.1-43.1.parquet"]);
+}
