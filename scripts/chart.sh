@@ -49,6 +49,7 @@ feeds.sources[0].url=https://lists.example/a
 feeds.caKey=ca.crt
 agents.metricsAddress=
 console.ingress.enabled=true
+console.publicUrl=https://netguard.example.org,console.httpRoute.parentRefs[0].name=public
 console.publicUrl=netguard.example.org
 console.trustedProxies={0.0.0.0/0}
 coordinator.config.telemetry.log=debug

@@ -268,6 +268,14 @@ console:
   # -- Name of a Secret with the certificate of the console's own port (`tls.crt` and `tls.key`). Without one, each console
   # makes its own, about which browsers warn
   tlsSecret: ""
+  service:
+    # -- Annotations of the console's Service. Traefik takes its transport from these
+    annotations: {}
+  httpRoute:
+    # -- The Gateways for an HTTPRoute with a BackendTLSPolicy. It needs `publicUrl`, `tlsSecret` and Gateway API 1.4
+    parentRefs: []
+    # -- Name of a ConfigMap whose `ca.crt` has issued the certificate in `tlsSecret`. Empty: a public authority
+    caConfigMap: ""
   ingress:
     # -- Create an Ingress for the host in `publicUrl`
     enabled: false

@@ -9,6 +9,10 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- $labels | nindent 4 }}
+  {{- with (.Values.console.service).annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   ipFamilyPolicy: PreferDualStack
   selector:

@@ -6,7 +6,7 @@
 use super::{
     container::{Container, FORMAT_KEY, Output, PROGRAM_KEY},
     files::{Parsed, entries, items, name_of, read_json},
-    programs::program_of_name,
+    programs::program_in_pod,
 };
 use netguard_core::time::Timestamp;
 use serde_json::Value;
@@ -83,8 +83,9 @@ fn describe(log: &Path, networks: &BTreeMap<&str, &PodNetwork>) -> Option<Contai
     let network = networks.get(uid).copied().unwrap_or(&unknown);
     let container =
         Container::annotated(&format!("{namespace}/{}", workload_of(pod)), name, &network.annotations);
-    // Ingress controllers name only their pod after the web server.
-    let by_name = program_of_name(name).or(program_of_name(pod).filter(|_| name.ends_with("controller")));
+    let is_alone =
+        || directory.parent().and_then(|pod| pod.read_dir().ok()).is_some_and(|all| all.count() == 1);
+    let by_name = program_in_pod(name, pod, is_alone);
     Some(Container {
         is_pod: true,
         program: container.program.or(by_name.map(Into::into)),
@@ -104,5 +105,23 @@ fn workload_of(pod: &str) -> &str {
         },
         Some((set, ordinal)) if ordinal.parse::<u16>().is_ok() => set,
         _ => pod,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_gateways_of_istio_are_found_and_its_sidecars_are_not() {
+        let logs = tempfile::tempdir().unwrap();
+        let program = |pod: &str, containers: &[&str]| {
+            let pod = logs.path().join(format!("shop_{pod}-7d9f8c6b5-x2x4z_1"));
+            containers.iter().for_each(|name| std::fs::create_dir_all(pod.join(name)).unwrap());
+            describe(&pod.join("istio-proxy/0.log"), &BTreeMap::new()).unwrap().program
+        };
+        assert_eq!(program("public-istio", &["istio-proxy"]).as_deref(), Some("envoy"));
+        assert_eq!(program("api-gateway", &["istio-proxy", "server"]), None);
+        assert_eq!(program("istio-egressgateway", &["istio-proxy"]), None);
     }
 }

@@ -33,6 +33,16 @@ pub(super) fn program_of_name(name: &str) -> Option<&'static str> {
     found.map(|(_, program)| *program).or((name == "apache").then_some("apache2"))
 }
 
+/// Returns the server in a container of a pod.
+pub(super) fn program_in_pod(name: &str, pod: &str, is_alone: impl Fn() -> bool) -> Option<&'static str> {
+    // Istio's sidecars, waypoints and egress gateways log the requests of the mesh itself.
+    let is_gateway =
+        name == "istio-proxy" && !pod.contains("egress") && !pod.contains("waypoint") && is_alone();
+    // Ingress controllers name only their pod after the web server.
+    let by_pod = program_of_name(pod).filter(|_| name.ends_with("controller"));
+    program_of_name(name).or(by_pod).or(is_gateway.then_some("envoy"))
+}
+
 /// Returns the name of the program in a container's image: `nginx` for `docker.io/library/nginx:1.27`.
 pub(in crate::logs) fn program_of_image(image: &str) -> &str {
     let name = image.rsplit('/').next().unwrap_or(image);
