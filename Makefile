@@ -26,7 +26,7 @@ BUILD_LAB = $(BUILD) --release --workspace --bins
 MEASUREMENTS := logs relay console intel decoys learn simulate fleet host
 TIMED := scripts/timed.sh
 
-.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test image kube-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
+.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
 
 help:
 	@echo "To use NetGuard (most need root or sudo):"
@@ -48,6 +48,7 @@ help:
 	@echo "  make peers-test    runs the tests with Traefik"
 	@echo "  make package-test  installs the package in a Debian of its own, and tries it there"
 	@echo "  make kube-test     installs the chart on two Kubernetes nodes in namespaces"
+	@echo "  make monitoring-test  runs Prometheus and Jaeger as compose.yaml describes them"
 	@echo "  make upgrade-test  upgrades a fleet of the last release while it is attacked"
 	@echo "  make measure WHAT=...  measures one of: $(MEASUREMENTS)"
 	@echo "  make fuzz          runs each fuzz target for FUZZ_SECONDS"
@@ -202,6 +203,11 @@ release-test:
 
 kube-test:
 	scripts/kube-test.sh
+
+monitoring-test:
+	$(BUILD) --workspace --bins
+	scripts/install-tools.sh && scripts/install-kube.sh && scripts/install-jaeger.sh
+	scripts/as-root.sh scripts/monitoring-test.sh target/debug/netguard
 
 setup-test:
 	$(TIMED) "Debian's packages" sh -c 'scripts/install-tools.sh && scripts/install-persistent.sh && \

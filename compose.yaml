@@ -1,20 +1,31 @@
 # NetGuard on one host, with the logs of its containers. See docs/install-container.md.
 name: netguard
 
+x-monitoring: &monitoring
+  profiles: [monitoring]
+  restart: unless-stopped
+  # NetGuard has its metrics on the host's loopback address, and these listen only there too.
+  network_mode: host
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  mem_limit: 1g
+
 services:
   host:
     # `make image` builds it. No registry has it.
     image: netguard.invalid/netguard:0.4.0
     pull_policy: never
     command: [run]
+    environment: [NETGUARD_OTLP_ENDPOINT]
     restart: unless-stopped
     stop_grace_period: 30s
     network_mode: host
     # Only root can use added capabilities.
     user: "0:0"
     cap_drop: [ALL]
-    # For capturing, the firewall, the eBPF program, and logs that belong to other users.
-    cap_add: [NET_RAW, NET_ADMIN, BPF, DAC_READ_SEARCH]
+    # For capturing, the firewall, the eBPF program, and logs that belong to other users. The last four are for decoys:
+    # without `decoys:`, the program gives them up at its start.
+    cap_add: [NET_RAW, NET_ADMIN, BPF, DAC_READ_SEARCH, NET_BIND_SERVICE, SETUID, SETGID, KILL]
     # SELinux would deny the logs.
     security_opt: ["no-new-privileges:true", "label=disable"]
     read_only: true
@@ -30,5 +41,42 @@ services:
     healthcheck:
       test: [CMD, netguard-admin, status]
 
+  prometheus:
+    <<: *monitoring
+    image: prom/prometheus:v3.5.0
+    command: [--config.file=/etc/netguard-monitoring/prometheus.yaml, --web.listen-address=127.0.0.1:9090]
+    volumes:
+      - prometheus:/prometheus
+      - ./packaging/monitoring:/etc/netguard-monitoring:ro
+      - ./packaging/alerts:/etc/netguard-alerts:ro
+
+  grafana:
+    <<: *monitoring
+    image: grafana/grafana:12.2.0
+    # Without a password, Grafana would take `admin`. Requiring the variable here would require it without the profile too.
+    entrypoint: [sh, -c, ': "$${GF_SECURITY_ADMIN_PASSWORD:?set GRAFANA_PASSWORD in the file .env}"; exec "$$@"', grafana]
+    command: [/run.sh]
+    environment:
+      GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:-}
+      GF_SERVER_HTTP_ADDR: 127.0.0.1
+      GF_PATHS_PROVISIONING: /etc/netguard-monitoring/grafana
+      GF_ANALYTICS_REPORTING_ENABLED: "false"
+      GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
+      GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: "false"
+      GF_PLUGINS_PREINSTALL_DISABLED: "true"
+    volumes:
+      - grafana:/var/lib/grafana
+      - ./packaging/monitoring:/etc/netguard-monitoring:ro
+      - ./packaging/dashboards:/etc/netguard-dashboards:ro
+
+  jaeger:
+    <<: *monitoring
+    image: jaegertracing/jaeger:2.13.0
+    command: [--config=/etc/netguard-monitoring/jaeger.yaml]
+    volumes:
+      - ./packaging/monitoring:/etc/netguard-monitoring:ro
+
 volumes:
   data:
+  prometheus:
+  grafana:

@@ -26,6 +26,7 @@ jobs:
           - make upgrade-test
           - make package-test
           - make kube-test
+          - make monitoring-test
           - make image
           - make release-test
           - make fuzz

@@ -2,9 +2,10 @@
 # $host stands for the root directory of the host, and $network for its network.
 def require(condition; what): if condition then . else error("compose.yaml: this test cannot apply \(what)") end;
 
-($service | keys - ["cap_add", "cap_drop", "command", "entrypoint", "healthcheck", "image", "mem_limit", "network_mode", "read_only",
+($service | keys - ["cap_add", "cap_drop", "command", "entrypoint", "environment", "healthcheck", "image", "mem_limit", "network_mode", "read_only",
     "security_opt", "tmpfs", "user", "volumes"] - ["pull_policy", "restart", "stop_grace_period"]) as $unknown
 | require($unknown == []; $unknown)
+| require(all($service.environment[]?; . == null); "this environment")
 | require($service.cap_drop == ["ALL"]; "this cap_drop")
 | require($service.network_mode == "host"; "this network_mode")
 | .root = {path: "\($host)/image", readonly: $service.read_only}

@@ -58,10 +58,12 @@ eventually "doctor checks the firewall, and finds no fault" prints "this host's 
 
 check "the container stops without an error" stop
 check "the block outlasts it" is_blocked
-echo 'ebpf: "on"' >"$host/etc/netguard/standalone.yaml"
+printf '%s\n' 'ebpf: "on"' 'decoys: [ftp]' >"$host/etc/netguard/standalone.yaml"
 up
 check "the next container has the decision" prints "$attacker" admin blocklist
 eventually "it reads the host's settings, and may load the eBPF program" prints 'nftables\+ebpf' admin responders
+greets() { within host timeout 5 bash -c 'head -n 1 </dev/tcp/127.0.0.1/21'; }
+eventually "a decoy answers on a low port" prints ^220 greets
 
 stop
 run_container "responder uninstall"
