@@ -14,7 +14,8 @@ pub fn is_public_suffix(name: &str) -> bool {
 #[must_use]
 pub fn registered_offset(name: &[u8]) -> Option<usize> {
     let mut suffix = psl::suffix(name)?;
-    while suffix.typ() == Some(Type::Private) {
+    // The list has zones such as `home.arpa`, in which no registry assigns names.
+    while suffix.typ() == Some(Type::Private) || suffix.as_bytes().ends_with(b".arpa") {
         suffix = psl::suffix(suffix.as_bytes().splitn(2, |byte| *byte == b'.').nth(1)?)?;
     }
     let owned = name.get(..name.len().saturating_sub(suffix.as_bytes().len() + 1))?;
