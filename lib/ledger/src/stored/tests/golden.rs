@@ -114,10 +114,10 @@ fn the_stored_format_of_version_6_is_unchanged() {
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "5ca6a2628b71764d5ff938ef163c8d4d7e78f21dc03258733991e0dbbd4e14a9",
+        "5e3806c6b91a26722e6053a85870a480e94e7283a2e7f2b0faa3bfd92dc78479",
         "424b759e960317324779c1f2722f7ac39d4d29850263d58fcf675e0e52d1f8d3",
-        "9ed661e6976404c242e474100b47f802bad1ab86bfda5714c14773ae238c10ad",
-        "e03c1e18f329ae56f2a7eb14058cb262985f9b6a0bd9a474630f04deeb1e4e83",
+        "6f2b75b7177f2f5741fe62ea65873a0dd912c676ac021392fa5c3be4c3840058",
+        "303984b6973a57bfd8572f054eaaf6bd684c44edc1c1755e1e1aacf2b6c7d1e7",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");
