@@ -13,16 +13,19 @@ certificate() {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$host_name" -keyout tls.key -out tls.pem
 }
 
-# The algorithms are those that the decoy has. Debian's default also has UMAC, sntrup761 and an RSA key.
+# The algorithms are those that the decoy has. Debian's default also has UMAC and sntrup761, a longer RSA key, and no SHA-1.
 serve_ssh() {
     ssh-keygen -q -N '' -t ecdsa -f ecdsa
     ssh-keygen -q -N '' -t ed25519 -f ed25519
+    ssh-keygen -q -N '' -t rsa -b 2048 -f rsa
     mkdir /run/sshd
     cat >sshd.conf <<END
 KexAlgorithms curve25519-sha256,curve25519-sha256@libssh.org,diffie-hellman-group14-sha256,diffie-hellman-group16-sha512,\
 diffie-hellman-group18-sha512,ecdh-sha2-nistp521,ecdh-sha2-nistp384,ecdh-sha2-nistp256,diffie-hellman-group-exchange-sha256
 Ciphers chacha20-poly1305@openssh.com,aes256-gcm@openssh.com,aes128-gcm@openssh.com,aes256-ctr,aes192-ctr,aes128-ctr
 MACs hmac-sha2-512-etm@openssh.com,hmac-sha2-256-etm@openssh.com,hmac-sha2-512,hmac-sha2-256
+HostKey $PWD/rsa
+HostKeyAlgorithms +ssh-rsa
 KbdInteractiveAuthentication no
 MaxStartups 200
 UsePAM yes
