@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the tools that check the chart into target/tools: helm, and the checker of Kubernetes objects in
-# scripts/chart-objects. Both are built from Go modules.
+# scripts/chart-objects. Helm comes from conda-forge where micromamba exists, which takes seconds.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 HELM=v3.19.5
@@ -10,10 +10,17 @@ made="$tools/made-$HELM-$sources"
 [ -e "$made" ] && exit 0
 
 go=$(scripts/go.sh)
-echo "building helm $HELM"
 # They run for seconds, so optimising them would take longer than it saves.
 export GOFLAGS="-buildvcs=false '-gcflags=all=-N -l -dwarf=false' -ldflags=-w" GOBIN=$tools CGO_ENABLED=0
-"$go" install "helm.sh/helm/v3/cmd/helm@$HELM"
+series=${HELM%.*}
+rm -rf "$tools"/helm{,-package}
+if command -v micromamba >/dev/null &&
+    micromamba create --yes --quiet --prefix "$tools/helm-package" --channel conda-forge "kubernetes-helm=${series#v}" >/dev/null; then
+    cp "$tools/helm-package/bin/helm" "$tools/helm"
+else
+    echo "building helm $HELM"
+    "$go" install "helm.sh/helm/v3/cmd/helm@$HELM"
+fi
 (cd scripts/chart-objects && "$go" build -o "$tools/objects" .)
 rm -f "$tools"/made-*
 touch "$made"
