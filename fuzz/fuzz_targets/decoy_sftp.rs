@@ -6,4 +6,4 @@ mod decoy;
 
 use netguard_fuzz::fuzz_target;
 
-fuzz_target!(|input: &[u8]| netguard_imitation::answer_sftp(&decoy::visit(), input));
+fuzz_target!(|input: &[u8]| netguard_imitation::answer_sftp(&decoy::visit(input), input));

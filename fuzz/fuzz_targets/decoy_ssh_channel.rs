@@ -37,4 +37,6 @@ async fn execute(stream: DuplexStream, input: &[u8]) -> Result<(), Error> {
     Ok(())
 }
 
-fuzz_target!(|input: &[u8]| decoy::with_client(Protocol::Ssh, async |stream| execute(stream, input).await));
+fuzz_target!(|input: &[u8]| {
+    decoy::with_client(Protocol::Ssh, input, async |stream| execute(stream, input).await);
+});
