@@ -23,10 +23,10 @@ DEMO_PROGRAMS ?= target/demo
 BUILD = MALLOC_CONF=thp:always $(CARGO) build --locked
 BUILD_DEMO = $(BUILD) --profile demo --workspace
 BUILD_LAB = $(BUILD) --release --workspace --bins
-MEASUREMENTS := logs relay console intel decoys learn simulate fleet host
+MEASUREMENTS := access logs relay console intel decoys learn simulate fleet host
 TIMED := scripts/timed.sh
 
-.PHONY: help run demo shop check test test-long peers-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
+.PHONY: help run demo shop check test test-long peers-test access-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
 
 help:
 	@echo "To use NetGuard (most need root or sudo):"
@@ -152,6 +152,15 @@ fleet-test:
 	$(BUILD_LAB)
 	scripts/install-tools.sh
 	scripts/as-root.sh scripts/fleet-test.sh target/release/netguard-lab $(HOSTS)
+
+# Trusted lists, access rules and the challenge, with four firewalls, four proxies, browsers and certbot.
+access-test:
+	$(BUILD_LAB)
+	scripts/install-tools.sh
+	scripts/install-traefik.sh
+	scripts/install-packages.sh chromium firefox-esr lynx python3-scrapy pebble certbot dnsmasq-base libnss-wrapper
+	scripts/as-root.sh target/release/netguard-lab access --json
+	target/release/netguard-lab bench gate --entries 100000 --json
 
 host-test:
 	$(BUILD_LAB)

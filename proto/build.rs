@@ -9,7 +9,12 @@ use tonic_prost_build::manual;
 const CODEC: &str = "crate::codec::SmallBuffers";
 
 /// Messages that the types of `src/json` contain as they are, so that the names of their fields must stay.
-const SHOWN_AS_JSON: [&str; 12] = [
+const SHOWN_AS_JSON: [&str; 17] = [
+    "AccessOverview",
+    "ListOverview",
+    "RuleOverview",
+    "SiteOverview",
+    "SiteReport",
     "ExpectedPeer",
     "LabelCount",
     "MeasureDrift",
@@ -58,6 +63,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     builder
         .bytes(".netguard.peer.v1.ForwardedEvidence")
         .bytes(".netguard.v1.ContentPart")
+        .bytes(".netguard.v1.AccessSettings")
+        .btree_map(".netguard.v1.AccessSettings")
         .bytes(".netguard.v1.Delta.packed")
         .bytes(".netguard.v1.SnapshotPart.packed")
         .compile_fds(files)?;

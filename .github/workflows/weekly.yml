@@ -31,6 +31,7 @@ jobs:
           - make release-test
           - make fuzz
           - scripts/miri.sh
+          - make measure WHAT=access
           - make measure WHAT=logs
           - make measure WHAT=relay
           - make measure WHAT=console

@@ -1,5 +1,6 @@
 //! The command line of `netguard-admin`. Comments on options and commands are their help texts.
 
+mod access;
 mod alerts;
 mod audit;
 mod authorities;
@@ -19,6 +20,7 @@ mod people;
 mod rules;
 mod suspects;
 
+pub(crate) use access::AccessCommand;
 pub(crate) use alerts::{AlertCommand, SilenceArgs};
 pub(crate) use audit::AuditCommand;
 pub(crate) use authorities::AuthorityCommand;
@@ -268,6 +270,24 @@ pub enum Command {
         /// reasons. It is no error if there is no such import. Given several times, the first reason that exists is used
         #[arg(long, value_name = "REASON", requires = "what")]
         only: Vec<String>,
+    },
+    /// Show access rules, the rate limits of websites, and trusted lists
+    #[command(
+        after_help = "They are settings of the policy. Examples:\n  netguard-admin policy set 'access.ssh={ports: [22], only: [country:DE]}'\n  netguard-admin policy set 'sites.example.org={requests_per_second: 20}'\n  netguard-admin access"
+    )]
+    Access {
+        #[command(subcommand)]
+        command: Option<AccessCommand>,
+    },
+    /// Print the lines that connect a reverse proxy to NetGuard
+    #[command(after_help = "Example:\n  netguard-admin proxy-config nginx")]
+    ProxyConfig {
+        /// nginx, caddy, traefik or haproxy
+        #[arg(value_parser = access::parse_proxy)]
+        proxy: netguard_access::Proxy,
+        /// Where the responder listens, as in its `forward_auth.listen`
+        #[arg(long, default_value = netguard_access::Proxy::USUAL_RESPONDER, value_name = "HOST:PORT")]
+        responder: String,
     },
     /// List your own hosts that show signs of a compromise, the most suspect first
     #[command(after_help = "Examples:\n  netguard-admin suspects\n  netguard-admin suspects --host web-2")]

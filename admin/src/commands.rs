@@ -1,5 +1,6 @@
 //! The commands: each sends its requests and prints the result. There is one file for each noun.
 
+mod access;
 mod admins;
 mod agents;
 mod alerts;
@@ -147,6 +148,10 @@ pub(crate) async fn execute(
         Command::Breaker { command } => rollouts::breaker(command, cluster, output).await,
         Command::Allowlist { command } => {
             allowlist::execute(command.unwrap_or(AllowlistCommand::List), cluster, output).await
+        }
+        Command::Access { command } => access::execute(command, cluster, output).await,
+        Command::ProxyConfig { proxy, responder } => {
+            access::proxy_config(proxy, &responder, cluster, output).await
         }
         Command::Suspects { host, command } => {
             suspects::execute(host.unwrap_or_default(), command, cluster, output).await

@@ -1,5 +1,6 @@
 //! A change that a person can make: the same in the address of its preview, in the form that confirms it, and in its undo.
 
+mod access;
 mod action;
 mod alerts;
 mod capture;
@@ -64,6 +65,7 @@ acts! {
     Forget "forget" = sources::FORGET,
     Expect "expect" = suspects::EXPECT,
     Unexpect "unexpect" = suspects::UNEXPECT,
+    AcceptRanges "accept-ranges" = access::ACCEPT,
     Acknowledge "acknowledge" = alerts::ACKNOWLEDGE,
     Resolve "resolve" = alerts::RESOLVE,
     Silence "silence" = alerts::SILENCE,

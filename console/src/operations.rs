@@ -3,6 +3,7 @@
 //!
 //! Invariants: an operation has the rights of the credential in its `Context`; a change is made by the request that its preview gets.
 
+mod access;
 mod alerts;
 mod bulk;
 pub(crate) mod capture;

@@ -1,5 +1,6 @@
 //! The pages, one module each.
 
+mod access;
 mod account;
 mod alerts;
 mod allowlist;
@@ -46,6 +47,7 @@ pub(crate) fn routes() -> Router<Console> {
         .route("/ui/history", get(history::show))
         .route("/ui/traffic", get(traffic::show))
         .route("/ui/suspects", get(suspects::show))
+        .route("/ui/access", get(access::show).post(access::preview))
         .route("/ui/intel", get(intel::show))
         .route("/ui/decoys", get(decoys::show))
         .route("/ui/models", get(models::show))

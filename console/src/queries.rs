@@ -127,7 +127,7 @@ impl Visitor {
 
     /// Returns what a change would do. `id` is that of the request with which it will be made.
     pub(crate) async fn preview(&self, change: Request, id: &[u8]) -> Result<PreviewResponse, Problem> {
-        let request = PreviewRequest { change: Some(change) };
+        let request = PreviewRequest { change: Some(change), after: Vec::new() };
         Ok(self.cluster().preview(with_id(request, id)).await?.into_inner())
     }
 

@@ -17,6 +17,7 @@
 //! * [`self_test`] checks whether a coordinator could run here
 //! * `simulation` runs whole clusters on simulated machines, for the lab
 
+mod access;
 mod alerts;
 pub mod api;
 pub mod app;

@@ -20,10 +20,13 @@
 //! does for gRPC. The caller was authorised before, by the role table of [`crate::api::authorise`], in which each
 //! operation has one row for all front ends. Every text is validated before it reaches the ledger.
 
+mod access;
+mod access_preview;
 mod account_changes;
 pub(crate) mod admins;
 pub(crate) mod agents;
 pub(crate) mod alerts;
+mod allowed_names;
 pub(crate) mod allowlist;
 pub(crate) mod allowlist_import;
 pub(crate) mod api_key;

@@ -14,7 +14,9 @@ const NOW: Timestamp = Timestamp::from_secs(1_800_000_000);
 
 fn check(input: &[u8], format: FeedFormat) {
     let settings = FeedSettings { format, ..FeedSettings::default() };
-    let Ok(ReadFeed { set, summary }) = read_feed(input, &settings, &Guard::default(), NOW) else { return };
+    let Ok(ReadFeed { set, summary, .. }) = read_feed(input, &settings, &Guard::default(), NOW) else {
+        return;
+    };
     assert_eq!(IndicatorSet::from_bytes(set.bytes().to_vec()).map(|set| set.len()), Ok(summary.entries()));
     assert!(summary.samples.len() <= MAX_REFUSED_SAMPLES);
     assert!(!summary.samples.iter().any(|sample| sample.text.contains(char::is_control)));

@@ -16,6 +16,8 @@ mod audit_heads;
 mod capture_file;
 #[path = "../fuzz_targets/capture_filter.rs"]
 mod capture_filter;
+#[path = "../fuzz_targets/challenge.rs"]
+mod challenge;
 #[path = "../fuzz_targets/checksum.rs"]
 mod checksum;
 #[path = "../fuzz_targets/config.rs"]
@@ -191,6 +193,7 @@ const TARGETS: &[Target] = &[
     ("audit_heads", audit_heads::run),
     ("capture_file", capture_file::run),
     ("capture_filter", capture_filter::run),
+    ("challenge", challenge::run),
     ("checksum", checksum::run),
     ("config", config::run),
     ("convert_alerts", convert_alerts::run),

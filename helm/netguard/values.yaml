@@ -192,6 +192,17 @@ responder:
   maxUnavailable: 20%
   # -- Networks from which the nodes are managed. Open connections from these networks are never interrupted
   managementNetworks: []
+  forwardAuth:
+    # -- Let an ingress controller query the responder of its node through a Service, see docs/forward-auth.md
+    enabled: false
+    # -- The port of the node and of the Service
+    port: 9446
+    # -- An existing TLS Secret in the namespace of the agents, with a certificate for the name of the Service
+    tlsSecret: ""
+    # -- The networks of the pods that query it
+    trustedProxies: []
+    # -- Visitors with a `web` block get the challenge, and are not dropped by the firewall
+    challenge: false
   # -- Further settings of the configuration file, see docs/reference/configuration.md
   config: {}
 

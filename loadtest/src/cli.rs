@@ -1,6 +1,7 @@
 //! The command line of `netguard-lab`.
 
 use crate::{
+    access::{self, AccessArgs},
     alerts::{self, AlertsArgs},
     authorities::{self, AuthoritiesArgs},
     bench::{self, BenchArgs},
@@ -53,6 +54,8 @@ pub struct Cli {
 pub enum Command {
     /// Show real attacks being stopped on every host while the leader is killed.
     Demo(DemoArgs),
+    /// Try trusted lists, access rules and the challenge with real firewalls, proxies, browsers and scrapers.
+    Access(AccessArgs),
     /// Measure how fast and how often people are notified, beside Alertmanager.
     Alerts(AlertsArgs),
     /// Replace the certificate authorities again and again, and measure how long clients are without an answer.
@@ -120,6 +123,10 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Demo(args) => {
             become_root()?;
             runtime()?.block_on(demo::run(&args))
+        }
+        Command::Access(args) => {
+            become_root()?;
+            runtime()?.block_on(access::run(&args))
         }
         Command::Alerts(args) => {
             become_root()?;

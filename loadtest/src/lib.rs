@@ -13,6 +13,7 @@ macro_rules! eprintln {
     ($($words:tt)*) => { netguard_daemon::remark!($($words)*) };
 }
 
+pub mod access;
 pub mod alerts;
 pub mod authorities;
 pub mod bench;

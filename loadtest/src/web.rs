@@ -5,3 +5,4 @@ pub mod curl;
 pub mod nginx;
 pub mod page;
 pub mod server;
+pub(crate) mod swarm;

@@ -101,7 +101,7 @@ pub(crate) fn changes(pool: &DescriptorPool, methods: &[Method]) -> Result<Strin
     let request =
         pool.get_message_by_name("netguard.v1.PreviewRequest").ok_or("there is no PreviewRequest")?;
     let (mut calls, mut answers) = (String::new(), BTreeSet::new());
-    for field in request.fields() {
+    for field in request.fields().filter(|field| field.containing_oneof().is_some()) {
         let handler = field.name();
         let mut changes = methods.iter().filter(|method| method.is_for_admins() && !method.is("read_only"));
         let Method { rpc, .. } = changes

@@ -1,7 +1,8 @@
 //! Assembles the responder: the only file that knows all its components.
 
 use crate::{
-    backend::{Backend, Ebpf, Firewall, Firewalld, Iptables, Nftables, Treatment, Ufw},
+    access::{Access, Kernel, LockOuts},
+    backend::{AccessFirewall, Backend, Ebpf, Firewall, Firewalld, Iptables, Nftables, Treatment, Ufw},
     choice::{self, Choice},
     clock::now,
     config::{BackendKind, ResponderConfig},
@@ -124,6 +125,7 @@ pub async fn run_with<B: Backend + 'static>(
     let backend = Ebpf::new(backend, config.ebpf, treatment(&config), config.accept_bypass.clone());
     let mut enforcer = create_enforcer(backend, &config, &known_peers_file, &responder_metrics);
     enforcer.mirror.set_own_name(&identity.spiffe.id);
+    let access = start_access(&config, backend_name, forward_auth.clone(), &drain);
     if let Some(forward_auth) = forward_auth {
         enforcer = enforcer.with_forward_auth(forward_auth);
     }
@@ -147,7 +149,9 @@ pub async fn run_with<B: Backend + 'static>(
         identity: Some(identity.clone()),
         is_copy: !config.beside_coordinator && netguard_client::machine::is_copy(&directory),
     };
-    let subscription = Subscription { endpoints, identity, backend: backend_name, resume, to_enforcer };
+    let challenge = config.forward_auth.as_ref().map(|it| it.challenge);
+    let subscription =
+        Subscription { challenge, endpoints, identity, backend: backend_name, resume, to_enforcer };
     let settings = CommitConfirm::from_config(&config).with_known_coordinators(known_coordinators.clone());
     let inputs = read_host(&config, known_coordinators, from_cluster, &drain).await;
     let management = inputs.host.borrow().management_peers.clone();
@@ -160,6 +164,7 @@ pub async fn run_with<B: Backend + 'static>(
     let service = Service::new(enforcer, inputs, resume_sender, responder_metrics, dropped, blocker)
         .with_commit_confirm(settings)
         .with_local(local)
+        .with_access(access)
         .with_cluster_time(!config.beside_coordinator)
         .with_stored_decisions(&config.data_dir)
         .with_known_peers_file(known_peers_file);
@@ -171,6 +176,24 @@ pub async fn run_with<B: Backend + 'static>(
         .with_context(|| format!("metrics on {}", config.metrics))?;
     tracing::info!(backend = backend_name, %metrics, forward_auth = ?proxy_listener, "the responder is running");
     Ok(Running { metrics, forward_auth: proxy_listener, ready, status })
+}
+
+fn start_access(
+    config: &ResponderConfig,
+    backend: &str,
+    forward_auth: Option<ForwardAuth>,
+    drain: &Drain,
+) -> Access {
+    let kernel = AccessFirewall::beside(config.backend)
+        .filter(|_| backend != BackendKind::Memory.name())
+        .map(|firewall| {
+            let (kernel, task) =
+                Kernel::new(firewall, EmergencyStop::new(config.run_dir.clone(), config.data_dir.clone()));
+            drain.spawn_until_drain(task);
+            kernel
+        });
+    let open_ports = crate::agent_ports::of_this_host(&config.coordinators).map(|it| it.port).collect();
+    Access::new(kernel, forward_auth, LockOuts::in_directory(&config.data_dir), open_ports)
 }
 
 /// Creates the enforcer, which obeys the emergency stop and protects the peers that this host knows.

@@ -1,6 +1,7 @@
 //! The firewall backends. A backend applies a list of actions in one transaction and reports what the
 //! firewall holds afterwards.
 
+mod access;
 mod ebpf;
 mod firewall;
 pub mod firewalld;
@@ -18,6 +19,7 @@ mod shielded;
 mod treatment;
 pub mod ufw;
 
+pub use access::AccessFirewall;
 pub use ebpf::{Coverage, Ebpf, PathCheck};
 pub use firewall::Firewall;
 pub use firewalld::Firewalld;

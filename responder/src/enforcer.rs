@@ -7,6 +7,7 @@
 //! * A delta is only applied to the revision that it follows. After a gap, a new snapshot is requested.
 //! * Without the cluster, no expiry is extended.
 
+mod challenged;
 mod drift;
 mod forward_auth_updates;
 mod ignored_items;
@@ -74,6 +75,8 @@ pub struct Enforcer<B> {
     /// The last revision that was applied and read back completely, and when.
     effective: Option<(u64, Timestamp)>,
     rolled_back: rollback::RolledBack,
+    /// The blocks that the reverse proxy enforces instead of the firewall.
+    challenged: BTreeSet<DecisionId>,
     pub(crate) lifts: lifts::Lifts,
     pub(crate) peer_protection: PeerProtection,
     forward_auth: Option<forward_auth_updates::ForwardAuthUpdates>,
@@ -97,6 +100,7 @@ impl<B: Backend> Enforcer<B> {
             lifts: lifts::Lifts::new(),
             peer_protection: PeerProtection::default(),
             forward_auth: None,
+            challenged: BTreeSet::new(),
             management_peers: None,
             metrics,
         }
@@ -345,6 +349,9 @@ impl<B: Backend> Enforcer<B> {
     fn record_failures(&mut self, layout: &Layout, missing: &[Element], ineffective: Vec<(Element, String)>) {
         self.not_effective.retain(|element, _| !layout.covers(element));
         let mut failing: Vec<NotEffective> = layout.not_effective().to_vec();
+        failing.retain(|it| {
+            !self.challenged.contains(&it.decision) || self.exclusion_reason(&it.element).is_some()
+        });
         let absent = missing
             .iter()
             .map(|element| (*element, "it is not in the firewall after the transaction".to_owned()));

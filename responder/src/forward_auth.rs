@@ -4,23 +4,26 @@
 //! Invariants:
 //! * Its entries are exactly the planned ones: never-block lists, canaries, known peers and rollbacks apply
 //!   as they do for the firewall. It does not wait for the firewall, and works even if the firewall fails.
-//! * It refuses a client only because of a current decision. Every client passes before the first snapshot,
+//! * It refuses a client only because of a current decision, an access rule or a busy site. Every client passes before the first snapshot,
 //!   after all decisions were removed, and while enforcement is switched off.
 //! * Updates block answers only for the time of a few entries, and never copy all entries.
 //! * It runs on its own threads, so neither a large plan nor a slow firewall delays an answer.
 
 mod answer;
 mod buckets;
+mod challenged_blocks;
 mod config;
 mod envoy;
 mod forward;
 mod metrics;
 mod serve;
+mod web;
 
 pub use answer::{Answer, OpenReason};
-pub use config::{ForwardAuthConfig, OnError, Tls};
+pub use config::{ChallengeBlocked, ForwardAuthConfig, OnError, Tls};
 pub use metrics::ForwardAuthMetrics;
 pub use serve::listen;
+pub use web::{Web, WebAccess, WebRule};
 
 use buckets::Buckets;
 use netguard_core::{
@@ -53,6 +56,7 @@ struct Shared {
     answering: AtomicUsize,
     per_minute: AtomicU32,
     buckets: Buckets,
+    web: Web,
     /// The reason why every client passes, as the number of an [`OpenReason`] value. Set by the updates.
     open_reason: AtomicU8,
     /// Whether enforcement is switched off. Set by the task that watches the emergency stop.
@@ -65,6 +69,11 @@ impl ForwardAuth {
     #[must_use]
     pub fn new() -> Self {
         Self::default()
+    }
+
+    #[must_use]
+    pub fn web(&self) -> &Web {
+        &self.0.web
     }
 
     fn read(&self) -> RwLockReadGuard<'_, DecidedSources> {

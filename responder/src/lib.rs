@@ -7,6 +7,7 @@
 //! * Without the cluster, rules stay in force until their own kernel timeouts. No rule is added or extended.
 //! * A decision is only reported as effective after it was read back from the firewall.
 
+mod access;
 mod agent_ports;
 pub mod app;
 pub mod backend;

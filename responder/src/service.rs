@@ -1,5 +1,6 @@
 //! The responder's event loop. It handles messages from the cluster, changes on the host, and timers.
 
+mod access;
 mod cluster_time;
 mod commit_confirm;
 mod conditions;
@@ -108,6 +109,7 @@ pub(crate) struct Service<B> {
     stored: StoredDecisions,
     saved_rules: SavedRules,
     local: Local,
+    access: access::AccessState,
     notes: local_calls::Notes,
     /// The coverage from which the conditions were derived.
     coverage: Coverage,
@@ -172,6 +174,7 @@ impl<B: Backend> Service<B> {
             stored: StoredDecisions::default(),
             saved_rules: SavedRules::default(),
             local: Local::default(),
+            access: access::AccessState::default(),
             notes: local_calls::Notes::default(),
             coverage: Coverage::default(),
             conditions: Vec::new(),
@@ -296,6 +299,7 @@ impl<B: Backend> Service<B> {
             }
         }
         self.enforce(batch).await;
+        self.follow_access();
     }
 
     fn handle_push(&mut self, push: v1::Push, batch: &mut ReceivedChanges) -> Result<(), Resubscribe> {
@@ -304,6 +308,9 @@ impl<B: Backend> Service<B> {
             Resubscribe::Malformed
         };
         self.notes.add(push.reasons);
+        if let Some(settings) = push.access {
+            self.receive_access(settings);
+        }
         let outcome = match push.of {
             Some(push::Of::Snapshot(part)) => {
                 let part = SnapshotPart::try_from(part).map_err(malformed)?;
@@ -410,7 +417,11 @@ impl<B: Backend> Service<B> {
         let canary_reports = self.canary_rollouts.reports(&self.enforcer, now(), Instant::now());
         self.report_due = reports
             .try_send(
-                build_report(&self.enforcer, &self.pending_report, canary_reports, &self.conditions).into(),
+                v1::EnforcementReport {
+                    access: Some(self.access.report.clone()),
+                    ..build_report(&self.enforcer, &self.pending_report, canary_reports, &self.conditions)
+                }
+                .into(),
             )
             .is_err();
         if self.report_due {
@@ -433,6 +444,7 @@ impl<B: Backend> Service<B> {
         {
             self.change_noticed();
         }
+        self.follow_access();
         self.check_deadline().await;
         if self.report_due {
             self.report();

@@ -70,6 +70,8 @@ pub struct Subscription {
     pub endpoints: Endpoints,
     pub identity: watch::Receiver<Arc<Identity>>,
     pub backend: &'static str,
+    /// `None` on a host that answers no proxies.
+    pub challenge: Option<crate::forward_auth::ChallengeBlocked>,
     pub resume: watch::Receiver<ResumePoint>,
     pub to_enforcer: mpsc::Sender<FromCluster>,
 }
@@ -128,6 +130,8 @@ impl Subscription {
             reads: PUSH_FORMAT,
             restarted,
             process: *PROCESS,
+            answers_proxies: self.challenge.is_some(),
+            challenges_blocked: self.challenge == Some(crate::forward_auth::ChallengeBlocked::On),
         };
         let mut pushes = client
             .subscribe(request)

@@ -149,6 +149,7 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
             settings: Default::default(),
         };
         let own = config.application == Switch::On;
+        let fleet_settings = link.settings.subscribe();
         // The records of this host may need the parsers.
         let of_groups = (!own || config.records.is_empty()).then(|| link.settings.subscribe());
         let payloads = crate::payloads::Payloads { own, of_groups };
@@ -159,6 +160,9 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
         let witness = (config.logs != LogsConfig::off())
             .then(|| Arc::new(Witness::with_sockets(config.prepared.sockets.clone())));
         config.logs.payloads = payloads.clone();
+        if let Some(witness) = witness.clone() {
+            drain.spawn_until_drain(async move { witness.proxies().follow(fleet_settings).await });
+        }
         let blocked = witness.as_ref().map(|it| it.blocked.clone()).unwrap_or_default();
         let standing = standing::follow(
             link.standing.subscribe(),

@@ -97,7 +97,7 @@ pub struct FeedOptions {
     /// Percentage of each confidence that counts [default: 100]
     #[arg(long, value_parser = value_parser!(u32).range(0..=100))]
     reliability: Option<u32>,
-    /// alert, or block to also block its addresses, or block-both to also stop what your hosts send to them, in every mode of the policy: try it with --preview [default: alert]
+    /// alert, or block to also block its addresses, or block-both to also stop what your hosts send to them, in every mode of the policy: try it with --preview; or list, for a list that the policy names [default: alert]
     #[arg(long)]
     action: Option<FeedAction>,
     /// Age at which an entry has no confidence left; 0 for the default [default: 120 for MISP, STIX and OTX]

@@ -8,9 +8,9 @@ const GROUPS: [(&str, &str); 7] = [
     ("Investigate", "suspects events watch detections flows campaigns capture audit"),
     (
         "Detection and enforcement",
-        "policy forget rollouts breaker content feeds decoys honeytoken models quality",
+        "policy access forget rollouts breaker content feeds decoys honeytoken models quality",
     ),
-    ("Other systems", "import export outputs bouncers"),
+    ("Other systems", "import export outputs bouncers proxy-config"),
     ("Fleet", "config token sensors responders relays consoles agents cluster"),
     ("Access", "people api-tokens admins ca"),
     ("Maintenance", "doctor snapshot support completions"),

@@ -53,8 +53,8 @@ pub enum PolicyCommand {
         after_help = "Examples:\n  netguard-admin policy test policy.yaml\n  netguard-admin policy test --set kinds.port_scan.threshold=30 --since 24h\n  netguard-admin policy test policy.yaml --capture incident.pcap\n\nWithout --since, the policy is tested on the evidence that coordinators have in memory. They archive evidence for a day (evidence_archive in their configuration). A capture is read by netguard-sensor on this host."
     )]
     Test {
-        /// Policy in YAML; `-` for standard input
-        #[arg(required_unless_present = "settings")]
+        /// Policy in YAML; `-` for standard input [default: the current policy]
+        #[arg(required_unless_present_any = ["settings", "since"])]
         file: Option<PathBuf>,
         /// Setting to change in the file, or in the current policy if there is no file
         #[arg(long = "set", value_name = "SETTING=VALUE")]
@@ -88,12 +88,12 @@ pub enum PolicyCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum AllowlistCommand {
-    /// Exempt an address or prefix from blocking, and lift what blocks it now
+    /// Exempt an address, prefix or DNS name from blocking, and lift what blocks it now
     #[command(
         after_help = "Examples:\n  netguard-admin allowlist add 198.51.100.0/24 --reason 'office' --ttl 30d\n  netguard-admin allowlist add --from allowlist.json   # saved with `-o json allowlist list`"
     )]
     Add {
-        /// Address or prefix
+        /// Address, prefix, or a DNS name whose addresses are followed
         #[arg(required_unless_present = "from", conflicts_with = "from")]
         prefix: Vec<String>,
         /// Add every entry of this list; `-` for standard input
@@ -117,7 +117,7 @@ pub enum AllowlistCommand {
     },
     /// Remove an entry, so that it can be blocked again
     Remove {
-        /// Its prefix, as `allowlist list` shows it
+        /// Its prefix or name, as `allowlist list` shows it
         prefix: String,
     },
     /// List the operators' entries, and those that NetGuard adds by itself

@@ -13,6 +13,7 @@ use crate::{
     moment::{ago, cluster_now, time_after, time_left},
     output::{Output, View, table},
 };
+use netguard_core::net::dns_name;
 use netguard_intel::Indicator;
 use netguard_proto::{
     json::{Allowlist, AllowlistCheck, AllowlistEntry},
@@ -66,15 +67,13 @@ pub(super) async fn execute(
                 .await
         }
         AllowlistCommand::Add { prefix, reason, ttl, wide, .. } => {
-            let is_name = |text: &&String| {
-                matches!(Indicator::parse(text), Some(Indicator::Name(_) | Indicator::Url(_)))
-            };
-            if let Some(name) = prefix.iter().find(is_name) {
+            let is_url = |text: &&String| matches!(Indicator::parse(text), Some(Indicator::Url(_)));
+            if let Some(name) = prefix.iter().find(is_url) {
                 return Err(Failure::usage(format!(
-                    "{name:?} is not an address or prefix. To except it from a feed, use `netguard-admin feeds set FEED --except`"
+                    "{name:?} is not an address, prefix or DNS name. To except it from a feed, use `netguard-admin feeds set FEED --except`"
                 )));
             }
-            prefix.iter().try_for_each(|prefix| parse_prefix(prefix).map(drop))?;
+            prefix.iter().try_for_each(|prefix| check_entry(prefix))?;
             let expires_at = match ttl {
                 Some(ttl) => time_after(cluster_now(cluster).await?, ttl),
                 None => 0,
@@ -92,13 +91,13 @@ pub(super) async fn execute(
             Ok(())
         }
         AllowlistCommand::Remove { prefix } => {
-            parse_prefix(&prefix)?;
+            check_entry(&prefix)?;
             let request = RemoveAllowlistRequest { prefix };
             change::make(Retry::Safe, Change::RemoveAllowlist(request), cluster, output).await
         }
         AllowlistCommand::List => output.show(&fetch(cluster).await?),
         AllowlistCommand::Check { prefix } => {
-            parse_prefix(&prefix)?;
+            check_entry(&prefix)?;
             let request = CheckAllowlistRequest { prefix: prefix.clone() };
             let checked = cluster
                 .call(Retry::Safe, async |mut client| client.check_allowlist(request.clone()).await)
@@ -106,6 +105,11 @@ pub(super) async fn execute(
             output.show(&AllowlistCheck::new(prefix, checked))
         }
     }
+}
+
+/// Errors: the text is neither a prefix nor a DNS name.
+pub(super) fn check_entry(text: &str) -> Result<(), Failure> {
+    if dns_name(text).is_some() { Ok(()) } else { parse_prefix(text).map(drop) }
 }
 
 pub(super) async fn fetch(cluster: &mut Cluster) -> Result<Allowlist, Failure> {

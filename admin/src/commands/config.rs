@@ -110,7 +110,7 @@ async fn compare(ConfigFile { file, prune }: &ConfigFile, cluster: &mut Cluster)
     let undeclared = steps.extract_if(.., |step| !prune && step.action == Action::Remove).count();
     let mut changes = Vec::new();
     for mut step in steps {
-        match preview(&mut step, cluster).await {
+        match preview(&mut step, &changes, cluster).await {
             Ok(has_effect) => changes.extend(has_effect.then_some(step)),
             Err(Failure::Refused(why)) => {
                 return Err(source.fault(&step.place, format!("{} {}: {why}", step.section, step.name)));
@@ -122,7 +122,7 @@ async fn compare(ConfigFile { file, prune }: &ConfigFile, cluster: &mut Cluster)
 }
 
 /// Returns whether a step would change something.
-async fn preview(step: &mut Step, cluster: &mut Cluster) -> Result<bool, Failure> {
+async fn preview(step: &mut Step, earlier: &[Step], cluster: &mut Cluster) -> Result<bool, Failure> {
     let change = match &step.operation {
         Operation::Pack(content_type, bundle) => {
             step.details =
@@ -131,7 +131,20 @@ async fn preview(step: &mut Step, cluster: &mut Cluster) -> Result<bool, Failure
         }
         Operation::Changes(changes) => changes.first().cloned(),
     };
-    let request = PreviewRequest { change };
+    // A policy needs the lists that come before it, and a list can be removed only after the policy has dropped it.
+    let needed = match step.section {
+        "policy" => earlier.len(),
+        "feeds" => earlier.iter().position(|it| it.section == "policy").map_or(0, |place| place + 1),
+        _ => 0,
+    };
+    let after = earlier.iter().take(needed).filter_map(|it| match (it.section, &it.operation) {
+        ("feeds" | "policy", Operation::Changes(changes)) => Some(changes.clone()),
+        _ => None,
+    });
+    let request = PreviewRequest {
+        change,
+        after: after.flatten().map(|it| PreviewRequest { change: Some(it), after: Vec::new() }).collect(),
+    };
     let found = cluster.call(Retry::Safe, async |mut client| client.preview(request.clone()).await).await?;
     if !found.refused.is_empty() {
         return Err(Failure::Refused(found.refused));

@@ -147,6 +147,7 @@ async fn apply(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
+    let dry_run = dry_run || output.is_preview;
     let request = ApplyPolicyRequest { yaml, base_version, dry_run };
     // If the answer to the first call is lost, a repeated call is refused, since its base version is outdated by then.
     let retry = if dry_run || base_version == 0 { Retry::Safe } else { Retry::Never };
@@ -185,6 +186,19 @@ fn mode_setting(mode: ModeName) -> Setting {
     (vec!["mode".to_owned()], mode.into())
 }
 
+/// Splits the name of a setting at its dots, except for those in the name of a site.
+fn split_path(path: &str) -> Vec<String> {
+    const SITE_FIELDS: [&str; 5] = ["requests_per_second", "mode", "always", "never", "contact"];
+    let names = match path.strip_prefix("sites.").map(|rest| (rest, rest.rsplit_once('.'))) {
+        Some((_, Some((site, field)))) if SITE_FIELDS.contains(&field) || field.contains('_') => {
+            vec!["sites", site, field]
+        }
+        Some((site, _)) => vec!["sites", site],
+        None => path.split('.').collect(),
+    };
+    names.into_iter().map(str::to_owned).collect()
+}
+
 /// Parses a setting such as `kinds.port_scan.threshold=30`.
 fn parse_setting(text: &str) -> Result<Setting, Failure> {
     let bad = || {
@@ -193,11 +207,13 @@ fn parse_setting(text: &str) -> Result<Setting, Failure> {
         ))
     };
     let (path, value) = text.split_once('=').ok_or_else(bad)?;
-    let path: Vec<_> = path.split('.').map(str::to_owned).collect();
+    let path = split_path(path);
+    let takes_mapping = path.first().is_some_and(|it| ["access", "sites", "groups"].contains(&it.as_str()));
     if path.iter().any(String::is_empty) || value.is_empty() {
         return Err(bad());
     }
     match serde_norway::from_str(value) {
+        Ok(value @ Value::Mapping(_)) if takes_mapping => Ok((path, value)),
         Ok(Value::Mapping(_) | Value::Tagged(_)) | Err(_) => Err(bad()),
         Ok(value) => Ok((path, value)),
     }

@@ -6,7 +6,7 @@ use crate::{
     args::{
         AdminCommand, AgentCommand, AlertCommand, AllowlistCommand, ApiTokenCommand, BouncerCommand,
         CaptureCommand, Command, ContentCommand, DecoyCommand, FeedCommand, HoneytokenCommand, ModelCommand,
-        PeopleCommand, RolloutCommand, TokenCommand,
+        PeopleCommand, PolicyCommand, RolloutCommand, TokenCommand,
     },
     cluster::{Cluster, Retry},
     escape,
@@ -23,6 +23,10 @@ use netguard_proto::{
 pub(super) fn has_preview(command: &Command) -> bool {
     match command {
         Command::Block { .. } | Command::Breaker { .. } | Command::Forget { .. } => true,
+        Command::Access { command } => command.is_some(),
+        Command::Policy { command } => {
+            matches!(command, PolicyCommand::Set { .. } | PolicyCommand::Apply { .. })
+        }
         Command::Suspects { command, .. } => command.is_some(),
         Command::Hosts { command, .. } => command.is_some(),
         Command::Config { command } => matches!(command, crate::args::ConfigCommand::Apply(_)),
@@ -83,7 +87,7 @@ pub(super) async fn show(
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
-    let request = PreviewRequest { change: Some(change) };
+    let request = PreviewRequest { change: Some(change), after: Vec::new() };
     let found = cluster.call(Retry::Safe, async |mut client| client.preview(request.clone()).await).await?;
     let preview = Preview::from(found);
     match preview.refused.clone() {

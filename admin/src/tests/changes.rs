@@ -86,10 +86,13 @@ async fn every_command_with_a_preview_sends_only_that() {
         assert!(code == 0 && text.starts_with("Nothing was changed"), "{command:?}: {text}{err}");
     }
     assert_eq!((fake.previews().len(), fake.blocks().len()), (commands.len(), 0));
+    run(&[&fake.address], &["policy", "set", "mode=enforce", "--preview"]).await;
+    let applied = fake.server.requests::<netguard_proto::v1::ApplyPolicyRequest>("ApplyPolicy");
+    assert!(matches!(&applied[..], [request] if request.dry_run), "{applied:?}");
     for command in [
         &["unblock", "--sensor", "web-1", "--yes"][..],
         &["api-tokens", "create", "backup", "--person", "alice"],
-        &["policy", "set", "mode=enforce"],
+        &["policy", "rollback"],
         &["status"],
     ] {
         let (code, text, err) = run(&[&fake.address], &[command, &["--preview"]].concat()).await;

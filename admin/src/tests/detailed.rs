@@ -373,7 +373,10 @@ pub(super) fn preview() -> PreviewResponse {
         canaries: texts(["web-1"]),
         affected: Some(affected),
         fingerprint: vec![0xf0, 0x0d],
-        undo: Some(PreviewRequest { change: Some(preview_request::Change::Unblock(undo)) }),
+        undo: Some(PreviewRequest {
+            change: Some(preview_request::Change::Unblock(undo)),
+            after: Vec::new(),
+        }),
         stopped: vec![],
     }
 }

@@ -76,7 +76,7 @@ impl FeedForm {
             (select("reserved", "Private and test ranges in it", &self.reserved, &[("no", "are refused"), ("yes", "are taken (allow-reserved)")]))
             (input("confidence", "Confidence, 0 to 100", &self.confidence))
             (input("reliability", "Percentage of each confidence that counts", &self.reliability))
-            (select("effect", "Action", &self.effect, &[("alert", "alert"), ("block", "alert, and block its addresses"), ("block-both", "alert, and block in both directions")]))
+            (select("effect", "Action", &self.effect, &[("alert", "alert"), ("block", "alert, and block its addresses"), ("block-both", "alert, and block in both directions"), ("list", "nothing: a list for the policy")]))
         }
     }
 }

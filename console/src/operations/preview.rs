@@ -28,6 +28,6 @@ pub(super) async fn preview(context: Context, attempt: Attempt) -> Result<Previe
         "" => Failure { place: "request".to_owned(), ..failure },
         place => Failure { place: format!("request.{place}"), ..failure },
     })?;
-    let request = with_id(PreviewRequest { change: Some(change) }, &context.request_id);
+    let request = with_id(PreviewRequest { change: Some(change), after: Vec::new() }, &context.request_id);
     Ok(context.cluster().preview(request).await?.into_inner().into())
 }

@@ -4,7 +4,7 @@
 //! and the cost; what else holds for it; and what it does.
 
 use super::{
-    Operation, Row, alerts, bulk, capture, change, change_person, cluster, create_honeytoken,
+    Operation, Row, access, alerts, bulk, capture, change, change_person, cluster, create_honeytoken,
     create_join_token, create_token, decisions, decoys, download, events, hosts, import, intel, join_tokens,
     models, people, policy, preview, read, report, suspects,
 };
@@ -124,6 +124,11 @@ operations! {
         "Lists groups of proven sources that act alike, the largest first."
     read GET "/campaigns/{id}" get_campaign = intel::get_campaign; ListCampaigns []
         "Returns a campaign with its traits and sources."
+
+    read GET "/access" get_access = access::get; GetAccess []
+        "Shows the access rules, websites and lists of the policy, as the fleet applies them."
+    change POST "/access/accept" accept_ranges = access::accept; AcceptRanges []
+        "Accepts that a new database changes much of a country or an autonomous system."
 
     read GET "/suspects" list_suspects = suspects::list; ListSuspects []
         "Lists your own hosts that show signs of a compromise, the most suspect first."

@@ -50,7 +50,7 @@ fn add() -> Markup {
     html! {
         form.filter action="/ui/preview" {
             input type="hidden" name="act" value=(Act::Allow.name());
-            label { "Address or prefix" input name="what" required maxlength="64" spellcheck="false" autocomplete="off"; }
+            label { "Address, prefix or DNS name" input name="what" required maxlength="253" spellcheck="false" autocomplete="off"; }
             label { "For"
                 select name="ttl" {
                     @for (value, words) in Change::new(Act::Allow, "").durations() { option value=(value) { (words) } }

@@ -13,6 +13,7 @@ use crate::{
     untrusted::text,
 };
 use axum::extract::Query;
+pub(super) use change::show_preview;
 use maud::{Markup, html};
 use netguard_client::policy::{complete, difference};
 use netguard_core::escape;

@@ -212,6 +212,7 @@ fn back(change: &Change) -> String {
         Place::Decisions => link("/ui/explain", &[("what", &change.what)]),
         Place::Alerts => "/ui/alerts".to_owned(),
         Place::Suspects => "/ui/suspects".to_owned(),
+        Place::Access => "/ui/access".to_owned(),
         Place::Intel => "/ui/intel".to_owned(),
         Place::Decoys => "/ui/decoys#honeytokens".to_owned(),
         Place::Models => "/ui/models".to_owned(),

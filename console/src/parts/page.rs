@@ -18,6 +18,7 @@ pub(crate) enum Place {
     Events,
     Traffic,
     Suspects,
+    Access,
     Intel,
     Decoys,
     Models,
@@ -33,7 +34,7 @@ pub(crate) enum Place {
 }
 
 /// The menu, with the address of each page and the heading that comes before it.
-const MENU: [(Place, &str, &str, &str); 16] = [
+const MENU: [(Place, &str, &str, &str); 17] = [
     (Place::Now, "/ui/", "Overview", ""),
     (Place::Decisions, "/ui/decisions", "Decisions", ""),
     (Place::Alerts, "/ui/alerts", "Alerts", ""),
@@ -47,6 +48,7 @@ const MENU: [(Place, &str, &str, &str); 16] = [
     (Place::Quality, "/ui/quality", "Quality", ""),
     (Place::Ask, "/ui/ask", "Ask", ""),
     (Place::Policy, "/ui/policy", "Policy", "Manage"),
+    (Place::Access, "/ui/access", "Access", ""),
     (Place::Allowlist, "/ui/allowlist", "Never blocked", ""),
     (Place::Audit, "/ui/audit", "Audit", ""),
     (Place::People, "/ui/people", "People", ""),

@@ -189,6 +189,9 @@ impl admin_service_server::AdminService for Admin {
 
     async fn remove_allowlist(&self, request: Request<RemoveAllowlistRequest>) -> RpcResult<WriteResponse> {
         let (by, request) = split(request)?;
+        if let Some(name) = netguard_core::net::dns_name(&request.prefix) {
+            return written(self.service.disallow_name(by, name).await);
+        }
         written(self.service.disallow(by, text::parse_prefix(&request.prefix)?).await)
     }
 
@@ -216,6 +219,9 @@ impl admin_service_server::AdminService for Admin {
         request: Request<CheckAllowlistRequest>,
     ) -> RpcResult<CheckAllowlistResponse> {
         let freshness = self.freshness(&request).await;
+        if let Some(name) = netguard_core::net::dns_name(&request.get_ref().prefix) {
+            return read(freshness, self.service.protection_of_name(&name));
+        }
         read(freshness, self.service.protection(&text::parse_prefix(&request.get_ref().prefix)?))
     }
 
@@ -231,11 +237,13 @@ impl admin_service_server::AdminService for Admin {
 
     async fn test_policy(&self, request: Request<TestPolicyRequest>) -> RpcResult<TestPolicyResponse> {
         let TestPolicyRequest { yaml, since_seconds, recording } = request.into_inner();
-        written(if recording.is_empty() {
+        let notes = self.service.test_access(&yaml, since_seconds).await?;
+        let preview = if recording.is_empty() {
             self.service.preview_policy(yaml, since_seconds).await
         } else {
             self.service.preview_policy_on(&yaml, recording.into()).await
-        })
+        };
+        Ok(Response::new(TestPolicyResponse { notes, ..preview?.into() }))
     }
 
     async fn list_agents(&self, request: Request<ListAgentsRequest>) -> RpcResult<ListAgentsResponse> {
@@ -333,6 +341,16 @@ impl admin_service_server::AdminService for Admin {
     async fn import(&self, request: Request<ImportRequest>) -> RpcResult<ImportResponse> {
         let (by, request) = split(request)?;
         written(self.service.import(by, BlocklistImport::try_from(request)?).await)
+    }
+
+    async fn get_access(&self, request: Request<GetAccessRequest>) -> RpcResult<AccessOverview> {
+        let freshness = self.freshness(&request).await;
+        read(freshness, self.service.access().await)
+    }
+
+    async fn accept_ranges(&self, request: Request<AcceptRangesRequest>) -> RpcResult<WriteResponse> {
+        let (by, request) = split(request)?;
+        written(self.service.accept_ranges(by, &request.source).await)
     }
 
     async fn list_suspects(&self, request: Request<ListSuspectsRequest>) -> RpcResult<Suspects> {

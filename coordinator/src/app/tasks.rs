@@ -50,6 +50,9 @@ impl Components<'_> {
         }
         let (sets, components) =
             (self.pipeline.feed_sets().clone(), self.pipeline.agents().components().clone());
+        let (agents, locations) =
+            (self.pipeline.agents().clone(), self.pipeline.events().locations().clone());
+        drain.spawn_until_drain(crate::access::lead(consensus.clone(), agents, sets.clone(), locations));
         drain.spawn_until_drain(feeds::lead(consensus.clone(), sets, components, config.feeds.clone()));
         let never_block = NeverBlockPublisher::new(
             consensus.clone(),

@@ -4,6 +4,7 @@
 //! whichever coordinator it uses; a slow subscriber does not delay others and takes limited memory; digests prove that
 //! the responder has the same decisions as the ledger.
 
+mod access;
 mod deltas;
 mod feed;
 mod reasons;
@@ -25,6 +26,7 @@ use crate::{
     events::{EnforcedOn, EnforcedRevisions, EventHub, is_large_fleet},
     pipeline_metrics::PipelineMetrics,
 };
+pub(crate) use access::{applies_to, fleet_addresses, to_json};
 use feed::Feed;
 use netguard_cluster::raft::Consensus;
 use netguard_core::{
@@ -69,6 +71,7 @@ pub struct PushService {
     enforced: EnforcedEvents,
     ticks: watch::Receiver<Arc<Tick>>,
     turns: Arc<Turns>,
+    access: Arc<access::Publisher>,
     metrics: PipelineMetrics,
     stop: CancellationToken,
 }
@@ -85,7 +88,19 @@ impl PushService {
         let enforced =
             EnforcedEvents::start(consensus.clone(), events.clone(), metrics.clone(), stop.clone());
         let ticks = Tick::start(consensus.clone(), metrics.clone(), stop.clone());
-        Self { consensus, agents, events, stopped, enforced, ticks, turns: Arc::default(), metrics, stop }
+        let access = access::Publisher::start(consensus.clone(), stop.clone());
+        Self {
+            consensus,
+            agents,
+            events,
+            stopped,
+            access,
+            enforced,
+            ticks,
+            turns: Arc::default(),
+            metrics,
+            stop,
+        }
     }
 
     /// Returns a responder's connection, for its events.
@@ -188,6 +203,7 @@ fn convert_report(
         backend: convert::text("report.backend", wire.backend)?,
         entries: wire.entries,
         serves_proxies: wire.serves_proxies,
+        access: wire.access.map(v1::AccessReport::checked).transpose()?,
         drift: wire.drift.into_iter().take(MAX_DRIFT).map(Drift::try_from).collect::<Result<_, _>>()?,
         stopped: wire
             .stopped
@@ -238,6 +254,7 @@ pub(crate) async fn push_to_simulated_responder(
         ticks: Tick::start(consensus.clone(), metrics.clone(), stop.clone()),
         turns: Arc::default(),
         restarted: false,
+        access: access::Publisher::default().subscribe(false, false),
         connection: agents.connect(Role::Responder, agent),
         consensus,
         metrics,
@@ -266,6 +283,8 @@ impl ResponderService for PushService {
             at_least,
             restarted,
             process,
+            answers_proxies,
+            challenges_blocked,
         } = request.into_inner();
         let agent = ConnectingAgent {
             id: caller.spiffe.id.clone(),
@@ -297,6 +316,7 @@ impl ResponderService for PushService {
             restarted,
             ticks: self.ticks.clone(),
             turns: self.turns.clone(),
+            access: self.access.subscribe(answers_proxies, challenges_blocked),
         };
         let (events, connection) = (self.events.clone(), Self::connection(&caller, String::new()));
         tokio::spawn(async move {

@@ -82,6 +82,7 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         }
         Command::Allow(allow) => return lists::allowed(allow, outcome, changes),
         Command::NeverBlockSet { owner, entries } => return lists::never_block(owner, entries, outcome),
+        Command::Access(command) => return lists::name_changed(command, outcome, changes),
         Command::AllowlistRemove { prefix } => lists::removed(*prefix),
         Command::TokenCreate { id, role, name, .. } => {
             registry::token_created(*id, role.name(), name.as_ref())

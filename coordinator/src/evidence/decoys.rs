@@ -116,7 +116,13 @@ impl DecoyHub {
         let next = others.min_by_key(|(name, _)| name.as_str() < decoy);
         v1::DecoyInstruction {
             own_networks: self.colleagues(&ledger),
-            exempt: trusted.scanners.iter().chain(&trusted.proxies).copied().map(Into::into).collect(),
+            exempt: ledger
+                .policy()
+                .ranges
+                .union(trusted.scanners.iter().chain(&trusted.proxies).chain(&trusted.fronts))
+                .prefixes()
+                .map(Into::into)
+                .collect(),
             attacked: survey.attacked.clone(),
             requested: requested.collect(),
             next_decoy: next.map(|(_, address)| address_bytes(*address)).unwrap_or_default(),

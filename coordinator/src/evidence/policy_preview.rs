@@ -186,6 +186,7 @@ impl From<PolicyPreview> for v1::TestPolicyResponse {
         });
         Self {
             trials: trials.collect(),
+            notes: Vec::new(),
             silent: preview.silent,
             reaches_back_to: convert::wire_time(preview.reaches_back_to),
         }

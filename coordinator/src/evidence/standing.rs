@@ -122,8 +122,11 @@ async fn store(file: PathBuf, leaks: &Leaks) -> io::Result<()> {
 
 /// Returns the address that a decision blocks, if it is a single one.
 fn blocked_address(ledger: &Ledger, id: DecisionId) -> Option<IpAddr> {
-    let source =
-        ledger.decision(id).filter(|it| it.verb == Verb::Block && !it.is_simulated())?.target.source()?;
+    let source = ledger
+        .decision(id)
+        .filter(|it| it.verb == Verb::Block && !it.is_simulated() && !ledger.is_challengeable(it))?
+        .target
+        .source()?;
     Some(source.address()).filter(|address| Prefix::host(*address) == source)
 }
 

@@ -6,13 +6,13 @@ use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
     decision::DecisionId,
     feed::{Feed, FeedBlocks, MAX_ALL_FEED_BLOCKS, MAX_FEED_BLOCKS},
-    net::Prefix,
+    net::{AddressSet, Prefix},
     rollout::RolloutState,
     time::Timestamp,
 };
 use netguard_daemon::ticks;
 use netguard_intel::NamedSet;
-use netguard_ledger::{FeedCommand, Ledger, MAX_IMPORT, Outcome};
+use netguard_ledger::{Change, FeedCommand, Ledger, MAX_IMPORT, Outcome};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -49,7 +49,13 @@ pub(crate) fn plan(
     });
     let renew_before = now.saturating_add(Duration::from_secs(ledger.feed_block_seconds() / 2));
     let (mut renewed, mut new, mut kept, mut wanted, mut protected) = (Vec::new(), Vec::new(), 0, 0, 0);
+    let (ranges, trusted) = (&ledger.policy().ranges, &ledger.policy().trusted);
+    let welcome = ranges.union(trusted.crawlers.iter().chain(&trusted.fronts));
     for prefix in set.into_iter().flat_map(|set| set.blockable(now)) {
+        if welcome.overlaps(prefix) {
+            protected += 1;
+            continue;
+        }
         let lacks_outgoing = blocks_outgoing && outgoing.remove(&prefix).is_none();
         if let Some(block) = (kept < limit || !lacks_outgoing).then(|| dropped.remove(&prefix)).flatten() {
             kept += 1;
@@ -100,25 +106,42 @@ pub(crate) fn are_due(ledger: &Ledger, feed: &Feed, now: Timestamp) -> bool {
     let is_outdated = |blocks: &FeedBlocks| {
         blocks.version != feed.version
             || feed.fetched_at > Some(blocks.at)
+            || ledger.policy_versions().last().is_some_and(|it| it.applied_at > blocks.at)
             || now.since(blocks.at).as_secs() > ledger.feed_block_seconds() / CHECKS_IN_DURATION
             || has_reverted(ledger, blocks.at)
     };
     feed.is_blocking() && feed.set.is_some() && feed.blocks.as_ref().is_none_or(is_outdated)
 }
 
+/// Returns the addresses that have lost their protection after a revision.
+fn unprotected_after(consensus: &Consensus, revision: u64) -> AddressSet {
+    let commands = consensus.changes_after(revision).unwrap_or_default();
+    let removed = commands.iter().flat_map(|it| it.changes.iter()).filter_map(|change| match change {
+        Change::NeverBlockRemove(prefix) => Some(*prefix),
+        _ => None,
+    });
+    removed.collect()
+}
+
 /// Never returns.
 pub(super) async fn run(consensus: &Consensus, sets: &FeedSets) {
     // The number of changes of the feeds after which the blocks of those that no longer block were released.
     let mut released_at = 0;
+    let mut seen_revision = consensus.ledger().revision();
     loop {
         ticks::pause(CHECK_INTERVAL).await;
-        if let Err(error) = update_all(consensus, sets, &mut released_at).await {
+        if let Err(error) = update_all(consensus, sets, &mut released_at, &mut seen_revision).await {
             tracing::warn!(%error, "cannot update the blocks of feeds; trying again");
         }
     }
 }
 
-async fn update_all(consensus: &Consensus, sets: &FeedSets, released_at: &mut u64) -> anyhow::Result<()> {
+async fn update_all(
+    consensus: &Consensus,
+    sets: &FeedSets,
+    released_at: &mut u64,
+    seen_revision: &mut u64,
+) -> anyhow::Result<()> {
     let ledger = consensus.ledger();
     if *released_at != ledger.feed_changes() {
         let searched = ledger.clone();
@@ -131,8 +154,15 @@ async fn update_all(consensus: &Consensus, sets: &FeedSets, released_at: &mut u6
         }
         *released_at = ledger.feed_changes();
     }
-    for feed in ledger.feeds().filter(|feed| are_due(&ledger, feed, now())) {
+    let since = std::mem::replace(seen_revision, ledger.revision());
+    for feed in ledger.feeds().filter(|feed| feed.is_blocking()) {
         let Some(set) = sets.loaded(&feed.name, feed.version) else { continue };
+        let unprotected = unprotected_after(consensus, since);
+        let lists_unprotected =
+            !unprotected.is_empty() && set.blockable(now()).any(|it| unprotected.overlaps(it));
+        if !lists_unprotected && !are_due(&ledger, feed, now()) {
+            continue;
+        }
         let blocks = update(consensus, feed.name.clone(), Some(set)).await?;
         commit(consensus, FeedCommand::Blocked { name: feed.name.clone(), blocks }).await??;
     }

@@ -22,7 +22,10 @@ pub(crate) fn merge(
 ) -> Result<FeedSettings, String> {
     let mut base = match (known, KnownFeed::named(name)) {
         (Some(known), _) => known.clone(),
-        (None, _) if has_file || !given.urls.is_empty() => FeedSettings::default(),
+        (None, _) if has_file || !given.urls.is_empty() => FeedSettings {
+            action: KnownFeed::named(name).map(|it| it.action).unwrap_or_default(),
+            ..FeedSettings::default()
+        },
         (None, Some(listed)) => listed.settings(),
         (None, None) => {
             let names: Vec<&str> = CATALOGUE.iter().map(|feed| feed.name).collect();

@@ -12,7 +12,8 @@ use super::{
 };
 use netguard_core::{
     decision::{Decision, Verb},
-    net::Prefix,
+    net::{Prefix, PublishedList, dns_name},
+    policy::Policy,
 };
 use netguard_ledger::{Allow, AllowEntry, Command, Outcome};
 use netguard_proto::convert;
@@ -50,6 +51,20 @@ impl AllowRequest {
     }
 }
 
+/// Says how far detection spares a prefix that an admin could still block.
+fn sparing(policy: &Policy, prefix: Prefix) -> Option<String> {
+    let lists = policy.trusted.lists();
+    let trusted = lists.iter().find(|(_, members, _)| policy.ranges.overlaps(members, prefix));
+    trusted
+        .map(|(list, ..)| {
+            format!("it is not on the allowlist, but detection spares it as one of `trusted.{list}`")
+        })
+        .or_else(|| {
+            let list = PublishedList::with(prefix.address())?.name;
+            Some(format!("it belongs to {list}, so its web requests block nothing, but other attacks do"))
+        })
+}
+
 /// Returns how to block the rest of a network again, if its block was lifted for an entry within it.
 fn name_lifted_network(lifted: &Decision, allowed: Prefix) -> Option<String> {
     let network = lifted.target.source()?;
@@ -68,6 +83,9 @@ impl Service {
         entry: AllowRequest,
         wide: bool,
     ) -> Result<Written, ServiceError> {
+        if let Some(name) = dns_name(&entry.prefix) {
+            return self.allow_name(by, name, entry).await;
+        }
         let AllowEntry { prefix, mut reason, expires_at } = entry.parse()?;
         if reason.is_empty()
             && let Some(known) = self.ledger().allowlist_entry(&prefix)
@@ -141,7 +159,7 @@ impl Service {
         let ledger = self.ledger();
         let entry = ledger.never_block().find_overlap(prefix);
         let because = entry.map_or_else(
-            || format!("nothing protects {prefix}"),
+            || sparing(ledger.policy(), *prefix).unwrap_or_else(|| format!("nothing protects {prefix}")),
             |entry| format!("it overlaps {}: {}", entry.prefix, entry.why),
         );
         Protection { is_protected: entry.is_some(), because }

@@ -1,10 +1,12 @@
 //! Imports allowlists: checks each entry, then commits them in chunks that fit into the log.
 
 use super::{
-    Service, allowlist::AllowRequest, chunks::split_into_chunks, error::ServiceError, import::RefusedEntry,
-    writer::ChangeContext,
+    Service, allowed_names, allowlist::AllowRequest, chunks::split_into_chunks, error::ServiceError,
+    import::RefusedEntry, writer::ChangeContext,
 };
-use netguard_ledger::{Allow, AllowEntry, Allowed, Applied, Command, MAX_ALLOW, Outcome, Refusal};
+use futures_util::future::join_all;
+use netguard_core::net::dns_name;
+use netguard_ledger::{Allow, AllowEntry, Allowed, Applied, Command, MAX_ALLOW, MAX_NAMES, Outcome, Refusal};
 
 /// The most entries in one request; a longer list takes several requests.
 const MAX_ENTRIES: usize = 10_000;
@@ -21,6 +23,29 @@ pub(crate) struct AllowlistImportResult {
     pub(crate) refused: Vec<RefusedEntry>,
     /// Number of decisions that the entries ended.
     pub(crate) lifted: u64,
+}
+
+impl AllowlistImportResult {
+    /// Counts the outcome of a command with `count` entries. `place_of` finds one of them in the request.
+    fn add(
+        &mut self,
+        applied: Applied,
+        count: usize,
+        place_of: impl Fn(u32) -> Option<u32>,
+    ) -> Result<(), Refusal> {
+        self.revision = applied.revision;
+        let allowed = import_outcome(applied)?;
+        let added = count - allowed.unchanged.len() - allowed.refused.len();
+        self.added += u32::try_from(added).unwrap_or(u32::MAX);
+        self.unchanged += u32::try_from(allowed.unchanged.len()).unwrap_or(u32::MAX);
+        self.lifted += allowed.lifted;
+        self.refused.extend(
+            allowed.refused.into_iter().filter_map(|(entry, why)| {
+                Some(RefusedEntry { place: place_of(entry)?, why: why.to_string() })
+            }),
+        );
+        Ok(())
+    }
 }
 
 impl Service {
@@ -41,39 +66,47 @@ impl Service {
         let ledger = self.ledger();
         let mut result =
             AllowlistImportResult { revision: ledger.revision(), ..AllowlistImportResult::default() };
-        let readable = parse_all(entries, &mut result.refused);
+        let (readable, names) = parse_all(entries, &mut result.refused).await;
         // A cluster that still runs version 3 accepts only one entry in a command.
         let max_entries = if ledger.version() >= 4 { MAX_ALLOW } else { 1 };
         let chunks = split_into_chunks(readable, max_entries, |entry| ENTRY_BYTES + entry.reason.len());
-        for (number, mut chunk) in (0_u32..).zip(chunks) {
+        let mut numbers = 0_u32..;
+        for (mut chunk, number) in chunks.into_iter().zip(&mut numbers) {
             let entries = std::mem::take(&mut chunk.entries);
             let count = entries.len();
             let applied = writer.commit_chunk(number, allow_command(entries, max_entries, wide)).await?;
-            result.revision = applied.revision;
-            let allowed = import_outcome(applied)?;
-            let added = count - allowed.unchanged.len() - allowed.refused.len();
-            result.added += u32::try_from(added).unwrap_or(u32::MAX);
-            result.unchanged += u32::try_from(allowed.unchanged.len()).unwrap_or(u32::MAX);
-            result.lifted += allowed.lifted;
-            result.refused.extend(allowed.refused.into_iter().filter_map(|(entry, why)| {
-                Some(RefusedEntry { place: chunk.position_of(entry)?, why: why.to_string() })
-            }));
+            result.add(applied, count, |entry| chunk.position_of(entry))?;
+        }
+        for ((place, command), number) in names.into_iter().zip(numbers) {
+            result.add(writer.commit_chunk(number, command).await?, 1, |_| Some(place))?;
         }
         result.refused.sort_unstable_by_key(|refused| refused.place);
         Ok(result)
     }
 }
 
-/// Returns the valid entries with their positions in the request; adds the others to `refused`.
-fn parse_all(entries: Vec<AllowRequest>, refused: &mut Vec<RefusedEntry>) -> Vec<(u32, AllowEntry)> {
-    let mut readable = Vec::with_capacity(entries.len());
+/// Returns the valid prefixes and the commands for DNS names, with their positions in the request; adds the others to `refused`.
+async fn parse_all(
+    entries: Vec<AllowRequest>,
+    refused: &mut Vec<RefusedEntry>,
+) -> (Vec<(u32, AllowEntry)>, Vec<(u32, Command)>) {
+    let (mut readable, mut queries, mut names) = (Vec::with_capacity(entries.len()), Vec::new(), Vec::new());
+    let mut refuse = |place, why: &dyn ToString| refused.push(RefusedEntry { place, why: why.to_string() });
     for (place, entry) in (0_u32..).zip(entries) {
-        match entry.parse() {
-            Ok(entry) => readable.push((place, entry)),
-            Err(error) => refused.push(RefusedEntry { place, why: error.to_string() }),
+        match dns_name(&entry.prefix) {
+            Some(name) if queries.len() < MAX_NAMES => {
+                queries.push(async move { (place, allowed_names::prepare(name, entry).await) });
+            }
+            Some(_) => refuse(place, &format!("the allowlist has room for {MAX_NAMES} DNS names")),
+            None => {
+                readable.extend(entry.parse().map(|it| (place, it)).map_err(|error| refuse(place, &error)))
+            }
         }
     }
-    readable
+    for (place, answer) in join_all(queries).await {
+        names.extend(answer.map(|(command, _)| (place, command)).map_err(|error| refuse(place, &error)));
+    }
+    (readable, names)
 }
 
 fn allow_command(entries: Vec<AllowEntry>, max_entries: usize, wide: bool) -> Command {
@@ -92,6 +125,7 @@ fn import_outcome(applied: Applied) -> Result<Allowed, Refusal> {
         Ok(Outcome::Allowed(allowed)) => Ok(allowed),
         Ok(Outcome::Decisions(lifted)) => Ok(Allowed { lifted: lifted.len() as u64, ..Allowed::default() }),
         Ok(Outcome::Lifted { count, .. }) => Ok(Allowed { lifted: count, ..Allowed::default() }),
+        Ok(Outcome::Done) => Ok(Allowed::default()),
         Ok(_) => Ok(Allowed { unchanged: vec![0], ..Allowed::default() }),
         Err(refusal @ (Refusal::BadValue { .. } | Refusal::Full { .. } | Refusal::AllowedShare { .. })) => {
             Ok(Allowed { refused: vec![(0, refusal)], ..Allowed::default() })

@@ -242,6 +242,12 @@ impl Service {
             }
             _ => None,
         };
+        notes.extend(
+            source
+                .filter(Prefix::is_host)
+                .into_iter()
+                .flat_map(|it| super::access::explain(&ledger, it.address())),
+        );
         let location = source.map(|prefix| self.shared.locations.lookup_prefix(prefix)).unwrap_or_default();
         let what = match &target {
             ExplainTarget::Indicator(what) => what.to_string(),

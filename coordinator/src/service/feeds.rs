@@ -13,7 +13,7 @@ use crate::feeds::{
     settings::{merge, shown},
 };
 use netguard_cluster::wall_clock::now;
-use netguard_core::feed::{Feed, FeedAction, FeedSet, FeedSettings, Provider};
+use netguard_core::feed::{Feed, FeedSet, FeedSettings, Provider};
 use netguard_intel::{IndicatorSet, NamedSet, Rating, read_feed};
 use netguard_ledger::{Command, FeedCommand, FetchResult, Ledger};
 use netguard_proto::{
@@ -153,6 +153,7 @@ impl Service {
     ) -> Result<Written, ServiceError> {
         let (writer, name, before) =
             (self.writer(command.action(), by), command.name().to_owned(), self.ledger());
+        super::access::check_feed_change(&before, &command)?;
         // A feed that blocks the caller by mistake can still be refreshed.
         if let Some(set) = blocking.clone().filter(|_| !matches!(command, FeedCommand::Refresh { .. })) {
             let caller = writer.caller.clone();
@@ -239,7 +240,7 @@ pub(super) fn find_feed<'a>(ledger: &'a Ledger, name: &str) -> Result<&'a Feed, 
 
 /// Returns the set with the rating of these settings, if they block.
 fn to_block(name: &str, settings: &FeedSettings, set: Option<Arc<IndicatorSet>>) -> Option<NamedSet> {
-    let set = set.filter(|_| settings.action != FeedAction::Alert)?.rated(Rating::of(settings));
+    let set = set.filter(|_| settings.action.blocks())?.rated(Rating::of(settings));
     Some(NamedSet { feed: name.to_owned(), version: 0, set: Arc::new(set) })
 }
 

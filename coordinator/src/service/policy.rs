@@ -46,6 +46,7 @@ impl Service {
         let summary = if changes.is_empty() { "nothing changes".to_owned() } else { changes.join("\n") };
         let completed = ledger.complete_policy(policy.clone());
         let notes = mode_notes::of_change(&ledger, &completed, &self.shared.pipeline.rules());
+        let notes = [notes, self.preview_access(completed, 0).await?].concat();
         if dry_run {
             let current = ledger.policy_version();
             if base_version != 0 && base_version != current {
@@ -137,7 +138,8 @@ fn unquoted(value: &Value) -> String {
 fn settings(policy: &Policy) -> BTreeMap<String, Value> {
     fn walk(path: &str, value: Value, into: &mut BTreeMap<String, Value>) {
         match value {
-            Value::Object(fields) => {
+            // A site without settings is counted, so it is a setting itself.
+            Value::Object(fields) if !(fields.is_empty() && path.starts_with("sites.")) => {
                 for (name, value) in fields {
                     let path = if path.is_empty() { name } else { format!("{path}.{name}") };
                     walk(&path, value, into);
@@ -179,6 +181,10 @@ mod tests {
         assert_eq!(
             changes(&before, &after),
             ["act_score: 80 → 50", "kinds.port_scan.threshold: default → 9", "mode: simulate → enforce"]
+        );
+        assert_eq!(
+            changes(&before, &parse_policy("sites: {a.example: {}}").unwrap()),
+            ["sites.a.example: default → {}"]
         );
         assert_eq!(changes(&after, &after), Vec::<String>::new());
     }

@@ -64,7 +64,7 @@ async fn a_secret_is_only_in_the_answer_that_creates_it() {
     assert!(owner.create_honeytoken(request.clone()).await.unwrap_err().message().contains("--endpoint"));
     connect_decoy(&cluster, Vec::new()).await;
     let change = Some(Change::CreateHoneytoken(request.clone()));
-    let preview = owner.preview(PreviewRequest { change }).await.unwrap().into_inner();
+    let preview = owner.preview(PreviewRequest { change, after: Vec::new() }).await.unwrap().into_inner();
     assert_eq!(preview.outcome, "a honeytoken of the kind record is created for db-1:customers");
     assert_eq!(
         preview.notes,

@@ -193,7 +193,11 @@ mod long {
         for change in
             [Change::ActivateModel(activate), Change::TrainModel(v1::TrainModelRequest { seed: None })]
         {
-            scene.owner.preview(v1::PreviewRequest { change: Some(change) }).await.unwrap();
+            scene
+                .owner
+                .preview(v1::PreviewRequest { change: Some(change), after: Vec::new() })
+                .await
+                .unwrap();
         }
         scene
             .until("previews change nothing", |list| {

@@ -17,7 +17,7 @@ use tonic::{Request, metadata::MetadataValue, transport::Channel};
 type Admin = admin_service_client::AdminServiceClient<Channel>;
 
 async fn preview(admin: &mut Admin, change: Change) -> PreviewResponse {
-    admin.preview(PreviewRequest { change: Some(change) }).await.unwrap().into_inner()
+    admin.preview(PreviewRequest { change: Some(change), after: Vec::new() }).await.unwrap().into_inner()
 }
 
 fn block(prefix: &str) -> BlockRequest {
@@ -184,6 +184,7 @@ async fn changes(cluster: &Cluster) -> Vec<(bool, Change)> {
             MADE,
             Change::ExpectPeer(ExpectPeerRequest { peer: "203.0.113.7:443".into(), ..Default::default() }),
         ),
+        (REFUSED, Change::AcceptRanges(AcceptRangesRequest { source: "country:DE".into() })),
         (MADE, Change::Forget(ForgetRequest { address: "203.0.113.7".into() })),
         (
             MADE,
@@ -231,7 +232,13 @@ async fn changes(cluster: &Cluster) -> Vec<(bool, Change)> {
 fn previewed_changes() -> usize {
     let files = prost_types::FileDescriptorSet::decode(FILE_DESCRIPTOR_SET).unwrap();
     let mut messages = files.file.iter().flat_map(|file| &file.message_type);
-    messages.find(|message| message.name() == "PreviewRequest").unwrap().field.len()
+    messages
+        .find(|message| message.name() == "PreviewRequest")
+        .unwrap()
+        .field
+        .iter()
+        .filter(|it| it.oneof_index.is_some())
+        .count()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -378,7 +385,7 @@ async fn a_preview_names_the_role_that_is_missing() {
     let mut viewer = cluster.admin(&viewer).await;
     let refused = preview(&mut viewer, Change::Block(block("203.0.113.7"))).await.refused;
     assert!(refused.contains("admin:viewer may not do this"), "{refused}");
-    let nothing = viewer.preview(PreviewRequest { change: None }).await.unwrap_err();
+    let nothing = viewer.preview(PreviewRequest { change: None, after: Vec::new() }).await.unwrap_err();
     assert_eq!(nothing.code(), tonic::Code::InvalidArgument);
 }
 

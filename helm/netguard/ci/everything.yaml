@@ -84,8 +84,11 @@ responder:
   managementNetworks: [10.1.0.0/16]
   config:
     remove_after_disconnect: 48h
-    forward_auth:
-      listen: 127.0.0.1:9446
+  forwardAuth:
+    enabled: true
+    tlsSecret: forward-auth
+    trustedProxies: [10.42.0.0/16]
+    challenge: true
 relay:
   outputs:
     - to: opensearch

@@ -116,6 +116,12 @@ pub fn with_settings(mut policy: Mapping, settings: &[Setting]) -> Result<String
 fn set_value(mapping: &mut Mapping, path: &[String], value: Value) -> Result<(), Failure> {
     match path {
         [] => Ok(()),
+        // A rule or a site is removed by setting it to null.
+        [section, name] if value.is_null() && ["access", "sites"].contains(&section.as_str()) => {
+            let removed =
+                mapping.get_mut(section).and_then(Value::as_mapping_mut).and_then(|it| it.remove(name));
+            removed.map(drop).ok_or_else(|| Failure::usage(format!("the policy has no {section}.{name}")))
+        }
         [last] => {
             mapping.insert(last.as_str().into(), value);
             Ok(())

@@ -226,6 +226,6 @@ impl Feed {
     /// Returns whether its networks are to be blocked.
     #[must_use]
     pub fn is_blocking(&self) -> bool {
-        self.enabled && self.settings.action != FeedAction::Alert
+        self.enabled && self.settings.action.blocks()
     }
 }

@@ -12,8 +12,8 @@ mod forwarded;
 mod rate;
 mod trie;
 
-pub use forwarded::{ClientAddressError, MAX_HOPS, client_address, is_trusted};
-pub use rate::admit;
+pub use forwarded::{ClientAddressError, MAX_HOPS, client_address, client_behind, is_trusted};
+pub use rate::{admit, admit_burst};
 
 use crate::{
     decision::{DecisionId, Ports, Target, Verb},

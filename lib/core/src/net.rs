@@ -2,6 +2,8 @@
 //!
 //! Parsing is strict: a text in any other than the standard form is an error, never a guess.
 
+mod address_set;
+mod dns_name;
 mod never_block;
 mod ports;
 mod prefix;
@@ -11,6 +13,8 @@ mod public;
 mod published;
 mod service_names;
 
+pub use address_set::AddressSet;
+pub use dns_name::dns_name;
 pub use never_block::{NeverBlock, NeverBlockEntry, builtin_never_block};
 pub use never_block::{is_protected_by, regions_protected_by};
 pub use ports::{ANSWERING_PORTS, FIRST_USER_PORT, REFLECTING_PORTS, is_used_by_programs};
@@ -20,5 +24,5 @@ pub use prefix_map::PrefixLengths;
 pub use prefix_map::PrefixMap;
 pub use protocol::{Protocol, UnknownProtocol};
 pub use public::is_public;
-pub use published::{CDN_RANGES, Publisher};
+pub use published::{PublishedList, Publisher};
 pub use service_names::{ServicePort, is_service_name, service_name, service_ports, service_title};

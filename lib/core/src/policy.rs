@@ -3,6 +3,7 @@
 //! The policy is part of the cluster's state. `netguard-admin policy` shows, applies and compares its
 //! versions. The defaults are in [`KINDS`], from which docs/reference/detection.md is rendered.
 
+mod access;
 mod blind_spots;
 mod groups;
 mod limits;
@@ -11,9 +12,12 @@ mod models;
 mod reference;
 mod rule;
 mod settings;
+mod sites;
+mod source;
 mod suppression;
 mod table;
 
+pub use access::{AccessRule, MAX_ACCESS_RULES, PortRange, Risk, Unlocated};
 pub use blind_spots::blind_spots;
 pub use groups::{GroupMembers, HostGroup, Labels};
 pub use limits::Limits;
@@ -21,6 +25,8 @@ pub use models::{Activation, FalseAlarms, ModelSettings, TrainingInterval};
 pub use reference::{detection_markdown, format_threshold, pack_markdown, policy_schema};
 pub use rule::{Rule, RuleTraits};
 pub use settings::{CanarySettings, KindSettings, Mode, Policy, PolicyError};
+pub use sites::{MAX_SITES, Site};
+pub use source::{Source, SourceRanges};
 pub use suppression::{Suppression, Trusted};
 pub use table::{
     Family, KINDS, KindRow, Measure, SlowVariant, SubjectType, first_row, is_report_only_by_default,

@@ -40,6 +40,9 @@ impl Cluster {
         {
             plan.allowlist.remove(&network);
         }
+        let listed = self.allowlist["entries"].as_array().map(Vec::as_slice).unwrap_or_default();
+        plan.allowed_names
+            .retain(|name| !listed.iter().any(|row| row["prefix"] == **name && row["expires_at_us"] == 0));
         let allowed: Vec<_> = entries().map(|(network, _)| network).chain(plan.allowlist.clone()).collect();
         let decisions = rows(&self.blocklist["decisions"], "target");
         let blocks: BTreeMap<_, _> =

@@ -27,6 +27,9 @@ pub trait Installation {
     /// Returns the first line of a log, or an empty text if it cannot be read.
     fn first_line(&self, log: &Path) -> String;
 
+    /// Whether a DNS name has an address.
+    fn resolves(&self, name: &str) -> bool;
+
     /// Errors: fail2ban does not run, or does not know the jail.
     fn bans(&self, jail: &str) -> anyhow::Result<Vec<Ban>>;
 }

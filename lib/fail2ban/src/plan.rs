@@ -20,6 +20,8 @@ pub struct Plan {
     pub built_in: BTreeMap<String, &'static str>,
     pub packs: Vec<Pack>,
     pub allowlist: BTreeSet<ipnet::IpNet>,
+    /// The DNS names for the allowlist.
+    pub allowed_names: BTreeSet<String>,
     pub bans: Vec<Ban>,
     /// Settings by their keys for `policy set`.
     pub policy: BTreeMap<String, Value>,
@@ -51,13 +53,17 @@ impl Plan {
         [self.pack_files(), vec![(BANS_FILE.into(), format!("address,expires,reason\n{rows}"))]].concat()
     }
 
+    fn allowed(&self) -> impl Iterator<Item = String> {
+        self.allowlist.iter().map(ToString::to_string).chain(self.allowed_names.iter().cloned())
+    }
+
     /// Returns the arguments of `netguard-admin` for each step, with the files in `directory`.
     pub fn commands(&self, directory: &Path) -> Vec<Vec<String>> {
         let path = |name: &str| directory.join(name).display().to_string();
         let mut commands = Vec::new();
         let mut add = |words: &[&str]| commands.push(words.iter().map(|word| (*word).to_owned()).collect());
-        for network in &self.allowlist {
-            add(&["allowlist", "add", &network.to_string(), "--reason", "ignoreip of fail2ban"]);
+        for entry in self.allowed() {
+            add(&["allowlist", "add", &entry, "--reason", "ignoreip of fail2ban"]);
         }
         self.packs.iter().for_each(|pack| add(&["content", "add", &path(&pack.name)]));
         self.policy.iter().for_each(|(key, value)| add(&["policy", "set", &format!("{key}={value}")]));
@@ -69,7 +75,7 @@ impl Plan {
 
     /// Returns the commands for a shell in the directory of the files.
     pub fn shell_commands(&self) -> Vec<String> {
-        // No word has a quote: they consist of addresses, numbers and the names of packs.
+        // No word has a quote: they consist of addresses, numbers, DNS names and the names of packs.
         let quoted =
             |word: String| if word.contains([' ', '[']) { format!(" '{word}'") } else { format!(" {word}") };
         let line = |words: Vec<String>| {
@@ -125,10 +131,7 @@ impl fmt::Display for Plan {
             self.built_in.iter().map(|(jail, by)| format!("{jail}: {by}")).collect(),
         )?;
         section("Jails that become rule packs", self.packs.iter().map(pack).collect())?;
-        section(
-            "New in the allowlist of all hosts",
-            self.allowlist.iter().map(ToString::to_string).collect(),
-        )?;
+        section("New in the allowlist of all hosts", self.allowed().collect())?;
         section(
             "Bans that become blocks on all hosts",
             bans.iter().map(|(jail, count)| format!("{jail}: {count}")).collect(),

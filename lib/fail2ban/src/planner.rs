@@ -12,7 +12,10 @@ use crate::{
     sources::{OWN_LOG, Sources, is_usual, program_of},
 };
 use anyhow::{Result, ensure};
-use netguard_core::logs::{KnownLine, Program};
+use netguard_core::{
+    logs::{KnownLine, Program},
+    net::dns_name,
+};
 use netguard_detect::logs::{AccessFormat, LogReader};
 use std::path::Path;
 
@@ -113,9 +116,12 @@ impl Planner<'_> {
                     .notes
                     .push(format!("ignoreip {entry}: a network this large needs `allowlist add --wide`")),
                 Some(network) => self.plan.allowlist.extend([network]),
-                None => self.notes.push(format!(
-                    "ignoreip {entry}: the allowlist takes IP addresses and prefixes, no DNS names"
-                )),
+                None => match dns_name(entry).filter(|name| self.from.resolves(name)) {
+                    Some(name) => self.plan.allowed_names.extend([name]),
+                    None => self
+                        .notes
+                        .push(format!("ignoreip {entry}: it is no IP address, and no DNS name that has one")),
+                },
             }
         }
         for (key, harmless, instead) in LOST {

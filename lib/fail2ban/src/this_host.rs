@@ -41,6 +41,10 @@ impl Installation for ThisHost {
         String::from_utf8_lossy(&start).lines().next().unwrap_or_default().to_owned()
     }
 
+    fn resolves(&self, name: &str) -> bool {
+        std::net::ToSocketAddrs::to_socket_addrs(&(name, 0)).is_ok()
+    }
+
     fn bans(&self, jail: &str) -> Result<Vec<Ban>> {
         let mut client = Command::new("fail2ban-client");
         let listed = run(client.arg("-c").arg(&self.0).args(["get", jail, "banip", "--with-time"]), "")?;

@@ -1,6 +1,6 @@
 //! The feeds that are known by their names. Nothing of them is shipped, and nothing is fetched until one is added.
 
-use netguard_core::feed::{FeedSettings, Provider};
+use netguard_core::feed::{FeedAction, FeedSettings, Provider};
 
 /// A feed that needs no URL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
@@ -14,6 +14,8 @@ pub struct KnownFeed {
     pub provider: Provider,
     pub every_hours: u64,
     pub confidence: u8,
+    #[serde(skip)]
+    pub action: FeedAction,
 }
 
 pub const CATALOGUE: &[KnownFeed] = &[
@@ -25,6 +27,7 @@ pub const CATALOGUE: &[KnownFeed] = &[
         provider: Provider::Url,
         every_hours: 12,
         confidence: 90,
+        action: FeedAction::Alert,
     },
     KnownFeed {
         name: "threatfox",
@@ -34,6 +37,7 @@ pub const CATALOGUE: &[KnownFeed] = &[
         provider: Provider::Url,
         every_hours: 6,
         confidence: 75,
+        action: FeedAction::Alert,
     },
     KnownFeed {
         name: "feodo",
@@ -43,6 +47,7 @@ pub const CATALOGUE: &[KnownFeed] = &[
         provider: Provider::Url,
         every_hours: 1,
         confidence: 90,
+        action: FeedAction::Alert,
     },
     KnownFeed {
         name: "urlhaus",
@@ -52,6 +57,7 @@ pub const CATALOGUE: &[KnownFeed] = &[
         provider: Provider::Url,
         every_hours: 1,
         confidence: 80,
+        action: FeedAction::Alert,
     },
     KnownFeed {
         name: "circl-osint",
@@ -61,6 +67,7 @@ pub const CATALOGUE: &[KnownFeed] = &[
         provider: Provider::MispFeed,
         every_hours: 24,
         confidence: 60,
+        action: FeedAction::Alert,
     },
     KnownFeed {
         name: "ipsum",
@@ -70,6 +77,7 @@ pub const CATALOGUE: &[KnownFeed] = &[
         provider: Provider::Url,
         every_hours: 24,
         confidence: 45,
+        action: FeedAction::Alert,
     },
     KnownFeed {
         name: "blocklist-de",
@@ -79,6 +87,7 @@ pub const CATALOGUE: &[KnownFeed] = &[
         provider: Provider::Url,
         every_hours: 1,
         confidence: 40,
+        action: FeedAction::Alert,
     },
     KnownFeed {
         name: "tor-exits",
@@ -88,10 +97,71 @@ pub const CATALOGUE: &[KnownFeed] = &[
         provider: Provider::Url,
         every_hours: 6,
         confidence: 0,
+        action: FeedAction::Alert,
     },
+    KnownFeed::list(
+        "cloudflare",
+        "the edges of the CDN Cloudflare",
+        "Cloudflare",
+        &["https://www.cloudflare.com/ips-v4", "https://www.cloudflare.com/ips-v6"],
+    ),
+    KnownFeed::list(
+        "fastly",
+        "the edges of the CDN Fastly",
+        "Fastly",
+        &["https://api.fastly.com/public-ip-list"],
+    ),
+    KnownFeed::list(
+        "googlebot",
+        "the crawlers of Google",
+        "Google",
+        &["https://developers.google.com/static/search/apis/ipranges/googlebot.json"],
+    ),
+    KnownFeed::list(
+        "bingbot",
+        "the crawlers of Bing",
+        "Microsoft",
+        &["https://www.bing.com/toolbox/bingbot.json"],
+    ),
+    KnownFeed::list(
+        "applebot",
+        "the crawlers of Apple",
+        "Apple",
+        &["https://search.developer.apple.com/applebot.json"],
+    ),
+    KnownFeed::list(
+        "uptimerobot",
+        "the monitors of UptimeRobot",
+        "UptimeRobot",
+        &["https://uptimerobot.com/inc/files/ips/IPv4andIPv6.txt"],
+    ),
+    KnownFeed::list(
+        "pingdom",
+        "the monitors of Pingdom",
+        "SolarWinds",
+        &["https://my.pingdom.com/probes/ipv4", "https://my.pingdom.com/probes/ipv6"],
+    ),
 ];
 
 impl KnownFeed {
+    const fn list(
+        name: &'static str,
+        lists: &'static str,
+        credit: &'static str,
+        urls: &'static [&'static str],
+    ) -> Self {
+        Self {
+            name,
+            lists,
+            credit,
+            urls,
+            provider: Provider::Url,
+            every_hours: 24,
+            confidence: 0,
+            action: FeedAction::List,
+        }
+    }
+
     #[must_use]
     pub fn named(name: &str) -> Option<&'static Self> {
         CATALOGUE.iter().find(|feed| feed.name == name)
@@ -107,6 +177,7 @@ impl KnownFeed {
     pub fn settings(&self) -> FeedSettings {
         FeedSettings {
             provider: self.provider,
+            action: self.action,
             urls: self.urls.iter().map(|url| (*url).to_owned()).collect(),
             every_seconds: self.every_hours * 3_600,
             confidence: Some(self.confidence),

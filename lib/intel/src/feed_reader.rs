@@ -18,6 +18,8 @@ use std::{collections::HashSet, fmt, hash::BuildHasher as _, time::Duration};
 /// What a feed lists.
 #[derive(Debug, Clone)]
 pub struct ReadFeed {
+    /// Whether its action is `list`.
+    pub is_list: bool,
     pub set: IndicatorSet,
     pub summary: FeedSummary,
 }
@@ -43,6 +45,7 @@ struct Entries {
     rating: Rating,
     /// Whether the publisher removes old entries, which a server of objects does not.
     is_whole_list: bool,
+    is_list: bool,
     checks: Checks,
     allowed: Exceptions,
     builder: SetBuilder,
@@ -57,11 +60,13 @@ struct Entries {
 impl FeedReader {
     #[must_use]
     pub fn new(settings: &FeedSettings, guard: &Guard, now: Timestamp) -> Self {
+        let is_list = settings.action == netguard_core::feed::FeedAction::List;
         let sink = Entries {
+            is_list,
             rating: Rating::of(settings),
             is_whole_list: matches!(settings.provider, Provider::Url | Provider::Upload),
-            checks: Checks::new(guard.allow_reserved || settings.allow_reserved, &guard.ours),
-            allowed: guard.allowed.iter().copied().map(Indicator::Network).collect(),
+            checks: Checks::new(guard.allow_reserved || settings.allow_reserved, &guard.ours, !is_list),
+            allowed: guard.allowed.iter().filter(|_| !is_list).copied().map(Indicator::Network).collect(),
             ..Entries::default()
         };
         Self(Reader { context: Context { column: settings.column.clone(), now, ..Context::default() }, sink })
@@ -138,6 +143,7 @@ impl FeedReader {
             examples.filter_map(|(_, entry)| context.shown(&entry.to_string())).collect();
         let ([addresses, names, urls, fingerprints], reading) = (set.counts(), context.reading);
         Ok(ReadFeed {
+            is_list: sink.is_list,
             set,
             summary: FeedSummary { addresses, names, urls, fingerprints, reading, ..sink.summary },
         })

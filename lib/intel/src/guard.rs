@@ -3,12 +3,15 @@
 mod ranges;
 
 use crate::{Indicator, IndicatorSet, ReadFeed, value};
-use netguard_core::net::{Prefix, address_to_number, embedded_ipv4};
+use netguard_core::net::{Prefix, Publisher, address_to_number, embedded_ipv4};
 use std::{collections::HashSet, net::IpAddr, sync::LazyLock};
 
 /// A set may always grow, and always shrink, by these numbers of entries. An error message in place of a short list shrinks it.
 const SMALL_GROWTH: u64 = 1_000;
 const SMALL_LOSS: u64 = 20;
+
+/// A list with fewer addresses may always double.
+const SMALL_LIST: u128 = 32;
 
 /// The key under which a refused entry is counted, and the reason in words.
 pub(crate) type Refusal = (&'static str, &'static str);
@@ -48,19 +51,22 @@ fn ends(network: Prefix) -> (u128, u128) {
 }
 
 impl Checks {
-    pub(crate) fn new(allow_reserved: bool, ours: &[Prefix]) -> Self {
+    pub(crate) fn new(allow_reserved: bool, ours: &[Prefix], accuses: bool) -> Self {
         let private = if allow_reserved { "" } else { ranges::PRIVATE };
         let lists = [
             (ranges::RESERVED, RESERVED),
             (private, PRIVATE),
-            (netguard_core::net::CDN_RANGES, CDN),
             (ranges::SHARED, SHARED),
             (ranges::DNS, RESOLVER),
         ];
         let built_in = lists.into_iter().flat_map(|(list, refusal)| {
             list.split_whitespace().filter_map(move |network| Some((network.parse().ok()?, refusal)))
         });
-        let all = built_in.chain(ours.iter().map(|network| (*network, OURS)));
+        let fronts = Publisher::Cdn.addresses();
+        let all = built_in
+            .chain(fronts.prefixes().map(|network| (network, CDN)))
+            .chain(ours.iter().map(|network| (*network, OURS)));
+        let all = all.filter(|(_, why)| accuses || [RESERVED, PRIVATE].contains(why));
         let mut ranges: Vec<_> = all.map(|(network, why)| (ends(network).0, ends(network).1, why)).collect();
         // Prefixes overlap only by containing each other, and the widest comes first.
         ranges.sort_by_key(|(first, last, _)| (*first, !last));
@@ -128,6 +134,16 @@ pub fn why_held(old: Option<&IndicatorSet>, new: &ReadFeed) -> Option<String> {
         return Some(format!("{unreadable} of {all} entries are unreadable{first}"));
     }
     let before = old?.len();
+    // Each address of a list may be trusted, so addresses count, and not entries.
+    if new.is_list {
+        let mut sizes = old?.addresses().sizes().into_iter().zip(new.set.addresses().sizes());
+        if let Some((before, after)) = sizes.find(|(before, after)| {
+            *after >= before.saturating_mul(2).max(SMALL_LIST)
+                || *before >= after.saturating_mul(2).max(SMALL_LIST)
+        }) {
+            return Some(format!("the list has {after} addresses in place of {before}"));
+        }
+    }
     let change = match after {
         0 if before > 0 => "the list is empty",
         _ if after <= before + SMALL_GROWTH && before <= after + SMALL_LOSS => return None,

@@ -9,6 +9,7 @@ mod database;
 mod libloc;
 pub mod made_up;
 mod maxmind;
+mod ranges;
 mod setting;
 mod unreadable;
 
@@ -43,6 +44,9 @@ struct DatabaseFile {
     version: Option<FileVersion>,
     database: Result<Database, Unreadable>,
 }
+
+/// Receives the numbers of the first and the last address of a range, its country or an empty text, and its system or 0.
+type RangeVisitor<'a> = dyn FnMut((u128, u128), &str, u32) + 'a;
 
 /// Inode, length, and the time of the last change of content or permissions.
 type FileVersion = (u64, u64, i64, i64);

@@ -1,7 +1,7 @@
 //! How much an entry counts, by its feed and its age.
 
 use crate::{Day, Exceptions, Indicator, Label, set::Kind};
-use netguard_core::feed::FeedSettings;
+use netguard_core::feed::{FeedAction, FeedSettings};
 
 const DEFAULT_CONFIDENCE: u8 = 50;
 /// The values of MISP's decaying model for network detection, for the objects of MISP, STIX and OTX.
@@ -33,7 +33,8 @@ impl Rating {
     pub fn of(settings: &FeedSettings) -> Self {
         Self {
             confidence: settings.confidence,
-            reliability: settings.reliability,
+            // A list accuses nobody.
+            reliability: if settings.action == FeedAction::List { 0 } else { settings.reliability },
             undated_seen: None,
             lifetime_days: settings.lifetime_days,
             exceptions: settings.exceptions.iter().filter_map(|text| Indicator::parse(text)).collect(),

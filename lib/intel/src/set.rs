@@ -11,7 +11,7 @@ pub(crate) use builder::SetBuilder;
 pub(crate) use key::Kind;
 
 use crate::{Day, Exceptions, Indicator, Label, Rating, value};
-use netguard_core::net::{Prefix, PrefixLengths};
+use netguard_core::net::{AddressSet, Prefix, PrefixLengths};
 use std::{
     fmt,
     net::{IpAddr, Ipv4Addr},
@@ -205,6 +205,13 @@ impl IndicatorSet {
     pub fn entries(&self) -> impl Iterator<Item = (Indicator, Label)> {
         self.indicators(0)
             .flat_map(|(entry, indicator)| self.labels(entry).map(move |label| (indicator.clone(), label)))
+    }
+
+    /// Returns the addresses of all entries, whatever their confidence, without the exceptions.
+    #[must_use]
+    pub fn addresses(&self) -> AddressSet {
+        let listed: AddressSet = self.indicators(0).map_while(|(_, it)| it.network()).collect();
+        listed.without(&self.rating.exceptions.iter().filter_map(Indicator::network).collect())
     }
 
     /// Returns the bytes without the rating.

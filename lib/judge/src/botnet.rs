@@ -138,9 +138,10 @@ impl<'a> Census<'a> {
 
 /// Whether the policy trusts an address of the network, or suppresses evidence of one.
 fn has_exempt_address(network: Prefix, policy: &Policy) -> bool {
-    let trusted = policy.trusted.lists().into_iter().flat_map(|(_, members, _)| members);
-    let suppressed = policy.suppressions.iter().flat_map(|suppression| &suppression.sources);
-    trusted.chain(suppressed).any(|prefix| prefix.overlaps(&network))
+    let is_trusted =
+        policy.trusted.lists().iter().any(|(_, members, _)| policy.ranges.overlaps(members, network));
+    let mut suppressed = policy.suppressions.iter().flat_map(|suppression| &suppression.sources);
+    is_trusted || suppressed.any(|prefix| prefix.overlaps(&network))
 }
 
 impl Judge {

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::reach;
 use netguard_core::{
-    decision::{Behaviour, Proof, SimulationCause, Target, Verb},
+    decision::{Behaviour, Ports, Proof, SimulationCause, Target, Verb},
     kind::{Kind, KindSet},
     policy::{Measure, Mode, Rule, RuleTraits},
     rules::RuleSet,
@@ -79,6 +79,23 @@ pub(super) fn evaluate(
     measurements.retain(
         |it| !matches!(it.rule.row.measure, Measure::Strict(fact) if case.record.counters.get(fact) == 0),
     );
+    // A visitor who has solved the challenge goes on browsing. Only further attacks renew that block.
+    if case.policy.has_challenges
+        && case.record.rules.is_empty()
+        && state.rare().proposed.iter().any(|it| it.ports == Some(Ports::Web))
+    {
+        measurements.retain(|it| {
+            it.ports_to_close != Some(Ports::Web)
+                || match it.rule.row.measure {
+                    Measure::FactCount(fact) | Measure::DailyLogins(fact) | Measure::Strict(fact) => {
+                        case.record.counters.get(fact) > 0
+                    }
+                    _ => {
+                        case.record.counters.iter().any(|(fact, _)| !crate::standing::is_about_standing(fact))
+                    }
+                }
+        });
+    }
     if measurements.is_empty() {
         return JudgeOutput::default();
     }

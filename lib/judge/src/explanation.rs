@@ -253,7 +253,9 @@ pub(super) fn explain(
 pub(super) fn explain_ignored_kinds(policy: &Policy, address: IpAddr) -> impl Iterator<Item = Explanation> {
     let lists = policy.trusted.lists().into_iter();
     let trusted = lists
-        .filter(move |(_, members, _)| members.iter().any(|prefix| prefix.contains(address)))
+        .filter(move |(_, members, _)| {
+            policy.ranges.overlaps(members, netguard_core::net::Prefix::host(address))
+        })
         .map(move |(list, ..)| Explanation::Trusted { address, list });
     let suppressed = policy
         .suppressions

@@ -11,7 +11,7 @@ use foldhash::quality::FixedState;
 use netguard_core::{
     evidence::EvidenceRecord,
     kind::{KindSet, RuleId},
-    net::Protocol,
+    net::{Prefix, Protocol},
     policy::{Mode, Policy, Rule, SubjectType},
     rules::{RuleKey, RuleSet, RuleSubject},
     subject::Subject,
@@ -193,7 +193,7 @@ impl Rulebook {
         let lists = policy.trusted.lists();
         let trusted = lists
             .iter()
-            .filter(|(_, members, _)| members.iter().any(|prefix| prefix.contains(address)))
+            .filter(|(_, members, _)| policy.ranges.overlaps(members, Prefix::host(address)))
             .map(|(_, _, kinds)| kinds.clone());
         let suppressed = policy
             .suppressions

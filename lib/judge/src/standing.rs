@@ -9,7 +9,7 @@ use netguard_core::{
     decision::{Proof, Score},
     evidence::{EvidenceRecord, Fact},
     kind::Kind,
-    net::Publisher,
+    net::{Prefix, Publisher},
     policy::Policy,
     sign::SignKind,
     standing::{Standing, holder},
@@ -58,7 +58,9 @@ impl Users {
 
     pub(super) fn standing(&self, key: &SubjectKey, state: &SubjectState, policy: &Policy) -> Standing {
         let Some(source) = key.address() else { return Standing::Stranger };
-        if Publisher::of(source).is_some() || policy.trusted.crawlers.iter().any(|it| it.contains(source)) {
+        if Publisher::of(source).is_some()
+            || policy.ranges.overlaps(&policy.trusted.crawlers, Prefix::host(source))
+        {
             Standing::Shared
         } else if self.announced.contains_key(&holder(source)) {
             Standing::User

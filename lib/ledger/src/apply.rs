@@ -176,6 +176,7 @@ impl Ledger {
                 self.bouncer_add(context, name, *key_sha256, *scope)
             }
             Command::Host { name, command } => self.change_host(context, name, command),
+            Command::Access(command) => self.change_access(context, command),
             Command::Signs(report) => Ok(self.add_signs(context, report)),
             Command::Expect { host, peer, reason } => {
                 self.expect_peer(context, host, peer, reason.as_deref())

@@ -182,6 +182,7 @@ impl Command {
             Self::Import(_) => "import",
             Self::Forget { .. } => "forget",
             Self::Host { command, .. } => command.action(),
+            Self::Access(command) => command.action(),
             Self::Signs(_) => "suspects.signs",
             Self::Expect { reason: Some(_), .. } => "suspects.expect",
             Self::Expect { .. } => "suspects.unexpect",
@@ -234,6 +235,7 @@ impl Command {
             // The request for the backup has an entry.
             Self::BackupFetched => false,
             Self::Signs(_) => false,
+            Self::Access(command) => command.is_audited(),
             _ => true,
         }
     }
@@ -241,7 +243,8 @@ impl Command {
     /// Returns whether the event stream reports the command.
     #[must_use]
     pub const fn is_reported(&self) -> bool {
-        self.is_audited() || matches!(self, Self::AuditHead { .. } | Self::Feed(_) | Self::Signs(_))
+        self.is_audited()
+            || matches!(self, Self::AuditHead { .. } | Self::Feed(_) | Self::Signs(_) | Self::Access(_))
     }
 
     /// Describes the object of the command for the audit trail. It never contains a secret.
@@ -263,6 +266,7 @@ impl Command {
             Self::Release { id, imported_for, .. } => format!("{id}, imported for {imported_for}"),
             Self::UnblockDecision { id, .. } => id.to_string(),
             Self::UnblockDecisions { ids, .. } => format!("{} decisions", ids.len()),
+            Self::Access(command) => command.subject(),
             Self::Expect { host, peer, .. } => {
                 format!("{peer} for {}", if host.is_empty() { "all hosts" } else { host })
             }

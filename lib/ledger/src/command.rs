@@ -293,6 +293,8 @@ pub enum Command {
     },
     /// Records that a backup went to another machine. Since version 6.
     BackupFetched,
+    /// Since version 6.
+    Access(Box<crate::AccessCommand>),
     /// Adds signs that a host is compromised. Since version 6.
     Signs(Box<netguard_suspects::Report>),
     /// Marks a peer as expected for a host, or for all if that is empty. Without a reason, removes the mark. Since version 6.

@@ -11,6 +11,7 @@ pub use command::{FeedCommand, FeedOutcome, FetchResult};
 
 use super::{
     Ledger, Outcome, Refusal,
+    access::bad,
     apply::{Context, check_name},
     clock::ClockStep,
 };
@@ -203,10 +204,6 @@ impl Ledger {
         self.feeds.items.insert_mut(feed.name.clone(), feed);
         Ok(if is_news { Outcome::Feed(outcome) } else { Outcome::Done })
     }
-}
-
-fn bad(what: &str, takes: &str) -> Refusal {
-    Refusal::BadValue { what: what.to_owned(), takes: takes.to_owned() }
 }
 
 /// Changes the settings. If they decide what is fetched or taken, the next fetch begins anew and at once.

@@ -11,6 +11,7 @@
 //! * Everything stored is bounded by a named constant.
 //! * A clone takes constant time, so that readers use a snapshot and never hold a lock.
 
+mod access;
 mod admins;
 mod agents;
 mod alerts;
@@ -38,6 +39,7 @@ mod hosts;
 mod import;
 mod joining;
 mod models;
+mod names;
 mod networks;
 mod offences;
 pub mod people;
@@ -88,6 +90,7 @@ pub(crate) mod parts {
     };
 }
 
+pub use access::{Access, AccessCommand, MAX_RANGES_BYTES, Ranges, RuleTrial};
 pub use admins::{AdminCertificate, Admins, IdentityCommand, MAX_CERTIFICATES};
 pub use agents::{Agent, MAX_AGENTS, MAX_OPEN_TOKENS, MAX_PRUNED_AT_ONCE, RENEWAL_GRACE, Revocation};
 pub use alerts::{AlertCommand, BegunMessage};
@@ -112,6 +115,7 @@ pub use models::{
     MAX_MODEL_VERSIONS, ModelChange, ModelCommand, ModelDay, ModelDrift, ModelFigures, ModelState,
     ModelThreshold, ModelVersion, Models, ShadowPhase, TrainingRequest,
 };
+pub use names::{AllowedName, MAX_NAME_ADDRESSES, MAX_NAMES};
 pub use netguard_core::{
     audit_chain::AuditEntry,
     change::{Change, Entry, NeverBlockList, SetDigest},

@@ -51,12 +51,16 @@ impl Ledger {
     /// Returns a policy as it would be in force here: with the defaults that depend on when the installation began.
     #[must_use]
     pub fn complete_policy(&self, mut policy: Policy) -> Policy {
-        for group in policy.groups.values_mut().filter(|group| group.needs_members()) {
-            group.members = Arc::new(self.members_of(group));
+        for (name, group) in &mut policy.groups {
+            if group.needs_members() || policy.access.values().any(|rule| rule.group.as_ref() == Some(name)) {
+                group.members = Arc::new(self.members_of(group));
+            }
         }
         Policy {
             reports_web_scanners: self.first_version.is_none(),
             lacks_scopes: self.version() < 6,
+            ranges: self.access.source_ranges(),
+            has_challenges: !self.access.keys.is_empty(),
             simulates_strictness: self.first_version < Some(6),
             ..policy
         }
@@ -75,6 +79,8 @@ impl Ledger {
             }
             members.names.insert(sensor.id.clone());
         }
+        let responders = self.agents_of(Role::Responder).map(|it| &it.id);
+        members.names.extend(responders.filter(|id| group.selects(id, self.labels_of(id))).cloned());
         members
     }
 
@@ -91,7 +97,10 @@ impl Ledger {
                 | Command::SensorNetworks { .. }
                 | Command::NetworksAccept { .. }
         );
-        if changes_hosts && self.policy().groups.values().any(HostGroup::needs_members) {
+        if changes_hosts
+            && (self.policy().groups.values().any(HostGroup::needs_members)
+                || self.policy().access.values().any(|rule| rule.group.is_some()))
+        {
             self.derive_policy();
         }
     }
@@ -124,6 +133,8 @@ impl Ledger {
             policy: Policy {
                 reports_web_scanners: false,
                 lacks_scopes: false,
+                ranges: Default::default(),
+                has_challenges: false,
                 simulates_strictness: false,
                 ..policy.clone()
             },
@@ -136,6 +147,7 @@ impl Ledger {
             self.policies.versions.remove_mut(&oldest);
         }
         self.derive_policy();
+        self.end_trials();
         Ok(Outcome::PolicyVersion(version))
     }
 }

@@ -105,6 +105,8 @@ pub struct Ledger {
     pub(crate) backup_fetched_at: Option<Timestamp>,
     #[serde(skip)]
     pub(crate) suspects: netguard_suspects::Suspects,
+    #[serde(skip)]
+    pub(crate) access: crate::Access,
     pub(crate) quality: Quality,
     /// The version with which the installation began, on which defaults depend. `None`: one before 5. Stored since
     /// version 5.

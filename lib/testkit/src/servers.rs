@@ -1,6 +1,7 @@
 //! Servers that stand in for the targets of alerts and outputs. A function of the test determines each answer.
 
 pub mod mail;
+pub mod proxies;
 pub mod syslog;
 pub mod valkey;
 pub mod web;

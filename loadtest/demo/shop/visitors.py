@@ -4,16 +4,19 @@ Each visitor has an address of its own, so that firewalls can tell them apart. S
 SHOP_FIRST_ADDRESS is that of the first visitor, and SHOP_REQUESTS the file in which each request is noted.
 """
 
+import hashlib
 import ipaddress
 import itertools
 import json
 import os
 import random
+import re
 import ssl
 import time
 
 import urllib3
 from locust import HttpUser, between, constant, events, task
+from requests import Response
 from requests.adapters import HTTPAdapter
 from urllib3.util.ssl_ import create_urllib3_context
 
@@ -71,6 +74,8 @@ class Buyer(Visitor):
         super().on_start()
         # Buyers arrive one after the other.
         time.sleep(random.uniform(0, 5))
+        self.client.headers.update({"User-Agent": "Mozilla/5.0", "Accept": "text/html"})
+        self.client.hooks["response"].append(self.solve_challenge)
         self.name = f"buyer{self.number}"
         self.get("/")
         if self.number % 20 == 0:
@@ -81,6 +86,22 @@ class Buyer(Visitor):
                 if answer.status_code == 401:
                     answer.success()
         self.post("/login", user=self.name, password=f"{self.name}-likes-gardens")
+
+    def solve_challenge(self, answer: Response, **_: object) -> Response:
+        """Does what a browser does with the script of the challenge."""
+        found = re.search(r'ticket = "(\w+)"', answer.text) if answer.status_code == 429 else None
+        if not found:
+            return answer
+        tag, number = bytes.fromhex(found[1])[-32:], 0
+        while not hashlib.sha256(tag + number.to_bytes(4, "big")).digest().startswith(b"\0\0"):
+            number += 1
+            if number % 4096 == 0:
+                time.sleep(0.001)  # The other buyers share this thread.
+        self.client.cookies.set("netguard_pass", f"{found[1]}.{number}")
+        again = answer.request.copy()
+        again.headers.pop("Cookie", None)
+        again.prepare_cookies(self.client.cookies)
+        return answer.connection.send(again, timeout=10, verify=False)
 
     @task(6)
     def look(self):

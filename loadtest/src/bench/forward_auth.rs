@@ -1,11 +1,13 @@
 //! Measures how long a reverse proxy waits for the answer of forward authentication while decisions change.
 
 use crate::figures::{Percentiles, round};
+use crate::web::swarm::BROWSER;
 use anyhow::Context as _;
 use netguard_core::{
     decision::DecisionId,
     net::Prefix,
     plan::{Desired, Element, Layout, Scope, SnapshotBuilder},
+    policy::Site,
     time::Timestamp,
     trace::TraceParent,
 };
@@ -17,7 +19,7 @@ use netguard_proto::envoy::{
 };
 use netguard_responder::{
     emergency_stop::EmergencyStop,
-    forward_auth::{ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics, listen},
+    forward_auth::{ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics, WebAccess, listen},
 };
 use serde::Serialize;
 use std::{
@@ -101,14 +103,24 @@ fn measure(entries: usize, requests: usize) -> anyhow::Result<Vec<ForwardAuthFig
     let address = runtime.block_on(listener)?;
 
     let mut figures = Vec::new();
-    for method in ["memory", "echo", "http", "grpc"] {
+    for method in ["memory", "echo", "http", "grpc", "challenge"] {
         let changing_decisions = ChangingDecisions::start(forward_auth.clone(), desired, entries as u64);
         let start = Instant::now();
         let clients = (0..WARM_UP_REQUESTS + requests).map(|number| client(entries as u64, number as u64));
         let answers = match method {
             "memory" => request_in_memory(&forward_auth, clients),
-            "echo" => request_over_http(start_echo_server()?, clients)?,
-            "http" => request_over_http(address, clients)?,
+            "echo" => request_over_http(start_echo_server()?, clients, "")?,
+            "http" => request_over_http(address, clients, "")?,
+            "challenge" => {
+                let site = Site { requests_per_second: Some(1), ..Site::default() };
+                forward_auth.web().gate().configure([("*".to_owned(), site)].into(), &["key"]);
+                forward_auth.web().set(WebAccess { is_in_use: true, ..WebAccess::default() });
+                request_over_http(
+                    address,
+                    clients,
+                    &format!("{BROWSER}X-Forwarded-Method: GET\r\nX-Forwarded-Uri: /\r\n"),
+                )?
+            }
             _ => runtime.block_on(request_over_grpc(address, clients))?,
         };
         let duration = start.elapsed();
@@ -236,14 +248,18 @@ fn request_in_memory(forward_auth: &ForwardAuth, clients: impl Iterator<Item = I
         .collect()
 }
 
-fn request_over_http(address: SocketAddr, clients: impl Iterator<Item = IpAddr>) -> anyhow::Result<Answers> {
+fn request_over_http(
+    address: SocketAddr,
+    clients: impl Iterator<Item = IpAddr>,
+    headers: &str,
+) -> anyhow::Result<Answers> {
     let stream = TcpStream::connect(address)?;
     stream.set_nodelay(true)?;
     let (mut reader, mut writer) = (BufReader::new(stream.try_clone()?), stream);
     let mut answers = Vec::new();
     let (mut line, mut body) = (String::new(), Vec::new());
     for client in clients {
-        let request = format!("GET / HTTP/1.1\r\nHost: gate\r\nX-Forwarded-For: {client}\r\n\r\n");
+        let request = format!("GET / HTTP/1.1\r\nHost: gate\r\nX-Forwarded-For: {client}\r\n{headers}\r\n");
         let start = Instant::now();
         writer.write_all(request.as_bytes())?;
         let (mut status, mut length) = (String::new(), 0);
@@ -263,7 +279,7 @@ fn request_over_http(address: SocketAddr, clients: impl Iterator<Item = IpAddr>)
         reader.read_exact(&mut body)?;
         let duration = start.elapsed();
         anyhow::ensure!(
-            status == "200" || status == "403",
+            ["200", "403", "429"].contains(&status.as_str()),
             "forward authentication answered with status {status}"
         );
         answers.push((duration, status == "403"));
@@ -342,14 +358,14 @@ mod tests {
         let figures = run(&[2_000], 300).unwrap();
         assert_eq!(
             figures.iter().map(|figure| figure.method).collect::<Vec<_>>(),
-            ["memory", "echo", "http", "grpc"]
+            ["memory", "echo", "http", "grpc", "challenge"]
         );
         for figure in &figures {
             let refused = if figure.method == "echo" { 0 } else { 150 };
             assert_eq!((figure.requests, figure.refused), (300, refused), "{figure:?}");
             assert!(figure.p50_us > 0.0 && figure.p99_us >= figure.p50_us);
         }
-        assert_eq!(table(&figures).lines().count(), 6);
+        assert_eq!(table(&figures).lines().count(), 7);
     }
 
     #[test]

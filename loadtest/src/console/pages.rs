@@ -35,7 +35,7 @@ pub(super) fn all(attacker: Ipv4Addr, host: &str) -> Vec<Page> {
     let host = format!("/ui/hosts?name={host}");
     let explain = format!("/ui/explain?what={attacker}");
     let unblock = format!("/ui/preview?act=unblock&what={attacker}");
-    let pages: [(&'static str, &str); 36] = [
+    let pages: [(&'static str, &str); 37] = [
         ("overview-24h", "/ui/"),
         ("overview-7d", "/ui/?range=7d"),
         ("top", "/ui/top?by=networks"),
@@ -56,6 +56,7 @@ pub(super) fn all(attacker: Ipv4Addr, host: &str) -> Vec<Page> {
         ("events", "/ui/history"),
         ("traffic", "/ui/traffic"),
         ("suspects", "/ui/suspects"),
+        ("access", "/ui/access"),
         ("intel", "/ui/intel"),
         ("preview-feed", "/ui/preview?act=add-feed&what=feodo"),
         ("decoys", "/ui/decoys"),

@@ -73,6 +73,18 @@ impl AdminProgram {
         self.wait_for(&["feeds", "show", name], |feed| (feed["sensors"] == sensors).then_some(())).await
     }
 
+    /// Returns the lines that `proxy-config` prints for each place.
+    pub(crate) fn proxy_config(&self, proxy: &str) -> anyhow::Result<Vec<String>> {
+        let printed = self.run(&["proxy-config", proxy])?;
+        Ok(printed["snippets"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(|it| it["lines"].as_str())
+            .map(str::to_owned)
+            .collect())
+    }
+
     fn print(&self, command: &[&str]) -> anyhow::Result<String> {
         let connection = self.connection.iter().map(String::as_str);
         let arguments: Vec<&str> = connection.chain(command.iter().copied()).collect();

@@ -191,6 +191,21 @@ impl Host {
         self.restart(Role::Sensor, scratch, binaries, &[]).await
     }
 
+    /// Shuts down the responder, and starts it again with these further settings.
+    pub(crate) async fn restart_responder_with(
+        &mut self,
+        scratch: &Path,
+        binaries: &Binaries,
+        settings: serde_json::Value,
+    ) -> anyhow::Result<()> {
+        let path = scratch.join(format!("{}.yaml", self.responder.name()));
+        let mut config: serde_json::Map<String, serde_json::Value> =
+            serde_norway::from_str(&std::fs::read_to_string(path)?)?;
+        config.extend(settings.as_object().cloned().unwrap_or_default());
+        write_config(scratch, self.responder.name(), &config)?;
+        self.restart(Role::Responder, scratch, binaries, &[]).await
+    }
+
     async fn restart(
         &mut self,
         role: Role,

@@ -7,6 +7,7 @@ use super::{
 use crate::{
     fleet::{Binaries, Fleet, POLL_INTERVAL, admin_program::AdminProgram},
     logs::decisions,
+    web::swarm,
     world::{World, namespace::Namespace, tap},
 };
 use anyhow::Context;
@@ -37,9 +38,12 @@ pub(super) async fn demonstrate(
     fleet.admin.change_policy(|policy: &mut Policy| policy.mode = Mode::Enforce).await?;
     for host in &mut fleet.hosts {
         host.start_ssh_with_journal(world.scratch()).await?;
+        host.restart_responder_with(world.scratch(), binaries, serde_json::json!({ "forward_auth": {} }))
+            .await?;
     }
     say("Opening the shop: nginx with TLS and the application on each host, with a database and a cache.");
-    let servers = Servers::start(&fleet, world.scratch(), args.buyers).await?;
+    let admin = AdminProgram::new(world, binaries)?;
+    let servers = Servers::start(&fleet, world.scratch(), args.buyers, &admin.proxy_config("nginx")?).await?;
     use_rules(world, binaries).await?;
     fleet.wait_until_ready().await?;
 
@@ -64,6 +68,33 @@ pub(super) async fn demonstrate(
         attackers::attack(&mut shop, binaries, &locust, &say).await?
     };
 
+    let mut swarm = None;
+    if !args.without_attackers {
+        let (rate, per_second) = ((args.buyers / 5).max(10), (args.buyers * 5 / 2).clamp(50, 500));
+        admin.run(&["policy", "set", &format!("sites.*.requests_per_second={rate}")])?;
+        admin
+            .wait_for(&["access"], |it| {
+                (it["sites"][0]["counts"]["requests"].as_u64() > Some(0)).then_some(())
+            })
+            .await?;
+        say(&format!(
+            "A scraper requests {per_second} pages a second, each from another address. The shop's limit is {rate}."
+        ));
+        let target = (world.hosts.first().context("there is no host")?.address(), 80).into();
+        let scraped = swarm::start(
+            world,
+            &world.innocent,
+            target,
+            (per_second, (args.buyers / 5).clamp(10, 40)),
+            &[swarm::BROWSER],
+        )?
+        .await??;
+        failures.extend(
+            (!scraped.is_held_to(rate)).then(|| format!("the scraper was not held off: {scraped:?}")),
+        );
+        swarm = Some(scraped);
+    }
+
     let OpenShop { fleet, buyers, servers, employees, .. } = shop;
     failures.extend(employees.finish()?);
     let buyers = buyers.finish(quiet, attacked)?;
@@ -72,7 +103,7 @@ pub(super) async fn demonstrate(
     let others = decisions::about_others(&decisions::about_sources(&fleet.admin).await?, &sources);
     failures.extend(others);
     drop(servers);
-    Ok((Outcome { ok: failures.is_empty(), hosts: fleet.hosts.len(), attacks, buyers }, failures))
+    Ok((Outcome { ok: failures.is_empty(), hosts: fleet.hosts.len(), attacks, swarm, buyers }, failures))
 }
 
 /// Distributes the rules against scrapers to all sensors.

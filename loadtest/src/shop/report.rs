@@ -11,6 +11,9 @@ pub(super) struct Outcome {
     pub(super) ok: bool,
     pub(super) hosts: usize,
     pub(super) attacks: Vec<AttackOutcome>,
+    /// The scraper with many addresses.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) swarm: Option<crate::web::swarm::SwarmFigures>,
     pub(super) buyers: BuyerFigures,
 }
 
@@ -54,11 +57,20 @@ pub(super) fn table(outcome: &Outcome) -> String {
             enforced,
         ]);
     }
+    let swarm = outcome
+        .swarm
+        .map(|it| {
+            format!(
+                "A scraper with {} addresses got {} pages, and {} challenges.\n",
+                it.addresses, it.served, it.refused
+            )
+        })
+        .unwrap_or_default();
     let BuyerFigures { buyers, requests, failed, before_ms, during_ms, .. } = &outcome.buyers;
     let during = during_ms
         .map_or(String::new(), |during| format!(", {:.0} and {:.0} ms during them", during.p50, during.p99));
     format!(
-        "{table}\n{buyers} buyers: {requests} requests, {failed} failed. Median and 99th percentile of their latency: \
+        "{table}\n{swarm}{buyers} buyers: {requests} requests, {failed} failed. Median and 99th percentile of their latency: \
          {:.0} and {:.0} ms without attacks{during}.",
         before_ms.p50, before_ms.p99,
     )
@@ -73,6 +85,7 @@ mod tests {
     fn json_form_is_stable() {
         let latency = Percentiles { p50: 12.0, p99: 80.5, max: 90.0 };
         let outcome = Outcome {
+            swarm: None,
             ok: true,
             hosts: 3,
             attacks: vec![AttackOutcome {

@@ -33,10 +33,16 @@ pub(super) struct Servers {
 
 impl Servers {
     /// Starts all servers, and creates this number of customers' accounts.
-    pub(super) async fn start(fleet: &Fleet, scratch: &Path, customers: u32) -> anyhow::Result<Self> {
+    pub(super) async fn start(
+        fleet: &Fleet,
+        scratch: &Path,
+        customers: u32,
+        netguard: &[String],
+    ) -> anyhow::Result<Self> {
         let [database_host, cache_host, ..] = fleet.hosts.as_slice() else {
             bail!("the shop needs two hosts")
         };
+        let [http, server] = netguard else { bail!("`proxy-config nginx` has other places") };
         let directory = scratch.join("shop");
         fs::create_dir(&directory)?;
         for (name, text) in PROGRAMS {
@@ -61,7 +67,7 @@ impl Servers {
         let mut processes = vec![database, cache];
         for host in &fleet.hosts {
             processes.push(start_application(&host.namespace, host.number, &directory, &addresses).await?);
-            processes.push(nginx::start(&host.files, &website()).await?);
+            processes.push(nginx::start_with(&host.files, http, &(server.clone() + &website())).await?);
         }
         // The database is the last one to stop, since it waits for its clients.
         processes.reverse();

@@ -13,6 +13,11 @@ const START_DEADLINE: Duration = Duration::from_secs(120);
 
 /// Starts nginx. `server` has the directives of its website, such as `location / { return 200; }`.
 pub async fn start(host: &HostFiles, server: &str) -> anyhow::Result<Process> {
+    start_with(host, "", server).await
+}
+
+/// Does the same, with further directives for the block `http`.
+pub(crate) async fn start_with(host: &HostFiles, http: &str, server: &str) -> anyhow::Result<Process> {
     let directory = host.directory().join("nginx");
     fs::create_dir_all(&directory)?;
     fs::create_dir_all(host.path("/var/log/nginx"))?;
@@ -23,7 +28,7 @@ pub async fn start(host: &HostFiles, server: &str) -> anyhow::Result<Process> {
     fs::write(&key, certified.signing_key.serialize_pem())?;
     let config = directory.join("nginx.conf");
     let (certificate, key) = (path_to_string(&certificate)?, path_to_string(&key)?);
-    fs::write(&config, configuration(&certificate, &key, server))
+    fs::write(&config, configuration(&certificate, &key, http, server))
         .with_context(|| format!("cannot write {}", config.display()))?;
     let arguments = ["-e", "stderr", "-c", &path_to_string(&config)?];
     let mut nginx = Process::start(host.namespace(), &directory, "nginx", "nginx", &arguments)?;
@@ -31,7 +36,7 @@ pub async fn start(host: &HostFiles, server: &str) -> anyhow::Result<Process> {
     Ok(nginx)
 }
 
-fn configuration(certificate: &str, key: &str, server: &str) -> String {
+fn configuration(certificate: &str, key: &str, http: &str, server: &str) -> String {
     format!(
         "user www-data;
 worker_processes 1;
@@ -48,6 +53,7 @@ http {{
     uwsgi_temp_path /run/nginx-uwsgi;
     scgi_temp_path /run/nginx-scgi;
     server_tokens off;
+    {http}
     server {{
         listen 80;
         listen 443 ssl;

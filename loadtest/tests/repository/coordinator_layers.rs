@@ -15,6 +15,7 @@ const LAYERS: &[&[&str]] = &[
     &["evidence", "sign_in", "never_block", "audit_heads", "deleted_nodes", "departures"],
     &["alerts"],
     &["conditions"],
+    &["access"],
     &["feeds"],
     &["content", "coordinator_metrics", "geoip", "memory", "samples", "capture"],
     &["enforcement", "past"],

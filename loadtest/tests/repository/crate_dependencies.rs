@@ -10,6 +10,8 @@ use std::{
 /// For each crate, the crates of this workspace that it may depend on. A crate without a row is an error.
 const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("netguard-core", &[]),
+    ("netguard-challenge", &["netguard-core"]),
+    ("netguard-access", &["netguard-core"]),
     ("netguard-detect", &["netguard-suffixes", "netguard-core"]),
     ("netguard-intel", &["netguard-suffixes", "netguard-core"]),
     ("netguard-suspects", &["netguard-core"]),
@@ -67,6 +69,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     (
         "netguard-coordinator",
         &[
+            "netguard-access",
             "netguard-http",
             "netguard-core",
             "netguard-proto",
@@ -87,6 +90,8 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     (
         "netguard-responder",
         &[
+            "netguard-challenge",
+            "netguard-access",
             "netguard-netlink",
             "netguard-core",
             "netguard-ebpf",
@@ -98,6 +103,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     (
         "netguard-console",
         &[
+            "netguard-access",
             "netguard-http",
             "netguard-core",
             "netguard-intel",
@@ -132,7 +138,10 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ),
     ("netguard-report", &["netguard-core"]),
     ("netguard-rules", &["netguard-core"]),
-    ("netguard-admin", &["netguard-core", "netguard-intel", "netguard-proto", "netguard-client"]),
+    (
+        "netguard-admin",
+        &["netguard-access", "netguard-core", "netguard-intel", "netguard-proto", "netguard-client"],
+    ),
     ("netguard-testkit", &[]),
 ];
 

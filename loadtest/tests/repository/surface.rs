@@ -56,7 +56,7 @@ impl Surface {
     fn missing_in(&self, current: &Self) -> Vec<String> {
         let missing = self.0.iter().filter_map(|(name, kind)| match current.0.get(name) {
             None => Some(format!("gone: {name}")),
-            Some(other) if needs_no_more(other, kind) => None,
+            Some(other) if needs_no_more(other, kind) || other.starts_with(&format!("{kind} or ")) => None,
             Some(other) if other != kind && !other.is_empty() && !kind.is_empty() => {
                 Some(format!("changed: {name} was `{kind}` and is `{other}`"))
             }

@@ -60,6 +60,7 @@ pub struct AgentStatus {
     pub digest_equal: bool,
     /// Whether a responder answers the requests of reverse proxies.
     pub serves_proxies: bool,
+    pub access: Option<v1::AccessReport>,
     pub labels: BTreeMap<String, String>,
     /// Identifies the process of a responder, or is 0.
     pub process: u64,
@@ -88,6 +89,7 @@ impl From<AgentStatus> for v1::Agent {
             not_effective: agent.not_effective,
             digest_equal: agent.digest_equal,
             serves_proxies: agent.serves_proxies,
+            access: agent.access,
             labels: agent.labels.into_iter().collect(),
             process: agent.process,
             connected_at: agent.connected_at.as_micros(),
@@ -155,6 +157,7 @@ impl From<v1::Agent> for AgentStatus {
             not_effective: wire.not_effective,
             digest_equal: wire.digest_equal,
             serves_proxies: wire.serves_proxies,
+            access: wire.access,
             labels: wire.labels.into_iter().collect(),
             process: wire.process,
             connected_at: Timestamp::from_micros(wire.connected_at),
@@ -222,6 +225,7 @@ mod tests {
             not_effective: text("block 203.0.113.7: set full"),
             digest_equal: true,
             serves_proxies: true,
+            access: Some(v1::AccessReport::default()),
             labels: [("role".into(), "web".into())].into(),
             process: 7,
             connected_at: Timestamp::from_secs(5),

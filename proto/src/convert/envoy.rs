@@ -10,6 +10,9 @@ use std::net::IpAddr;
 pub struct AuthorizationCheck {
     /// The address of the client. `None` if it connected to Envoy by a Unix socket.
     pub source: Option<IpAddr>,
+    pub method: String,
+    pub target: String,
+    pub host: String,
     headers: Vec<(String, Vec<u8>)>,
 }
 
@@ -43,7 +46,13 @@ impl TryFrom<envoy::CheckRequest> for AuthorizationCheck {
             let text = header.value.into_bytes();
             (header.key, if header.raw_value.is_empty() { text } else { header.raw_value })
         });
-        Ok(Self { source, headers: joined.chain(raw).collect() })
+        Ok(Self {
+            source,
+            method: http.method,
+            target: http.path,
+            host: http.host,
+            headers: joined.chain(raw).collect(),
+        })
     }
 }
 

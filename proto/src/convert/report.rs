@@ -151,3 +151,28 @@ impl From<Probe> for v1::Probe {
         Self { probed_at: wire_time(probe.probed_at), met: probe.met, why: probe.why }
     }
 }
+
+impl Eq for v1::AccessReport {}
+
+impl v1::AccessReport {
+    /// Returns all but the counts.
+    #[must_use]
+    pub fn outline(&self) -> impl std::hash::Hash + PartialEq {
+        let rules: Vec<_> =
+            self.rules.iter().map(|it| (&it.name, &it.digest, it.applied_at, &it.problem)).collect();
+        let sites: Vec<_> = self.sites.iter().map(|it| (&it.name, it.busy, it.many_passes)).collect();
+        (rules, sites, self.answers_sites)
+    }
+
+    /// Limits its lists, and checks its texts.
+    pub fn checked(mut self) -> Result<Self, ConvertError> {
+        self.rules.truncate(netguard_core::policy::MAX_ACCESS_RULES);
+        self.sites.truncate(netguard_core::policy::MAX_SITES);
+        self.rules.iter_mut().for_each(|it| it.digest.truncate(32));
+        let of_rules = self.rules.iter_mut().flat_map(|it| [&mut it.name, &mut it.problem]);
+        for field in of_rules.chain(self.sites.iter_mut().map(|it| &mut it.name)) {
+            *field = text("report.access", std::mem::take(field))?;
+        }
+        Ok(self)
+    }
+}

@@ -61,7 +61,7 @@ pub struct PolicyPreview {
     /// When the oldest evidence arrived; `None` if only evidence in the coordinators' memory was evaluated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reaches_back_to: Option<String>,
-    /// Remarks about the capture, for instance that it could only be read in part.
+    /// What its access rules would do, and remarks about the capture, for instance that it could only be read in part.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remarks: Vec<String>,
 }
@@ -109,7 +109,7 @@ impl From<v1::TestPolicyResponse> for PolicyPreview {
             decisions: response.trials.into_iter().map(Into::into).collect(),
             silent: response.silent,
             reaches_back_to: format_iso(response.reaches_back_to),
-            remarks: Vec::new(),
+            remarks: response.notes,
         }
     }
 }

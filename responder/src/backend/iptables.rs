@@ -15,6 +15,7 @@
 //! Limits of ipset: it does not report the timeout of a single element, only that of all elements in a
 //! listing, which every survey reads. Its timeouts end at 24 days, so longer elements are renewed by then.
 
+mod access;
 mod boot;
 mod change_detection;
 mod expiry_counts;
@@ -414,6 +415,7 @@ impl Backend for Iptables {
     async fn flush(&mut self) -> Result<(), BackendError> {
         // Empties the sets first, which always works: from then on our rules stop no packets.
         prerequisites::empty_all(self.contents()?)?;
+        let access = self.replace_access(&[], 0).await;
         let removed = match self.tables().await {
             Ok(tables) => {
                 let others = prerequisites::clean_other_variants(tables).await;
@@ -432,7 +434,7 @@ impl Backend for Iptables {
         self.generation = None;
         self.contents = None;
         // Rules that still exist keep their sets in use.
-        removed.and(released)
+        removed.and(access).and(released)
     }
 
     fn counters(&self) -> Counters {

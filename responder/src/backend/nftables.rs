@@ -8,6 +8,7 @@
 //!   written.
 //! * Everything that is reported as held was read from the kernel, not remembered.
 
+mod access;
 mod batch;
 mod capabilities;
 mod capacity;
@@ -177,7 +178,7 @@ impl Nftables {
     /// [`Self::switch_on`].
     pub async fn switch_off(&mut self) -> Result<(), BackendError> {
         let off = format!("add table inet {OFF_TABLE}\nadd table inet {TABLE}\ndelete table inet {TABLE}\n");
-        self.nft.transact(&off).await
+        self.nft.transact(&(off + access::REMOVAL)).await
     }
 
     /// Removes the mark, so that a responder enforces again.
@@ -304,7 +305,9 @@ impl Backend for Nftables {
     }
 
     async fn flush(&mut self) -> Result<(), BackendError> {
-        self.nft.transact(&format!("add table inet {TABLE}\ndelete table inet {TABLE}\n")).await
+        self.nft
+            .transact(&format!("add table inet {TABLE}\ndelete table inet {TABLE}\n{}", access::REMOVAL))
+            .await
     }
 
     fn counters(&self) -> Counters {

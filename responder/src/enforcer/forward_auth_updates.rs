@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 /// The forward authentication that follows the plans.
 #[derive(Debug)]
 pub(super) struct ForwardAuthUpdates {
-    forward_auth: ForwardAuth,
+    pub(super) forward_auth: ForwardAuth,
     /// Whether the next update covers all elements. Not set if only the firewall has to be compared again.
     updates_all: bool,
 }

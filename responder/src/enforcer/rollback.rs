@@ -16,7 +16,10 @@ pub(super) struct RolledBack(BTreeMap<Element, (u64, String)>);
 impl<B: Backend> Enforcer<B> {
     /// Returns why this element must not be enforced here, or `None`. The plan itself checks further reasons.
     pub(super) fn refusal_reason(&self, element: &Element) -> Option<String> {
-        self.backend.unsupported_reason(element).or_else(|| self.exclusion_reason(element))
+        self.backend
+            .unsupported_reason(element)
+            .or_else(|| self.exclusion_reason(element))
+            .or_else(|| self.is_left_to_proxy(element).then(|| "the reverse proxy challenges it".to_owned()))
     }
 
     /// Like [`Self::refusal_reason`], but independent of what the firewall supports.

@@ -1,7 +1,8 @@
 //! The answers to reverse proxies, and their form in HTTP.
 
+use netguard_challenge::Challenge;
 use netguard_core::{decision::DecisionId, forward_auth::ClientAddressError};
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 /// Why every client passes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,8 +49,15 @@ impl OpenReason {
 }
 
 /// The answer to a proxy about one request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
+    /// An access rule refuses the client.
+    Denied {
+        rule: Arc<str>,
+    },
+    Challenged(Challenge),
+    /// The client needs a pass, and cannot show the challenge.
+    Busy,
     /// There is no decision about the client.
     Pass,
     /// Every client passes at the moment, so decisions are not checked.
@@ -83,8 +91,8 @@ impl Answer {
     pub const fn status(&self) -> u16 {
         match self {
             Self::Pass | Self::Open(_) | Self::Slowed { .. } | Self::Unreadable { passes: true, .. } => 200,
-            Self::Throttled { .. } => TOO_MANY_REQUESTS,
-            Self::Blocked { .. } | Self::Unreadable { .. } => FORBIDDEN,
+            Self::Challenged(_) | Self::Busy | Self::Throttled { .. } => TOO_MANY_REQUESTS,
+            Self::Denied { .. } | Self::Blocked { .. } | Self::Unreadable { .. } => FORBIDDEN,
         }
     }
 
@@ -98,6 +106,9 @@ impl Answer {
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Pass => "pass",
+            Self::Denied { .. } => "denied",
+            Self::Challenged(_) => "challenge",
+            Self::Busy => "busy",
             Self::Open(_) => "open",
             Self::Slowed { .. } => "slowed",
             Self::Throttled { .. } => "throttle",
@@ -112,7 +123,7 @@ impl Answer {
             Self::Slowed { decision } | Self::Throttled { decision, .. } | Self::Blocked { decision, .. } => {
                 Some(*decision)
             }
-            Self::Pass | Self::Open(_) | Self::Unreadable { .. } => None,
+            _ => None,
         }
     }
 
@@ -130,6 +141,7 @@ impl Answer {
     #[must_use]
     pub fn retry_after(&self) -> Option<u64> {
         match self {
+            Self::Challenged(_) | Self::Busy => Some(Challenge::WAIT_SECONDS + 1),
             Self::Throttled { wait: left, .. } | Self::Blocked { left, .. } => {
                 Some(left.as_secs() + u64::from(left.subsec_nanos() > 0)).map(|seconds| seconds.max(1))
             }
@@ -137,12 +149,20 @@ impl Answer {
         }
     }
 
-    /// Returns a line of text for the person who is refused.
+    /// Returns the text or the page for the person who is refused.
     #[must_use]
     pub fn message(&self) -> String {
         match self {
             Self::Throttled { decision, .. } => format!("too many requests (decision {decision})\n"),
             Self::Blocked { decision, .. } => format!("blocked (decision {decision})\n"),
+            Self::Denied { rule } => {
+                format!("this website is not available from your address (access rule {rule})\n")
+            }
+            Self::Challenged(challenge) => challenge.page(),
+            Self::Busy => {
+                "too many requests: try again in a few seconds, or open this website in a browser first\n"
+                    .to_owned()
+            }
             Self::Unreadable { why, passes: false } => format!("{why}\n"),
             _ => String::new(),
         }

@@ -31,6 +31,18 @@ pub struct ForwardAuthConfig {
     pub header: HeaderName,
     /// Whether a request passes if a trusted proxy does not name its client.
     pub on_error: OnError,
+    /// Whether a visitor whom a detector has blocked only at websites can pass by solving the challenge. The web ports of this
+    /// host then stay open to that address, so all of them have to be behind the proxy.
+    pub challenge: ChallengeBlocked,
+}
+
+/// `on` or `off`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ChallengeBlocked {
+    On,
+    #[default]
+    Off,
 }
 
 /// The listener's own certificate.
@@ -61,6 +73,7 @@ impl Default for ForwardAuthConfig {
             trusted_proxies: ["127.0.0.0/8", "::1"].into_iter().filter_map(|p| p.parse().ok()).collect(),
             header: HeaderName::from_static("x-forwarded-for"),
             on_error: OnError::default(),
+            challenge: ChallengeBlocked::Off,
         }
     }
 }

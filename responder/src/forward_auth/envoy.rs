@@ -2,7 +2,7 @@
 
 use super::{
     Answer,
-    forward::{Responder, answer_headers},
+    forward::{Responder, answer_headers, joined},
 };
 use netguard_proto::{
     convert::AuthorizationCheck,
@@ -37,7 +37,17 @@ impl Authorization for Responder {
         // Envoy sends the address of its own client. That is the client if no header of a trusted proxy names
         // another one.
         let named = check.header(self.config.header.as_str());
-        let answer = self.decide(source, named, Some(source));
+        let [agent, accept, cookies] =
+            &["user-agent", "accept", "cookie"].map(|name| joined(check.header(name)));
+        let visit = netguard_challenge::Request {
+            host: &check.host,
+            method: &check.method,
+            target: &check.target,
+            agent,
+            accept,
+            cookies,
+        };
+        let answer = self.decide(source, named, Some(source), &visit);
         Ok(Response::new(response_for(&answer)))
     }
 }
@@ -47,7 +57,7 @@ fn response_for(answer: &Answer) -> CheckResponse {
         let status = Some(RpcStatus { code: Code::Ok.into(), message: String::new() });
         return CheckResponse { status, http_response: Some(HttpResponse::OkResponse(OkHttpResponse {})) };
     }
-    let code = if matches!(answer, Answer::Throttled { .. }) {
+    let code = if matches!(answer, Answer::Throttled { .. } | Answer::Challenged(_) | Answer::Busy) {
         Code::ResourceExhausted
     } else {
         Code::PermissionDenied

@@ -4,12 +4,15 @@
 use super::{Answer, ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics, OnError};
 use crate::clock::now;
 use http::{HeaderName, HeaderValue, Request, Response, StatusCode, header};
-use netguard_core::forward_auth::{ClientAddressError, client_address};
+use netguard_challenge::Request as Visit;
+use netguard_core::forward_auth::{ClientAddressError, client_behind};
 use netguard_daemon::server::http::{Body, typed_response};
-use std::{net::IpAddr, sync::Arc, time::Instant};
+use std::{borrow::Cow, net::IpAddr, sync::Arc, time::Instant};
 
 const ANSWER: HeaderName = HeaderName::from_static("x-netguard-answer");
 const DECISION: HeaderName = HeaderName::from_static("x-netguard-decision");
+/// The body again, for nginx, which passes on only headers.
+const PAGE: HeaderName = HeaderName::from_static("x-netguard-page");
 const WHY: HeaderName = HeaderName::from_static("x-netguard-why");
 
 /// Path for nginx, which understands only 2xx, 401 and 403 and treats every other status as an error. On this
@@ -32,14 +35,20 @@ impl Responder {
         peer: IpAddr,
         values: impl DoubleEndedIterator<Item = &'a [u8]>,
         unnamed: Option<IpAddr>,
+        visit: &Visit<'_>,
     ) -> Answer {
         let began = Instant::now();
-        let client = match client_address(peer, values, &self.config.trusted_proxies) {
+        let (web, now) = (self.forward_auth.web(), now());
+        // A front may name clients, but only through one of our own proxies.
+        let is_proxy = |address| {
+            self.config.trusts(address) || self.config.trusts(peer) && web.access().fronts.contains(address)
+        };
+        let client = match client_behind(peer, values, is_proxy) {
             Err(ClientAddressError::Missing) => unnamed.ok_or(ClientAddressError::Missing),
             client => client,
         };
         let answer = match client {
-            Ok(client) => self.forward_auth.decide(client, now()),
+            Ok(client) => web.decide(self.forward_auth.decide(client, now), client, visit, now),
             Err(why) => Answer::Unreadable { why, passes: self.config.on_error == OnError::Pass },
         };
         self.metrics.answered(&answer, began.elapsed());
@@ -49,20 +58,41 @@ impl Responder {
     pub(super) fn answer_http<B>(&self, request: &Request<B>, peer: IpAddr) -> Response<Body> {
         let named = request.headers().get_all(&self.config.header);
         let values: Vec<&[u8]> = named.iter().map(HeaderValue::as_bytes).collect();
-        let answer = self.decide(peer, values.into_iter(), None);
+        let texts =
+            ["x-forwarded-host", "x-forwarded-method", "x-forwarded-uri", "user-agent", "accept", "cookie"]
+                .map(|name| joined(request.headers().get_all(name).iter().map(HeaderValue::as_bytes)));
+        let [host, method, target, agent, accept, cookies] = &texts;
+        let visit = Visit { host, method, target, agent, accept, cookies };
+        let answer = self.decide(
+            peer,
+            values.into_iter(),
+            None,
+            &if self.config.trusts(peer) { visit } else { Visit::default() },
+        );
         let by_nginx = request.uri().path() == NGINX;
         response_for(&answer, by_nginx)
     }
 }
 
+/// Joins the values of a header, as HTTP/2 requires for cookies.
+pub(super) fn joined<'a>(values: impl Iterator<Item = &'a [u8]>) -> Cow<'a, str> {
+    values.map(String::from_utf8_lossy).reduce(|all, next| all + "; " + next).unwrap_or_default()
+}
+
 fn response_for(answer: &Answer, by_nginx: bool) -> Response<Body> {
     let status = if by_nginx && !answer.passes() { 403 } else { answer.status() };
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::FORBIDDEN);
-    let mut response = typed_response(status, "text/plain; charset=utf-8", answer.message());
+    // nginx reuses a connection only after an answer without a body.
+    let (body, page) = if by_nginx && !answer.passes() {
+        (String::new(), Some((PAGE, answer.message().trim_end().to_owned())))
+    } else {
+        (answer.message(), None)
+    };
+    let mut response = typed_response(status, "text/plain; charset=utf-8", body);
     let headers = response.headers_mut();
-    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    for (name, value) in answer_headers(answer) {
-        // The values are digits and names from this program, so this never fails.
+
+    for (name, value) in answer_headers(answer).into_iter().chain(page) {
+        // The values are printable ASCII from this program, so this never fails.
         if let Ok(value) = HeaderValue::from_str(&value) {
             headers.insert(name, value);
         }
@@ -72,7 +102,12 @@ fn response_for(answer: &Answer, by_nginx: bool) -> Response<Body> {
 
 /// Returns the headers of an answer.
 pub(super) fn answer_headers(answer: &Answer) -> Vec<(HeaderName, String)> {
-    let mut headers = vec![(ANSWER, answer.name().to_owned())];
+    let mut headers =
+        vec![(ANSWER, answer.name().to_owned()), (header::CACHE_CONTROL, "no-store".to_owned())];
+    if let Answer::Challenged(challenge) = answer {
+        headers.push((header::CONTENT_TYPE, "text/html; charset=utf-8".to_owned()));
+        headers.extend(challenge.cookie().map(|cookie| (header::SET_COOKIE, cookie)));
+    }
     headers.extend(answer.decision().map(|decision| (DECISION, decision.to_string())));
     headers.extend(answer.why().map(|why| (WHY, why.to_owned())));
     headers.extend(answer.retry_after().map(|seconds| (header::RETRY_AFTER, seconds.to_string())));

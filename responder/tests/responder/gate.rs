@@ -1,5 +1,5 @@
-//! Tests forward authentication with real nginx, Caddy, Traefik and HAProxy, configured as in
-//! docs/reverse-proxies.md. Clients are allowed, blocked as soon as there is a decision, and throttled, and
+//! Tests forward authentication with real nginx, Caddy, Traefik and HAProxy, configured by
+//! `proxy-config`. Clients are allowed, blocked as soon as there is a decision, and throttled, and
 //! cannot hide behind forged headers.
 
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
@@ -12,18 +12,21 @@ use crate::{
     cluster::{Ca, Coordinator, block, delta, enrol, part, send},
     namespaces::{Namespaces, async_inside, has_tools_and},
 };
+use netguard_access::Proxy;
 use netguard_core::{
     change::{Change, Entry},
     plan::Element,
 };
 use netguard_daemon::drain::Drain;
-use netguard_proto::{convert::Delta, v1::push};
+use netguard_proto::{
+    convert::Delta,
+    v1::{AccessSettings, Push, push},
+};
 use netguard_responder::{
     app,
     config::{BackendKind, ResponderConfig},
     forward_auth::ForwardAuthConfig,
 };
-use proxy::Proxy;
 use std::path::Path;
 use visitor::wait_for;
 
@@ -66,7 +69,7 @@ async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, elsewhere: bool
     let running = app::run(config, drain.clone()).await.unwrap();
     let address = if elsewhere { tls::ELSEWHERE } else { "127.0.0.1:9446" };
     assert_eq!(running.forward_auth, Some(address.parse().unwrap()));
-    let server = proxy.start(dir, elsewhere.then_some(address));
+    let server = proxy::start(proxy, dir, elsewhere.then_some(address));
     let log_dir = dir.to_owned();
     let sees = async |from: &'static str, headers: &str, status: &'static str| {
         let (outside, log_dir, headers) = (outside.clone(), log_dir.clone(), headers.to_owned());
@@ -79,8 +82,8 @@ async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, elsewhere: bool
     let (_, pushes) = coordinator.subscription().await;
     send(&pushes, part(1, &[block(GUILTY)], true)).await;
     let page = sees(GUILTY, "", "403").await;
-    assert!(!page.text.contains(proxy.page()), "{page:?}");
-    assert!(sees(INNOCENT, "", "200").await.text.contains(proxy.page()));
+    assert!(!page.text.contains("\r\nOK"), "{page:?}");
+    assert!(sees(INNOCENT, "", "200").await.text.contains("\r\nOK"));
     // Forged headers neither help a client nor harm another one.
     for forged in [
         "X-Forwarded-For: 10.77.1.10\r\n",
@@ -119,18 +122,51 @@ async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, elsewhere: bool
     assert!(page.text.to_ascii_lowercase().contains("retry-after: "), "{page:?}");
     sees(INNOCENT, "", "200").await;
 
-    // Without the responder, nginx and HAProxy still serve requests, the other proxies do not.
+    // Each page needs a pass now, whatever headers a client forges and a balancer passes on.
+    let access = AccessSettings {
+        sites: [("www".to_owned(), r#"{"always": ["/"]}"#.to_owned())].into(),
+        rules: [(
+            "closed".to_owned(),
+            r#"{"mode": "enforce", "sites": ["www"], "deny": ["192.0.2.9"]}"#.to_owned(),
+        )]
+        .into(),
+        fronts: vec![BALANCER.to_owned()],
+        keys: vec!["key".into()],
+        ..AccessSettings::default()
+    };
+    pushes.send(Ok(Push { access: Some(access), ..Push::default() })).await.unwrap();
+    let browser = "User-Agent: Mozilla/5.0\r\nAccept: text/html\r\n";
+    let page = sees(INNOCENT, browser, "429").await.text;
+    assert!(["text/html", "no-store", "</html>"].iter().all(|it| page.contains(it)), "{page}");
+    let pass =
+        netguard_challenge::solve(page.split_once(": netguard_wait=").unwrap().1.split_once(';').unwrap().0)
+            .unwrap();
+    sees(GUILTY, &format!("{browser}Cookie: a=b; {pass}\r\n"), "200").await;
+    sees(INNOCENT, "User-Agent: git/2.39\r\n", "200").await;
+    for forged in ["X-Forwarded-Uri: /robots.txt", "X-Forwarded-Host: other", "X-Forwarded-Method: POST"] {
+        let page =
+            sees(BALANCER, &format!("{browser}{forged}\r\nX-Forwarded-For: 192.0.2.1\r\n"), "429").await;
+        assert!(page.text.contains("</html>"), "{page:?}");
+    }
+    assert!(
+        sees(BALANCER, "X-Forwarded-For: 192.0.2.9\r\n", "403").await.text.contains("access rule closed")
+    );
+
+    // Without the responder, all requests are served.
     send(&pushes, delta(5, &block(GUILTY))).await;
     sees(GUILTY, "", "403").await;
     drain.start();
-    sees(GUILTY, "", proxy.without_gate()).await;
+    sees(GUILTY, "", "200").await;
     drop(server);
     coordinator.drain.start();
 }
 
 /// Runs the scenario. `elsewhere`: whether the responder listens on another address, which needs TLS.
 fn test(proxy: Proxy, elsewhere: bool) {
-    if !has_tools_and(&[proxy.program().to_str().unwrap(), "setpriv"]) {
+    if !has_tools_and(&[
+        netguard_testkit::servers::proxies::program(proxy.name()).to_str().unwrap(),
+        "setpriv",
+    ]) {
         return;
     }
     let namespaces = Namespaces::new();

@@ -1,5 +1,6 @@
 //! Tests of the responder with real firewalls, most of them in network namespaces.
 
+mod access;
 mod cluster;
 mod conformance;
 mod decoys;

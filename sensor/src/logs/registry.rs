@@ -270,6 +270,13 @@ impl Log {
         }
     }
 
+    /// Ends the report of a proxy that has been listed since.
+    pub(super) fn forget_proxy(&self, is_listed: impl Fn(std::net::IpAddr) -> bool) {
+        self.lock()
+            .proxy
+            .take_if(|(known, _)| matches!(*known, HiddenClients::Behind(proxy) if is_listed(proxy)));
+    }
+
     /// Records that sources in the log connect to this host.
     pub(super) fn set_connected(&self) {
         self.lock().proxy.take_if(|(known, _)| *known == HiddenClients::Unconnected);

@@ -82,14 +82,14 @@ pub(super) fn status(report: LogReport) -> LogStatus {
                 "many clients come from {proxy}, {}so it is not blocked for the attacks of one of them",
                 if Publisher::of(proxy) == Some(Publisher::Cdn) { "an edge of a CDN such as Cloudflare, " } else { "" }
             ),
-            remedy: "list the proxy under `logs.proxies`, and let the web server log its header `X-Forwarded-For`, or the address of the client by nginx's `set_real_ip_from` or Apache's `RemoteIPInternalProxy`"
-                .to_owned(),
+            remedy: format!("run `netguard-admin policy set 'trusted.fronts=[{}]'` or list it under `logs.proxies`, and let the web server log the client: see `netguard-admin proxy-config`, or Apache's `RemoteIPInternalProxy`",
+                netguard_core::net::PublishedList::with(proxy).map_or_else(|| proxy.to_string(), |list| list.name.to_owned())),
         },
         (None, Some(HiddenClients::Unconnected)) => LogStatus {
             state: LogState::HidesClients,
             log,
             why: "its sources never connect to this host, so attackers among them are only reported".to_owned(),
-            remedy: "list the addresses or ranges of the proxies in front of the web server under `logs.proxies`; if there are none, watch the interface on which clients connect"
+            remedy: "list the addresses or ranges of the proxies in front of the web server under the policy's `trusted.fronts` or under `logs.proxies`; if there are none, watch the interface on which clients connect"
                 .to_owned(),
         },
         (None, Some(HiddenClients::Unnamed)) => LogStatus {

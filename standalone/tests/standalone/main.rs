@@ -1,5 +1,6 @@
 //! Tests of `netguard` on hosts in network namespaces.
 
+mod access;
 mod capture;
 mod compromised;
 mod conditions;

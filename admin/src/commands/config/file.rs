@@ -45,7 +45,7 @@ pub(super) struct FleetFile {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Allowed {
-    /// An IP address or a network.
+    /// An IP address, a network or a DNS name.
     pub(super) prefix: String,
     /// Why it is allowed.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -88,7 +88,7 @@ pub(super) struct Feed {
     /// The percentage of each confidence that counts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) reliability: Option<u32>,
-    /// `alert` or `block`.
+    /// `alert`, `block`, `block-both` or `list`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) action: Option<String>,
     /// Whether it may be fetched from an inside address.

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     Failure,
-    commands::{content::source as packs, feeds::MAX_PREVIEWED, import::read_up_to, request::parse_prefix},
+    commands::{allowlist::check_entry, content::source as packs, feeds::MAX_PREVIEWED, import::read_up_to},
     moment::parse_seconds,
 };
 use netguard_core::{
@@ -91,7 +91,10 @@ pub(super) fn steps(source: &Source, wanted: FleetFile, current: &Current) -> Re
     let mut steps = section(source, wanted.allowlist, &current.allowlist)?;
     steps.extend(wanted.labels.iter().flat_map(|wanted| labels(wanted, &current.labels)));
     steps.extend(section(source, wanted.packs, &current.packs)?);
+    let mut feeds = section(source, wanted.feeds, &current.feeds)?;
     if let Some(policy) = wanted.policy {
+        let named: BTreeSet<_> = policy.named_sources().iter().map(ToString::to_string).collect();
+        steps.extend(feeds.extract_if(.., |step| named.contains(&step.name)));
         let yaml = serde_norway::to_string(&policy).map_err(std::io::Error::other)?;
         let change = Change::ApplyPolicy(v1::ApplyPolicyRequest {
             yaml,
@@ -100,7 +103,7 @@ pub(super) fn steps(source: &Source, wanted: FleetFile, current: &Current) -> Re
         });
         steps.push(Step::new(Action::Change, "policy", "", "policy", change));
     }
-    steps.extend(section(source, wanted.feeds, &current.feeds)?);
+    steps.extend(feeds);
     let has_owner = wanted.people.iter().flatten().any(|it| it.role.to_lowercase().ends_with("owner"));
     for mut step in section(source, wanted.people, &current.people)? {
         if !has_owner && current.people.get(&step.name).is_some_and(|it| it.role == "admin:owner") {
@@ -181,12 +184,15 @@ impl Entry for Allowed {
     type Known = String;
 
     fn name(&self) -> String {
-        self.prefix.parse::<Prefix>().map_or_else(|_| self.prefix.clone(), |prefix| prefix.to_string())
+        self.prefix.parse::<Prefix>().map_or_else(
+            |_| self.prefix.trim_end_matches('.').to_ascii_lowercase(),
+            |prefix| prefix.to_string(),
+        )
     }
 
     fn plan(self, known: Option<&String>, _: &Source) -> Planned {
         let Self { prefix, reason, wide } = self;
-        parse_prefix(&prefix)?;
+        check_entry(&prefix)?;
         Ok((known != Some(&reason)).then(|| {
             Change::AddAllowlist(v1::AllowlistEntry { prefix, reason, wide, ..Default::default() }).into()
         }))

@@ -168,6 +168,17 @@ fn refused_names_and_urls_are_called_names_and_urls() {
 }
 
 #[test]
+fn an_allowlist_has_dns_names_beside_addresses() {
+    let saved = r#"{"entries": [{"prefix": "office.example.org", "never_block": false},
+        {"prefix": "192.0.2.0/24", "never_block": false}]}"#;
+    for list in ["office.example.org\n192.0.2.0/24\n", saved] {
+        let list = read_allowlist(ListFormat::Auto, list.as_bytes()).unwrap();
+        let entries: Vec<_> = list.entries.iter().map(|it| it.prefix.as_str()).collect();
+        assert_eq!(entries, ["office.example.org", "192.0.2.0/24"]);
+    }
+}
+
+#[test]
 fn row_numbers_under_the_name_of_a_hash_are_no_comments() {
     let expected = [full("203.0.113.5", 60, "scan"), full("203.0.113.6", 3_600, "spam")];
     for table in [

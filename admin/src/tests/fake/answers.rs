@@ -88,7 +88,10 @@ pub(super) fn preview() -> PreviewResponse {
         hosts: 12,
         canaries: vec!["web-1".into()],
         affected: Some(affected),
-        undo: Some(PreviewRequest { change: Some(preview_request::Change::Unblock(undo)) }),
+        undo: Some(PreviewRequest {
+            change: Some(preview_request::Change::Unblock(undo)),
+            after: Vec::new(),
+        }),
         ..PreviewResponse::default()
     }
 }

@@ -175,6 +175,7 @@ fn test_policy(request: TestPolicyRequest) -> Answer<TestPolicyResponse> {
         reason: format!("{}, {} batches", request.yaml.replace('\n', " "), request.recording.len()),
     };
     Ok(TestPolicyResponse {
+        notes: Vec::new(),
         trials: vec![trial],
         silent: vec![2],
         reaches_back_to: request.since_seconds * 1_000_000,

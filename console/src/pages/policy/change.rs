@@ -47,7 +47,7 @@ pub(in crate::pages) async fn preview(
     show_preview(&visitor, &yaml.replace("\r\n", "\n"), base, None).await
 }
 
-pub(super) async fn show_preview(
+pub(in crate::pages) async fn show_preview(
     visitor: &Visitor,
     yaml: &str,
     base: u64,

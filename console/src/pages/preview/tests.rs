@@ -58,7 +58,7 @@ async fn cluster(existing: Arc<AtomicU32>) -> FakeCoordinator {
             canaries: vec!["web-1".into()],
             affected: Some(affected()),
             fingerprint: vec![u8::try_from(ended).unwrap()],
-            undo: Some(v1::PreviewRequest { change: Some(Request::Unblock(undo)) }),
+            undo: Some(v1::PreviewRequest { change: Some(Request::Unblock(undo)), after: Vec::new() }),
             ..v1::PreviewResponse::default()
         })
     });

@@ -14,6 +14,9 @@ use netguard_proto::{
 use sha2::{Digest as _, Sha256};
 use tonic::{Code, Request, Status};
 
+/// Most changes that a preview takes as made.
+const MAX_EARLIER: usize = 64;
+
 impl Admin {
     /// Returns what a change would do.
     ///
@@ -23,14 +26,19 @@ impl Admin {
         request: Request<v1::PreviewRequest>,
     ) -> Result<v1::PreviewResponse, Status> {
         let caller = Caller::of(&request)?;
-        let (metadata, extensions, v1::PreviewRequest { change }) = request.into_parts();
+        let (metadata, extensions, v1::PreviewRequest { change, after }) = request.into_parts();
         let change = change.ok_or_else(|| {
             Status::invalid_argument("`change` is missing, or it is one that only newer coordinators know")
         })?;
         if let Err(denied) = check_role(&caller, change.rules().method) {
             return Ok(refused(denied.status().message()));
         }
-        let trial = Self { service: self.service.on_copy(), ..self.clone() };
+        let earlier = Self { service: self.service.on_copy(), ..self.clone() };
+        for change in after.into_iter().take(MAX_EARLIER).filter_map(|it| it.change) {
+            check_role(&caller, change.rules().method).map_err(|denied| denied.status())?;
+            change.hand_to(&earlier, metadata.clone(), extensions.clone()).await?;
+        }
+        let trial = Self { service: earlier.service.on_copy(), ..self.clone() };
         match change.hand_to(&trial, metadata, extensions).await {
             Ok(answer) => Ok(with_outcome(trial.service.into_preview().await?, answer.into())),
             Err(status) if is_refusal(status.code()) => Ok(refused(status.message())),
@@ -74,7 +82,7 @@ fn with_outcome(preview: Preview, written: v1::WriteResponse) -> v1::PreviewResp
         canaries: preview.canaries,
         affected: preview.affected.map(Into::into),
         fingerprint: preview.fingerprint.to_vec(),
-        undo: preview.undo.map(|undo| v1::PreviewRequest { change: Some(undo.into()) }),
+        undo: preview.undo.map(|undo| v1::PreviewRequest { change: Some(undo.into()), after: Vec::new() }),
         stopped: preview.stopped.into_iter().map(Into::into).collect(),
     }
 }
@@ -176,6 +184,7 @@ mod tests {
         let previewed: BTreeSet<String> = request
             .field
             .iter()
+            .filter(|field| field.oneof_index.is_some())
             .map(|field| {
                 // A field with an empty message: its tag, and the length 0.
                 let tag = (u64::from(field.number().unsigned_abs()) << 3) | 2;

@@ -122,7 +122,7 @@ impl From<Explanation> for v1::Explanation {
 impl From<ListedEntry> for v1::AllowlistEntry {
     fn from(entry: ListedEntry) -> Self {
         Self {
-            prefix: entry.prefix.to_string(),
+            prefix: entry.prefix,
             reason: entry.reason,
             expires_at: wire_time(entry.expires_at),
             added_by: entry.added_by,

@@ -289,11 +289,11 @@ mod tests {
                 | "CheckContent" => {
                     matches!(role, AdminOperator | AdminOwner)
                 }
-                "ApplyPolicy" | "RevokeAgent" | "CreateToken" | "ListTokens" | "RevokeToken"
-                | "AddCoordinator" | "RemoveCoordinator" | "ReplaceCoordinator" | "AddBouncer"
-                | "RemoveBouncer" | "PruneAgents" | "AcceptNetworks" | "UpgradeCluster" | "SaveSnapshot"
-                | "SetPerson" | "RemovePerson" | "ChangeAdmins" | "RotateAuthorities" | "SetFeed"
-                | "UploadFeed" | "ChangeFeed" | "SetCapture" | "SavePackets" | "RemoveHost"
+                "AcceptRanges" | "ApplyPolicy" | "RevokeAgent" | "CreateToken" | "ListTokens"
+                | "RevokeToken" | "AddCoordinator" | "RemoveCoordinator" | "ReplaceCoordinator"
+                | "AddBouncer" | "RemoveBouncer" | "PruneAgents" | "AcceptNetworks" | "UpgradeCluster"
+                | "SaveSnapshot" | "SetPerson" | "RemovePerson" | "ChangeAdmins" | "RotateAuthorities"
+                | "SetFeed" | "UploadFeed" | "ChangeFeed" | "SetCapture" | "SavePackets" | "RemoveHost"
                 | "RenameHost" | "ReplaceHost" | "LabelHost" | "ExportContent" => role == AdminOwner,
                 _ => matches!(role, AdminViewer | AdminOperator | AdminOwner),
             },

@@ -91,6 +91,7 @@ impl AgentState {
         for condition in &self.explained {
             (&condition.name, &condition.what).hash(&mut hasher);
         }
+        self.access.as_ref().map(|it| it.outline()).hash(&mut hasher);
         hasher.finish()
     }
 }

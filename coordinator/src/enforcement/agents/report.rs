@@ -28,6 +28,7 @@ pub struct Report {
     pub backend: String,
     pub entries: u64,
     pub serves_proxies: bool,
+    pub access: Option<netguard_proto::v1::AccessReport>,
     pub drift: Vec<Drift>,
     /// Totals since each decision took effect there, not differences.
     pub stopped: Vec<netguard_proto::convert::Stopped>,
@@ -106,6 +107,7 @@ impl Agents {
         (agent.entries, agent.serves_proxies) = (report.entries, report.serves_proxies);
         changes.stopped = agent.stopped.update(&report.stopped, at, report.entries);
         changes.drift = report.drift;
+        agent.access = report.access;
         if let Some(probe) = report.probe {
             let unmet = |probe: &Probe| (probe.probed_at.is_some() && !probe.met).then(|| probe.why.clone());
             let before = agent.probe.as_ref().and_then(unmet);

@@ -50,6 +50,7 @@ pub(super) struct Subscriber {
     pub(super) restarted: bool,
     pub(super) ticks: watch::Receiver<Arc<Tick>>,
     pub(super) turns: Arc<Turns>,
+    pub(super) access: super::access::AccessFeed,
 }
 
 impl Subscriber {
@@ -73,6 +74,7 @@ impl Subscriber {
     /// Pushes until the stream ends. Errors: the reason for the responder, or `None` if it has gone.
     async fn push(&self, mut feed: Feed) -> Result<(), Option<Status>> {
         let mut ticks = self.ticks.clone();
+        let mut access = self.access.clone();
         let mut digest_due = pin!(sleep(DIGEST_INTERVAL));
         let (mut behind_until, mut next_turn) = (None, None);
         let mut writer = DeltaWriter::new(self.push_format, feed.revision());
@@ -114,7 +116,12 @@ impl Subscriber {
                     self.metrics.digests.inc();
                     let time = self.cluster_time(&tick.ledger);
                     drop(tick);
-                    Box::pin(self.send(push::Of::Digest(digest.into()), time)).await?;
+                    Box::pin(self.send_with(
+                        push::Of::Digest(digest.into()),
+                        time,
+                        access.next(self.connection.id()),
+                    ))
+                    .await?;
                     digest_due.as_mut().reset(Instant::now() + DIGEST_INTERVAL);
                 }
                 NextPush::Nothing => {
@@ -122,6 +129,7 @@ impl Subscriber {
                     tokio::select! {
                         change = ticks.changed() => change.map_err(|_| stopping())?,
                         () = &mut digest_due => feed.request_digest(),
+                        () = access.changed() => feed.request_digest(),
                     }
                 }
                 NextPush::Behind { at, here } => {
@@ -275,6 +283,15 @@ impl Subscriber {
 
     /// Sends one message, with the cluster time by which the responder's decisions expire after it.
     async fn send(&self, of: push::Of, time: Option<v1::ClusterTime>) -> Result<(), Option<Status>> {
+        self.send_with(of, time, None).await
+    }
+
+    async fn send_with(
+        &self,
+        of: push::Of,
+        time: Option<v1::ClusterTime>,
+        access: Option<Box<v1::AccessSettings>>,
+    ) -> Result<(), Option<Status>> {
         let coordinators = match &of {
             push::Of::Digest(_) => self.consensus.cluster().borrow().agent_addresses(),
             push::Of::Snapshot(_) | push::Of::Delta(_) => Vec::new(),
@@ -282,8 +299,15 @@ impl Subscriber {
         // Earlier reports would delay the pushes to the last responders.
         let report_after_ms = self.ticks.borrow().pause.subsec_millis();
         let reasons = super::reasons::of(&of, &self.consensus.ledger());
-        let message =
-            v1::Push { reasons, of: Some(of), time, coordinators, report_after_ms, ..v1::Push::default() };
+        let message = v1::Push {
+            reasons,
+            access: access.map(|it| *it),
+            of: Some(of),
+            time,
+            coordinators,
+            report_after_ms,
+            ..v1::Push::default()
+        };
         match self.outbound.send_timeout(Ok(message.into()), SEND_TIMEOUT).await {
             Ok(()) => Ok(()),
             Err(mpsc::error::SendTimeoutError::Closed(_)) => Err(None),

@@ -7,7 +7,7 @@ use netguard_core::{
     net::{NeverBlockEntry, Prefix},
     time::Timestamp,
 };
-use netguard_ledger::{Allow, AllowEntry, Change, Outcome};
+use netguard_ledger::{AccessCommand, Allow, AllowEntry, Change, Outcome};
 
 /// Returns an event for the entry, and one for each decision that it lifted.
 pub(super) fn added(
@@ -35,6 +35,26 @@ pub(super) fn allowed(allow: &Allow, outcome: &Outcome, changes: &[Change]) -> V
         Event::Unblock(UnblockEvent { decision, lifted_because: None, location: Location::default() })
     });
     added.chain(lifted).collect()
+}
+
+/// Returns an event for each address that a DNS name has gained or lost, and one for each decision that was lifted.
+pub(super) fn name_changed(command: &AccessCommand, outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
+    let (AccessCommand::AllowName { name, .. }
+    | AccessCommand::RemoveName { name }
+    | AccessCommand::Resolved { name, .. }) = command
+    else {
+        return Vec::new();
+    };
+    let entries = changes.iter().filter_map(|change| match change {
+        Change::NeverBlockPut(entry) => Some(Event::Allowlist(AllowlistEvent::Added {
+            prefix: entry.prefix,
+            reason: entry.why.clone(),
+            expires_at: None,
+        })),
+        Change::NeverBlockRemove(prefix) => Some(removed(*prefix)),
+        _ => None,
+    });
+    entries.chain(decisions::lifted(outcome, &format!("it is an address of {name}"))).collect()
 }
 
 pub(super) fn removed(prefix: Prefix) -> Event {

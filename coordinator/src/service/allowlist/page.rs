@@ -8,7 +8,7 @@ use netguard_core::{
     net::{NeverBlockEntry, Prefix, builtin_never_block},
     time::Timestamp,
 };
-use netguard_ledger::{AllowlistEntry, Ledger};
+use netguard_ledger::{AllowedName, AllowlistEntry, Ledger};
 use std::{fmt, str::FromStr};
 
 /// The most entries on a page.
@@ -19,7 +19,8 @@ const ENTRY_BYTES: usize = 96;
 /// An entry of the list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ListedEntry {
-    pub(crate) prefix: Prefix,
+    /// A prefix or a DNS name.
+    pub(crate) prefix: String,
     pub(crate) reason: String,
     pub(crate) expires_at: Option<Timestamp>,
     pub(crate) added_by: String,
@@ -30,6 +31,7 @@ pub(crate) struct ListedEntry {
 /// The place of an entry in the list.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum EntryKey {
+    Name(String),
     Operator(Prefix),
     /// Computed by this owner.
     Computed(String, Prefix),
@@ -55,6 +57,7 @@ pub(crate) struct AllowlistPage {
 impl fmt::Display for EntryKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Name(name) => write!(f, "name {name}"),
             Self::Operator(prefix) => write!(f, "operator {prefix}"),
             Self::Computed(owner, prefix) => write!(f, "computed {prefix} {owner}"),
             Self::BuiltIn(prefix) => write!(f, "built-in {prefix}"),
@@ -71,6 +74,9 @@ impl FromStr for AllowlistStart {
                 return page.parse().ok().map(Self::Offset);
             }
             let (list, rest) = page.split_once(' ')?;
+            if list == "name" {
+                return Some(Self::After(EntryKey::Name(rest.to_owned())));
+            }
             let (prefix, owner) = rest.split_once(' ').unwrap_or((rest, ""));
             let prefix = prefix.parse().ok()?;
             Some(Self::After(match list {
@@ -86,6 +92,7 @@ impl FromStr for AllowlistStart {
 
 /// An entry of any of the lists, before it is copied.
 enum Entry<'a> {
+    Name(&'a str, &'a AllowedName),
     Operator(&'a AllowlistEntry),
     Computed(&'a str, &'a NeverBlockEntry),
     BuiltIn(NeverBlockEntry),
@@ -94,6 +101,7 @@ enum Entry<'a> {
 impl Entry<'_> {
     fn key(&self) -> EntryKey {
         match self {
+            Self::Name(name, _) => EntryKey::Name((*name).to_owned()),
             Self::Operator(entry) => EntryKey::Operator(entry.prefix),
             Self::Computed(owner, entry) => EntryKey::Computed((*owner).to_owned(), entry.prefix),
             Self::BuiltIn(entry) => EntryKey::BuiltIn(entry.prefix),
@@ -103,7 +111,7 @@ impl Entry<'_> {
     fn listed(&self) -> ListedEntry {
         fn never_block(entry: &NeverBlockEntry, added_by: &str) -> ListedEntry {
             ListedEntry {
-                prefix: entry.prefix,
+                prefix: entry.prefix.to_string(),
                 reason: entry.why.clone(),
                 expires_at: None,
                 added_by: added_by.to_owned(),
@@ -111,8 +119,15 @@ impl Entry<'_> {
             }
         }
         match self {
+            Self::Name(name, entry) => ListedEntry {
+                prefix: (*name).to_owned(),
+                reason: entry.reason.clone(),
+                expires_at: entry.expires_at,
+                added_by: entry.added_by.clone(),
+                added_at: Some(entry.added_at),
+            },
             Self::Operator(entry) => ListedEntry {
-                prefix: entry.prefix,
+                prefix: entry.prefix.to_string(),
                 reason: entry.reason.clone(),
                 expires_at: entry.expires_at,
                 added_by: entry.added_by.clone(),
@@ -133,7 +148,11 @@ fn all_entries(ledger: &Ledger) -> impl Iterator<Item = Entry<'_>> {
     });
     let mut built_in = builtin_never_block();
     built_in.sort_by_key(|entry| entry.prefix);
-    ledger.allowlist().map(Entry::Operator).chain(computed).chain(built_in.into_iter().map(Entry::BuiltIn))
+    let names = ledger.access().names.iter().map(|(name, entry)| Entry::Name(name, entry));
+    names
+        .chain(ledger.allowlist().map(Entry::Operator))
+        .chain(computed)
+        .chain(built_in.into_iter().map(Entry::BuiltIn))
 }
 
 /// Returns a page of at most `limit` entries; 0 stands for the whole rest of the list.

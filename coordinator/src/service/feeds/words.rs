@@ -2,7 +2,7 @@
 
 use crate::{conditions::of_feed, feeds::settings::in_catalogue};
 use netguard_cluster::wall_clock::now;
-use netguard_core::feed::{Feed, MIN_CONFIDENCE};
+use netguard_core::feed::{Feed, FeedAction, MIN_CONFIDENCE};
 use netguard_intel::NamedSet;
 use netguard_proto::{json::FeedSummary, v1};
 
@@ -53,15 +53,18 @@ pub(super) fn notes_on(earlier: Option<&Feed>, feed: &Feed, set: Option<&NamedSe
         }
     }
     let weak = set.map_or(0, |set| set.set.len() - set.strength(now()).able_to_alert);
-    if weak > 0 {
+    if feed.settings.action == FeedAction::List {
+        notes.push(
+            "it has an effect where the policy names it: under `trusted`, or in an access rule".to_owned(),
+        );
+    } else if weak > 0 {
         notes.push(format!("{weak} of its entries raise no alert: they are excepted, or their confidence, which falls with age, is below {MIN_CONFIDENCE}"));
     }
     let has_changed = earlier.is_some_and(|earlier| earlier.settings.exceptions != feed.settings.exceptions);
     notes.extend(has_changed.then(|| {
-        format!(
-            "exceptions: {}; a network around one is blocked in several pieces",
-            feed.settings.exceptions.len()
-        )
+        let pieces =
+            if feed.is_blocking() { "; a network around one is blocked in several pieces" } else { "" };
+        format!("exceptions: {}{pieces}", feed.settings.exceptions.len())
     }));
     if feed.is_blocking() && !earlier.is_some_and(Feed::is_blocking) {
         let unknown =

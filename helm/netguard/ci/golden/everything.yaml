@@ -474,13 +474,16 @@ data:
     never_block: ["198.51.100.0/24","2001:db8:1::/48"]
     management:
       networks: ["10.1.0.0/16"]
+    forward_auth:
+      listen: "[::]:9446"
+      trusted_proxies: ["10.42.0.0/16"]
+      challenge: "on"
+      tls: {certificate: /etc/netguard/tls/tls.crt, key: /etc/netguard/tls/tls.key}
     telemetry:
       log: "info,netguard_coordinator=debug"
       log_format: text
       otlp_endpoint: "http://otel-collector.observability.svc:4317"
       sample: 0.01
-    forward_auth:
-      listen: 127.0.0.1:9446
     remove_after_disconnect: 48h
 ---
 # Source: netguard/templates/agents/sensor.yaml
@@ -1148,6 +1151,33 @@ subjects:
     name: netguard
     namespace: netguard-system
 ---
+# Source: netguard/templates/agents/responder.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: netguard-forward-auth
+  namespace: security-agents
+  labels:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: responder
+    app.kubernetes.io/part-of: netguard
+    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: netguard-0.4.0
+    team: platform
+spec:
+  internalTrafficPolicy: Local
+  # A responder without coordinators is not ready, but still answers.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: netguard
+    app.kubernetes.io/instance: netguard
+    app.kubernetes.io/component: responder
+  ports:
+    - name: https
+      port: 9446
+---
 # Source: netguard/templates/console/network.yaml
 apiVersion: v1
 kind: Service
@@ -1316,7 +1346,7 @@ spec:
         helm.sh/chart: netguard-0.4.0
         team: platform
       annotations:
-        checksum/config: 97d819410918e30dc175a3cb10f76a826cc9e8574924e4b09bbace2befcad02c
+        checksum/config: eb00c65fc4e4ed71ec3d67f9bc4b91774f885d2a702ed36817b1d9c16d3024b4
         example.com/owner: platform
     spec:
       serviceAccountName: netguard-responder
@@ -1426,7 +1456,13 @@ spec:
             - name: sessions
               mountPath: /run/systemd/sessions
               readOnly: true
+            - name: tls
+              mountPath: /etc/netguard/tls
+              readOnly: true
       volumes:
+        - name: tls
+          secret:
+            secretName: "forward-auth"
         - name: data
           hostPath:
             path: /var/lib/netguard/responder

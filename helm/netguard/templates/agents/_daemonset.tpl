@@ -5,7 +5,7 @@
   mountPath: /var/lib/netguard/{{ . }}/identity
 {{- end }}
 
-{{/* A DaemonSet of sensors or responders. Parameters: root, role, values, capabilities, config, reads (directories of the node, by the names of their volumes). */}}
+{{/* A DaemonSet of sensors or responders. Parameters: root, role, values, capabilities, config, tlsSecret, reads (directories of the node, by the names of their volumes). */}}
 {{- define "netguard.agent" -}}
 {{- $name := printf "%s-%s" (include "netguard.name" .root) .role }}
 {{- $namespace := .root.Values.agents.namespace }}
@@ -131,7 +131,17 @@ spec:
               mountPath: {{ quote $path }}
               readOnly: true
             {{- end }}
+            {{- if .tlsSecret }}
+            - name: tls
+              mountPath: /etc/netguard/tls
+              readOnly: true
+            {{- end }}
       volumes:
+        {{- with .tlsSecret }}
+        - name: tls
+          secret:
+            secretName: {{ quote . }}
+        {{- end }}
         {{- range $volume, $path := .reads }}
         - name: {{ $volume }}
           hostPath:

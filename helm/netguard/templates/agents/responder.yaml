@@ -15,10 +15,42 @@ never_block: {{ toJson . }}
 management:
   networks: {{ toJson . }}
 {{- end }}
+{{- if (.Values.responder.forwardAuth).enabled }}
+{{- with .Values.responder.forwardAuth }}
+forward_auth:
+  listen: "{{ $.Values.coordinator.listenAddress }}:{{ .port | default 9446 }}"
+  trusted_proxies: {{ .trustedProxies | default "" | required "responder.forwardAuth.trustedProxies: name the networks of the pods that query it" | toJson }}
+  challenge: {{ .challenge | default false | ternary "on" "off" | quote }}
+  tls: {certificate: /etc/netguard/tls/tls.crt, key: /etc/netguard/tls/tls.key}
+{{- end }}
+{{- end }}
 {{ include "netguard.telemetry" . }}
 {{- end }}
 {{- if and .Values.responder.enabled (ne .Values.agents.cleanup "now") }}
 {{- /* With `ebpf: off`, it still needs BPF to remove the program of the previous pod. */}}
 {{- $responder := dict "root" . "role" "responder" "values" .Values.responder "capabilities" "NET_ADMIN, BPF" }}
+{{- $forwardAuth := .Values.responder.forwardAuth | default dict }}
+{{- if $forwardAuth.enabled }}
+{{- $_ := set $responder "tlsSecret" (required "responder.forwardAuth.tlsSecret: name a TLS Secret" $forwardAuth.tlsSecret) }}
+{{- end }}
 {{- include "netguard.agent" (set $responder "config" (include "netguard.responderConfig" .)) }}
+{{- if $forwardAuth.enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "netguard.name" . }}-forward-auth
+  namespace: {{ .Values.agents.namespace }}
+  labels:
+    {{- include "netguard.labels" (dict "root" . "component" "responder") | nindent 4 }}
+spec:
+  internalTrafficPolicy: Local
+  # A responder without coordinators is not ready, but still answers.
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "netguard.selector" (dict "root" . "component" "responder") | nindent 4 }}
+  ports:
+    - name: https
+      port: {{ $forwardAuth.port | default 9446 }}
+{{- end }}
 {{- end }}

@@ -300,6 +300,36 @@ impl Problem {
             remedy: "`netguard-admin content show NAME` lists them; correct the pack, and add it again",
         },
         Self {
+            kind: "access.not_enforced",
+            meaning: "an access rule is not in force on some host",
+            remedy: "`netguard-admin access` gives the reason and what to change",
+        },
+        Self {
+            kind: "access.ranges_outdated",
+            meaning: "the addresses of a country, an autonomous system or a list are missing or old",
+            remedy: "`netguard-admin access` gives the reason and what to change",
+        },
+        Self {
+            kind: "allowlist.name_failing",
+            meaning: "a DNS name on the allowlist has no usable address",
+            remedy: "check its DNS record; its last addresses stay allowed for a day",
+        },
+        Self {
+            kind: "site.busy",
+            meaning: "a website gets more requests than its rate, so its visitors are challenged",
+            remedy: "if that is no scraper, raise its `requests_per_second`",
+        },
+        Self {
+            kind: "site.many_passes",
+            meaning: "unusually many visitors solve the challenge, so a scraper may be solving it",
+            remedy: "find their networks in the access log, and refuse them with an access rule",
+        },
+        Self {
+            kind: "site.unprotected",
+            meaning: "no reverse proxy names its websites to NetGuard, so `sites` have no effect",
+            remedy: "set `forward_auth`, and give the proxy the lines of `netguard-admin proxy-config`",
+        },
+        Self {
             kind: "proxy.not_enforcing",
             meaning: "attackers come through a listed proxy that gets no decisions, so blocks do not stop them",
             remedy: "set `forward_auth` and point the proxy at it, or give the proxy a bouncer; or accept this with `logs.accept_unprotected: [proxies]`",

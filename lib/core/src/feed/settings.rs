@@ -88,6 +88,15 @@ named! {
         Block = "block",
         /// Also a block of what our hosts send to it.
         BlockBoth = "block-both",
+        /// Nothing by itself: the policy names it as a trusted list, or in an access rule.
+        List = "list",
+    }
+}
+
+impl FeedAction {
+    #[must_use]
+    pub const fn blocks(self) -> bool {
+        matches!(self, Self::Block | Self::BlockBoth)
     }
 }
 

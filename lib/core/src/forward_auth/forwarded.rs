@@ -50,8 +50,17 @@ pub fn client_address<'a>(
     values: impl DoubleEndedIterator<Item = &'a [u8]>,
     trusted: &[Prefix],
 ) -> Result<IpAddr, ClientAddressError> {
+    client_behind(peer, values, |address| is_trusted(address, trusted))
+}
+
+/// As [`client_address`], with a function that recognises the trusted proxies.
+pub fn client_behind<'a>(
+    peer: IpAddr,
+    values: impl DoubleEndedIterator<Item = &'a [u8]>,
+    is_proxy: impl Fn(IpAddr) -> bool,
+) -> Result<IpAddr, ClientAddressError> {
     let peer = canonical(peer);
-    if !is_trusted(peer, trusted) {
+    if !is_proxy(peer) {
         return Ok(peer);
     }
     let mut first = None;
@@ -66,7 +75,7 @@ pub fn client_address<'a>(
             continue;
         }
         let address = parse_hop(hop).ok_or(ClientAddressError::Malformed)?;
-        if !is_trusted(address, trusted) {
+        if !is_proxy(address) {
             return Ok(address);
         }
         first = Some(address);

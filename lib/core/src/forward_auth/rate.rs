@@ -14,6 +14,11 @@ const MINUTE: u64 = 60_000_000;
 ///
 /// Errors: the time to wait until a request is admitted.
 pub fn admit(empty_at: u64, now: Timestamp, per_minute: u32) -> Result<u64, Duration> {
+    admit_burst(empty_at, now, per_minute, Duration::from_micros(MINUTE))
+}
+
+/// As [`admit`], but only the requests of the time `burst`, which is a minute at most, may come at once.
+pub fn admit_burst(empty_at: u64, now: Timestamp, per_minute: u32, burst: Duration) -> Result<u64, Duration> {
     if per_minute == 0 {
         return Err(Duration::from_micros(MINUTE));
     }
@@ -21,7 +26,7 @@ pub fn admit(empty_at: u64, now: Timestamp, per_minute: u32) -> Result<u64, Dura
     let now = now.as_micros();
     // A time more than a minute ahead means that the clock was set back.
     let used = empty_at.saturating_sub(now).min(MINUTE);
-    let limit = MINUTE - interval.min(MINUTE);
+    let limit = crate::time::saturating_micros(burst).saturating_sub(interval);
     if used > limit {
         return Err(Duration::from_micros(used - limit));
     }

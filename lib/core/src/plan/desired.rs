@@ -307,6 +307,12 @@ impl Desired {
         self.holds.all().map(Change::Hold).chain(self.entries().map(Change::Put)).chain(never_block)
     }
 
+    /// Returns the cluster's never-block list.
+    #[must_use]
+    pub const fn cluster_never_block(&self) -> &NeverBlockList {
+        &self.cluster_never_block
+    }
+
     /// Returns the digest of the cluster's never-block list.
     #[must_use]
     pub fn never_block_digest(&self) -> SetDigest {

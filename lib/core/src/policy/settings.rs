@@ -1,10 +1,16 @@
 //! The policy as operators write it.
 
-use super::{HostGroup, ModelSettings, Suppression, Trusted};
+use super::{
+    AccessRule, HostGroup, MAX_ACCESS_RULES, MAX_SITES, ModelSettings, Site, Source, SourceRanges,
+    Suppression, Trusted,
+};
 use crate::{decision::Verb, kind::Kind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// How far automatic decisions go. Decisions of admins are always enforced.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -113,6 +119,18 @@ pub struct Policy {
     // Programs of earlier releases refuse a policy that names it.
     #[serde(skip_serializing_if = "ModelSettings::is_default")]
     pub models: ModelSettings,
+    /// Standing rules about who may reach ports and websites, by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub access: BTreeMap<String, AccessRule>,
+    /// Websites that challenge their visitors above a rate, by host name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub sites: BTreeMap<String, Site>,
+    /// The addresses of the sources that it names. The ledger fills them in.
+    #[serde(skip)]
+    pub ranges: SourceRanges,
+    /// Whether some host can challenge visitors. The ledger fills it in.
+    #[serde(skip)]
+    pub has_challenges: bool,
     /// Whether `web_scan` is only reported until it is enforced by name, as in installations that began with
     /// NetGuard 0.1.0 or 0.2.0. This is no setting: the ledger fills it in, whatever policy is applied.
     #[serde(skip)]
@@ -208,6 +226,10 @@ impl Default for Policy {
             trusted: Trusted::default(),
             suppressions: Vec::new(),
             models: ModelSettings::default(),
+            access: BTreeMap::new(),
+            sites: BTreeMap::new(),
+            ranges: SourceRanges::default(),
+            has_challenges: false,
             reports_web_scanners: false,
             strict_thresholds: None,
             lacks_scopes: false,
@@ -296,6 +318,14 @@ impl Policy {
             group.validate(&format!("groups.{name}"), self.max_ttl_seconds, is_kind)?;
         }
         self.trusted.validate()?;
+        if self.access.len() > MAX_ACCESS_RULES {
+            return bad("access", "at most 16 rules");
+        }
+        if self.sites.len() > MAX_SITES {
+            return bad("sites", "at most 256");
+        }
+        self.access.iter().try_for_each(|(name, rule)| rule.validate(name, self))?;
+        self.sites.iter().try_for_each(|(name, site)| site.validate(name))?;
         if self.suppressions.len() > MAX_SUPPRESSIONS {
             return bad("suppressions", "at most 1000");
         }
@@ -303,6 +333,13 @@ impl Policy {
             suppression.validate(&format!("suppressions[{number}]"), is_kind)?;
         }
         Ok(())
+    }
+
+    /// Returns the sources whose addresses have to be looked up.
+    #[must_use]
+    pub fn named_sources(&self) -> BTreeSet<&Source> {
+        let trusted = self.trusted.sources().filter(|it| !matches!(it, Source::Prefix(_)));
+        trusted.chain(self.access.values().flat_map(AccessRule::needs)).collect()
     }
 
     /// Returns the most that the strict thresholds may do.
@@ -447,6 +484,12 @@ pub struct PolicyError {
 }
 
 impl PolicyError {
+    /// Refuses the first field that is not valid. Each check has the field, whether it is, and what it takes.
+    pub(super) fn of_first(within: &str, checks: &[(&str, bool, &'static str)]) -> Result<(), Self> {
+        let failed = checks.iter().find(|(_, is_valid, _)| !is_valid);
+        failed.map_or(Ok(()), |(field, _, takes)| Err(Self::new(format!("{within}{field}"), takes)))
+    }
+
     pub(super) fn new(setting: String, takes: &'static str) -> Self {
         Self { setting, takes }
     }

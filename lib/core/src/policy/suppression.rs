@@ -1,6 +1,6 @@
 //! Sources and evidence that are exempt from detection.
 
-use super::{PolicyError, groups::MAX_PREFIXES};
+use super::{PolicyError, Source, groups::MAX_PREFIXES};
 use crate::{
     kind::{Kind, KindSet},
     net::Prefix,
@@ -16,14 +16,17 @@ use std::net::IpAddr;
 #[serde(deny_unknown_fields, default)]
 pub struct Trusted {
     /// Search engines and other welcome robots. They follow dead links, quickly.
-    pub crawlers: Vec<Prefix>,
+    pub crawlers: Vec<Source>,
     /// Content delivery networks and proxies. Many people share one of their addresses, and blocking it would
     /// affect all of them.
-    pub proxies: Vec<Prefix>,
+    pub proxies: Vec<Source>,
     /// Monitoring systems. They connect to many ports and hosts without sending data.
-    pub monitoring: Vec<Prefix>,
+    pub monitoring: Vec<Source>,
     /// Our own vulnerability scanners.
-    pub scanners: Vec<Prefix>,
+    pub scanners: Vec<Source>,
+    /// The CDNs and load balancers in front of your websites. They are `proxies`, and all hosts believe the client that they name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub fronts: Vec<Source>,
 }
 
 /// The kinds from which the members of a list are exempt.
@@ -42,16 +45,31 @@ const MONITORING: KindSet = KindSet::of_built_in(&[
 
 impl Trusted {
     /// Returns for each list its name, its members and the kinds from which they are exempt.
-    pub fn lists(&self) -> [(&'static str, &[Prefix], KindSet); 4] {
+    pub fn lists(&self) -> [(&'static str, &[Source], KindSet); 5] {
         [
             ("crawlers", &self.crawlers, CRAWLERS),
             ("proxies", &self.proxies, KindSet::ALL),
             ("monitoring", &self.monitoring, MONITORING),
             ("scanners", &self.scanners, KindSet::ALL),
+            ("fronts", &self.fronts, KindSet::ALL),
         ]
     }
 
+    /// Iterates over the members of all lists.
+    pub fn sources(&self) -> impl Iterator<Item = &Source> {
+        self.lists().into_iter().flat_map(|(_, members, _)| members)
+    }
+
     pub(super) fn validate(&self) -> Result<(), PolicyError> {
+        if self.sources().any(Source::is_location) {
+            return Err(PolicyError::new("trusted".to_owned(), "addresses, networks and names of lists"));
+        }
+        if self.fronts.iter().any(|it| matches!(it, Source::Prefix(prefix) if prefix.prefix_len() < 7)) {
+            return Err(PolicyError::new(
+                "trusted.fronts".to_owned(),
+                "only your proxies, since each of them can pose as any client",
+            ));
+        }
         match self.lists().into_iter().find(|(_, prefixes, _)| prefixes.len() > MAX_PREFIXES) {
             Some((name, ..)) => Err(PolicyError::new(format!("trusted.{name}"), "at most 1000 prefixes")),
             None => Ok(()),

@@ -40,6 +40,10 @@ impl Installation for InMemory {
         String::new()
     }
 
+    fn resolves(&self, name: &str) -> bool {
+        name == "home.example"
+    }
+
     fn bans(&self, jail: &str) -> anyhow::Result<Vec<Ban>> {
         Ok(vec![Ban { source: "203.0.113.5".into(), jail: jail.into(), ends_at: 1_000 }])
     }
@@ -62,7 +66,7 @@ fn matches(plan: &Plan, log: &str, text: &str) -> usize {
 #[test]
 fn files_are_merged_in_their_order_with_any_line_ends() {
     let mut files = with(&[
-        ("jail.d/z.conf", "[shop]\nbantime = 1m\nignoreip = 10.1.2.3/8,::1\n  office.example"),
+        ("jail.d/z.conf", "[shop]\nbantime = 1m\nignoreip = 10.1.2.3/8,::1\n  office.example Home.Example"),
         ("jail.local", "[shop]\nbantime = 2m\nignoreip = %(known/ignoreip)s 192.0.2.0/255.255.255.0"),
         ("jail.d/a.local", "[shop]\nBanTime: 1h 30min"),
         ("filter.d/shop.local", "[Definition]\nfailregex = %(known/failregex)s\n  denied <HOST>"),
@@ -73,6 +77,7 @@ fn files_are_merged_in_their_order_with_any_line_ends() {
         [
             "netguard-admin allowlist add 10.0.0.0/8 --reason 'ignoreip of fail2ban'",
             "netguard-admin allowlist add 192.0.2.0/24 --reason 'ignoreip of fail2ban'",
+            "netguard-admin allowlist add home.example --reason 'ignoreip of fail2ban'",
             "netguard-admin content add ./fail2ban-shop",
             "netguard-admin policy set kinds.fail2ban-shop/failures.ttl_seconds=5400",
             "netguard-admin import ./bans.csv",

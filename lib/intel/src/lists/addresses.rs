@@ -9,7 +9,10 @@ use crate::{
     reader::{Context, Details, EXAMPLES, Reader, Sink},
     value::{self, Value},
 };
-use netguard_core::{net::Prefix, time::Timestamp};
+use netguard_core::{
+    net::{Prefix, dns_name},
+    time::Timestamp,
+};
 use std::{collections::HashMap, mem};
 
 /// Reads a list of addresses. `column` names those with the entries.
@@ -53,7 +56,7 @@ pub fn read(
     let examples = list
         .entries
         .iter()
-        .filter(|it| it.prefix.parse::<Prefix>().is_ok())
+        .filter(|it| it.prefix.parse::<Prefix>().is_ok() || dns_name(&it.prefix).is_some())
         .take(EXAMPLES)
         .filter_map(|entry| context.shown(&entry.prefix))
         .collect();
@@ -76,6 +79,7 @@ impl Sink for Addresses {
         let networks = match networks(text) {
             _ if is_url => return self.skip(context, text, URL),
             _ if ttl == Some(0) => return self.skip(context, text, "it has expired"),
+            Err(_) if context.purpose == Purpose::Allow && dns_name(text).is_some() => vec![text.to_owned()],
             Err(why) => return self.skip(context, text, why),
             Ok(networks) => networks,
         };

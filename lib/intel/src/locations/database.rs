@@ -1,11 +1,11 @@
 //! One database in any format, whose texts are made safe to show.
 
 use super::{
-    Unreadable,
+    RangeVisitor, Unreadable,
     libloc::{self, Content, Libloc},
     maxmind::MaxMind,
 };
-use netguard_core::{escape, location::Location, time::Timestamp};
+use netguard_core::{escape, location::Location, net::AddressSet, time::Timestamp};
 use std::{fmt, fs::File, net::IpAddr, path::Path, sync::OnceLock};
 
 /// The largest file. IPFire's has some 50 MB, and those with all cities up to 130 MB.
@@ -98,6 +98,22 @@ impl Database {
         }
     }
 
+    /// Visits all ranges, which do not overlap.
+    pub(super) fn walk(&self, visit: &mut RangeVisitor<'_>) -> Result<(), Unreadable> {
+        match &self.format {
+            Format::Libloc(libloc) => libloc.walk(visit),
+            Format::MaxMind(maxmind) => maxmind.walk(visit),
+        }
+    }
+
+    /// Returns the addresses that have no location, whatever the file says.
+    pub(super) fn reserved(&self) -> AddressSet {
+        match &self.format {
+            Format::Libloc(libloc) => libloc.reserved.clone(),
+            Format::MaxMind(_) => AddressSet::default(),
+        }
+    }
+
     /// Returns a fault that showed only after the file was opened.
     pub(super) fn damage(&self) -> Option<&Unreadable> {
         self.damage.get()
@@ -110,7 +126,7 @@ impl fmt::Debug for Database {
     }
 }
 
-fn is_country(code: &str) -> bool {
+pub(super) fn is_country(code: &str) -> bool {
     code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_uppercase()) && !NO_COUNTRIES.contains(&code)
 }
 

@@ -9,10 +9,10 @@
 //!
 //! Tree and networks, which are 95 % of a file, stay on the disk.
 
-use super::{Unreadable, made_up};
+use super::{RangeVisitor, Unreadable, made_up};
 use netguard_core::{
     location::Location,
-    net::{address_to_number, is_public},
+    net::{AddressSet, address_to_number},
 };
 use std::{fs::File, io::ErrorKind, net::IpAddr, ops::Range, os::unix::fs::FileExt as _};
 
@@ -68,7 +68,7 @@ pub(super) struct Libloc {
     texts: Vec<u8>,
     /// Where the search continues after the first bits of an IPv4 address.
     ipv4: Vec<Search>,
-    is_made_up: bool,
+    pub(super) reserved: AddressSet,
     pub(super) credit: String,
     /// Seconds since 1970.
     pub(super) created_at: u64,
@@ -106,7 +106,7 @@ impl Libloc {
             systems: systems.chunks_exact(8).map(|system| (word(system, 0), word(system, 4))).collect(),
             texts,
             ipv4: Vec::new(),
-            is_made_up: vendor == made_up::VENDOR,
+            reserved: AddressSet::of(if vendor == made_up::VENDOR { "" } else { RESERVED }),
             credit: credit(&vendor, &licence),
             created_at: (u64::from(word(&header, 8)) << 32) | u64::from(word(&header, 12)),
         };
@@ -182,9 +182,38 @@ impl Libloc {
         Ok(entry)
     }
 
+    pub(super) fn walk(&self, visit: &mut RangeVisitor<'_>) -> Result<(), Unreadable> {
+        let (tree, networks) =
+            (self.content.read(self.tree.clone())?, self.content.read(self.networks.clone())?);
+        let (mut pending, mut unvisited) = (vec![(ROOT, 0, u128::MAX)], tree.len() / ENTRY_BYTES);
+        while let Some((Search { node, mut network }, first, last)) = pending.pop() {
+            if let Some(index) = node {
+                unvisited = unvisited
+                    .checked_sub(1)
+                    .ok_or_else(|| Unreadable::damaged("its tree has several links to a node"))?;
+                let [zero, one, own] = [0, 4, 8].map(|at| word(&tree, index as usize * ENTRY_BYTES + at));
+                if own != NO_NETWORK {
+                    network = own;
+                }
+                if first < last && (zero, one) != (0, 0) {
+                    let (below, middle) = (
+                        |child| Search { node: (child > 0).then_some(child), network },
+                        u128::midpoint(first, last),
+                    );
+                    pending.extend([(below(one), middle + 1, last), (below(zero), first, middle)]);
+                    continue;
+                }
+            }
+            if let Some(entry @ &[a, b, ..]) = networks.as_chunks::<ENTRY_BYTES>().0.get(network as usize) {
+                visit((first, last), str::from_utf8(&[a, b]).unwrap_or_default(), word(entry, 4));
+            }
+        }
+        Ok(())
+    }
+
     pub(super) fn lookup(&self, address: IpAddr) -> Result<Location, Unreadable> {
         // IPFire's database gives a reserved range the country of the block around it.
-        if is_reserved(address) && !self.is_made_up {
+        if self.reserved.contains(address) {
             return Ok(Location::default());
         }
         let (start, bit) = match address {
@@ -228,16 +257,8 @@ fn credit(vendor: &str, licence: &str) -> String {
     if licence.is_empty() { vendor.to_owned() } else { format!("{vendor}, {licence}") }
 }
 
-/// Returns whether an address belongs to no country (IANA's registries of special-purpose addresses).
-fn is_reserved(address: IpAddr) -> bool {
-    match address {
-        IpAddr::V4(v4) => {
-            let is_special = matches!(v4.octets(), [0 | 224..=255, ..] | [192, 0, 0, _] | [198, 18 | 19, ..]);
-            is_special || v4.is_documentation() || !is_public(address)
-        }
-        IpAddr::V6(v6) => {
-            let is_documentation = matches!(v6.segments(), [0x2001, 0xdb8, ..] | [0x3fff, 0..=0xfff, ..]);
-            is_documentation || !matches!(v6.segments(), [0x2000..=0x3fff, ..])
-        }
-    }
-}
+/// The addresses that belong to no country (IANA's registries of special-purpose addresses).
+const RESERVED: &str = "
+    0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.0.2.0/24
+    192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3
+    ::/96 ::/3 2001:db8::/32 3fff::/20 4000::/2 8000::/1";

@@ -1,10 +1,13 @@
 //! Reads the format of MaxMind, with the fields of MaxMind, DB-IP and IPinfo.
 
-use super::Unreadable;
+use super::{RangeVisitor, Unreadable};
 use maxminddb::{LookupResult, MaxMindDbError, PathElement::Key, Reader};
-use netguard_core::{escape, location::Location};
+use netguard_core::{escape, location::Location, net::address_to_number};
 use serde::de::DeserializeOwned;
-use std::net::IpAddr;
+use std::{
+    collections::{HashMap, hash_map::Entry},
+    net::IpAddr,
+};
 
 /// The mark before the metadata, and the part at the end of a file in which it is ("MaxMind DB File Format Specification").
 const MARK: &[u8] = b"\xab\xcd\xefMaxMind.com";
@@ -62,18 +65,42 @@ impl MaxMind {
         if address.is_ipv6() && self.0.metadata().ip_version == 4 {
             return Ok(Location::default());
         }
-        let record = self.0.lookup(address).map_err(damaged)?;
+        Self::location(&self.0.lookup(address).map_err(damaged)?)
+    }
+
+    pub(super) fn walk(&self, visit: &mut RangeVisitor<'_>) -> Result<(), Unreadable> {
+        let (mut decoded, nodes) = (HashMap::new(), self.0.metadata().node_count as usize);
+        for (count, record) in self.0.networks(Default::default()).map_err(damaged)?.enumerate() {
+            if count > 2 * nodes {
+                return Err(Unreadable::damaged("its tree has several links to a node"));
+            }
+            let record = record.map_err(damaged)?;
+            let network = record.network().map_err(damaged)?;
+            let Location { country, asn, .. } = match decoded.entry(record.offset()) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => new.insert(Self::location(&record)?),
+            };
+            visit(
+                (address_to_number(network.network()), address_to_number(network.broadcast())),
+                country.as_deref().unwrap_or_default(),
+                asn.unwrap_or(0),
+            );
+        }
+        Ok(())
+    }
+
+    fn location(record: &LookupResult<'_, Vec<u8>>) -> Result<Location, Unreadable> {
         let asn = match field::<u32>(
-            &record,
+            record,
             &[&["autonomous_system_number"], &["traits", "autonomous_system_number"]],
         )? {
             Some(number) => Some(number),
             None => {
-                field::<String>(&record, &[&["asn"]])?.and_then(|asn| asn.strip_prefix("AS")?.parse().ok())
+                field::<String>(record, &[&["asn"]])?.and_then(|asn| asn.strip_prefix("AS")?.parse().ok())
             }
         };
-        let as_name = if asn.is_some() { field(&record, &AS_NAME)? } else { None };
-        Ok(Location { country: field(&record, &COUNTRY)?, asn, as_name })
+        let as_name = if asn.is_some() { field(record, &AS_NAME)? } else { None };
+        Ok(Location { country: field(record, &COUNTRY)?, asn, as_name })
     }
 }
 

@@ -18,7 +18,7 @@ fn read(bytes: impl AsRef<[u8]>) -> Result<ReadFeed, UnreadableList> {
 
 /// Returns the format, the entries, and the numbers of what was not taken.
 fn found(bytes: impl AsRef<[u8]>) -> String {
-    let describe = |ReadFeed { set, mut summary }| {
+    let describe = |ReadFeed { set, mut summary, .. }| {
         let mut words = vec![summary.format.to_string()];
         words.extend(set.entries().map(|(indicator, _)| indicator.to_string()));
         words.dedup();

@@ -1,6 +1,7 @@
 //! Compares the reader with IPFire's own program, on the database that Debian installs.
 
 use crate::find;
+use netguard_core::net::{address_from_number, address_to_number};
 use netguard_intel::{Geoip, Locations};
 use netguard_testkit::requirements::{can_run, has_programs};
 use std::{collections::HashMap, net::IpAddr, path::Path, process::Command};
@@ -55,5 +56,27 @@ fn thousands_of_addresses_are_where_ipfire_finds_them_and_reserved_ones_are_nowh
             Some(beginning) => assert!(value("Autonomous").unwrap().starts_with(beginning), "{address}"),
             None => assert_eq!(value("Autonomous"), system.as_deref(), "{address}"),
         }
+    }
+}
+
+#[test]
+fn the_ends_of_all_ranges_of_a_country_are_where_ipfire_finds_them() {
+    if !can_run(Path::new(FILE).exists(), "the package libloc-database is missing")
+        || !has_programs(&["location"])
+    {
+        return;
+    }
+    let (locations, country) =
+        (Locations::open(&Geoip::Files(vec![FILE.into()])), ["country:AT".parse().unwrap()]);
+    let set = &locations.ranges(&country).unwrap()[&country[0]];
+    let ends: Vec<_> = set.ranges().flat_map(<[IpAddr; 2]>::from).map(|it| it.to_string()).collect();
+    let printed =
+        location(&["lookup"].into_iter().chain(ends.iter().map(String::as_str)).collect::<Vec<_>>());
+    assert!(ends.len() > 2_000 && !set.sizes().contains(&0));
+    assert_eq!(printed.lines().filter(|line| line.ends_with(": Austria")).count(), ends.len());
+    for outside in
+        set.ranges().flat_map(|(first, last)| [address_to_number(first) - 1, address_to_number(last) + 1])
+    {
+        assert_ne!(locations.lookup(address_from_number(outside)).country.as_deref(), Some("AT"));
     }
 }

@@ -1,5 +1,6 @@
 //! Version 6: the types that differ from version 5.
 
+mod access;
 mod decision;
 mod feed;
 mod hosts;
@@ -9,6 +10,7 @@ mod policy;
 mod request;
 mod suspects;
 
+pub use access::*;
 pub use decision::*;
 pub use feed::*;
 pub use hosts::HostCommand;

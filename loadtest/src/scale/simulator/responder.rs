@@ -50,7 +50,14 @@ pub(super) fn start(
     let identity = keep_renewed(identity, &directory, endpoints.clone(), CancellationToken::new());
     let (resume, backend) = (watch::Sender::default(), "nftables");
     let (to_enforcer, messages) = mpsc::channel(1);
-    let subscription = Subscription { endpoints, identity, backend, resume: resume.subscribe(), to_enforcer };
+    let subscription = Subscription {
+        endpoints,
+        identity,
+        backend,
+        challenge: None,
+        resume: resume.subscribe(),
+        to_enforcer,
+    };
     let mirror = host.is_multiple_of(MIRROR_EVERY).then(Box::default);
     let state = Rc::new(ResponderState::default());
     state.verified.set(mirror.is_some().then_some(0));

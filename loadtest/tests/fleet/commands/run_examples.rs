@@ -23,7 +23,8 @@ const SETUP: &str = "
     nft 'add table inet filter; add set inet filter blocked { type ipv4_addr; }'
     nft 'add element inet filter blocked { 192.0.2.67 }'
     echo 192.0.2.68 | tee attacks.csv > drop.txt
-echo 192.168.1.50 > trial.txt
+    echo 192.0.2.70 > offices.txt
+    echo 192.168.1.50 > trial.txt
     printf '%064d\\n' 7 > backup.key
     netguard-admin people add alice --role owner
     ";
@@ -50,12 +51,18 @@ const ENDLESS: [&str; 2] = ["netguard-admin top", "netguard-admin watch"];
 /// These commands need a dead coordinator and a new one, a relay, an alert, or a witness of the audit trail.
 /// `an_owner_replaces_a_dead_coordinator_in_one_step` and the tests of the relay, the ledger and the audit trail
 /// cover them.
-const TESTED_ELSEWHERE: [&str; 16] = [
+const TESTED_ELSEWHERE: [&str; 21] = [
     // The other examples need the host.
     "netguard-admin hosts remove ",
     "netguard-admin hosts rename ",
     // No test fetches from a publisher.
     "netguard-admin feeds add spamhaus-drop",
+    "netguard-admin feeds add cloudflare",
+    "netguard-admin feeds add uptimerobot",
+    "netguard-admin policy set 'trusted.monitoring=[uptimerobot]'",
+    // These need a name server, or a current database of locations.
+    "netguard-admin allowlist add office.example.org",
+    "netguard-admin policy set access.ssh.mode=enforce",
     "netguard-admin cluster replace ",
     "netguard-admin outputs ",
     "netguard-admin relays ",

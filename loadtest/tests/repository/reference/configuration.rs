@@ -25,7 +25,8 @@ for `b:` indented below `a:`, `a[].b` for `b:` in each entry of the list `a:`, `
 ";
 
 /// Names for schema types that say more than `string`.
-const TYPE_NAMES: [(&str, &str); 1] = [("Prefix", "address or prefix")];
+const TYPE_NAMES: [(&str, &str); 2] =
+    [("Prefix", "address or prefix"), ("Source", "address or prefix or name")];
 
 const POLICY: &str = "
 ## Policy

@@ -91,7 +91,14 @@ fn options_for(content: &SetContents, name: &str, named: &SetReference) -> SetOp
     named.saved_options.as_deref().and_then(parse_saved_options).or_else(known).unwrap_or_else(|| {
         SetOptions {
             kind: if named.has_ports { "hash:ip,port" } else { "hash:ip" },
-            family: if name.contains('6') && !name.contains('4') { Family::V6 } else { Family::V4 },
+            family: if name
+                .strip_prefix(super::access::SET_PREFIX)
+                .map_or(name.contains('6') && !name.contains('4'), |rest| rest.starts_with('6'))
+            {
+                Family::V6
+            } else {
+                Family::V4
+            },
             timeout: 0,
             counters: false,
             max_elements: 65_536,

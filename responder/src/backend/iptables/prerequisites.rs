@@ -22,7 +22,7 @@ use std::{
 const MANAGEMENT_SIZE: u32 = 4_096;
 /// How long to wait for sets to be released after the rules that used them were deleted: nf_tables frees
 /// rules with a delay.
-const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 const RELEASE_POLL: Duration = Duration::from_millis(10);
 
 /// Removes our chains from iptables variants that this host does not use. Returns a message for each variant

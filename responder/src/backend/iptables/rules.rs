@@ -45,6 +45,8 @@ pub(super) const PROBES: &str = "probes";
 pub(super) enum Table {
     Filter,
     Raw,
+    /// It has only access rules, which surveys of the other tables leave alone.
+    Mangle,
 }
 
 impl Table {
@@ -54,6 +56,7 @@ impl Table {
         match self {
             Self::Filter => "filter",
             Self::Raw => "raw",
+            Self::Mangle => "mangle",
         }
     }
 }

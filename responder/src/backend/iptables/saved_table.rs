@@ -21,7 +21,7 @@ pub(super) struct SavedTable {
 /// One rule of a listing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct SavedRule {
-    packets: u64,
+    pub packets: u64,
     comment: Option<String>,
     pub target: String,
     /// The rule without its command and chain, in the form that `iptables-restore` accepts.

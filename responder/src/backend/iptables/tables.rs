@@ -14,6 +14,10 @@ use std::{
 };
 
 const PACKAGE: &str = "iptables";
+/// `iptables-save` fails if a set is destroyed after it has read the rules. Access rules are replaced beside surveys, so they
+/// hold this for writing while they destroy their former sets.
+pub(super) static LISTED_SETS: tokio::sync::RwLock<()> = tokio::sync::RwLock::const_new(());
+
 /// How long iptables waits for another program that holds `/run/xtables.lock`, in seconds. Decisions wait
 /// too, and are tried again later.
 const LOCK_WAIT_SECONDS: &str = "2";
@@ -114,12 +118,13 @@ impl Tables {
         Family::ALL.into_iter().filter(move |family| *family == Family::V4 || ipv6)
     }
 
-    async fn listing(self, family: Family, table: Option<Table>) -> Result<String, BackendError> {
+    pub(super) async fn listing(self, family: Family, table: Option<Table>) -> Result<String, BackendError> {
         let save = Program::new(self.variant.save(family), PACKAGE);
         let mut arguments = vec!["-c"];
         if let Some(table) = table {
             arguments.extend(["-t", table.name()]);
         }
+        let _sets_stay = LISTED_SETS.read().await;
         Ok(String::from_utf8_lossy(&save.run(&arguments, "").await?).into_owned())
     }
 
@@ -188,7 +193,7 @@ impl Tables {
         Ok(written)
     }
 
-    async fn restore(self, family: Family, text: &str) -> Result<(), BackendError> {
+    pub(super) async fn restore(self, family: Family, text: &str) -> Result<(), BackendError> {
         let restore = Program::new(self.variant.restore(family), PACKAGE);
         restore.run(&["--noflush", "-w", LOCK_WAIT_SECONDS], text).await.map(|_| ())
     }

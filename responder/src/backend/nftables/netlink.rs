@@ -9,7 +9,6 @@
 use super::{
     message::{Attributes, attribute, be32, be64, put, put_nested, put_text, text},
     ruleset::TABLE,
-    shards::KernelSet,
 };
 use crate::backend::{
     Stopped,
@@ -76,11 +75,12 @@ pub(super) enum Objects {
 #[derive(Debug)]
 pub(super) struct Netlink {
     pub(super) socket: NetfilterSocket,
+    pub(super) table: &'static str,
 }
 
 impl Netlink {
     pub(super) fn open() -> io::Result<Self> {
-        Ok(Self { socket: NetfilterSocket::open()? })
+        Ok(Self { socket: NetfilterSocket::open()?, table: TABLE })
     }
 
     /// Returns the generation number of the ruleset. Every transaction of any program increments it.
@@ -102,7 +102,7 @@ impl Netlink {
     /// Whether our table's hooks are switched off (`flags dormant`).
     pub(super) fn is_dormant(&mut self) -> io::Result<bool> {
         let mut body = Vec::new();
-        put_text(&mut body, OF_TABLE, TABLE);
+        put_text(&mut body, OF_TABLE, self.table);
         let mut flags = 0;
         self.socket.request(request(GET_TABLE, &body), |payload| {
             flags = attribute(payload, TABLE_FLAGS).and_then(be32).unwrap_or(0);
@@ -119,10 +119,11 @@ impl Netlink {
             Objects::Stateful => 19,
         };
         let mut body = Vec::new();
-        put_text(&mut body, OF_TABLE, TABLE);
+        let table = self.table;
+        put_text(&mut body, OF_TABLE, table);
         self.dump_consistently(SUBSYSTEM_NFTABLES | get, &body, |found: &mut Vec<Vec<u8>>, payload| {
             // Some kernels ignore the table name in the request.
-            if text(payload, OF_TABLE) == Some(TABLE) {
+            if text(payload, OF_TABLE) == Some(table) {
                 found.push(payload.to_vec());
             }
         })
@@ -131,11 +132,11 @@ impl Netlink {
     /// Returns the element with this key, converted by `read`, or `None` if the set does not have it.
     pub(super) fn element<T>(
         &mut self,
-        place: KernelSet,
+        place: impl ToString,
         key: &[u8],
         mut read: impl FnMut(RawElement<'_>) -> Option<T>,
     ) -> io::Result<Option<T>> {
-        let mut body = element_list_header(&place.to_string());
+        let mut body = list_header(self.table, &place.to_string());
         put_nested(&mut body, LIST_ELEMENTS, |list| {
             put_nested(list, LIST_ELEMENT, |element| {
                 put_nested(element, ELEMENT_KEY, |inner| put(inner, DATA_VALUE, key));
@@ -159,7 +160,7 @@ impl Netlink {
     ) -> io::Result<Vec<T>> {
         let all = self.dump_consistently(
             GET_SET_ELEMENTS,
-            &element_list_header(set),
+            &list_header(self.table, set),
             |found: &mut Vec<T>, payload| {
                 for_each_element(payload, |element| found.extend(read(element)));
             },
@@ -219,8 +220,12 @@ fn read_counter(expression: &[u8]) -> Option<Stopped> {
 }
 
 pub(super) fn element_list_header(set: &str) -> Vec<u8> {
+    list_header(TABLE, set)
+}
+
+fn list_header(table: &str, set: &str) -> Vec<u8> {
     let mut body = Vec::new();
-    put_text(&mut body, OF_TABLE, TABLE);
+    put_text(&mut body, OF_TABLE, table);
     put_text(&mut body, LIST_SET, set);
     body
 }

@@ -52,7 +52,7 @@ pub(crate) fn gate_elsewhere(dir: &Path) -> ForwardAuthConfig {
     ForwardAuthConfig {
         listen: ELSEWHERE.parse().unwrap(),
         tls: Some(write_certificate(dir)),
-        trusted_proxies: vec!["10.77.1.1".parse().unwrap()],
+        trusted_proxies: ["10.77.1.1", "127.0.0.1"].map(|it| it.parse().unwrap()).into(),
         ..ForwardAuthConfig::default()
     }
 }

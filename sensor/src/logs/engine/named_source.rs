@@ -68,12 +68,16 @@ impl NamedSource {
             Some(KnownLine::RefusedLogin(login)) => {
                 (named.origin, named.port) = (Origin::Named, login.port);
             }
+            Some(KnownLine::Request(request)) if witness.proxies().is_challenge(request.status) => {
+                return None;
+            }
             Some(KnownLine::Request(request)) => {
                 (named.origin, named.port) = (Origin::Named, request.port);
                 named.at = request.at.unwrap_or(line.at);
                 if line.author.is_known() {
                     proxies.read_history(log, named.at);
                 }
+                log.forget_proxy(|proxy| proxies.is_listed(proxy));
                 match proxies.client_of(request) {
                     Client::Direct(_) if log.format().is_proxied() => {
                         if witness.proxies().has_listed_connected(line.read_at) {

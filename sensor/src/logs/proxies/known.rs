@@ -2,18 +2,20 @@
 
 use crate::logs::{Log, registry::HiddenClients};
 use netguard_core::{
-    net::{Prefix, Publisher, address_to_number, canonical, parse_address},
+    net::{AddressSet, Prefix, Publisher, canonical, parse_address},
     time::Timestamp,
 };
 use netguard_detect::web::{Crowds, NamedClient};
+use netguard_proto::v1::GroupSettings;
 use std::{
     net::IpAddr,
     sync::{
-        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
     time::Duration,
 };
+use tokio::sync::watch;
 
 /// How long it is remembered that a listed proxy connected.
 const CONNECTED_FOR: Duration = Duration::from_secs(86_400);
@@ -21,8 +23,11 @@ const CONNECTED_FOR: Duration = Duration::from_secs(86_400);
 /// The proxies in front of this host's websites.
 #[derive(Debug)]
 pub struct KnownProxies {
-    /// The first and last address of each listed range as numbers, sorted and without overlaps.
-    listed: OnceLock<Vec<(u128, u128)>>,
+    /// Those of this host's settings, and the fronts of the policy.
+    listed: OnceLock<AddressSet>,
+    fronts: RwLock<AddressSet>,
+    has_fronts: AtomicBool,
+    has_challenges: AtomicBool,
     /// The second in which a listed proxy last connected.
     listed_connected_at: AtomicU64,
     crowds: Mutex<Crowds>,
@@ -38,6 +43,9 @@ impl KnownProxies {
     pub fn new(seed: u64) -> Self {
         Self {
             listed: OnceLock::new(),
+            fronts: RwLock::default(),
+            has_fronts: AtomicBool::new(false),
+            has_challenges: AtomicBool::new(false),
             listed_connected_at: AtomicU64::new(0),
             crowds: Mutex::new(Crowds::new(seed)),
             packets: OnceLock::new(),
@@ -48,25 +56,31 @@ impl KnownProxies {
 
     /// Sets the proxies that the operator listed. Only the first call has an effect.
     pub fn set_listed(&self, prefixes: &[Prefix]) {
-        let range =
-            |prefix: &Prefix| (address_to_number(prefix.address()), address_to_number(prefix.last_address()));
-        let mut ranges: Vec<_> = prefixes.iter().map(range).collect();
-        ranges.sort_unstable();
-        ranges.dedup_by(|next, kept| {
-            let overlaps = next.0 <= kept.1;
-            if overlaps {
-                kept.1 = kept.1.max(next.1);
-            }
-            overlaps
-        });
-        self.listed.get_or_init(|| ranges);
+        self.listed.get_or_init(|| prefixes.iter().copied().collect());
+    }
+
+    /// Follows what the policy says about proxies.
+    pub(crate) async fn follow(&self, mut settings: watch::Receiver<GroupSettings>) {
+        while settings.changed().await.is_ok() {
+            let settings = settings.borrow_and_update();
+            let fronts = AddressSet::from_bytes(&settings.fronts).unwrap_or_default();
+            self.has_fronts.store(!fronts.is_empty(), Ordering::Relaxed);
+            self.has_challenges.store(settings.has_challenges, Ordering::Relaxed);
+            *self.fronts.write().unwrap_or_else(PoisonError::into_inner) = fronts;
+            self.packets.get().into_iter().for_each(|log| log.forget_proxy(|proxy| self.is_listed(proxy)));
+        }
+    }
+
+    /// Whether a responder may have refused a request with this status, before it reached the website.
+    pub(crate) fn is_challenge(&self, status: u16) -> bool {
+        status == 429 && self.has_challenges.load(Ordering::Relaxed)
     }
 
     #[must_use]
     pub fn is_listed(&self, address: IpAddr) -> bool {
-        let (Some(ranges), number) = (self.listed.get(), address_to_number(address)) else { return false };
-        let place = ranges.partition_point(|(_, last)| *last < number);
-        ranges.get(place).is_some_and(|(first, _)| *first <= number)
+        self.listed.get().is_some_and(|listed| listed.contains(address))
+            || self.has_fronts.load(Ordering::Relaxed)
+                && self.fronts.read().unwrap_or_else(PoisonError::into_inner).contains(address)
     }
 
     /// Returns the client that a listed proxy names. Each proxy appends the other end of its connection to the

@@ -26,7 +26,7 @@ async fn cluster(state: Arc<AtomicU8>) -> (FakeCoordinator, Browser) {
         let undo = Request::RemoveAllowlist(v1::RemoveAllowlistRequest { prefix });
         Ok(v1::PreviewResponse {
             fingerprint: vec![state.load(Ordering::Relaxed)],
-            undo: Some(v1::PreviewRequest { change: Some(undo) }),
+            undo: Some(v1::PreviewRequest { change: Some(undo), after: Vec::new() }),
             ..v1::PreviewResponse::default()
         })
     });

@@ -82,8 +82,16 @@ pub(super) async fn send_settings(
             .values()
             .filter(|group| group.members.names.contains(&*sensor))
             .find_map(|group| group.application);
-        if sent.replace(application) != Some(application) {
-            send(&outbound, || Of::Settings(v1::GroupSettings { application })).await;
+        let settings = {
+            let policy = policy.borrow();
+            v1::GroupSettings {
+                application,
+                fronts: policy.ranges.union(&policy.trusted.fronts).to_bytes(),
+                has_challenges: policy.has_challenges,
+            }
+        };
+        if sent.replace(settings.clone()).as_ref() != Some(&settings) {
+            send(&outbound, || Of::Settings(settings)).await;
         }
     }
 }

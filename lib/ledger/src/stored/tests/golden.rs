@@ -114,10 +114,10 @@ fn the_stored_format_of_version_6_is_unchanged() {
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "5e3806c6b91a26722e6053a85870a480e94e7283a2e7f2b0faa3bfd92dc78479",
+        "cf7bafba499b2edc43a6cfe59fc1d7490c3a57739cf622b5c629fca462c7723a",
         "424b759e960317324779c1f2722f7ac39d4d29850263d58fcf675e0e52d1f8d3",
-        "6f2b75b7177f2f5741fe62ea65873a0dd912c676ac021392fa5c3be4c3840058",
-        "303984b6973a57bfd8572f054eaaf6bd684c44edc1c1755e1e1aacf2b6c7d1e7",
+        "cb355b47831f095276e11d50c58fa0d0cfdcf6e7e145ce73ea5156394b5586df",
+        "6d6f3797f3d332c9c229e229ec8dea2c7bc23730b8eba04fe70460cf6fc454d2",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");

@@ -170,3 +170,15 @@ impl<V: Stored<Domain: Clone> + Sample> Sample for ByPrefix<V> {
         maps.map(|map| Self::store(&map.restore().into()).unwrap()).collect()
     }
 }
+
+impl Sample for v3::TrustedPrefix {
+    fn samples(numbers: &mut Numbers) -> Vec<Self> {
+        Prefix::samples(numbers).into_iter().map(Self).collect()
+    }
+}
+
+impl Sample for crate::stored::v6::AddressSet {
+    fn samples(numbers: &mut Numbers) -> Vec<Self> {
+        vec![Self::store(&Prefix::samples(numbers).restore().into_iter().collect()).unwrap()]
+    }
+}

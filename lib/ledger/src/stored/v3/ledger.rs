@@ -52,6 +52,7 @@ stored! {
         quotas = parts::Quotas::default(),
         forgotten = ledger::Forgotten::default(),
         suspects = netguard_suspects::Suspects::default(),
+        access = ledger::Access::default(),
         hosts = ledger::hosts::Hosts::default(),
         backup_fetched_at = None,
         quality = ledger::Quality::default(),

@@ -1,6 +1,7 @@
 //! The policy.
 
 use super::{Prefix, Verb};
+use crate::stored::{NeedsUpgrade, Stored};
 use netguard_core::policy;
 use std::collections::BTreeMap;
 
@@ -27,8 +28,8 @@ stored! {
         trusted: Trusted,
         suppressions: Vec<Suppression>,
     }
-    without { models = policy::ModelSettings::default(), max_decisions_per_sensor = None::<u32>, botnet_addresses = 8_u32, strict_thresholds = None::<policy::Mode> }
-    derived { reports_web_scanners, lacks_scopes, simulates_strictness }
+    without { models = policy::ModelSettings::default(), max_decisions_per_sensor = None::<u32>, botnet_addresses = 8_u32, strict_thresholds = None::<policy::Mode>, access = BTreeMap::new(), sites = BTreeMap::new() }
+    derived { reports_web_scanners, lacks_scopes, simulates_strictness, ranges, has_challenges }
 }
 
 stored! {
@@ -78,10 +79,31 @@ stored! {
 
 stored! {
     pub struct Trusted for policy::Trusted {
-        crawlers: Vec<Prefix>,
-        proxies: Vec<Prefix>,
-        monitoring: Vec<Prefix>,
-        scanners: Vec<Prefix>,
+        crawlers: Vec<TrustedPrefix>,
+        proxies: Vec<TrustedPrefix>,
+        monitoring: Vec<TrustedPrefix>,
+        scanners: Vec<TrustedPrefix>,
+    }
+    without { fronts = Vec::<policy::Source>::new() }
+}
+
+/// A member of a trusted list, which cannot be a name yet.
+#[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
+#[serde(transparent)]
+pub struct TrustedPrefix(pub(crate) Prefix);
+
+impl Stored for TrustedPrefix {
+    type Domain = policy::Source;
+
+    fn store(domain: &policy::Source) -> Result<Self, NeedsUpgrade> {
+        let policy::Source::Prefix(prefix) = domain else {
+            return Err(NeedsUpgrade("the name of a trusted list"));
+        };
+        Prefix::store(prefix).map(Self)
+    }
+
+    fn restore(self) -> policy::Source {
+        policy::Source::Prefix(self.0.restore())
     }
 }
 

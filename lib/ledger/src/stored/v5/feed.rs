@@ -56,7 +56,7 @@ stored! {
     pub enum FeedFormat for feed::FeedFormat { Auto, Text, Netset, Csv, Json, JsonLines, Iprep, Zeek, Stix, Misp, Otx }
 }
 
-stored! { pub enum FeedAction for feed::FeedAction { Alert, Block } without { BlockBoth } }
+stored! { pub enum FeedAction for feed::FeedAction { Alert, Block } without { BlockBoth, List } }
 
 stored! {
     pub struct FeedSet for feed::FeedSet { digest: ContentDigest, size: u64, summary: FeedSummary, cursor: String }

@@ -48,8 +48,8 @@ stored! {
         max_decisions_per_sensor: Option<u32>,
         botnet_addresses: u32,
     }
-    without { strict_thresholds = None::<policy::Mode> }
-    derived { reports_web_scanners, lacks_scopes, simulates_strictness }
+    without { strict_thresholds = None::<policy::Mode>, access = BTreeMap::new(), sites = BTreeMap::new() }
+    derived { reports_web_scanners, lacks_scopes, simulates_strictness, ranges, has_challenges }
 }
 
 stored! {

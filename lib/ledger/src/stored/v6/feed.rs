@@ -14,7 +14,7 @@ use netguard_core::feed;
 use std::collections::BTreeMap;
 
 stored! { pub(crate) struct Feeds for parts::Feeds { items: Map<String, Feed>, changes: u64 } }
-stored! { pub enum FeedAction for feed::FeedAction { Alert, Block, BlockBoth } }
+stored! { pub enum FeedAction for feed::FeedAction { Alert, Block, BlockBoth, List } }
 
 stored! {
     pub struct Feed for feed::Feed {

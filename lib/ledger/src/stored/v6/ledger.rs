@@ -50,6 +50,7 @@ stored! {
         hosts: super::hosts::Hosts,
         backup_fetched_at: Option<Timestamp>,
         suspects: super::suspects::Suspects,
+        access: super::Access,
     }
     derived { version, derived }
 }

@@ -1,10 +1,11 @@
 //! The policy with the mode of the strict thresholds.
 
+use super::access::{AccessRule, Site, Trusted};
 use crate::{
     self as ledger,
     stored::{
         Map,
-        v3::{CanarySettings, KindSettings, Limits, Mode, Prefix, Suppression, Timestamp, Trusted},
+        v3::{CanarySettings, KindSettings, Limits, Mode, Prefix, Suppression, Timestamp},
         v5::ModelSettings,
     },
 };
@@ -39,8 +40,10 @@ stored! {
         max_decisions_per_sensor: Option<u32>,
         botnet_addresses: u32,
         strict_thresholds: Option<Mode>,
+        access: BTreeMap<String, AccessRule>,
+        sites: BTreeMap<String, Site>,
     }
-    derived { reports_web_scanners, lacks_scopes, simulates_strictness }
+    derived { reports_web_scanners, lacks_scopes, simulates_strictness, ranges, has_challenges }
 }
 
 stored! {

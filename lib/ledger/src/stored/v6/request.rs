@@ -105,6 +105,7 @@ stored! {
         BackupFetched,
         Signs(report: Box<super::Report>),
         Expect { host: String, peer: String, reason: Option<String> },
+        Access(command: Box<super::AccessCommand>),
     }
 }
 

@@ -1,0 +1,11 @@
+//! Access rules as hosts apply them, and the settings with which reverse proxies query a responder.
+//!
+//! Invariant: a rule becomes the set of addresses that it refuses. So a set that is missing, emptied or expired refuses nobody.
+
+mod proxies;
+mod refused;
+mod words;
+
+pub use proxies::{Proxy, Snippet};
+pub use refused::{Exemptions, PortRule, Refused};
+pub use words::describe;

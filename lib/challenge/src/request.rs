@@ -1,0 +1,105 @@
+//! A visitor's request, as a reverse proxy describes it.
+
+/// Each text is empty if the proxy does not send it.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Request<'a> {
+    pub host: &'a str,
+    pub method: &'a str,
+    /// The path, with its query.
+    pub target: &'a str,
+    pub agent: &'a str,
+    pub accept: &'a str,
+    pub cookies: &'a str,
+}
+
+/// The kinds of requests. A client can pose as any of them, so none is exempt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Class {
+    Git,
+    Feed,
+    Write,
+    /// What a browser loads for a page, such as an image.
+    Resource,
+    Other,
+    /// A page that a browser shows.
+    Page,
+}
+
+impl<'a> Request<'a> {
+    /// Returns the host without its port and its final dot.
+    pub(crate) fn site(&self) -> &'a str {
+        self.host.split(':').next().unwrap_or_default().trim_end_matches('.')
+    }
+
+    /// Whether its host is `example.org`, lies below `*.example.org`, or is any for `*`.
+    #[must_use]
+    pub fn is_for(&self, pattern: &str) -> bool {
+        let site = self.site();
+        let Some(end) = pattern.strip_prefix('*') else { return site.eq_ignore_ascii_case(pattern) };
+        !self.target.is_empty()
+            && site
+                .get(site.len().saturating_sub(end.len())..)
+                .is_some_and(|own| own.eq_ignore_ascii_case(end))
+    }
+
+    /// Returns the path with its escapes decoded, and without empty segments and those of one dot.
+    pub(crate) fn path(&self) -> String {
+        let (mut rest, mut decoded) =
+            (self.target.split('?').next().unwrap_or_default().as_bytes(), Vec::new());
+        while let Some((&first, after)) = rest.split_first() {
+            let escaped = after.split_at_checked(2).filter(|_| first == b'%').and_then(|(digits, after)| {
+                Some((u8::from_str_radix(str::from_utf8(digits).ok()?, 16).ok()?, after))
+            });
+            let (byte, after) = escaped.unwrap_or((first, after));
+            match (byte, decoded.as_slice()) {
+                (b'/', [.., b'/']) => {}
+                (b'/', [.., b'/', b'.']) => drop(decoded.pop()),
+                _ => decoded.push(byte),
+            }
+            rest = after;
+        }
+        String::from_utf8_lossy(&decoded).into_owned()
+    }
+
+    /// Whether a certificate authority may have sent it to check the site's name.
+    #[must_use]
+    pub fn is_for_certificate(&self) -> bool {
+        let is_token =
+            |token: &str| token.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+        self.target.strip_prefix("/.well-known/acme-challenge/").is_some_and(is_token)
+    }
+
+    /// Whether its client can show the challenge, and loses nothing by it.
+    pub(crate) fn can_show_page(&self) -> bool {
+        self.method == "GET" && self.accept.contains("text/html")
+    }
+
+    pub(crate) fn is_write(&self) -> bool {
+        !matches!(self.method, "GET" | "HEAD")
+    }
+
+    pub(crate) fn class(&self, path: &str) -> Class {
+        let is_feed = ["rss+xml", "atom+xml", "feed+json"].iter().any(|it| self.accept.contains(it))
+            || [".rss", ".atom", ".xml", "/feed", "/rss"]
+                .iter()
+                .any(|it| path.trim_end_matches('/').ends_with(it));
+        match self.agent.split('/').next() {
+            Some("git" | "git-lfs" | "JGit") => Class::Git,
+            _ if self.is_write() => Class::Write,
+            _ if is_feed => Class::Feed,
+            Some("Mozilla") if self.can_show_page() => Class::Page,
+            Some("Mozilla") => Class::Resource,
+            _ => Class::Other,
+        }
+    }
+
+    pub(crate) fn cookie(&self, name: &str) -> Option<&'a str> {
+        // Browsers send the newest of several with one name last.
+        self.cookies.rsplit(';').find_map(|cookie| cookie.trim().strip_prefix(name)?.strip_prefix('='))
+    }
+}
+
+/// Whether a path begins with a prefix, and no server can take it for one outside of that.
+pub(crate) fn is_within(path: &str, prefix: &str) -> bool {
+    path.starts_with(prefix) && !path.split(['/', '\\']).any(|segment| segment.starts_with(".."))
+}

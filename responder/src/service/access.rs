@@ -1,0 +1,87 @@
+//! Keeps the access rules current with the cluster's settings, the never-block lists and the time.
+
+use super::Service;
+use crate::{access::Access, backend::Backend, clock::now, host::SessionsSeen};
+use netguard_core::{
+    change::SetDigest,
+    decision::{DecisionId, Ports},
+    net::{AddressSet, Prefix, builtin_never_block},
+    time::Timestamp,
+};
+use netguard_proto::v1;
+
+/// The rules in the firewall last for a day, and are renewed four times within it.
+const LEASE_SECONDS: u64 = 86_400;
+const RENEWAL_SECONDS: u64 = LEASE_SECONDS / 4;
+/// New counts are reported at this interval, and all other changes at once.
+const COUNTS_EVERY_SECONDS: u64 = 5;
+
+#[derive(Debug, Default)]
+pub(super) struct AccessState {
+    rules: Access,
+    /// The never-block lists and the end with which the rules were applied.
+    applied: Option<(SetDigest, AddressSet, Timestamp)>,
+    until: Timestamp,
+    pub(super) report: v1::AccessReport,
+    reported_at: Timestamp,
+}
+
+impl<B: Backend> Service<B> {
+    pub(crate) fn with_access(mut self, rules: Access) -> Self {
+        self.access.rules = rules;
+        self.access.report = self.access.rules.report(false);
+        self
+    }
+
+    pub(super) fn receive_access(&mut self, mut settings: v1::AccessSettings) {
+        let ids = std::mem::take(&mut settings.challengeable);
+        if self.access.rules.receive(settings) {
+            self.access.applied = None;
+        }
+        self.enforcer.set_challengeable(
+            ids.as_chunks().0.iter().map(|id| DecisionId(u128::from_be_bytes(*id))).collect(),
+        );
+    }
+
+    pub(super) fn follow_access(&mut self) {
+        self.enforcer.follow_challenges();
+        let (state, now) = (&mut self.access, now());
+        if self.enforcer.mirror.position().is_none() || state.applied.is_some() && !state.rules.is_in_use() {
+            return;
+        }
+        if self.disconnected.is_none() {
+            let lease =
+                Timestamp::from_secs(now.as_secs() / RENEWAL_SECONDS * RENEWAL_SECONDS + LEASE_SECONDS);
+            state.until = lease.min(self.commit_confirm.max_expiry(now).unwrap_or(lease));
+        }
+        let (host, allowed) =
+            (self.host.borrow().clone(), self.enforcer.mirror.desired().cluster_never_block());
+        let needed: AddressSet =
+            host.never_block.iter().chain(&builtin_never_block()).map(|it| it.prefix).collect();
+        let inputs = Some((allowed.digest(), needed.clone(), state.until));
+        if state.applied != inputs {
+            state.applied = inputs;
+            let peers = &self.enforcer.peer_protection.peers;
+            // Where logins cannot be recognised, each open connection to SSH may be one.
+            let is_blind = matches!(host.sessions_seen, SessionsSeen::None(_));
+            let is_known = |address, port| {
+                is_blind && Ports::Ssh.contains(port)
+                    || host.management_peers.iter().any(|it| it.ip() == address)
+                    || peers.within(&Prefix::host(address)).next().is_some()
+            };
+            state.rules.apply(
+                [allowed.entries().map(|it| it.prefix).collect(), needed],
+                is_known,
+                state.until,
+            );
+        }
+        let report =
+            state.rules.report(self.coverage.bypassed.is_some() || !self.coverage.interfaces.is_empty());
+        if report != state.report
+            && (report.outline() != state.report.outline()
+                || now.since(state.reported_at).as_secs() >= COUNTS_EVERY_SECONDS)
+        {
+            (state.report, state.reported_at, self.report_due) = (report, now, true);
+        }
+    }
+}
