@@ -42,7 +42,7 @@ pub(super) fn accepts(parts: &Parts, media_type: &str) -> bool {
 /// Where a field of an operation comes from.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Rule {
-    /// Their name for it, and ours.
+    /// Their name for it, and ours, which works too.
     Named(&'static str, &'static str),
     /// Our name, and the value that it always has.
     Always(&'static str, &'static str),
@@ -107,7 +107,7 @@ impl Fields {
     /// Returns the fields of an operation.
     pub(super) fn translate(&self, rules: &[Rule]) -> Vec<(String, String)> {
         let translated = rules.iter().filter_map(|rule| match *rule {
-            Rule::Named(theirs, ours) => Some((ours, self.get(theirs)?.to_owned())),
+            Rule::Named(theirs, ours) => Some((ours, self.get(theirs).or(self.get(ours))?.to_owned())),
             Rule::Always(ours, value) => Some((ours, value.to_owned())),
             Rule::Limit(theirs) => {
                 let limit: u32 = self.get(theirs)?.parse().ok()?;

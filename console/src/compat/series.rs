@@ -26,11 +26,11 @@ pub(super) fn metric(context: Context, fields: Fields) -> Answering {
         let (counters, name) = (counters(context.clone()).await?, fields.get("metric").unwrap_or_default());
         let counted = SERIES.iter().find(|(known, _)| *known == name).map(|(_, counted)| *counted);
         if counted.is_none() && !counters.contains_key(name) {
-            let names: Vec<_> =
+            let names: std::collections::BTreeSet<_> =
                 SERIES.iter().map(|(name, _)| *name).chain(counters.keys().map(String::as_str)).collect();
             return Err(Failure::new(
                 StatusCode::NOT_FOUND,
-                format!("there is no such counter: use one of {}", names.join(", ")),
+                format!("there is no such counter: use one of {}", Vec::from_iter(names).join(", ")),
             ));
         }
         let hours =

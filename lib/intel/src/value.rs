@@ -218,6 +218,8 @@ pub(crate) fn time(text: &str) -> Option<Timestamp> {
         [year @ 1_971..=9_999, month, day] | [month, day @ 13..=31, year] => (year, month, day),
         // Spreadsheets count days, and 1970 begins with their 25,569th. These are the years 2019 to 2050.
         [days @ 43_466..55_154, ..] => return Some(Timestamp::from_secs((days - 25_568) * 86_400 - 1)),
+        [day, month, year @ 0..100] if named == Some(1) && day <= 31 => (2_000 + year, month, day),
+        [digits @ 19_710_101..30_000_000] => (digits / 10_000, digits / 100 % 100, digits % 100),
         [month, day, year] if named == Some(0) => (year, month, day),
         [day, month, year] if day > 12 || day == month || is_day_first => (year, month, day),
         _ => return None,
@@ -230,6 +232,8 @@ pub(crate) fn time(text: &str) -> Option<Timestamp> {
 pub(crate) fn latest_time(text: &str) -> Option<Timestamp> {
     time(text).or_else(|| {
         let [a, b, year] = text.split(['/', '-', ' ']).take(3).collect::<Vec<_>>()[..] else { return None };
+        let year =
+            if year.len() == 2 && a.len() <= 2 && text.contains('/') { &format!("20{year}") } else { year };
         time(&format!("{year}/{a}/{b}")).max(time(&format!("{year}/{b}/{a}"))).filter(|_| year.len() == 4)
     })
 }

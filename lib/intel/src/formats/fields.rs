@@ -74,12 +74,18 @@ const ROLES: &[(Role, &str)] = &[
     (Role::Url, "url uri phishurl malwareurl"),
     (Role::First, "start first ipstart ipfrom rangestart"),
     (Role::Network, "cidr prefix ipprefix ipv4prefix ipv6prefix network net subnet netblock range iprange"),
-    (Role::Source, "source src attacker offender client remote"),
+    (
+        Role::Source,
+        "source src attacker offender client remote attacking intruder abuser angreifer attaquant atacante attaccante aanvaller",
+    ),
     (Role::HostName, "host hostname"),
     (Role::Target, "target destination dest dst ipdst idresph daddr"),
     (Role::Digest, "hash filehash md5 md5hash sha1 sha1hash sha256 sha256hash ja3 ja3md5"),
     (Role::Last, "end last ipend ipto rangeend"),
-    (Role::Mask, "mask netmask subnetmask prefixlen prefixlength cidrlength masklength"),
+    (
+        Role::Mask,
+        "mask netmask subnetmask prefixlen prefixlength cidrlength masklength maske netzmaske masque",
+    ),
     (Role::Type, "type indicatortype ioctype itype observabletype kind"),
     (Role::Confidence, "confidence confidencelevel confidencescore metaconfidence metacifconfidence"),
     (Role::Reputation, "abuseconfidencescore"),
@@ -89,7 +95,7 @@ const ROLES: &[(Role, &str)] = &[
     (
         Role::ValidUntil,
         "validuntil validto expires expiresat expiresatus expiration expirationdate expiry expirydate until banneduntil \
-         blockeduntil endsat enddate",
+         blockeduntil endsat enddate gültigbis",
     ),
     (Role::Reason, "reason scenario"),
     (Role::Comment, "comment comments description note notes remark why cause"),
@@ -112,7 +118,7 @@ const ROLES: &[(Role, &str)] = &[
     (
         Role::List,
         "data results response objects items entries records list values indicators iocs prefixes ipv4prefixes \
-         ipv6prefixes ranges networks names hosts urls hashes result new properties addressprefixes",
+         ipv6prefixes ranges networks names hosts urls hashes lists result new properties addressprefixes",
     ),
 ];
 const DURATIONS: &str = "duration ttl timeout bantime banduration blockduration timeleft left remaining";
@@ -149,15 +155,19 @@ fn roles_by_name() -> HashMap<String, Role> {
         match role {
             Role::Source => join(Role::Attacker, names, ADDRESS),
             Role::Target | Role::First | Role::Last => join(role, names, ADDRESS),
+            Role::ValidUntil => join(role, names, "time datetime timestamp on utc"),
             Role::Active | Role::Revoked => join(role, "is", names),
             Role::Accused | Role::Harmless => {
                 join(role, "is", names);
                 join(role, names, ADDRESS);
+                join(role, "ip domain url", names);
                 join(role, names, "ips addresses domain domains host hosts server servers networks url urls");
             }
             _ => {}
         }
     }
+    // Shadowserver's name for a control server. By itself, `cc` is a country.
+    join(Role::Accused, "cc", "ip dns host");
     UNITS.into_iter().for_each(|(seconds, units)| join(Role::Duration(seconds), DURATIONS, units));
     all
 }
@@ -165,7 +175,13 @@ fn roles_by_name() -> HashMap<String, Role> {
 impl Role {
     pub(super) fn of(name: &str) -> Option<Self> {
         static BY_NAME: LazyLock<HashMap<String, Role>> = LazyLock::new(roles_by_name);
-        BY_NAME.get(&simple(name)).copied()
+        // Spreadsheets explain a column, as in `expires (UTC)`. That of a duration has its unit there.
+        let explained = || {
+            let role = *BY_NAME.get(&simple(name.split_once('(')?.0))?;
+            matches!(role, Self::ValidUntil | Self::Harmless | Self::Active | Self::Revoked | Self::Action)
+                .then_some(role)
+        };
+        BY_NAME.get(&simple(name)).copied().or_else(explained)
     }
 
     /// Returns the role of a field if a person has `chosen` those with the entries, by their names or numbers.
@@ -227,17 +243,22 @@ impl Mark {
     pub(super) fn of(word: &str) -> Option<Self> {
         match (simple(word).as_str(), Role::of(word)) {
             ("accept" | "accepted" | "pass" | "permit" | "permitted" | "bypass" | "clean" | "nomatch", _)
-            | ("rpzpassthru" | "donotblock" | "notmalicious", _)
+            | (
+                "rpzpassthru" | "donotblock" | "notmalicious" | "knowngood" | "erlaubt" | "autorisé"
+                | "permitido",
+                _,
+            )
             | (_, Some(Role::Harmless)) => Some(Self::Harmless),
             ("ban" | "block" | "deny" | "denied" | "drop" | "dropped" | "reject" | "rejected", _)
             | (_, Some(Role::Accused)) => Some(Self::Blocked),
             (
-                "unban" | "unbanned" | "unblock" | "unblocked" | "lift" | "lifted" | "release" | "released",
+                "unban" | "unbanned" | "unblock" | "unblocked" | "lift" | "lifted" | "release" | "released"
+                | "freigegeben" | "entsperrt",
                 _,
             ) => Some(Self::Lifted),
             (
                 "remove" | "delete" | "delisted" | "victim" | "victims" | "victimip" | "sinkhole"
-                | "sinkholes" | "sinkholed",
+                | "sinkholes" | "sinkholed" | "inaktiv",
                 _,
             )
             | (_, Some(Role::Revoked)) => Some(Self::Withdrawn),
@@ -282,7 +303,10 @@ impl Type {
 
 /// Reads a truth value as programs and spreadsheets write it.
 pub(super) fn flag(text: &str) -> Option<bool> {
-    match text.to_ascii_lowercase().trim_end_matches(".0") {
+    // People add a reason, as in `yes (ticket 42)`.
+    let word = text.split(['(', ',']).next().unwrap_or(text).split(" - ").next().unwrap_or(text).trim_end();
+    let word = if word.contains(char::is_alphabetic) { word } else { text };
+    match word.to_ascii_lowercase().trim_end_matches(".0") {
         "1" | "true" | "t" | "yes" | "y" | "x" | "on" | "ja" | "wahr" | "oui" | "vrai" | "✓" => Some(true),
         "0" | "false" | "f" | "no" | "n" | "off" | "nein" | "falsch" | "non" | "faux" => Some(false),
         _ => None,

@@ -4,7 +4,7 @@ use super::{
     document::{Done, Node, Object},
     fields::{Mark, Role, flag, is_innocent},
     misp, stix,
-    text::is_comment,
+    text::{below_heading, is_comment},
 };
 use crate::{
     UnreadableList,
@@ -21,6 +21,10 @@ use serde_json::value::RawValue;
 
 /// Lists are searched down to this level. Each level reads the text below it again.
 const MAX_DEPTH: usize = 6;
+
+/// The fields that name a list, and the objects in a record that describe its entry.
+const TITLES: [&str; 3] = ["name", "title", "list"];
+const DETAILS: [&str; 6] = ["meta", "metadata", "attributes", "properties", "details", "flags"];
 
 struct Walk<'r> {
     reader: &'r mut Reader,
@@ -158,8 +162,13 @@ impl Walk<'_> {
         if self.only.is_some() || !is_record || object.has("decisions") {
             let (outer, own) = (self.outer.omission.clone(), record.omission(self.reader.context.purpose));
             // At the top, such fields count entries or describe the request.
-            self.outer.omission =
-                outer.clone().or(own.filter(|_| depth > 0 || object.has("active") || object.has("action")));
+            let own = own.filter(|_| depth > 0 || object.has("active") || object.has("action"));
+            // One of several lists has its name as a heading.
+            let named = TITLES
+                .iter()
+                .filter(|_| depth > 0 && has_list)
+                .find_map(|title| below_heading(object.text(title), None, self.reader.context.purpose));
+            self.outer.omission = outer.clone().or(own).or(named);
             node.each(&mut |name, field| self.visit_field(&name, field, depth + 1, has_list))?;
             self.outer.omission = outer;
             return Ok(());
@@ -171,7 +180,15 @@ impl Walk<'_> {
             return self.next().map(|reader| reader.unreadable(node.0, "a field occurs twice"));
         }
         record.check_rivals(self.next()?)?;
-        record.add_to(self.reader, &self.outer, false);
+        let nested = object
+            .0
+            .iter()
+            .filter(|(name, field, _)| field.is_object() && DETAILS.contains(&&**name))
+            .find_map(|(_, field, _)| {
+                field.object().record(self.reader, None).omission(self.reader.context.purpose)
+            });
+        let outer = Details { omission: self.outer.omission.clone().or(nested), ..self.outer.clone() };
+        record.add_to(self.reader, &outer, false);
         object.0.iter().try_for_each(|(name, field, _)| match Role::of(name) {
             Some(Role::Harmless) if self.reader.context.purpose != Purpose::Allow => {
                 self.visit_field(name, *field, depth + 1, true)

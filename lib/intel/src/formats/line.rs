@@ -46,7 +46,7 @@ pub(super) fn read(reader: &mut Reader, line: &str, is_hosts_file: bool, details
         {
             return words(content).skip(1).for_each(|name| reader.add(name, details));
         }
-        [from, "-" | "–" | "—" | "to", to, ref rest @ ..]
+        [from, "-" | "–" | "—" | ".." | "to" | "bis", to, ref rest @ ..]
             if range::is_source(to) || rest.is_empty() && to.parse::<u8>().is_ok() =>
         {
             (format!("{from}-{to}"), rest)
@@ -56,7 +56,18 @@ pub(super) fn read(reader: &mut Reader, line: &str, is_hosts_file: bool, details
         }
         // Start, end and prefix length, as in the lists of DShield.
         [from, to, length, ..] if range::is_prefix(from, to, length) => (format!("{from}/{length}"), &[][..]),
-        [network, mask, ref rest @ ..] if range::is_mask(mask) => (format!("{network}/{mask}"), rest),
+        [network, mask, ref rest @ ..] | [network, "mask" | "netmask", mask, ref rest @ ..]
+            if range::is_mask(mask) =>
+        {
+            (format!("{network}/{mask}"), rest)
+        }
+        [network, length, ref rest @ ..]
+            if is_address(network)
+                && length.starts_with('/')
+                && length.trim_start_matches('/').parse::<u8>().is_ok() =>
+        {
+            (format!("{network}{length}"), rest)
+        }
         [first, second, ..] if is_address(first) && is_address(second) => {
             return reader.unreadable(line, SEVERAL);
         }

@@ -60,6 +60,7 @@ impl<'a> Record<'a> {
             record.recast(|role, _| Some(role).filter(|it| !matches!(it, Role::Attacker | Role::Source)));
         }
         record.split_scope();
+        record.find_mask();
         record.find_indicator();
         record.leave_out_victim(reader.context.has_victims);
         record.leave_out_descriptions(reader.is_strict());
@@ -100,6 +101,21 @@ impl<'a> Record<'a> {
                 _ => {}
             }
         }
+    }
+
+    /// Finds the width of a network in a field such as `cidr`, or a netmask in a field with any name.
+    fn find_mask(&mut self) {
+        let is_length =
+            |text: &str| text.trim_start_matches('/').parse::<u8>().is_ok_and(|it| (1..=128).contains(&it));
+        self.recast(|role, text| {
+            Some(if role == Role::Network && (is_length(text) || range::is_netmask(text)) {
+                Role::Mask
+            } else {
+                role
+            })
+        });
+        let masks = self.others.extract_if(.., |(_, text)| range::is_netmask(text));
+        self.fields.extend(masks.map(|(name, text)| Field { role: Role::Mask, name, text }).take(1));
     }
 
     /// Settles the fields with general names, which are also used for types, scores and descriptions.

@@ -131,9 +131,14 @@ pub(super) fn is_hosts_file(text: &str) -> bool {
 }
 
 /// Returns why the lines below a heading are not listed. Exceptions go on below subheadings, until a heading accuses again.
-fn below_heading(heading: &str, above: Option<Omission>, purpose: Purpose) -> Option<Omission> {
+pub(super) fn below_heading(whole: &str, above: Option<Omission>, purpose: Purpose) -> Option<Omission> {
+    // An addition counts only if it is a mark itself, unlike that of `IOCs (false positives removed)`.
+    let mut segments =
+        whole.split(" - ").flat_map(|it| it.split(['(', ')'])).filter(|it| !it.trim().is_empty());
+    let first = segments.next().unwrap_or(whole);
+    let heading = segments.find(|it| Mark::of(it).is_some()).unwrap_or(first);
     let has = |words: &[&str]| words.iter().any(|word| heading.to_lowercase().contains(word));
-    let is_short = heading.ends_with(':') || heading.split_whitespace().count() <= 3;
+    let is_short = whole.ends_with(':') || heading.split_whitespace().count() <= 3;
     match purpose {
         Purpose::Allow => {
             Mark::omission(heading, purpose).or(above.filter(|_| !Mark::Harmless.is_in(heading)))
@@ -189,7 +194,8 @@ fn name_of_rule(rule: &str) -> Option<(&str, bool)> {
         .strip_suffix('^')
         .or(is_exception.then_some(name))
         .filter(|name| Indicator::parse(name).is_some())?;
-    (is_exception || matches!(options, "" | "all" | "important")).then_some((name, is_exception))
+    (is_exception || matches!(options, "" | "all" | "important" | "document" | "doc"))
+        .then_some((name, is_exception))
 }
 
 /// Returns whether a text begins like the output of `fail2ban-client banned`, or of `get JAIL banned`.

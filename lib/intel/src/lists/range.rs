@@ -48,6 +48,19 @@ pub(crate) fn is_mask(word: &str) -> bool {
     mask.is_ok_and(|mask| mask != 0 && mask.leading_ones() + mask.trailing_zeros() == 32)
 }
 
+/// Returns whether a word can be nothing but a netmask. `224.0.0.0` is also an address.
+pub(crate) fn is_netmask(word: &str) -> bool {
+    word.starts_with("255.") && is_mask(word)
+}
+
+/// Returns whether a number beside an IPv4 address is a prefix length that fits it. A count or a score does so only by chance.
+pub(crate) fn is_length_of(address: &str, length: &str) -> bool {
+    let (address, length) = (address.parse::<Ipv4Addr>(), length.trim_start_matches('/').parse::<u32>());
+    address.ok().zip(length.ok()).is_some_and(|(address, length)| {
+        (8..=32).contains(&length) && address.to_bits().trailing_zeros() >= 32 - length
+    })
+}
+
 /// Converts `203.0.113.*` to a prefix.
 pub(crate) fn from_wildcard(text: &str) -> Option<String> {
     let fixed = text.trim_end_matches(".*");

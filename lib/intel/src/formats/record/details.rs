@@ -50,6 +50,18 @@ impl Record<'_> {
         }
     }
 
+    /// Whether the record is about a connection of an own host: it says so, or it leads from a private to a public address.
+    fn is_outgoing(&self) -> bool {
+        let is_public = |text: &str| text.parse().ok().map(netguard_core::net::is_public);
+        let leaves = |(name, text): &(&str, &str)| {
+            is_public(text) == Some(true) && Role::of(name) == Some(Role::Target)
+        };
+        self.subject() == Some(Role::Attacker)
+            && (self.others.iter().any(is_outbound)
+                || self.all(Role::Attacker).all(|it| is_public(it) == Some(false))
+                    && self.others.iter().any(leaves))
+    }
+
     fn confidence(&self) -> Option<u8> {
         self.all(Role::Confidence).chain(self.all(Role::Reputation)).find_map(value::confidence)
     }
@@ -84,7 +96,7 @@ impl Record<'_> {
         if let Some(omission) = words.find_map(|word| Mark::omission(word, purpose)) {
             // A firewall may have let one connection of an attacker pass.
             return if self.has_victim && omission == Omission::Exception {
-                because("marked with another action")
+                because("marked as allowed or harmless")
             } else {
                 Some(omission)
             };
@@ -96,7 +108,7 @@ impl Record<'_> {
             because("marked as inactive, revoked or simulated")
         } else if purpose == Purpose::Block && self.confidence() == Some(0) {
             because("its confidence is 0")
-        } else if !allows && self.subject() == Some(Role::Attacker) && self.others.iter().any(is_outbound) {
+        } else if !allows && self.is_outgoing() {
             because("an outgoing connection, whose source is an own host")
         } else if self.is_accused == Some(allows) {
             because(if allows { "marked as bad" } else { "marked as not bad" })

@@ -120,6 +120,9 @@ impl Sample {
             _ if separator == ' ' && !(is_even && is_addresses && columns.get(1) == Some(&(first + 1))) => {
                 Vec::new()
             }
+            [_] if names.is_empty() && self.are_lengths(first) => {
+                vec![(first, Role::Indicator), (first + 1, Role::Mask)]
+            }
             [_, mask, ..] if self.is_mostly(mask, range::is_mask) => {
                 vec![(first, Role::Indicator), (mask, Role::Mask)]
             }
@@ -133,6 +136,14 @@ impl Sample {
             }
             _ => vec![(first, Role::Indicator)],
         })
+    }
+
+    /// Returns whether the column after that of the addresses has their prefix lengths: all fit, and some make a whole /24 or more.
+    fn are_lengths(&self, addresses: usize) -> bool {
+        let pairs = || self.cells(addresses).zip(self.cells(addresses + 1));
+        pairs().all(|(address, length)| range::is_length_of(address, length))
+            && pairs()
+                .any(|(_, length)| length.trim_start_matches('/').parse::<u8>().is_ok_and(|it| it <= 24))
     }
 
     /// Returns whether two columns have the ends of ranges: nearly all ascend, and most are on the borders of networks.

@@ -134,3 +134,17 @@ fn a_history_lists_only_the_attackers_that_are_still_banned() {
         assert_eq!(entries, ["45.1.1.1"], "{table}");
     }
 }
+
+#[test]
+fn neither_feeds_nor_imports_take_expired_rows_or_the_own_end_of_an_outgoing_connection() {
+    let settings = FeedSettings { allow_reserved: true, ..FeedSettings::default() };
+    for table in [
+        "ip,ExpirationTime\n45.9.9.9,2020-01-01T00:00:00Z\n45.1.1.1,\n",
+        "ip,expires (UTC)\n45.9.9.9,5-Jan-20\n45.9.9.8,20200105\n45.9.9.7,1/5/20\n45.1.1.1,\n",
+        "source,destination\n10.0.0.5,45.1.1.2\n45.1.1.1,10.0.0.5\n",
+    ] {
+        assert_eq!(blocked(&set(table, &settings, &Guard::default())), "45.1.1.1", "{table}");
+        let import = lists::read(table.as_bytes(), Syntax::Feed(FeedFormat::Auto), None, Purpose::Block, NOW);
+        assert_eq!(import.unwrap().entries.iter().map(|it| &it.prefix).collect::<Vec<_>>(), ["45.1.1.1"]);
+    }
+}
