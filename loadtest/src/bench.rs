@@ -137,9 +137,8 @@ pub fn run(args: &BenchArgs) -> anyhow::Result<ExitCode> {
                 let command = format!("netguard-lab bench gate{entry_options} --requests {requests}");
                 write_section(path, "gate", &command, &table)?;
             }
-            let targets_met = figures
-                .iter()
-                .all(|figure| figure.method == "echo" || figure.p99_us <= forward_auth::TARGET_US);
+            let targets_met =
+                figures.iter().all(|figure| figure.target_us().is_none_or(|target| figure.p99_us <= target));
             note_aims(targets_met);
             // A wrong answer has ended the run with an error.
             conclude(&ForwardAuthResult { gate: figures }, true, *json)

@@ -32,7 +32,8 @@ use std::{
 };
 
 /// Target for the 99th percentile, in microseconds.
-pub const TARGET_US: f64 = 200.0;
+const TARGET_US: f64 = 200.0;
+const CHALLENGE_TARGET_US: f64 = 250.0;
 /// Number of changes in each update while answers are measured, and the interval of the updates. A thousand
 /// changes per second correspond to a fleet under attack.
 const CHANGES_PER_UPDATE: u64 = 10;
@@ -45,7 +46,7 @@ const WARM_UP_REQUESTS: usize = 200;
 pub struct ForwardAuthFigures {
     pub entries: usize,
     /// `memory`: only the decision. `echo`: a thread that gives the same answer to every request, for
-    /// comparison. `http`: keep-alive on loopback. `grpc`: Envoy's `Check` on loopback.
+    /// comparison. `http`: keep-alive on loopback. `grpc`: Envoy's `Check` on loopback. `challenge`: as `http`, at a busy site.
     #[serde(rename = "by")]
     pub method: &'static str,
     pub requests: usize,
@@ -57,6 +58,18 @@ pub struct ForwardAuthFigures {
     pub changes_per_second: u64,
     /// Memory for the entries, in MiB.
     pub gate_mib: f64,
+}
+
+impl ForwardAuthFigures {
+    /// Returns the aim for the 99th percentile. The echo server has none.
+    #[must_use]
+    pub fn target_us(&self) -> Option<f64> {
+        (self.method != "echo").then_some(if self.method == "challenge" {
+            CHALLENGE_TARGET_US
+        } else {
+            TARGET_US
+        })
+    }
 }
 
 /// Sends `requests` requests with each method, for each number of entries.
@@ -338,10 +351,11 @@ pub fn table(figures: &[ForwardAuthFigures]) -> String {
             "memory" => "the decision alone",
             "echo" => "an echo server instead",
             "http" => "over HTTP",
+            "challenge" => "over HTTP, with the page of the challenge",
             _ => "over gRPC, as Envoy",
         };
         let ForwardAuthFigures { entries, p50_us, p99_us, max_us, changes_per_second, gate_mib, .. } = figure;
-        let target = if figure.method == "echo" { "–".to_owned() } else { TARGET_US.to_string() };
+        let target = figure.target_us().map_or("–".to_owned(), |target| target.to_string());
         table += &format!(
             "| {entries} | {method} | {p50_us:.1} | {p99_us:.1} | {max_us:.0} | {target} | {changes_per_second} | {gate_mib:.0} |\n"
         );
