@@ -70,7 +70,8 @@ pub(super) async fn demonstrate(
 
     let mut swarm = None;
     if !args.without_attackers {
-        let (rate, per_second) = ((args.buyers / 5).max(10), (args.buyers * 5 / 2).clamp(50, 500));
+        // All hosts and buyers share this machine. `netguard-lab access` has a faster scraper.
+        let (rate, per_second) = ((args.buyers / 5).max(10), (args.buyers * 3 / 4).max(50));
         admin.run(&["policy", "set", &format!("sites.*.requests_per_second={rate}")])?;
         admin
             .wait_for(&["access"], |it| {
