@@ -149,7 +149,14 @@ fn every_configuration_is_valid_and_matches_the_ports_of_its_container() {
         }
         let sensor: SensorConfig = parse_config("sensor.yaml", &configurations["sensor.yaml"]);
         sensor.check().unwrap();
-        let responder: ResponderConfig = parse_config("responder.yaml", &configurations["responder.yaml"]);
+        // The check reads the files of the TLS Secret.
+        let secret = tempfile::tempdir().unwrap();
+        let made = rcgen::generate_simple_self_signed(["netguard-forward-auth".to_owned()]).unwrap();
+        std::fs::write(secret.path().join("tls.crt"), made.cert.pem()).unwrap();
+        std::fs::write(secret.path().join("tls.key"), made.signing_key.serialize_pem()).unwrap();
+        let text =
+            configurations["responder.yaml"].replace("/etc/netguard/tls", secret.path().to_str().unwrap());
+        let responder: ResponderConfig = parse_config("responder.yaml", &text);
         responder.check().unwrap();
         let coordinator: Config = parse_config("coordinator.yaml", &configurations["coordinator.yaml"]);
         let kubernetes = coordinator.kubernetes.clone().unwrap();
