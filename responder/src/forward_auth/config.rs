@@ -31,7 +31,7 @@ pub struct ForwardAuthConfig {
     pub header: HeaderName,
     /// Whether a request passes if a trusted proxy does not name its client.
     pub on_error: OnError,
-    /// Whether a visitor whom a detector has blocked only at websites can pass by solving the challenge. The web ports of this
+    /// Whether a visitor with an automatic block of only the web ports can pass by solving the challenge. The web ports of this
     /// host then stay open to that address, so all of them have to be behind the proxy.
     pub challenge: ChallengeBlocked,
 }
