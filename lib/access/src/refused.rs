@@ -17,7 +17,7 @@ pub struct Exemptions {
     pub inside: AddressSet,
     /// Trusted sources and search engines. They are exempt only at websites.
     pub welcome: AddressSet,
-    /// Denying one of these would refuse all visitors behind it, whom the proxy checks instead.
+    /// Denying one of these would refuse all visitors behind it. The proxy checks those visitors instead.
     pub fronts: AddressSet,
 }
 
