@@ -50,10 +50,14 @@ use crate::{
 };
 use clap::{Args, Parser, Subcommand};
 use help::Arranged as _;
+pub use help::{EVERYDAY_COMMANDS, with_groups};
 use netguard_core::decision::Ports;
 use std::path::PathBuf;
 
-/// Query and control a NetGuard cluster.
+/// The heading in the help for the options that all commands have.
+const GLOBAL_OPTIONS: &str = "Options of all commands";
+
+/// Query and control NetGuard on one host or on a whole fleet.
 #[derive(Debug, Parser)]
 #[command(
     name = "netguard-admin",
@@ -81,20 +85,23 @@ pub struct Cli {
 pub struct Connection {
     /// Coordinators to query; when one is unreachable, the next one is tried [default: 127.0.0.1:7443, then the
     /// other members of its cluster]
-    #[arg(long, global = true, env = "NETGUARD_SERVER", value_name = "HOST:PORT[,…]", value_delimiter = ',')]
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS, env = "NETGUARD_SERVER", value_name = "HOST:PORT[,…]", value_delimiter = ',')]
     pub server: Vec<String>,
     /// Directory with key.pem, cert.pem and ca.pem [default: ~/.config/netguard, else /etc/netguard/admin, else that of
     /// `netguard run`; root on a coordinator needs none]
-    #[arg(long, global = true, env = "NETGUARD_IDENTITY", value_name = "DIR")]
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS, env = "NETGUARD_IDENTITY", value_name = "DIR")]
     pub identity: Option<PathBuf>,
+    /// Directory that this host was set up with, if it is not the usual one
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS, env = "NETGUARD_DATA_DIR", value_name = "DIR")]
+    pub data_dir: Option<PathBuf>,
     /// Output format
-    #[arg(short, long, global = true, value_enum, default_value = "table")]
+    #[arg(short, long, global = true, help_heading = GLOBAL_OPTIONS, value_enum, default_value = "table")]
     pub output: Format,
     /// Accept the answer of one coordinator without confirmation that it is current
-    #[arg(long, global = true)]
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS)]
     pub stale: bool,
     /// Show what the command would change and which sources, hosts and people it affects, without changing anything
-    #[arg(long, global = true)]
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS)]
     pub preview: bool,
 }
 
@@ -120,14 +127,17 @@ pub struct DecisionFilter {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Show whether the cluster works, and what to do about each problem
+    /// Show whether your hosts are protected, and what to do about each problem
+    #[command(after_help = "Examples:\n  netguard-admin status\n  netguard-admin status --check")]
     Status {
         /// Exit with code 1 when something needs attention, for scripts and health checks
         #[arg(long)]
         check: bool,
     },
-    /// Show sources, decisions, hosts and enforcement latency live on this terminal
-    #[command(after_help = "Press ? for a list of all keys, and q to quit.")]
+    /// Watch attackers, decisions and hosts live on this terminal
+    #[command(
+        after_help = "Examples:\n  netguard-admin top\n  netguard-admin top --once\n\nPress ? for a list of all keys, and q to quit."
+    )]
     Top {
         /// Print the view once as text and exit
         #[arg(long)]
@@ -144,17 +154,21 @@ pub enum Command {
         #[command(subcommand)]
         command: SupportCommand,
     },
-    /// Manage the coordinators: status, add, replace, remove, upgrade
+    /// List, add, replace or remove the coordinators
     Cluster {
         #[command(subcommand)]
         command: ClusterCommand,
     },
-    /// Back up the whole cluster
+    /// Save a backup of decisions, settings and keys
+    #[command(after_help = "Example:\n  netguard-admin snapshot save netguard.backup")]
     Snapshot {
         #[command(subcommand)]
         command: SnapshotCommand,
     },
-    /// Manage join tokens for sensors, responders and coordinators
+    /// Create the tokens with which hosts join the fleet
+    #[command(
+        after_help = "Examples:\n  netguard-admin token create\n  netguard-admin token create --uses 50 --for 1d"
+    )]
     Token {
         #[command(subcommand)]
         command: Option<TokenCommand>,
@@ -165,6 +179,9 @@ pub enum Command {
         command: ConfigCommand,
     },
     /// List, remove, rename, replace or label hosts
+    #[command(
+        after_help = "Examples:\n  netguard-admin hosts\n  netguard-admin hosts label web-1 role=web\n  netguard-admin hosts remove web-3"
+    )]
     Hosts {
         #[command(subcommand)]
         command: Option<HostCommand>,
@@ -187,27 +204,28 @@ pub enum Command {
         #[command(flatten)]
         list: HostArgs,
     },
-    /// Manage the cluster's registry of sensors and responders
+    /// Accept the networks of a sensor, or drop agents that are gone
     Agents {
         #[command(subcommand)]
         command: RegistryCommand,
     },
-    /// Manage the certificate authorities that all agents, admins and coordinators trust
+    /// Show or replace the certificate authorities of the fleet
     Ca {
         #[command(subcommand)]
         command: AuthorityCommand,
     },
-    /// Manage people and programs that have an admin certificate
+    /// List or revoke the certificates that may run these commands
     Admins {
         #[command(subcommand)]
         command: Option<AdminCommand>,
     },
-    /// Manage the people who may sign in to the web console
+    /// Give people an account for the web console
+    #[command(after_help = "Example:\n  netguard-admin people add alice --role owner")]
     People {
         #[command(subcommand)]
         command: Option<PeopleCommand>,
     },
-    /// Manage the tokens with which programs use the console's REST API
+    /// Give programs a token for the REST API
     ApiTokens {
         #[command(subcommand)]
         command: Option<ApiTokenCommand>,
@@ -217,7 +235,7 @@ pub enum Command {
         #[command(subcommand)]
         command: Option<AgentCommand>,
     },
-    /// Block an address or prefix on every host
+    /// Block an IP address or a network on every host
     #[command(
         after_help = "Examples:\n  netguard-admin block 203.0.113.7\n  netguard-admin block 2001:db8:1::/48 --for 30d --reason 'spam network'\n  netguard-admin block 203.0.113.7 --throttle   # limit new connections only"
     )]
@@ -247,7 +265,7 @@ pub enum Command {
         #[arg(long, conflicts_with_all = ["throttle", "ports", "except_allowed"])]
         outgoing: bool,
     },
-    /// Lift decisions
+    /// Lift a block, for example after a false positive
     #[command(
         after_help = "Examples:\n  netguard-admin unblock 203.0.113.7\n  netguard-admin unblock 203.0.113.0/24   # every decision within\n  netguard-admin unblock 6f0c1a…          # one decision by its id\n  netguard-admin unblock --sensor web-1      # shows what only web-1 saw\n  netguard-admin unblock --kind port_scan --since 2h --yes"
     )]
@@ -304,28 +322,31 @@ pub enum Command {
         /// IP address; one of IPv6 stands for its /64
         address: String,
     },
-    /// List the decisions in force, or with --since those of the past, newest first
+    /// List what is blocked now, or with --since what was blocked before
     #[command(
         after_help = "Examples:\n  netguard-admin blocklist\n  netguard-admin blocklist --since 7d --service ssh\n  netguard-admin blocklist 10.0.0.0/8 --enforced\n  netguard-admin blocklist --search 'ssh 198.51.100.0/24'\n  netguard-admin blocklist --kind port_scan --count\n  netguard-admin -o json blocklist --verb throttle"
     )]
     #[command(visible_alias = "decisions")]
     Blocklist(BlocklistArgs),
-    /// Count the attackers and decisions of a period, including simulated and ended ones
+    /// Sum up the attacks of a period, with likely false positives first
     #[command(
         after_help = "Examples:\n  netguard-admin report --since 7d\n  netguard-admin report --since 2026-01-01 --until 2026-02-01 --format markdown\n  netguard-admin -o json report --service ssh --top 100\n\n`netguard-admin blocklist --since 7d` lists the decisions one by one."
     )]
     Report(ReportArgs),
-    /// Manage rollouts: large changes that are enforced on a few hosts, the canaries, before all others
+    /// Follow, finish or take back large changes, which a few hosts (canaries) enforce first
     Rollouts {
         #[command(subcommand)]
         command: Option<RolloutCommand>,
     },
-    /// Manage what sensors use to detect attacks: packs of patterns
+    /// Add detection rules of your own, of CrowdSec or of Sigma
     Content {
         #[command(subcommand)]
         command: Option<ContentCommand>,
     },
-    /// Manage lists of addresses and names that others know to be bad
+    /// Subscribe to threat feeds and to lists of trusted addresses
+    #[command(
+        after_help = "Examples:\n  netguard-admin feeds catalogue\n  netguard-admin feeds add spamhaus-drop"
+    )]
     Feeds {
         #[command(subcommand)]
         command: Option<FeedCommand>,
@@ -335,12 +356,13 @@ pub enum Command {
         #[command(subcommand)]
         command: Option<CampaignCommand>,
     },
-    /// Show decoys and what attackers did there, or open and close their ports
+    /// Show what attackers did at your honeypots (decoys), or open and close their ports
+    #[command(after_help = "Examples:\n  netguard-admin decoys\n  netguard-admin decoys sessions")]
     Decoys {
         #[command(subcommand)]
         command: Option<DecoyCommand>,
     },
-    /// Manage secrets that nobody needs, and whose use names the place that leaked
+    /// Create fake credentials that raise an alert when they are used
     #[command(alias = "honeytokens")]
     Honeytoken {
         #[command(subcommand)]
@@ -363,30 +385,36 @@ pub enum Command {
         #[command(subcommand)]
         command: Option<AgentCommand>,
     },
-    /// Manage the systems to which the relay sends events: search engines, streams, webhooks
+    /// Check the delivery of events to your SIEM, to Kafka and to other systems
     Outputs {
         #[command(subcommand)]
         command: Option<OutputCommand>,
     },
-    /// Manage alerts: problems of which people are notified
+    /// List, acknowledge, resolve or silence alerts
+    #[command(
+        after_help = "Examples:\n  netguard-admin alerts\n  netguard-admin alerts acknowledge 12 --for 4h\n  netguard-admin alerts test email"
+    )]
     Alerts {
         #[command(subcommand)]
         command: Option<AlertCommand>,
     },
-    /// Manage the circuit breaker that keeps automatic decisions from cutting off known peers
+    /// Let NetGuard block again after it has stopped itself from cutting off your usual clients
     Breaker {
         #[command(subcommand)]
         command: BreakerCommand,
     },
-    /// Manage the addresses that must never be blocked
+    /// List, add or remove the addresses that are never blocked
+    #[command(
+        after_help = "Examples:\n  netguard-admin allowlist\n  netguard-admin allowlist add 198.51.100.0/24 --reason 'office'\n  netguard-admin allowlist add 203.0.113.7 --for 7d\n  netguard-admin allowlist remove 203.0.113.7"
+    )]
     #[command(visible_alias = "whitelist")]
     Allowlist {
         #[command(subcommand)]
         command: Option<AllowlistCommand>,
     },
-    /// Explain why something is blocked or not, and on which hosts
+    /// Show why an address is blocked or not
     #[command(
-        after_help = "Examples:\n  netguard-admin explain 203.0.113.7\n  netguard-admin explain tcp/10.0.0.1:80\n  netguard-admin explain 6f0c1a…   # a decision id"
+        after_help = "Examples:\n  netguard-admin explain 203.0.113.7\n  netguard-admin explain 203.0.113.7 --verbose\n  netguard-admin explain tcp/10.0.0.1:80\n  netguard-admin explain 6f0c1a…   # a decision id"
     )]
     Explain {
         /// Address or prefix, a service such as tcp/10.0.0.1:80, account:NAME, host:NAME, or the id of a decision
@@ -398,9 +426,9 @@ pub enum Command {
         /// List every host, also if there are more than 100. JSON and YAML always do
         #[arg(long)]
         all_hosts: bool,
-        /// Also show flows, the times of the evidence, and the score
-        #[arg(long)]
-        full: bool,
+        /// Show everything: scores, evidence, times, each host, and ended decisions
+        #[arg(short, long, alias = "full")]
+        verbose: bool,
     },
     /// List what was found about accounts, hosts and networks, on which no firewall can act
     #[command(
@@ -483,7 +511,10 @@ pub enum Command {
         #[arg(long, visible_alias = "limit", default_value_t = 50)]
         last: usize,
     },
-    /// Manage the policy: thresholds, scores, durations and the mode
+    /// Switch blocking on or off, and tune thresholds and durations
+    #[command(
+        after_help = "Examples:\n  netguard-admin policy set mode=enforce\n  netguard-admin policy show"
+    )]
     Policy {
         #[command(subcommand)]
         command: PolicyCommand,
@@ -500,7 +531,7 @@ pub enum Command {
         #[arg(long, visible_alias = "limit", default_value_t = 50)]
         last: usize,
     },
-    /// Manage clients that read decisions with an API key, such as CrowdSec's bouncers
+    /// Give CrowdSec's bouncers and similar programs a key to read the blocks
     Bouncers {
         #[command(subcommand)]
         command: Option<BouncerCommand>,

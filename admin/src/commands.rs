@@ -24,6 +24,7 @@ mod decoys;
 mod detections;
 mod doctor;
 mod explain;
+mod explain_briefly;
 mod export;
 mod feeds;
 mod flows;
@@ -157,8 +158,8 @@ pub(crate) async fn execute(
             suspects::execute(host.unwrap_or_default(), command, cluster, output).await
         }
         Command::Forget { address } => decisions::forget(address, cluster, output).await,
-        Command::Explain { subject, trace_url, all_hosts, full } => {
-            explain::show(subject, trace_url, (all_hosts, full), cluster, output).await
+        Command::Explain { subject, trace_url, all_hosts, verbose } => {
+            explain::show(subject, trace_url, (all_hosts, verbose), cluster, output).await
         }
         Command::Detections { subject, last } => detections::list(subject, last, cluster, output).await,
         Command::Flows { source, destination, either, port, sensor, since, top, by_flows } => {

@@ -12,13 +12,14 @@ mod output;
 mod target;
 mod trace_url;
 
-pub use args::Cli;
+pub use args::{Cli, EVERYDAY_COMMANDS, with_groups};
 pub use netguard_client::failure::{Failure, failure_from_status as refused_by};
 
 use clap::Parser as _;
 use netguard_client::{
     cluster::{self, Cluster, ClusterOptions},
     crypto, failure,
+    program_names::for_reader,
 };
 use netguard_core::escape;
 use std::{
@@ -52,30 +53,59 @@ async fn parse_and_execute(
     out: &mut (dyn Write + Send),
     err: &mut (dyn Write + Send),
 ) -> u8 {
-    let cli = match Cli::try_parse_from(arguments) {
-        Ok(cli) => cli,
-        Err(error) => {
-            // `--help` and `--version` come here too, with exit code 0.
-            let sink: &mut (dyn Write + Send) = if error.use_stderr() { err } else { out };
-            let _ = write!(sink, "{}", error.render());
-            return u8::from(error.use_stderr()) * Failure::USAGE;
+    match Cli::try_parse_from(arguments) {
+        Ok(cli) => {
+            let result = execute_parsed(cli, out, err).await;
+            report(result, err)
         }
-    };
-    match execute(cli, out, err).await {
-        Ok(()) => 0,
-        Err(failure) => {
-            if !failure.is_closed_pipe() {
-                let _ = writeln!(err, "netguard-admin: {}", escape::one_line(&failure.to_string()));
-            }
-            failure.exit_code()
-        }
+        Err(error) => report_usage(&error, out, err),
+    }
+}
+
+/// Prints what is wrong with a command line, and returns the exit code. `--help` and `--version` come here too, with exit code 0.
+pub fn report_usage(error: &clap::Error, out: &mut (dyn Write + Send), err: &mut (dyn Write + Send)) -> u8 {
+    let sink: &mut (dyn Write + Send) = if error.use_stderr() { err } else { out };
+    let _ = write!(sink, "{}", for_reader(&error.render().to_string()));
+    u8::from(error.use_stderr()) * Failure::USAGE
+}
+
+/// Prints the failure of a command, and returns its exit code.
+pub fn report(result: Result<(), Failure>, err: &mut (dyn Write + Send)) -> u8 {
+    let Err(failure) = result else { return 0 };
+    if !failure.is_closed_pipe() {
+        let program = for_reader("netguard-admin ");
+        let _ =
+            writeln!(err, "{}: {}", program.trim_end(), for_reader(&escape::one_line(&failure.to_string())));
+    }
+    failure.exit_code()
+}
+
+impl Cli {
+    /// Fills in the identity and the coordinators that the command line does not name. Returns whether that identity exists.
+    pub fn find_identity(&mut self) -> bool {
+        target::complete(&mut self.connection);
+        self.connection.identity.as_ref().is_some_and(|directory| directory.join("key.pem").exists())
+    }
+
+    /// Returns whether the command is to be carried out, and its result printed for people.
+    #[must_use]
+    pub fn is_plain(&self) -> bool {
+        self.connection.output == output::Format::Table && !self.connection.preview
     }
 }
 
 /// Executes a command line that is already parsed.
 ///
 /// Errors: [`Failure`] says whether the cluster refused, the command was wrong, or no coordinator was reached.
-pub async fn execute(
+pub fn execute<'a>(
+    cli: Cli,
+    out: &'a mut (dyn Write + Send),
+    err: &'a mut (dyn Write + Send),
+) -> Pin<Box<dyn Future<Output = Result<(), Failure>> + 'a>> {
+    Box::pin(execute_parsed(cli, out, err))
+}
+
+async fn execute_parsed(
     mut cli: Cli,
     out: &mut (dyn Write + Send),
     err: &mut (dyn Write + Send),

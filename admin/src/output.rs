@@ -6,6 +6,7 @@
 use crate::{Failure, cluster::ClusterClock, escape, moment};
 use clap::ValueEnum;
 use comfy_table::{Cell, Table};
+use netguard_client::program_names::for_reader;
 use netguard_proto::hosts::SMALL_FLEET;
 use serde::Serialize;
 use std::io::Write;
@@ -81,7 +82,7 @@ impl<'a> Output<'a> {
 
     pub(crate) fn show(&mut self, view: &impl View) -> Result<(), Failure> {
         let text = match self.format {
-            Format::Table => view.text(self.now()),
+            Format::Table => for_reader(&view.text(self.now())).into_owned(),
             Format::Json => json(view, serde_json::to_string_pretty)?,
             Format::Yaml => yaml(view)?,
         };
@@ -127,7 +128,7 @@ impl<'a> Output<'a> {
     /// Writes a message to the user on standard error. It is not part of the result.
     pub(crate) fn remark(&mut self, text: &str) {
         // A message that cannot be written must not prevent the result from being written.
-        let _ = writeln!(self.err, "{}", escape::one_line(text));
+        let _ = writeln!(self.err, "{}", for_reader(&escape::one_line(text)));
     }
 }
 

@@ -20,7 +20,7 @@ pub(crate) fn complete(connection: &mut Connection) {
     let mut servers = vec![LOCAL_SERVER.to_owned()];
     if connection.identity.is_none()
         && HOST_IDENTITIES.map(Path::new).contains(&identity.as_path())
-        && let Some(local) = from_local_coordinator()
+        && let Some(local) = from_local_coordinator(connection.data_dir.as_deref())
     {
         (identity, servers) = local;
     }
@@ -35,15 +35,20 @@ pub(crate) fn complete(connection: &mut Connection) {
     connection.identity = Some(identity);
 }
 
+/// Returns the command for a role such as `sensor` if this program is `netguard`, which contains them all.
+pub(crate) fn own_role(role: &str) -> Option<Command> {
+    let mut command = Command::new(env::current_exe().ok().filter(|own| own.ends_with("netguard"))?);
+    command.arg(role);
+    Some(command)
+}
+
 /// Requests both from the coordinator's program beside this one, which alone reads its settings and its keys.
-fn from_local_coordinator() -> Option<(PathBuf, Vec<String>)> {
+fn from_local_coordinator(data_dir: Option<&Path>) -> Option<(PathBuf, Vec<String>)> {
     let own = env::current_exe().ok()?;
-    let (program, arguments) = if own.ends_with("netguard") {
-        (own, &["coordinator", "root-identity"][..])
-    } else {
-        (own.with_file_name("netguard-coordinator"), &["root-identity"][..])
-    };
-    let output = Command::new(program).args(arguments).stderr(Stdio::inherit()).output().ok()?;
+    let mut command =
+        own_role("coordinator").unwrap_or_else(|| Command::new(own.with_file_name("netguard-coordinator")));
+    let place = data_dir.map(|directory| ("NETGUARD_DATA_DIR", directory));
+    let output = command.arg("root-identity").envs(place).stderr(Stdio::inherit()).output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?;
     let mut lines = text.lines().map(str::to_owned);
     Some((lines.next()?.into(), lines.collect()))

@@ -222,7 +222,7 @@ impl Backups {
             return String::new();
         }
         format!(
-            "no backup is known to have left the coordinators within 7 days: run `netguard-admin snapshot save FILE` on another machine, or copy {} regularly and set `backups.copied: true`",
+            "no backup is known to have left the coordinators within 7 days: copy {} to another machine regularly and set `backups.copied: true`, or run `netguard-admin snapshot save FILE` on a workstation",
             self.data_dir.join(DIRECTORY).display()
         )
     }

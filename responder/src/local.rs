@@ -124,7 +124,7 @@ impl Request {
     ///
     /// Errors: it does not run, or cannot change the firewall.
     pub async fn send(self, data_dir: &Path) -> anyhow::Result<()> {
-        let mut stream = UnixStream::connect(data_dir.join(SOCKET_FILE)).await.context("the responder does not answer: run this as root, and start it; or lift all blocks with `netguard-responder panic`")?;
+        let mut stream = UnixStream::connect(data_dir.join(SOCKET_FILE)).await.context("nothing was done, since NetGuard does not run on this host or you are not root: start it and repeat this, or remove all blocks with `netguard-responder panic`")?;
         stream.write_all(&serde_json::to_vec(&self)?).await?;
         stream.shutdown().await?;
         let mut answer = Vec::new();
@@ -135,6 +135,8 @@ impl Request {
             (serde_json::from_slice::<Answer>(&answer)?.map_err(anyhow::Error::msg)?, self.address());
         if found.is_empty() {
             say!("{address} is not blocked on this host");
+        } else if matches!(self, Self::Lift(_)) {
+            say!("{address} is no longer blocked on this host.");
         }
         for Found { rule, decision, reason, expires_at, why_not } in &found {
             say!("{rule}, for another {}", format_rounded(expires_at.since(crate::clock::now())));
@@ -146,14 +148,23 @@ impl Request {
             );
             say!(
                 "  reason    {}",
-                escape::one_line(reason.as_deref().unwrap_or("unknown here: see `netguard-admin explain`"))
+                escape::one_line(
+                    reason.as_deref().unwrap_or("unknown here: run `netguard explain` on a coordinator")
+                )
             );
             decision.iter().for_each(|id| say!("  decision  {id}"));
         }
         if matches!(self, Self::Lift(_)) && !found.is_empty() {
-            say!(
-                "Other hosts keep it until `netguard-admin unblock DECISION`. The fleet shows that it was lifted here; --undo takes that back."
-            );
+            if found.iter().any(|it| it.rule.contains('/')) {
+                say!(
+                    "The whole network is lifted, on this host only, and --undo takes that back. To free just this address on all hosts, run \
+                     `netguard allowlist add {address}` on a coordinator."
+                );
+            } else {
+                say!(
+                    "It is lifted on this host only, and --undo takes that back. To lift it on all hosts, run `netguard unblock {address}` on a coordinator."
+                );
+            }
         }
         Ok(())
     }

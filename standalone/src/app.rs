@@ -205,7 +205,7 @@ impl Running {
         let program = std::env::current_exe().unwrap_or_else(|_| "netguard".into());
         let (server, identity) =
             (from_this_host(self.coordinator.agents).to_string(), self.admin_dir.display());
-        let mut admin = format!("{} admin", program.display());
+        let mut admin = program.display().to_string();
         // The command finds the default places by itself.
         if server != DEFAULT_AGENTS || self.admin_dir.parent() != Some(Path::new(DATA_DIR)) {
             admin = format!("{admin} --server {server} --identity {identity}");
@@ -240,7 +240,7 @@ impl Running {
                 reason = self.coordinator.consensus.wait_for_failure() => break Some(reason),
                 event = events.next() => match event {
                     Some(watched) => if let Some(line) = event_lines::line(&watched.event) {
-                        say!("{line}");
+                        say!("{}", netguard_daemon::terminal::for_reader(&line));
                     },
                     None => break None,
                 },

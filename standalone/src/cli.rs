@@ -3,21 +3,22 @@
 use crate::{
     cleanup::Cleanup,
     fleet::{Init, Join, Leave, Migrate, Place, Restore, Status},
+    forwarding,
     pages::{self, PagesArgs},
     run::Run,
 };
 use clap::{Parser, Subcommand};
 use netguard_daemon::program;
-use netguard_responder::local;
 use std::{ffi::OsString, process::ExitCode};
 use tokio::runtime::Builder;
 
-const OTHER_PROGRAMS: &str = "The commands of the other programs work too: `netguard admin status` is `netguard-admin status`, \
-    and likewise with console, coordinator, decoy, relay, responder and sensor.";
+const OTHER_COMMANDS: &str = "`netguard COMMAND --help` has examples. `netguard admin --help` lists further commands, such as `policy`, \
+    `feeds` and `decoys`; they work without the word `admin` too. This file also contains the program of each role: see `netguard sensor \
+    --help`, and likewise with console, coordinator, decoy, relay and responder.";
 
-/// Protects this host, alone or in a fleet.
+/// Blocks attackers on this host, or on a whole fleet.
 #[derive(Debug, Parser)]
-#[command(name = "netguard", version, after_help = OTHER_PROGRAMS)]
+#[command(name = "netguard", version, after_help = OTHER_COMMANDS)]
 pub struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -25,15 +26,18 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Watch the interfaces and print decisions as they happen; enforce them with --enforce
+    /// Protect this host in the foreground; without --enforce, only print what would be blocked
+    #[command(
+        after_help = "Examples:\n  netguard run --sign-in me    # watch, and print a link to the web console\n  netguard run --enforce\n  netguard run --enforce --decoys telnet,ssh:2222"
+    )]
     Run(Box<Run>),
     /// Show which sources NetGuard would have blocked in your logs; needs no root, and changes nothing
     #[command(
         after_help = "Examples:\n  netguard replay /var/log/auth.log* /var/log/nginx\n  journalctl -u ssh | netguard replay -"
     )]
     Replay(netguard_replay::Replay),
-    /// Take over the settings and bans of another program
-    #[command(subcommand)]
+    /// Take over the settings and bans of fail2ban
+    #[command(subcommand, after_help = "Example:\n  netguard migrate fail2ban")]
     Migrate(Migrate),
     /// Make this host the first of a fleet, and print the lines that add others; a single host keeps its data
     #[command(
@@ -41,29 +45,30 @@ enum Command {
     )]
     Init(Box<Init>),
     /// Protect this host as a member of the fleet that created the token
+    #[command(
+        after_help = "Examples:\n  netguard join                  # prompts for the token\n  netguard join --token-file token.txt --name web-3\n  netguard join --coordinator"
+    )]
     Join(Box<Join>),
     /// Show whether this host is protected, and on a coordinator the state of the fleet
+    #[command(
+        after_help = "Examples:\n  netguard status\n  netguard status --check    # exit code 1 if the fleet has a problem, for monitoring"
+    )]
     Status(Status),
     /// Stop NetGuard on this host; its blocks stay until they end
+    #[command(after_help = "Example:\n  netguard stop")]
     Stop(Place),
     /// Remove this host from its fleet, with its firewall rules and its data
+    #[command(after_help = "Example:\n  netguard leave")]
     Leave(Leave),
     /// Make this host the first of the fleet in a backup, after all coordinators were lost
+    #[command(after_help = "Example:\n  netguard restore netguard.backup")]
     Restore(Box<Restore>),
-    /// Show why an address is blocked on this host; needs no coordinator
-    Explain {
-        #[command(flatten)]
-        address: local::Address,
-        #[command(flatten)]
-        place: Place,
-    },
-    /// Lift the blocks of an address on this host only; needs no coordinator
-    Unblock {
-        #[command(flatten)]
-        unblock: local::Unblock,
-        #[command(flatten)]
-        place: Place,
-    },
+    /// Remove every block from this host at once, and block nothing until `resume`; needs no network
+    #[command(after_help = "Examples:\n  netguard panic\n  netguard resume")]
+    Panic(Place),
+    /// Let this host block again after `panic`
+    #[command(after_help = "Example:\n  netguard resume")]
+    Resume(Place),
     /// Write the manual pages and shell completions of every program, for a package
     #[command(hide = true)]
     Pages(PagesArgs),
@@ -75,7 +80,21 @@ enum Command {
 /// Runs a command of `netguard` itself, and returns its exit code.
 pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
     netguard_daemon::crypto::install();
-    match Cli::parse_from(arguments).command {
+    let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default();
+    let command = match Cli::try_parse_from(&arguments).map(|cli| cli.command) {
+        // A workstation has an identity, but no role whose state could be shown.
+        Ok(Command::Status(status))
+            if !status.place.has_responder() && forwarding::has_identity(&arguments) =>
+        {
+            return forward(arguments);
+        }
+        Ok(command) => command,
+        Err(error) if error.use_stderr() && forwarding::is_for_admin(word) => return forward(arguments),
+        Err(error) => {
+            forwarding::whole_command().try_get_matches_from(&arguments).err().unwrap_or(error).exit()
+        }
+    };
+    match command {
         Command::Run(mut run) => {
             run.restrict();
             program::run("netguard", Builder::new_multi_thread().worker_threads(2), run.run())
@@ -88,10 +107,20 @@ pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
         Command::Stop(place) => on_one_thread(place.stop()),
         Command::Leave(leave) => on_one_thread(leave.run()),
         Command::Restore(restore) => on_one_thread(restore.run()),
-        Command::Explain { address, place } => on_one_thread(place.send(address.request())),
-        Command::Unblock { unblock, place } => on_one_thread(place.send(unblock.request())),
+        Command::Panic(_) | Command::Resume(_) if !rustix::process::geteuid().is_root() => {
+            program::report("netguard", Err(anyhow::anyhow!("this command needs root: run it with sudo")))
+        }
+        Command::Panic(place) => netguard_responder::cli::main(place.responder_command("panic")),
+        Command::Resume(place) => netguard_responder::cli::main(place.responder_command("resume")),
         Command::Cleanup(step) => on_one_thread(step.run()),
         Command::Pages(args) => on_one_thread(async { pages::run(&args) }),
+    }
+}
+
+fn forward(arguments: Vec<OsString>) -> ExitCode {
+    match Builder::new_current_thread().enable_all().build() {
+        Ok(runtime) => runtime.block_on(forwarding::run(arguments)),
+        Err(error) => program::report("netguard", Err(error.into())),
     }
 }
 

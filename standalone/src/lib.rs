@@ -13,6 +13,7 @@ mod console;
 mod event_lines;
 mod first_host;
 mod fleet;
+mod forwarding;
 mod host_name;
 mod mode;
 mod options;

@@ -18,7 +18,7 @@ pub struct PagesArgs {
 #[must_use]
 pub fn programs() -> [Command; 8] {
     [
-        crate::cli::Cli::command(),
+        crate::forwarding::whole_command(),
         netguard_admin::Cli::command(),
         netguard_console::cli::Cli::command(),
         netguard_coordinator::cli::Cli::command(),

@@ -37,7 +37,7 @@ pub(crate) struct Run {
     /// Parse payloads, for attacks that only show there and for the names and URLs of feeds
     #[arg(long)]
     application: bool,
-    /// Services that nobody has a reason to use, such as telnet,ssh:2222; a source that tries a password there is blocked
+    /// Honeypots to open, such as telnet,ssh:2222; a source that tries a password there is blocked
     #[arg(long, value_delimiter = ',', value_name = "SERVICE")]
     decoys: Vec<Listener>,
     /// Print a link with which this person signs in to the web console once; a new person becomes an owner
@@ -49,32 +49,32 @@ pub(crate) struct Run {
     /// Directory for all data [default: /var/lib/netguard/standalone]
     #[arg(long, env = "NETGUARD_DATA_DIR")]
     pub(crate) data_dir: Option<PathBuf>,
-    /// Address on which netguard-admin can connect [default: 127.0.0.1:7443]
-    #[arg(long, value_name = "ADDR:PORT")]
+    /// Address for commands, and after `netguard init` for other hosts [default: 127.0.0.1:7443]
+    #[arg(long, value_name = "ADDR:PORT", help_heading = "Listeners")]
     listen_agents: Option<SocketAddr>,
     /// Address for other coordinators, which can join after `netguard init` [default: 127.0.0.1:7444]
-    #[arg(long, value_name = "ADDR:PORT")]
+    #[arg(long, value_name = "ADDR:PORT", help_heading = "Listeners")]
     listen_peers: Option<SocketAddr>,
     /// Address for health and metrics of the coordinator [default: 127.0.0.1:9443]
-    #[arg(long, value_name = "ADDR:PORT")]
+    #[arg(long, value_name = "ADDR:PORT", help_heading = "Listeners")]
     listen_health: Option<SocketAddr>,
     /// Address for health and metrics of the sensor [default: 127.0.0.1:9444]
-    #[arg(long, value_name = "ADDR:PORT")]
+    #[arg(long, value_name = "ADDR:PORT", help_heading = "Listeners")]
     listen_sensor_metrics: Option<SocketAddr>,
     /// Address for health and metrics of the responder [default: 127.0.0.1:9445]
-    #[arg(long, value_name = "ADDR:PORT")]
+    #[arg(long, value_name = "ADDR:PORT", help_heading = "Listeners")]
     listen_responder_metrics: Option<SocketAddr>,
     /// Address for health and metrics of the relay, which runs if the configuration file has `outputs:` or `alerts:` [default: 127.0.0.1:9449]
-    #[arg(long, value_name = "ADDR:PORT")]
+    #[arg(long, value_name = "ADDR:PORT", help_heading = "Listeners")]
     listen_relay_metrics: Option<SocketAddr>,
     /// Address for health and metrics of the decoy [default: 127.0.0.1:9447]
-    #[arg(long, value_name = "ADDR:PORT")]
+    #[arg(long, value_name = "ADDR:PORT", help_heading = "Listeners")]
     listen_decoy_metrics: Option<SocketAddr>,
     /// Address of the web console [default: 127.0.0.1:7445]
-    #[arg(long, value_name = "ADDR:PORT")]
+    #[arg(long, value_name = "ADDR:PORT", help_heading = "Listeners")]
     listen_console: Option<SocketAddr>,
     /// Address for health and metrics of the web console [default: 127.0.0.1:9448]
-    #[arg(long, value_name = "ADDR:PORT")]
+    #[arg(long, value_name = "ADDR:PORT", help_heading = "Listeners")]
     listen_console_metrics: Option<SocketAddr>,
     /// OTLP collector for traces, such as http://host:4317
     #[arg(long, env = "NETGUARD_OTLP_ENDPOINT")]

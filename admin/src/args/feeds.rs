@@ -14,6 +14,9 @@ pub enum FeedCommand {
     #[command(alias = "catalog")]
     Catalogue,
     /// Add a feed of the catalogue, a URL or a file, or replace the file of a feed
+    #[command(
+        after_help = "Examples:\n  netguard-admin feeds add spamhaus-drop\n  netguard-admin feeds add partner https://partner.example/bad.txt --action block\n  netguard-admin feeds add mine drop.txt"
+    )]
     Add {
         /// The name of the feed, such as spamhaus-drop
         name: String,

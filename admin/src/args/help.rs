@@ -2,9 +2,15 @@
 
 use clap::{Arg, Command};
 
-/// Headings with their commands, the daily ones first.
+/// The commands that people need most, which `netguard` lists in its own help too.
+pub const EVERYDAY_COMMANDS: &str =
+    "status blocklist explain block unblock allowlist alerts hosts report top";
+/// The widest help, in columns. Longer lines are hard to read.
+const MAX_HELP_WIDTH: usize = 100;
+
+/// Headings with their commands.
 const GROUPS: [(&str, &str); 7] = [
-    ("Every day", "status blocklist explain block unblock allowlist alerts hosts report top"),
+    ("Every day", EVERYDAY_COMMANDS),
     ("Investigate", "suspects events watch detections flows campaigns capture audit"),
     (
         "Detection and enforcement",
@@ -25,18 +31,25 @@ pub(super) trait Arranged {
 
 impl Arranged for Command {
     fn arranged(self) -> Self {
-        let mut template = "{about-with-newline}\n{usage-heading} {usage}\n\n".to_owned();
-        for (heading, names) in GROUPS {
-            let commands = names.split(' ').filter_map(|name| self.find_subcommand(name));
-            template += &format!("{heading}:\n{}\n", commands.map(help_line).collect::<String>());
-        }
-        with_duration_names(self).help_template(template + "Options:\n{options}{after-help}")
+        with_groups(with_duration_names(self), &GROUPS)
     }
 }
 
-fn help_line(command: &Command) -> String {
-    let names: Vec<_> = [command.get_name()].into_iter().chain(command.get_visible_aliases()).collect();
-    format!("  {:<22}{}\n", names.join(", "), command.get_about().unwrap_or_default())
+/// Returns a program whose help lists its commands under headings. Each group has the names of its commands, separated by spaces.
+#[must_use]
+pub fn with_groups(program: Command, groups: &[(&str, &str)]) -> Command {
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n\n".to_owned();
+    for (heading, names) in groups {
+        let commands = names.split(' ').filter_map(|name| program.find_subcommand(name));
+        // Clap wraps a list of commands for the terminal, but not the text of a template.
+        let mut group = Command::new("group")
+            .subcommands(commands.cloned().zip(0..).map(|(command, place)| command.display_order(place)))
+            .disable_help_subcommand(true)
+            .max_term_width(MAX_HELP_WIDTH)
+            .help_template("{subcommands}");
+        template += &format!("{heading}:\n{}\n\n", group.render_help().to_string().trim_end());
+    }
+    program.max_term_width(MAX_HELP_WIDTH).help_template(template + "Options:\n{options}{after-help}")
 }
 
 fn with_duration_names(command: Command) -> Command {

@@ -33,6 +33,7 @@ fn concern(alert: &Alert) -> String {
 fn state(alert: &Alert) -> String {
     match alert.silenced_by {
         Some(silence) if alert.state == "open" => format!("silenced by {silence}"),
+        _ if alert.needs_nobody() => "noted".to_owned(),
         _ => alert.state.clone(),
     }
 }

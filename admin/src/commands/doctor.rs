@@ -94,13 +94,19 @@ pub(crate) async fn run(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let mut found = Findings::default();
-    match load_identity(&identity_directory(connection.identity.as_deref())) {
-        Ok(identity) => check_identity(&identity, SystemTime::now(), &mut found),
-        Err(failure) => found.add(Grade::Fault, "your identity", failure.to_string(), ""),
-    }
-    match cluster {
-        Ok(cluster) => check_cluster(cluster, &mut found).await,
-        Err(failure) => found.add(Grade::Fault, "cluster", failure.to_string(), ""),
+    let directory = identity_directory(connection.identity.as_deref());
+    if !directory.exists() && connection.server.is_empty() && host::is_only_protected() {
+        let remedy = "run `netguard status` here, and this command on a coordinator";
+        found.add(Grade::Notice, "cluster", "not checked, since this host is no coordinator", remedy);
+    } else {
+        match load_identity(&directory) {
+            Ok(identity) => check_identity(&identity, SystemTime::now(), &mut found),
+            Err(failure) => found.add(Grade::Fault, "your identity", failure.to_string(), ""),
+        }
+        match cluster {
+            Ok(cluster) => check_cluster(cluster, &mut found).await,
+            Err(failure) => found.add(Grade::Fault, "cluster", failure.to_string(), ""),
+        }
     }
     host::check(&mut found).await;
     output.show(&found)?;

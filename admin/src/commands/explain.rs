@@ -1,6 +1,6 @@
 //! `explain`: shows why something is blocked or not, and on which hosts.
 
-use super::{feeds::listings_table, locations};
+use super::{explain_briefly::Brief, feeds::listings_table, locations};
 use crate::{
     Failure,
     cluster::{Cluster, Retry},
@@ -200,26 +200,13 @@ pub(super) async fn fetch(
 pub(super) async fn show(
     query: String,
     traces: Option<TraceUrl>,
-    (all_hosts, full): (bool, bool),
+    (all_hosts, verbose): (bool, bool),
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let brief = !all_hosts && output.host_limit(None).is_some();
-    let mut shown = fetch(query, traces, brief, cluster).await?;
-    if !full && !all_hosts && output.format == crate::output::Format::Table {
-        shown.decisions.iter_mut().for_each(shorten);
-    }
-    output.show(&shown)
-}
-
-/// Removes the details that only an investigation needs.
-fn shorten(explained: &mut ExplainedDecision) {
-    let decision = &mut explained.decision;
-    (decision.first_packet_at, decision.threshold_at) = (None, None);
-    decision.sample_flows.clear();
-    // The reason names the kinds, with what was measured.
-    decision.kinds.retain(|kind| !decision.reason.contains(kind.as_str()));
-    decision.score_parts.clear();
+    let shown = fetch(query, traces, brief, cluster).await?;
+    if verbose || all_hosts { output.show(&shown) } else { output.show(&Brief(shown)) }
 }
 
 #[cfg(test)]

@@ -81,7 +81,7 @@ impl View for Models {
             (
                 "samples",
                 format!(
-                    "{windows} windows (one address in one minute) of {days:.1} days; a training needs {needed_windows} of {needed_days} days"
+                    "{windows} from {days:.1} days, each of one address in one minute; a training needs {needed_windows} from {needed_days} days"
                 ),
             ),
             ("hosts", hosts.to_string()),

@@ -113,7 +113,7 @@ async fn remaining_times_are_right_if_the_clock_of_this_host_is_ahead() {
 async fn an_explanation_links_to_the_trace_if_a_trace_url_is_given() {
     let fake = FakeCoordinator::start().await;
     let page = "http://jaeger:16686/trace/4bf92f3577b34da6a3ce929d0e0e4736";
-    let line = ["explain", "203.0.113.7", "--trace-url", "http://jaeger:16686/trace/{trace_id}"];
+    let line = ["explain", "203.0.113.7", "--verbose", "--trace-url", "http://jaeger:16686/trace/{trace_id}"];
     let (code, text, _) = run(&[&fake.address], &line).await;
     assert_eq!((code, text.contains(&format!("trace page    {page}\n"))), (0, true), "{text}");
     let (_, text, _) = run(&[&fake.address], &[&["-o", "json"], &line[..]].concat()).await;

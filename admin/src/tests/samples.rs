@@ -12,7 +12,11 @@ const SAMPLES: [(&str, &str, &[&str]); 42] = [
     ("block", "", &["block", "203.0.113.0/24"]),
     ("preview", "", &["block", "203.0.113.0/24", "--preview"]),
     ("unblock", "", &["unblock", "203.0.113.0/24"]),
-    ("explain", "", &["explain", "203.0.113.0/24", "--trace-url", "http://jaeger:16686/trace/{trace_id}"]),
+    (
+        "explain",
+        "",
+        &["explain", "203.0.113.0/24", "--verbose", "--trace-url", "http://jaeger:16686/trace/{trace_id}"],
+    ),
     ("allowlist", "", &["allowlist", "list"]),
     ("allowlist_check", "", &["allowlist", "check", "10.0.0.1"]),
     ("allowlist_add", "", &["allowlist", "add", "203.0.113.0/24"]),

@@ -258,8 +258,7 @@ impl ClusterService for ClusterServer {
     ) -> Result<Response<peer::ExplainSubjectResponse>, Status> {
         self.consensus.check_peer(request.extensions())?;
         let subject = request.into_inner().subject.ok_or(ConvertError::Missing { field: "subject" })?;
-        let notes = self.judge.explain(Subject::try_from(subject)?).await;
-        Ok(Response::new(peer::ExplainSubjectResponse { notes }))
+        Ok(Response::new(self.judge.explain(Subject::try_from(subject)?).await))
     }
 
     async fn try_policy(

@@ -42,7 +42,7 @@ use netguard_intel::Locations;
 use netguard_proto::{
     MAX_MESSAGE_BYTES, convert,
     ingest::SensorServiceServer,
-    peer::ExplainSubjectRequest,
+    peer::{ExplainSubjectRequest, ExplainSubjectResponse},
     v1::{
         TestPolicyRequest, content_service_server::ContentServiceServer,
         decision_service_server::DecisionServiceServer, responder_service_server::ResponderServiceServer,
@@ -308,20 +308,26 @@ impl EvidencePipeline {
 
     /// Queries the owner of a subject for its judge's knowledge about the subject, and for the reason if there is
     /// no decision.
-    pub async fn explain(&self, subject: Subject) -> Vec<String> {
+    pub async fn explain(&self, subject: Subject) -> ExplainSubjectResponse {
         let live = self.ownership.live();
         let own = self.consensus.cluster().borrow().node_id;
         let owner = shard::owner(&subject, &live).unwrap_or(own);
         if owner == own {
             return self.judge.explain(subject).await;
         }
-        let no_response = || vec![format!("coordinator {owner}, which judges {subject}, did not respond")];
+        let no_response = || ExplainSubjectResponse {
+            notes: vec![format!("coordinator {owner}, which judges {subject}, did not respond")],
+            scores: Vec::new(),
+        };
         let Some(mut client) = peer_client(&self.consensus, owner) else { return no_response() };
         let request = ExplainSubjectRequest { subject: Some(subject.clone().into()) };
         match tokio::time::timeout(EXPLAIN_TIMEOUT, client.explain_subject(request)).await {
             Ok(Ok(response)) => {
-                let notes = response.into_inner().notes.into_iter();
-                notes.filter_map(|note| convert::text("notes", note).ok()).collect()
+                let ExplainSubjectResponse { notes, scores } = response.into_inner();
+                let [notes, scores] = [notes, scores].map(|texts| {
+                    texts.into_iter().filter_map(|note| convert::text("notes", note).ok()).collect()
+                });
+                ExplainSubjectResponse { notes, scores }
             }
             _ => no_response(),
         }

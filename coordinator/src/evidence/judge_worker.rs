@@ -39,6 +39,7 @@ use netguard_judge::{
     self as judge, CopyPage, CopyRequest, DecisionChange, Excerpt, Explanation, Judge, PolicyPreview,
     PreviewedDecision,
 };
+use netguard_proto::peer::ExplainSubjectResponse;
 use proposals::ProposalQueue;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
@@ -195,9 +196,13 @@ impl JudgeHandle {
     }
 
     /// Describes what this coordinator's judge knows about a subject, and why there is no decision.
-    pub async fn explain(&self, subject: Subject) -> Vec<String> {
+    pub async fn explain(&self, subject: Subject) -> ExplainSubjectResponse {
         let explained = self.request(|explanations| JudgeQuery::Explain { subject, explanations }).await;
-        explained.iter().flatten().map(ToString::to_string).collect()
+        let all = explained.iter().flatten();
+        ExplainSubjectResponse {
+            scores: all.clone().filter(|it| it.is_about_score()).map(ToString::to_string).collect(),
+            notes: all.map(ToString::to_string).collect(),
+        }
     }
 
     /// Replaces the rules of all packs, by which the judge works from now on.

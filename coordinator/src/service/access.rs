@@ -170,7 +170,7 @@ pub(super) fn explain(ledger: &Ledger, address: IpAddr) -> Vec<String> {
             .map(|it| format!(", by {}", origin(ledger, it)))
             .unwrap_or_default();
         let limit = if rule.mode == Mode::Enforce {
-            ", unless a host spares it: see `netguard-admin access`"
+            ", unless it is logged in to that host or another exception holds: see `netguard-admin access`"
         } else {
             ""
         };

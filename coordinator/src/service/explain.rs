@@ -23,7 +23,7 @@ use netguard_proto::{
     json::Technique,
     v1::{Listing, OtherHosts},
 };
-use std::{collections::BTreeMap, sync::Arc};
+use std::{cmp::Ordering, collections::BTreeMap, sync::Arc};
 use tokio::task::JoinSet;
 
 /// The most active decisions shown with their effect on every host, and the most ended ones.
@@ -50,6 +50,8 @@ pub(crate) struct Explanation {
     pub(crate) decisions: Vec<ExplainedDecision>,
     /// What the judges know about the subject now, and what keeps a decision from being enforced.
     pub(crate) notes: Vec<String>,
+    /// Those of the notes that are about scores and thresholds.
+    pub(crate) scores: Vec<String>,
     pub(crate) revision: u64,
     /// Where the source is that was named, or that the named decision is about.
     pub(crate) location: Location,
@@ -229,8 +231,11 @@ impl Service {
         }
         let detected = ledger.detections().filter(|detection| target.includes(detection));
         notes.extend(detected.take(MAX_DETECTIONS).map(describe_detection));
+        let mut scores = Vec::new();
         if let Some(subject) = target.subject(&ledger) {
-            notes.extend(self.shared.pipeline.explain(subject).await);
+            let judged = self.shared.pipeline.explain(subject).await;
+            notes.extend(judged.notes);
+            scores = judged.scores;
         }
         if long_ago.is_none() {
             notes.extend(reasons_for_inaction(&ledger, &target, &live));
@@ -264,7 +269,11 @@ impl Service {
             );
         }
         notes.extend(excepted);
-        Explanation { decisions, notes, revision: ledger.revision(), location, listings }
+        // That decisions are enforced is what people expect.
+        scores.extend(
+            notes.iter().find(|note| *note == reason::effect_of_mode(policy::Mode::Enforce)).cloned(),
+        );
+        Explanation { decisions, notes, scores, revision: ledger.revision(), location, listings }
     }
 
     /// Returns the effect of each enforced decision on each host. All are requested at once, so that a coordinator
@@ -355,12 +364,12 @@ fn reasons_for_inaction(ledger: &Ledger, target: &ExplainTarget, live: &[Decisio
         ];
     }
     if let Some((prefix, entry)) = never_block {
-        let overlap = (entry.prefix != *prefix).then(|| format!(": it overlaps {}", entry.prefix));
-        notes.push(format!(
-            "{prefix} is never blocked{} ({})",
-            overlap.unwrap_or_default(),
-            entry.why.trim_end_matches(": ")
-        ));
+        let (spared, why) = (entry.prefix, entry.why.trim_end_matches(": "));
+        notes.push(match spared.prefix_len().cmp(&prefix.prefix_len()) {
+            Ordering::Equal => format!("{prefix} is never blocked ({why})"),
+            Ordering::Less => format!("{prefix} is never blocked: it overlaps {spared} ({why})"),
+            Ordering::Greater => format!("{prefix} contains {spared}, which is never blocked ({why})"),
+        });
     } else if live.is_empty() && !matches!(target, ExplainTarget::Decision(_)) {
         notes.push(reason::effect_of_mode(ledger.policy().mode).to_owned());
     }
@@ -416,6 +425,8 @@ mod tests {
         assert_eq!(notes, ["127.0.0.1 is never blocked: it overlaps 127.0.0.0/8 (loopback)"]);
         let notes = reasons_for_inaction(&ledger, &ExplainTarget::parse("::1").unwrap(), &[]);
         assert_eq!(notes, ["::1 is never blocked (loopback)"]);
+        let notes = reasons_for_inaction(&ledger, &ExplainTarget::parse("126.0.0.0/7").unwrap(), &[]);
+        assert_eq!(notes[0], "126.0.0.0/7 contains 127.0.0.0/8, which is never blocked (loopback)");
         let notes = reasons_for_inaction(&ledger, &ExplainTarget::parse("192.0.2.1").unwrap(), &[]);
         assert_eq!(
             notes,

@@ -134,8 +134,9 @@ impl Service {
         let ledger = self.ledger();
         if to <= ledger.version() {
             let current = ledger.version();
-            let outcome =
-                format!("the cluster uses version {current}; not all coordinators support a newer one");
+            let outcome = format!(
+                "nothing to upgrade: the cluster uses version {current}, the newest that all its coordinators support"
+            );
             return Ok(self.written(ledger.log_index(), outcome));
         }
         let in_words = |_: &Outcome| format!("the cluster now uses version {to}");

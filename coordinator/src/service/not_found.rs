@@ -24,8 +24,8 @@ pub(super) fn describe_covering_decision(ledger: &Ledger, source: Prefix) -> Opt
         .find(|decision| !decision.is_simulated())?;
     let network = target.source()?;
     Some(format!(
-        "{source} is {} with {target}: `netguard-admin unblock {network}` lifts that, and so does \
-         `netguard-admin allowlist add {source}`, which also protects {source} from later decisions",
+        "{source} is {} with {target}: `netguard-admin allowlist add {source}` frees only this address, and \
+         `netguard-admin unblock {network}` the whole network",
         participle(*verb)
     ))
 }

@@ -89,6 +89,7 @@ fn write_report(past: PastView<'_>, query: &CountQuery, report: Report) -> v1::R
         categories: Some(write_ranking(report.categories)),
         kinds: Some(write_ranking(report.kinds)),
         sources: Some(write_ranking(report.sources)),
+        likely_mistakes: Some(write_ranking(report.likely_mistakes)),
         countries: Some(write_ranking(report.countries)),
         networks: Some(write_ranking(report.networks)),
         hosts: Some(write_ranking(report.hosts)),

@@ -181,7 +181,7 @@ async fn sensors_and_decoys_report_only_what_fits_their_roles() {
     let guessing = |proof| record(STRANGER, proof, &[Fact::WebLogin; 20]);
     sensor.report(vec![touch(STRANGER, ACT)], vec![session("root")]).await;
     decoy.report(vec![guessing(Proof::Handshake), guessing(Proof::Decoy)], vec![]).await;
-    assert_eq!(cluster.running.pipeline.explain(guessing(Proof::None).subject).await, [""; 0]);
+    assert_eq!(cluster.running.pipeline.explain(guessing(Proof::None).subject).await.notes, [""; 0]);
     assert_eq!(events(&cluster, "decoy_session").await, []);
     sensor.report(vec![guessing(Proof::Handshake)], vec![]).await;
     assert_eq!(decision(&cluster, Verb::Block, STRANGER).await.origin, Origin::Detector);

@@ -39,10 +39,10 @@ const PATIENCE: Duration = TIMEOUT;
 struct Bouncer(Child);
 
 impl Bouncer {
-    /// Starts the bouncer in the mode that docs/crowdsec-fail2ban.md recommends. `access` contains the settings for its
+    /// Starts the bouncer in the mode that docs/reference/crowdsec-fail2ban.md recommends. `access` contains the settings for its
     /// connection to NetGuard.
     fn start(dir: &Path, access: &str) -> Self {
-        let documented = include_str!("../../../docs/crowdsec-fail2ban.md");
+        let documented = include_str!("../../../docs/reference/crowdsec-fail2ban.md");
         let mode = documented.lines().find_map(|line| line.strip_prefix("mode: ")).unwrap();
         Self::start_in_mode(mode, dir, access)
     }

@@ -17,6 +17,7 @@ mod collect;
 mod compare;
 mod concern;
 mod due;
+mod headline;
 mod problem;
 mod route;
 mod sent;
@@ -31,6 +32,7 @@ pub use collect::{Collector, MAX_SIGNS_SUMMARY};
 pub use compare::{ABSENCE, AgentState, compare, expiring, lifted};
 pub use concern::Concern;
 pub use due::{DueMessage, Schedule, due};
+pub use headline::{Headline, capitalised};
 pub use problem::{
     AGENT_GONE, ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, FIREWALL_CHANGED, IDENTITY_COPIED, NOT_EFFECTIVE,
     Problem, is_known_kind,

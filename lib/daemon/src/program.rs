@@ -18,6 +18,11 @@ pub fn run(name: &str, runtime: &mut Builder, command: impl Future<Output = anyh
         }
         Err(error) => Err(anyhow::anyhow!("cannot start: {error}; check this process's limits (ulimit -a)")),
     };
+    report(name, result)
+}
+
+/// Prints the error of a command after the program's name, and returns the exit code.
+pub fn report(name: &str, result: anyhow::Result<()>) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

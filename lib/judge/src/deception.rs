@@ -187,8 +187,9 @@ impl Judge {
                 continue;
             }
             let traits = traits_of(state);
-            let behaviour = (is_user || !traits.is_empty())
-                .then(|| Box::new(Behaviour { traits, is_user, ..Behaviour::default() }));
+            let behaviour = (is_user || !traits.is_empty()).then(|| {
+                Box::new(Behaviour { traits, is_user, had_successes: is_user, ..Behaviour::default() })
+            });
             let proposal = Proposal {
                 behaviour,
                 ..finding.into_proposal(verb, Target::of_source(Prefix::host(source), ports), case)

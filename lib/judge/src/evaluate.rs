@@ -142,8 +142,9 @@ pub(super) fn evaluate(
         propose(key, state, case, sensors, &assessment, signature)
     };
     if let Some(proposal) = &mut proposal {
-        if standing == Standing::User && !case.policy.lacks_scopes {
-            proposal.behaviour.get_or_insert_default().is_user = true;
+        if matches!(standing, Standing::Visitor | Standing::User) && !case.policy.lacks_scopes {
+            let behaviour = proposal.behaviour.get_or_insert_default();
+            (behaviour.is_user, behaviour.had_successes) = (standing == Standing::User, true);
         }
         let mut proposed = PastProposal::of(proposal, signature, alert, now);
         // Rules that only report are never enforced, whatever the mode.

@@ -80,6 +80,17 @@ pub enum Explanation {
     },
 }
 
+impl Explanation {
+    /// Returns whether it is about scores and thresholds, and not about what the subject did.
+    #[must_use]
+    pub const fn is_about_score(&self) -> bool {
+        matches!(
+            self,
+            Self::Evidence(_) | Self::ActScore { .. } | Self::Proposed { .. } | Self::Reported { .. }
+        )
+    }
+}
+
 /// Lines of one host's log that name a subject.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoggedLines {

@@ -129,6 +129,7 @@ struct Counting<'a> {
     counters: Counters<'a>,
     groups: Groups,
     sources: Ranker<Source>,
+    likely_mistakes: Ranker<Source>,
     counted_sources: u64,
     /// The number of decisions for each list of techniques.
     techniques: Vec<u64>,
@@ -151,6 +152,7 @@ impl Index {
             counters: Counters::new(query, &self.names, hasher),
             groups: Groups { numbers, groups: Vec::new(), decisions: Vec::new() },
             sources: Ranker::new(query.top),
+            likely_mistakes: Ranker::new(query.top),
             counted_sources: 0,
             techniques: vec![0; self.names.techniques.count()],
             imported: BTreeMap::new(),
@@ -221,14 +223,15 @@ impl Counting<'_> {
         let (names, since, groups) = (&self.index.names, self.query.period.start, &self.groups);
         for group in &groups.groups {
             self.counted_sources += 1;
-            let mut own = Counter::default();
+            let (mut own, mut had_successes) = (Counter::default(), false);
             for row in groups.decisions_of(group) {
                 self.counters.add_decision(row, self.counted_sources);
                 if row.at >= since {
                     own.add_decision(row, self.counted_sources);
+                    had_successes |= row.had_successes != 0;
                 }
             }
-            self.sources.offer(group.source, Tally { packets: group.packets, ..own.tally }, |source| {
+            let describe = |source| {
                 let mut services: BTreeMap<u16, u64> = BTreeMap::new();
                 for row in groups.decisions_of(group).filter(|row| row.at >= since) {
                     *services.entry(row.service).or_default() += 1;
@@ -240,7 +243,12 @@ impl Counting<'_> {
                     service: usual_service(names, services.into_iter()),
                     ..Ranked::default()
                 }
-            });
+            };
+            let tally = Tally { packets: group.packets, ..own.tally };
+            self.sources.offer(group.source, tally, describe);
+            if had_successes {
+                self.likely_mistakes.offer(group.source, tally, describe);
+            }
         }
         self.groups.numbers.clear();
         self.groups.groups.clear();
@@ -280,6 +288,7 @@ impl Counting<'_> {
             categories: rank(categories, usize::MAX, named),
             kinds: rank(by_name(&names.kinds, &counters.kinds), usize::MAX, named),
             sources: sources.finish(),
+            likely_mistakes: self.likely_mistakes.finish(),
             countries: rank(by_name(&names.countries, &counters.countries), top, named),
             networks: rank(networks, top, network),
             hosts: rank(by_name(&names.hosts, &counters.hosts), top, host),

@@ -178,7 +178,9 @@ impl Index {
         };
         if !is_new {
             let Some((number, row)) = decision else { return Ok(()) };
-            return self.table.replace(number, &Row { expires_at, ..row });
+            let had_successes =
+                row.had_successes | u8::from(details.as_ref().is_some_and(|it| it.had_successes));
+            return self.table.replace(number, &Row { expires_at, had_successes, ..row });
         }
         let Some(mut row) = self.describe(Row { id: id.0, expires_at, ..new }, event) else { return Ok(()) };
         // No event says that a simulated decision ends when an enforced one replaces it.
@@ -231,6 +233,7 @@ impl Index {
         row.techniques = self.names.techniques.add(techniques.join(" ").as_str());
         row.category = if row.is_imported() { 0 } else { Category::of_kinds(kinds).code() };
         row.simulated = event.decision.is_simulated().into();
+        row.had_successes = details.as_ref().is_some_and(|it| it.had_successes).into();
         let sensors = details.iter().flat_map(|details| &details.sensors);
         let hosts = sensors.map(|host| self.names.hosts.add(host.as_str())).filter(|host| *host != 0);
         row.hosts.iter_mut().zip(hosts).for_each(|(place, host)| *place = host);

@@ -56,6 +56,8 @@ pub struct Report {
     pub categories: Ranking,
     pub kinds: Ranking,
     pub sources: Ranking,
+    /// Those of the sources that had logged in or used a website before a decision about them.
+    pub likely_mistakes: Ranking,
     pub countries: Ranking,
     pub networks: Ranking,
     pub hosts: Ranking,

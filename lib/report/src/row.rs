@@ -108,6 +108,7 @@ row! {
     origin: u8,
     category: u8,
     simulated: u8,
+    had_successes: u8,
 }
 
 /// An enumeration that rows contain.

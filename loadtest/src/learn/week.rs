@@ -94,7 +94,7 @@ impl Week {
         let found = intruded.pass_hour(self.first_hour + 7 * 24, Some(Behaviour::Spreading)).await?;
         ensure!(found == 1, "the planted behaviour led to {found} findings");
         self.wait_for("alerts", |alerts| alerts.to_string().contains(&address)).await?;
-        let explain = format!("explain {address}");
+        let explain = format!("explain {address} --verbose");
         self.show(
             "Day 7: one host begins to connect to many others. Nothing is blocked.",
             &["alerts", &explain, "blocklist"],

@@ -45,5 +45,5 @@ fn every_attack_is_stopped_on_all_hosts_and_the_innocent_client_is_served() {
     assert_eq!(result["attackers_shown"], 4, "the overview counts each source but the spoofed ones");
     assert_eq!(result["decoy_hosts_enforced"], 4);
     assert!(result["listed_alert"].as_str().unwrap().contains("botnet-servers"), "{result}");
-    assert!(result["mail"].as_str().unwrap().contains("port_scan"), "{}", result["mail"]);
+    assert!(result["mail"].as_str().unwrap().contains("Port scan on host-"), "{}", result["mail"]);
 }

@@ -2,6 +2,7 @@
 
 use super::format_iso;
 use crate::v1;
+use netguard_core::{alert::Problem, kind::Kind};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -46,6 +47,16 @@ shown! {
         pub acknowledged_until_us: u64 = acknowledged.until,
         /// The silence because of which nobody is notified.
         pub silenced_by: Option<u64> = Some(alert.silenced_by).filter(|silence| *silence > 0),
+    }
+}
+
+impl Alert {
+    /// Returns whether it only records an attack that NetGuard deals with, and ends by itself.
+    #[must_use]
+    pub fn needs_nobody(&self) -> bool {
+        let is_for_people = Problem::of_kind(&self.kind).is_some()
+            || matches!(Kind::built_in(&self.kind), Some(Kind::Model | Kind::UnknownLogin));
+        self.state == "open" && matches!(self.severity.as_str(), "notice" | "informational") && !is_for_people
     }
 }
 

@@ -101,12 +101,33 @@ impl Technique {
     }
 }
 
+impl SharedTrait {
+    /// Returns what the sources have in common. Names, paths and probes are stored only as digests, which say nothing to people.
+    #[must_use]
+    pub fn in_words(&self) -> String {
+        let text = &self.text;
+        match self.kind.as_str() {
+            "users" => "the same list of account names".to_owned(),
+            "paths" => "the same list of web paths".to_owned(),
+            "probes" => "the same service probes".to_owned(),
+            "ssh_banner" => format!("the SSH client {text}"),
+            "ja4" => format!("the TLS fingerprint {text}"),
+            kind => format!("{kind} {text}"),
+        }
+    }
+}
+
 impl Campaign {
     /// Returns its two most widely shared traits in one line.
     #[must_use]
     pub fn main_traits(&self) -> String {
-        let traits = self.traits.iter().take(2).map(|shared| format!("{} {}", shared.kind, shared.text));
-        traits.collect::<Vec<_>>().join("; ")
+        let mut traits: Vec<String> = Vec::new();
+        for words in self.traits.iter().map(SharedTrait::in_words) {
+            if traits.len() < 2 && !traits.contains(&words) {
+                traits.push(words);
+            }
+        }
+        traits.join("; ")
     }
 }
 

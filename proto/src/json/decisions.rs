@@ -135,6 +135,17 @@ shown! {
 }
 
 impl Decision {
+    /// Returns what its target is while it holds, such as `blocked`.
+    #[must_use]
+    pub fn past_verb(&self) -> &'static str {
+        match self.verb {
+            "block" => "blocked",
+            "throttle" => "throttled",
+            "shield" => "shielded",
+            _ => "restricted",
+        }
+    }
+
     /// Returns the target for people, with its holes and the ports of a scoped block.
     #[must_use]
     pub fn target_text(&self) -> String {

@@ -92,7 +92,7 @@ impl DecoyModel {
             Some((chain, lstm)) => format!(
                 "{used}; loss in bits a command: chain {chain:.2}, LSTM {lstm:.2} ({sessions} different sessions)"
             ),
-            None => format!("{used}; too few different sessions to compare chain and LSTM ({sessions})"),
+            None => format!("{used}; it has learned from {sessions} different sessions so far"),
         }
     }
 }

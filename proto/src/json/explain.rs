@@ -20,6 +20,9 @@ pub struct Explanation {
     pub locations: LocationSource,
     /// What feeds say about it, the highest confidence first.
     pub listings: Vec<Listing>,
+    /// Those of the notes that are about scores and thresholds.
+    #[serde(skip)]
+    pub scores: Vec<String>,
 }
 
 #[derive(Debug, Serialize, JsonSchema)]
@@ -114,11 +117,26 @@ impl Explanation {
     /// Converts the response to `query`.
     #[must_use]
     pub fn new(query: String, explanation: v1::Explanation) -> Self {
-        let v1::Explanation { decisions, notes, revision, location, locations, listings } = explanation;
+        let v1::Explanation { decisions, notes, revision, location, locations, listings, scores } =
+            explanation;
         let decisions = decisions.into_iter().map(ExplainedDecision::from).collect();
         let (location, locations) = (location.map(Location::from), locations.unwrap_or_default().into());
         let listings = listings.into_iter().map(Into::into).collect();
-        Self { query, decisions, notes, revision, location, locations, listings }
+        Self { query, decisions, notes, revision, location, locations, listings, scores }
+    }
+
+    /// Returns the notes that are understood without knowing how scores work.
+    pub fn plain_notes(&self) -> impl Iterator<Item = &str> {
+        self.notes.iter().filter(|note| !self.scores.contains(note)).map(|note| self.without_subject(note))
+    }
+
+    /// Returns the other notes.
+    pub fn score_notes(&self) -> impl Iterator<Item = &str> {
+        self.scores.iter().map(|note| self.without_subject(note))
+    }
+
+    fn without_subject<'a>(&self, note: &'a str) -> &'a str {
+        note.strip_prefix(&self.query).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(note)
     }
 }
 

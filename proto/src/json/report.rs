@@ -113,6 +113,9 @@ pub struct Report {
     pub by_category: BTreeMap<String, Tally>,
     pub top_kinds: Vec<Ranked>,
     pub top_sources: Vec<Ranked>,
+    /// Those of the sources that had logged in or used a website before a decision about them. Missing if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub likely_mistakes: Vec<Ranked>,
     pub top_countries: Vec<Ranked>,
     pub top_networks: Vec<Ranked>,
     pub top_hosts: Vec<Ranked>,
@@ -183,6 +186,7 @@ impl From<v1::Report> for Report {
             by_category: categories.into_iter().map(|row| (row.key, row.tally)).collect(),
             top_kinds,
             top_sources: rows("top_sources", report.sources, |row, key| row.source = key),
+            likely_mistakes: rows("likely_mistakes", report.likely_mistakes, |row, key| row.source = key),
             top_countries: rows("top_countries", report.countries, |row, key| {
                 row.location.get_or_insert_default().country = key;
             }),

@@ -72,21 +72,13 @@ pub(super) fn sections(report: &Report) -> Vec<Section> {
         Section { title, labels, counts: COUNTS, rows: rows.iter().map(row).collect() }
     };
     let mut sections = vec![
+        ranking(LIKELY_MISTAKES, "likely_mistakes", &report.likely_mistakes, SOURCE_LABELS, source),
         series(report),
         ranking("Kinds", "top_kinds", &report.top_kinds, &["kind", "attack"], |row| {
             let title = Some(kind_title(&row.key)).filter(|title| *title != row.key);
             vec![row.key.clone(), title.unwrap_or_default().to_owned()]
         }),
-        ranking(
-            "Sources",
-            "top_sources",
-            &report.top_sources,
-            &["source", "country", "network", "service"],
-            |row| {
-                let country = row.location.as_ref().and_then(|location| location.country.clone());
-                vec![row.key.clone(), country.unwrap_or_default(), network(row), service(row)]
-            },
-        ),
+        ranking("Sources", "top_sources", &report.top_sources, SOURCE_LABELS, source),
         ranking("Countries", "top_countries", &report.top_countries, &["country"], |row| {
             vec![row.key.clone()]
         }),
@@ -117,10 +109,17 @@ pub(super) fn notes(report: &Report) -> Vec<String> {
     notes
 }
 
+const LIKELY_MISTAKES: &str = "Likely false positives: these addresses also logged in or used a website";
+const SOURCE_LABELS: &[&str] = &["source", "country", "network", "service"];
 const COUNTS: &[&str] = &["decisions", "simulated", "attackers", "packets"];
 
 fn counts(tally: &Tally) -> Vec<u64> {
     vec![tally.decisions, tally.simulated, tally.attackers, tally.packets]
+}
+
+fn source(row: &Ranked) -> Vec<String> {
+    let country = row.location.as_ref().and_then(|location| location.country.clone());
+    vec![row.key.clone(), country.unwrap_or_default(), network(row), service(row)]
 }
 
 fn network(row: &Ranked) -> String {

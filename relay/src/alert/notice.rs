@@ -26,6 +26,9 @@ pub(super) struct Notice {
     /// The highest severity of its alerts.
     pub(super) severity: Severity,
     pub(super) title: String,
+    /// What happened and where, in the words of people. `None`: the title says it.
+    #[serde(skip)]
+    pub(super) subject: Option<String>,
     pub(super) text: String,
     /// The page of the alerts in the web console. Empty if its address is unknown.
     pub(super) link: String,
@@ -109,6 +112,7 @@ impl Notice {
             kind: plain(kind),
             severity,
             title: String::new(),
+            subject: None,
             text: String::new(),
             link: String::new(),
             remedy: Problem::of_kind(kind).map_or("", |problem| problem.remedy),
@@ -121,6 +125,7 @@ impl Notice {
             incident: format!("{cluster}/{kind}"),
         };
         notice.title = text::title(&notice);
+        notice.subject = text::subject(&notice);
         notice.text = text::body(&notice);
         notice
     }
@@ -134,6 +139,7 @@ impl Notice {
             kind: "test".to_owned(),
             severity: Severity::Notice,
             title: "NetGuard: test message".to_owned(),
+            subject: None,
             text: format!("This message tests the channel {channel}. There is no alert."),
             link: String::new(),
             remedy: "",
@@ -165,6 +171,11 @@ impl Notice {
         let place = format!(" on {}", plain(host));
         if !host.is_empty() && !self.title.ends_with(&place) {
             self.title.push_str(&place);
+        }
+        if let Some(subject) =
+            self.subject.as_mut().filter(|it| !host.is_empty() && !it.contains(&plain(host)))
+        {
+            subject.push_str(&format!(" ({})", plain(host)));
         }
         self
     }

@@ -1,6 +1,7 @@
 //! The texts of messages.
 
 use super::notice::{Notice, NoticeAlert};
+use netguard_core::alert::Headline;
 use std::fmt::Write as _;
 
 /// Maximum number of alerts that a text describes.
@@ -8,7 +9,6 @@ const MAX_DESCRIBED: usize = 20;
 
 /// Returns the title, such as `prod: warning: port_scan on web-1`.
 pub(super) fn title(notice: &Notice) -> String {
-    let state = if notice.alerts.iter().all(|alert| alert.is_over) { "over" } else { notice.severity.name() };
     let concern = match notice.alerts.as_slice() {
         [alert] => match (alert.host.as_str(), alert.group.as_str()) {
             ("", "") => String::new(),
@@ -17,7 +17,31 @@ pub(super) fn title(notice: &Notice) -> String {
         },
         alerts => format!(", {} alerts", alerts.len() + notice.unlisted),
     };
-    format!("{}: {state}: {}{concern}", notice.cluster, notice.kind)
+    format!("{}: {}: {}{concern}", notice.cluster, state(notice), notice.kind)
+}
+
+fn state(notice: &Notice) -> &'static str {
+    if notice.alerts.iter().all(|alert| alert.is_over) { "over" } else { notice.severity.name() }
+}
+
+/// Returns the subject of a mail, such as `prod: warning: Port scan on web-1 from 203.0.113.7`. It begins like the title, by which
+/// people filter their mail.
+pub(super) fn subject(notice: &Notice) -> Option<String> {
+    let first = notice.alerts.first()?;
+    let place =
+        if first.group.is_empty() { first.host.clone() } else { format!("hosts {}-…", first.group) };
+    let headline = Headline {
+        kind: &notice.kind,
+        summary: &first.summary,
+        place: &place,
+        sources: first.sources,
+        named_sources: &first.named_sources,
+    };
+    let more = match notice.alerts.len() + notice.unlisted {
+        1 => String::new(),
+        all => format!(", and {} more", all - 1),
+    };
+    Some(format!("{}: {}: {}{more}", notice.cluster, state(notice), headline.sentence()))
 }
 
 /// Returns the text of a message without a template.

@@ -39,6 +39,17 @@ impl<B: Backend> Enforcer<B> {
         }
     }
 
+    /// Takes back the lifts of all decisions that stop an address, also if they were made for another address of its network.
+    pub(crate) fn end_lifts_for(&mut self, address: IpAddr) {
+        let entries =
+            self.mirror.desired().entries().filter(|entry| concerns(&Element::from_entry(entry), address));
+        let decisions: Vec<_> = entries.map(|entry| entry.decision).collect();
+        self.lifts.remove(&address);
+        for lifted in self.lifts.values_mut().flatten() {
+            lifted.retain(|id| !decisions.contains(id));
+        }
+    }
+
     /// Returns the elements of the firewall that stop an address.
     pub(crate) fn rules_for(&self, address: IpAddr, now: Timestamp) -> Vec<(Element, Timestamp)> {
         let all = self.actual.elements.iter().map(|(element, expires_at)| (*element, *expires_at));

@@ -75,10 +75,10 @@ impl<B: Backend> Service<B> {
     pub(super) async fn answer(&mut self, request: Request) -> Answer {
         let (address, before) = (request.address(), self.find(request.address()));
         match request {
-            Request::Lift(_) if !before.is_empty() => self.enforcer.lifts.insert(address, None),
-            Request::Restore(_) => self.enforcer.lifts.remove(&address),
+            Request::Lift(_) if !before.is_empty() => drop(self.enforcer.lifts.insert(address, None)),
+            Request::Restore(_) => self.enforcer.end_lifts_for(address),
             Request::Lift(_) | Request::Explain(_) => return Ok(before),
-        };
+        }
         tracing::warn!(?request, "root has changed the blocks of this host");
         if self.enforcer.mirror.position().is_some() {
             self.enforcer.mark_all_changed();
@@ -102,6 +102,8 @@ impl<B: Backend> Service<B> {
             .map(|entry| (Element::from_entry(&entry), entry.expires_at, Some(entry.decision)));
         let mut found: Vec<_> = entries
             .filter(|(element, expires_at, _)| *expires_at > now() && concerns(element, address))
+            // An allowed address is a hole in the block of its network.
+            .filter(|(element, ..)| desired.parts_of(*element).any(|part| concerns(&part, address)))
             .collect();
         if found.is_empty() {
             found.extend(rules.iter().map(|(element, expires_at)| (*element, *expires_at, None)));

@@ -26,6 +26,7 @@ use netguard_relay::config::RelayConfig;
 use netguard_responder::{config::ResponderConfig, emergency_stop::EmergencyStop};
 use netguard_sensor::config::SensorConfig;
 use std::{
+    ffi::OsString,
     net::SocketAddr,
     path::{Path, PathBuf},
 };
@@ -41,13 +42,32 @@ pub(super) const IS_COPY: &str = "this machine has the identity of another one: 
 pub(crate) struct Place {
     /// One directory for settings, data and logs; the programs then run without systemd [default: /etc/netguard and /var/lib/netguard]
     #[arg(long, alias = "dir", env = "NETGUARD_DATA_DIR", value_name = "DIR")]
-    pub(super) data_dir: Option<PathBuf>,
+    pub(crate) data_dir: Option<PathBuf>,
 }
 
 impl Place {
     /// Sends a request to the responder of this host.
     pub(crate) async fn send(self, request: netguard_responder::local::Request) -> anyhow::Result<()> {
         request.send(&Host::find(&self, None)?.directory(Role::Responder)?).await
+    }
+
+    /// Returns whether this is root on a host that enforces decisions.
+    pub(crate) fn has_responder(&self) -> bool {
+        Host::find(self, None)
+            .and_then(|host| host.roles())
+            .is_ok_and(|roles| roles.contains(&Role::Responder))
+    }
+
+    /// Returns the command line with which the responder runs `panic` or `resume` for this host. Settings that cannot be read must not
+    /// prevent these commands, so the responder's defaults stand in for them.
+    pub(crate) fn responder_command(&self, command: &str) -> Vec<OsString> {
+        let host = Host::find(self, None).ok();
+        let data_dir = host.as_ref().and_then(|host| host.directory(Role::Responder).ok());
+        let data_dir = data_dir.or_else(|| Some(self.data_dir.as_ref()?.join(Role::Responder.name())));
+        let run_dir = host.and_then(|host| host.responder().ok()).map(|config| config.run_dir);
+        let options = [("--data-dir", data_dir), ("--run-dir", run_dir)];
+        let options = options.into_iter().filter_map(|(name, path)| Some([name.into(), path?.into()]));
+        ["netguard", command].map(OsString::from).into_iter().chain(options.flatten()).collect()
     }
 
     pub(crate) async fn stop(self) -> anyhow::Result<()> {

@@ -78,7 +78,7 @@ impl Init {
         let mut text = String::from(if enforces {
             " Decisions are enforced."
         } else {
-            " Decisions are only shown until you run `sudo netguard init --enforce`."
+            " Decisions are only shown until you run `sudo netguard policy apply --mode enforce`."
         });
         text += &(notes + allowed.as_str());
         let [agents, peers] = addresses;

@@ -28,7 +28,7 @@ const NO_TOKEN: &str = "a token is missing: `sudo netguard init --tokens` on the
 
 #[derive(Debug, Args)]
 pub(crate) struct Join {
-    /// Token from `netguard init` or `netguard-admin token create`, or `-` for standard input [default: prompt for it, unless the host has joined]
+    /// Token from `netguard init` or `netguard token create`, or `-` for standard input [default: prompt for it, unless the host has joined]
     #[arg(env = "NETGUARD_TOKEN", hide_env_values = true)]
     token: Option<String>,
     /// File with the token, which keeps it out of the list of processes

@@ -209,7 +209,7 @@ impl<'a> Setup<'a> {
                 "NetGuard runs in the background without systemd, with logs in {directory}. Repeat this command after a boot or a crash; `netguard stop` ends it."
             );
             if options.place.data_dir.is_some() {
-                remark!("`netguard` and `netguard-admin` find it with NETGUARD_DATA_DIR={directory}");
+                remark!("Other commands find it with --data-dir, or with NETGUARD_DATA_DIR={directory}");
             }
         }
         if options.output == Format::Json {
@@ -220,7 +220,10 @@ impl<'a> Setup<'a> {
             say!("{report:#}");
         } else {
             let already = if has_changed { "" } else { "already " };
-            say!("This host is {already}protected as {name}, in the fleet {cluster}.{text}");
+            say!(
+                "This host is {already}protected as {name}, in the fleet {cluster}.{}",
+                netguard_daemon::terminal::for_reader(text)
+            );
         }
         warnings.iter().for_each(|warning| remark!("\nWarning: {warning}"));
         if options.foreground {

@@ -4,7 +4,7 @@ use super::host::{Host, Place};
 use clap::{Args, ValueEnum};
 use netguard_cluster::node::Node;
 use netguard_core::identity::Role;
-use netguard_daemon::{remark, say};
+use netguard_daemon::{remark, say, terminal::for_reader};
 use serde_json::json;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -16,7 +16,7 @@ pub(super) enum Format {
 #[derive(Debug, Args)]
 pub(crate) struct Status {
     #[command(flatten)]
-    place: Place,
+    pub(crate) place: Place,
     /// Output format
     #[arg(short, long, value_enum, default_value = "table")]
     output: Format,
@@ -64,11 +64,11 @@ impl Status {
                 Format::Json => admin.json(&["status"]).await.map(|fleet| report["fleet"] = fleet),
             };
             queried.unwrap_or_else(|error| {
-                remark!("{error:#}\n`netguard-admin status` also tries the other coordinators")
+                remark!("{error:#}\n`netguard admin status` also tries the other coordinators")
             });
         }
         match self.output {
-            Format::Table => say!("{}", table.trim_end()),
+            Format::Table => say!("{}", for_reader(table.trim_end())),
             Format::Json => say!("{report:#}"),
         }
         if let Some(role) = failing {

@@ -79,7 +79,7 @@ async fn a_feed_keeps_its_entries_through_bad_days_and_status_names_each() -> an
         in_its_mounts("umount --lazy $0")?;
         prints(&host, "feeds refresh bad", &["is held, with 3000 addresses"]);
         prints(&host, "status", &["feeds accept bad"]);
-        prints(&host, "explain 21.0.20.0", &["bad", "CONFIDENCE"]);
+        prints(&host, "explain 21.0.20.0", &["listed by", "bad (confidence"]);
         prints(&host, "feeds accept bad", &["is ok, with 1400 addresses"]);
         prints(&host, "-o json explain 21.0.20.0", &["\"listings\": []"]);
         prints(&host, "feeds set bad --confidence 80 --reliability 50", &["feeds.sources"]);
@@ -129,7 +129,7 @@ async fn a_listed_url_is_an_alert_and_blocks_follow_their_feed() -> anyhow::Resu
         .await;
         prints(
             &host,
-            &format!("explain {}", host.namespace.address()),
+            &format!("explain {} --verbose", host.namespace.address()),
             &["drop.sh", "confidence 50", "T1071"],
         );
         prints(&host, "explain http://shop.example/index.html", &["no feed lists it"]);
@@ -152,7 +152,7 @@ async fn a_listed_url_is_an_alert_and_blocks_follow_their_feed() -> anyhow::Resu
         prints(&host, "feeds set bad --action block", &["it blocks 2"]);
         eventually("only the outgoing block has ended", || can_send() && in_kernel(&attacker.to_string()))
             .await;
-        prints(&host, "explain 21.0.0.1", &["in every policy mode", "undated"]);
+        prints(&host, "explain 21.0.0.1 --verbose", &["in every policy mode", "undated"]);
         prints(&host, "unblock 21.0.0.1", &["blocks it again"]);
         prints(&host, "feeds show bad", &["1 blocked"]);
         prints(&host, &upload, &["it blocks 2"]);

@@ -49,6 +49,45 @@ mod long {
     }
 
     #[tokio::test]
+    async fn the_everyday_commands_need_only_the_program_netguard() -> anyhow::Result<()> {
+        if !has_root() {
+            return Ok(());
+        }
+        in_world(async |world| {
+            let host = Machine::new(world, &world.coordinators[0], "c1");
+            host.set_up("init")?;
+            host.run(&format!("block {ATTACKER} --reason spam"))?;
+            host.blocks().await?;
+            let explained = host.run(&format!("explain {ATTACKER}"))?;
+            assert!(explained.contains(&format!("`netguard unblock {ATTACKER}`")), "{explained}");
+
+            assert!(host.output("panic").contains("`netguard resume`"));
+            assert!(!host.has_rule());
+            host.run("resume")?;
+            host.blocks().await?;
+
+            host.run(&format!("unblock {ATTACKER}"))?;
+            host.wait_until("no rule", || !host.has_rule()).await?;
+            host.run("block 192.0.2.0/24")?;
+            host.shows("explain 192.0.2.1 --local", "state     enforced").await?;
+            assert!(host.run("unblock 192.0.2.1 --local")?.contains("The whole network"));
+            host.run("unblock 192.0.2.2 --undo")?;
+            host.shows("explain 192.0.2.1 --local", "state     enforced").await?;
+            host.run("allowlist add 192.0.2.3")?;
+            host.shows("explain 192.0.2.3 --local", "is not blocked").await?;
+            host.run("unblock 192.0.2.3 --local")?;
+            assert!(host.run("explain 192.0.2.1 --local")?.contains("state     enforced"));
+
+            host.run(&format!("allowlist add {ATTACKER} --reason customer"))?;
+            assert!(host.run(&format!("block {ATTACKER}")).is_err());
+            let status = host.output("status");
+            assert!(status.contains("netguard policy") && !status.contains("netguard-admin"), "{status}");
+            Ok(())
+        })
+        .await
+    }
+
+    #[tokio::test]
     async fn root_lifts_a_block_without_a_coordinator_and_a_backup_restores_the_fleet() -> anyhow::Result<()>
     {
         if !has_root() {

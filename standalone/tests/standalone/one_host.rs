@@ -261,7 +261,7 @@ fn sign_in_to_console(host: &Namespace, person: &str, link: &str) -> anyhow::Res
     let cookie = signed_in.lines().find_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
     let cookie = cookie.with_context(|| format!("no session: {signed_in}"))?;
     let first = request(host, "GET /ui/", cookie, "")?;
-    anyhow::ensure!(first.contains("Attackers over time") && first.contains("Stopped now"), "{first}");
+    anyhow::ensure!(first.contains("Get started") && first.contains("Switch blocking on"), "{first}");
     let used = request(host, &format!("GET /ui/link/{secret}"), "", "")?;
     anyhow::ensure!(!used.contains("Welcome, "), "the link works twice: {used}");
     Ok(())

@@ -51,6 +51,10 @@ async fn a_user_from_an_old_log_keeps_the_host_after_a_scan_and_a_decoy_until_it
         })
         .await?;
         assert!(!rows(&host, &world.innocent).contains("|block"));
+        host.wait_for(&["report"], "Likely false positives", true).await?;
+        let report: serde_json::Value = serde_json::from_str(&host.admin(&["report", "-o", "json"])?)?;
+        let (mistakes, attacker) = (report["likely_mistakes"].to_string(), world.attackers[0].address().to_string());
+        assert!(mistakes.contains(&format!("{user:?}")) && !mistakes.contains(&format!("{attacker:?}")), "{report}");
 
         let is_stored = || fs::read_to_string(host.scratch.join("data/sensor/standing.json")).is_ok_and(|it| it.contains(&user));
         repeat_until(&host, is_stored).await?;

@@ -11,6 +11,12 @@ const SELF_TEST_TIMEOUT: Duration = Duration::from_secs(20);
 const STATE_DIR: &str = "/var/lib/netguard";
 const SELF_TEST_PASSED: &str = "its self-test found no problem";
 
+/// Returns whether this is a host of a fleet that has no coordinator.
+pub(super) fn is_only_protected() -> bool {
+    let has = |role: &str| Path::new(STATE_DIR).join(role).join("identity").is_dir();
+    has("responder") && !has("coordinator")
+}
+
 /// Runs the self-tests of the programs on this host. Roles that this host does not have are left out.
 pub(super) async fn check(found: &mut Findings) {
     for role in ["coordinator", "sensor", "responder"] {
@@ -46,7 +52,8 @@ async fn check_firewall(state_dir: &Path, found: &mut Findings) {
 
 /// Runs a NetGuard program to its end.
 async fn run_program(program: &str, arguments: &[&str]) -> Result<std::process::Output, String> {
-    let mut command = Command::new(program);
+    let own = program.strip_prefix("netguard-").and_then(crate::target::own_role);
+    let mut command = own.map_or_else(|| Command::new(program), Command::from);
     command.args(arguments).stdin(Stdio::null()).kill_on_drop(true);
     let answer = timeout(SELF_TEST_TIMEOUT, command.output()).await;
     let answer =

@@ -106,11 +106,12 @@ impl From<ExplainedDecision> for v1::ExplainedDecision {
 
 impl From<Explanation> for v1::Explanation {
     fn from(explanation: Explanation) -> Self {
-        let Explanation { decisions, notes, revision, location, listings } = explanation;
+        let Explanation { decisions, notes, scores, revision, location, listings } = explanation;
         let location = (!location.is_empty()).then(|| location.into());
         Self {
             decisions: decisions.into_iter().map(Into::into).collect(),
             notes,
+            scores,
             revision,
             location,
             locations: None,

@@ -21,10 +21,11 @@ fn decisions_in(outcome: &Outcome) -> &[Decision] {
 pub(super) fn proposed(proposed: &Decision, outcome: &Outcome) -> Vec<Event> {
     let events = decisions_in(outcome).iter().map(|decision| {
         let mut shown = EventDecision::from(decision);
-        // The ledger does not keep traits and workloads.
+        // The ledger does not keep traits, workloads and successes.
         if let (Some(details), Some(behaviour)) = (&mut shown.details, &proposed.behaviour) {
             details.traits.clone_from(&behaviour.traits);
             details.workloads.clone_from(&behaviour.workloads);
+            details.had_successes = behaviour.had_successes;
         }
         Event::Decision(DecisionEvent {
             decision: shown,

@@ -41,7 +41,7 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("content", "The name of the rule pack, indicator set or model."),
     ("coordinator", "The id of the coordinator that observed it."),
     ("count", "Number of events that are summarised, or that are missing, if known."),
-    ("country", "The source's country (ISO 3166-1), if a [database](../locations.md) has it."),
+    ("country", "The source's country (ISO 3166-1), if a [database](locations.md) has it."),
     ("created_at", "When the decision was made."),
     ("credential", "The honeytoken's login or key was used, and not only its link."),
     ("decision_revision", "The revision of the decision's last change."),
@@ -67,6 +67,10 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("files", "The `path`, `sha256` and `bytes` of up to 4 dropped files."),
     ("fingerprint", "The HASSH of an SSH client."),
     ("first_packet_at", "When the first packet of the evidence was seen."),
+    (
+        "had_successes",
+        "Whether the source had logged in or used a website before, so that the decision may be a false positive.",
+    ),
     (
         "head",
         "`netguard-head.1.CLUSTER.TIME.LAST.SIZE.ROOT.SIZE.ROOT.SIGNATURE`, signed with ECDSA (P-256) by the CA in `ca.pem`: sizes and \
@@ -153,7 +157,7 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ),
     (
         "techniques",
-        "The `id`, `name` and `tactic` of each [technique](../campaigns.md#techniques) of MITRE ATT&CK.",
+        "The `id`, `name` and `tactic` of each [technique](campaigns.md#techniques) of MITRE ATT&CK.",
     ),
     ("term", "The term of the leader, which grows with each election."),
     ("threshold_at", "When the sensor received the packet that crossed the threshold."),
@@ -162,7 +166,7 @@ pub(super) const FIELDS: &[(&str, &str)] = &[
     ("token", "The token's public id."),
     ("tokens", "Number of join tokens that expired."),
     ("trace_id", "The W3C trace it belongs to."),
-    ("traits", "The `kind` and `text` of each [trait](../campaigns.md#traits) of a proven source."),
+    ("traits", "The `kind` and `text` of each [trait](campaigns.md#traits) of a proven source."),
     ("unchanged", "Number of entries that were already in force."),
     ("urls", "Up to 4 URLs that the client tried to download."),
     ("verb", "`block`, `throttle` or `shield`."),

@@ -93,6 +93,7 @@ pub(super) fn decision(id: u128, source: &str, proof: Proof) -> Decision {
             Box::new(Behaviour {
                 traits,
                 is_user: false,
+                had_successes: true,
                 techniques: Vec::new(),
                 workloads: vec!["shop/web".into()],
             })

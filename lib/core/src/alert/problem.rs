@@ -413,11 +413,11 @@ mod tests {
 
     #[test]
     fn the_manual_lists_every_problem() {
-        let manual = include_str!("../../../../docs/alerts.md");
+        let manual = include_str!("../../../../docs/reference/alerts.md");
         let row =
             |Problem { kind, meaning, remedy }: &Problem| format!("| `{kind}` | {meaning} | {remedy} |\n");
         let rows: String = Problem::ALL.iter().map(row).collect();
-        assert!(manual.contains(&rows), "docs/alerts.md needs these rows:\n{rows}");
+        assert!(manual.contains(&rows), "docs/reference/alerts.md needs these rows:\n{rows}");
     }
 
     #[test]

@@ -26,6 +26,8 @@ pub struct Behaviour {
     pub workloads: Vec<String>,
     /// Whether the source is a user, whose decisions last an hour at most. Only a proposal has it.
     pub is_user: bool,
+    /// Whether the source is a user or a visitor. Only a proposal and its event have it.
+    pub had_successes: bool,
 }
 
 impl Behaviour {

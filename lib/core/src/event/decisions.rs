@@ -69,6 +69,9 @@ pub struct DecisionDetails {
     /// Whether the allowlist exempts a part of a network that a detector or an admin has blocked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_holes: bool,
+    /// Whether the source had logged in or used a website before. Only the events of proposals have it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub had_successes: bool,
 }
 
 /// A technique of MITRE ATT&CK. Name and tactic are empty if the coordinator does not know the id.
@@ -141,6 +144,7 @@ impl From<&Decision> for EventDecision {
             workloads: decision.behaviour.iter().flat_map(|it| &it.workloads).cloned().collect(),
             own_until: None,
             has_holes: false,
+            had_successes: decision.behaviour.as_ref().is_some_and(|it| it.had_successes),
         };
         Self {
             id: Some(decision.id),

@@ -103,7 +103,8 @@ impl LogPack {
             let first = pack.problems.iter().find(|problem| problem.is_off).map(ToString::to_string);
             let what = match first {
                 Some(first) => format!("nothing in it can be used: {first}"),
-                None => "it has neither parsers nor rules: see docs/logs.md for the directories".to_owned(),
+                None => "it has neither parsers nor rules: see docs/reference/logs.md for the directories"
+                    .to_owned(),
             };
             return Err(PackError { file: pack.name, what });
         }

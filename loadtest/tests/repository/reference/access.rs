@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 const INTRODUCTION: &str = "\
 Each certificate contains one role, which determines the permitted calls. A call without a row in this table is refused. *anyone*
 means that the call needs a join token instead of a role. A console may also make each call that the role of the person includes for whom it
-calls; *for a person* marks those that need one, whatever the role. The roles are explained in [security](../security.md#roles).
+calls; *for a person* marks those that need one, whatever the role. The roles are explained in [security](security.md#roles).
 ";
 
 #[test]

@@ -1,7 +1,7 @@
 //! Renders a page for each program with its commands and options, as clap parses them.
 
 use super::{BLESS_COMMAND, check_page, format_cell, format_list};
-use clap::{Arg, Command};
+use clap::{Arg, Command, CommandFactory as _};
 use std::fmt::Write as _;
 
 /// Returns the anchor of a command's heading.
@@ -107,7 +107,15 @@ fn render(mut program: Command) -> String {
     let mut page = format!("# {name}\n\n{}\n", about(&program));
     write_options(&mut page, &program, true);
     write_after_help(&mut page, &program);
-    let commands = subcommands_of(&program, &name);
+    let mut commands = subcommands_of(&program, &name);
+    if name == "netguard" {
+        let admin = netguard_admin::Cli::command();
+        let is_own = |word: &str| {
+            ["status", "explain", "unblock"].contains(&word) || admin.find_subcommand(word).is_none()
+        };
+        commands.retain(|(path, _)| path.split(' ').nth(1).is_some_and(is_own));
+        page.push_str("\nIt also takes all commands of [`netguard-admin`](netguard-admin.md).\n");
+    }
     page.push_str("\n| command | |\n|---|---|\n");
     for (path, command) in &commands {
         writeln!(page, "| [`{path}`](#{}) | {} |", anchor(path), about(command)).unwrap();
@@ -144,5 +152,24 @@ fn every_command_and_option_has_a_description() {
                 assert!(arg.get_help().is_some(), "`{path}`: {} has no help", syntax(arg));
             }
         }
+    }
+}
+
+#[test]
+fn the_help_fits_a_terminal_and_everyday_commands_have_examples() {
+    for mut program in netguard::pages::programs() {
+        program.build();
+        let name = program.get_name().to_owned();
+        for (path, command) in subcommands_of(&program, &name).into_iter().chain([(name, program.clone())]) {
+            let help = command.term_width(100).render_long_help().to_string();
+            // clap keeps the syntax of a command on one line.
+            let mut lines = help.lines().filter(|line| !line.starts_with("Usage:"));
+            assert_eq!(lines.find(|line| line.chars().count() > 100), None, "`{path}`");
+        }
+    }
+    let admin = netguard_admin::Cli::command();
+    for name in netguard_admin::EVERYDAY_COMMANDS.split(' ') {
+        let examples = admin.find_subcommand(name).unwrap().get_after_help().unwrap_or_default().to_string();
+        assert!(examples.contains(&format!("netguard-admin {name}")), "`{name}` has no example");
     }
 }

@@ -1,4 +1,4 @@
-//! The examples of `docs/alerts.md` against servers that enforce the rules of each service.
+//! The examples of `docs/reference/alerts.md` against servers that enforce the rules of each service.
 
 use super::*;
 use crate::{
@@ -9,7 +9,7 @@ use serde_json::json;
 use std::{net::TcpListener, path::Path};
 use tokio::{net::TcpStream, process::Command};
 
-const PAGE: &str = include_str!("../../../../docs/alerts.md");
+const PAGE: &str = include_str!("../../../../docs/reference/alerts.md");
 const TOKEN: &str = "tk_0123456789abcdefghijklmnopqrs";
 const LINK: &str = "https://console.example/ui/alerts";
 const HOSTILE: &str = "\", \"tts\": true, \"x\": \"\\ ``` @everyone <!channel> <@1> &#64;all </pre> & **b** [a](https://evil.example)\r\nX: 😀";

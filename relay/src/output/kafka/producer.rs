@@ -236,7 +236,7 @@ fn outcome(error: &KrafkaError) -> Outcome {
         }
         KrafkaError::UnknownTopic { .. }
         | KrafkaError::Broker { code: ErrorCode::UnknownTopicOrPartition, .. } => {
-            Outcome::Pause(format!("{why}: create the topics, see docs/outputs.md"))
+            Outcome::Pause(format!("{why}: create the topics, see docs/reference/outputs.md"))
         }
         KrafkaError::Auth { .. } | KrafkaError::Config { .. } => Outcome::Pause(why),
         KrafkaError::Broker {

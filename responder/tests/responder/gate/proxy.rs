@@ -39,7 +39,7 @@ pub(crate) fn start(proxy: Proxy, dir: &Path, elsewhere: Option<&str>) -> Server
 
 /// Changes lines as the reference says.
 fn with_tls(proxy: Proxy, lines: &str) -> String {
-    let (_, rest) = include_str!("../../../../docs/forward-auth.md")
+    let (_, rest) = include_str!("../../../../docs/reference/forward-auth.md")
         .split_once(&format!("# {}: in place of", proxy.name()))
         .unwrap();
     let documented = rest.split_once('\n').unwrap().1.split_once("```").unwrap().0;

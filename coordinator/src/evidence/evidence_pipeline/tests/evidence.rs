@@ -259,7 +259,7 @@ async fn explain_queries_the_judge_that_owns_the_subject() {
     let sent = sensor.send(vec![scan(source, 1..8)]).await;
     sensor.until_acknowledged(sent).await;
     let notes = cluster.nodes[&3].pipeline.explain(Subject::Source(source)).await;
-    assert!(!notes.is_empty());
+    assert!(!notes.scores.is_empty() && notes.scores.len() < notes.notes.len(), "{notes:?}");
     assert_eq!(cluster.nodes[&2].pipeline.explain(Subject::Source(source)).await, notes);
     until("all coordinators have counted the sensors", async || {
         cluster.nodes.values().all(|node| node.pipeline.sensor_count.recent_maximum() == 1).then_some(())

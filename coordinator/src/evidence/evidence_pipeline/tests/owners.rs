@@ -20,8 +20,10 @@ fn sub_batch(sensor: u16, source: IpAddr, ports: Range<u16>) -> SubBatch {
 async fn until_known(cluster: &Cluster, source: IpAddr) {
     for node in shard::two_owners(&Subject::Source(source), &[1, 2, 3]).unwrap() {
         let judge = &cluster.nodes[&node].pipeline.judge;
-        until("both owners know the source", async || judge.explain(Subject::Source(source)).await.pop())
-            .await;
+        until("both owners know the source", async || {
+            judge.explain(Subject::Source(source)).await.notes.pop()
+        })
+        .await;
     }
 }
 

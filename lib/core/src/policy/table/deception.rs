@@ -46,7 +46,7 @@ pub(super) const ROWS: &[KindRow] = &[
         confidence: 100,
         proof: Proof::Handshake,
         technique: "T1078",
-        description: "A proven source uses the login or key of a [honeytoken](../honeytokens.md): at a decoy, in a \
+        description: "A proven source uses the login or key of a [honeytoken](honeytokens.md): at a decoy, in a \
                       log, or in clear text. The secret cannot be guessed, so one use is enough.",
         ..ACT
     },

@@ -22,7 +22,7 @@ const NAMES: KindRow = KindRow {
     ttl_seconds: None,
     report_only_by_default: false,
     technique: "T1110",
-    description: "Logs show that an address which has [never logged in](../standing.md) is refused under several names, \
+    description: "Logs show that an address which has [never logged in](standing.md) is refused under several names, \
                 at SSH, mail or FTP, with passwords or keys. People try two or three.",
 };
 
@@ -31,7 +31,7 @@ const PROBES: KindRow = KindRow {
     measure: Measure::Strict(Fact::StrangerProbe),
     threshold: 3,
     technique: "T1595.002",
-    description: "Access logs show probes of a [stranger](../standing.md): exploits, secret files, listed paths that the \
+    description: "Access logs show probes of a [stranger](standing.md): exploits, secret files, listed paths that the \
                 host has never served, or posts to `xmlrpc.php` in a row with equally long answers. Repeats count, \
                 but in paths deeper than one directory each listed word counts once.",
     ..NAMES

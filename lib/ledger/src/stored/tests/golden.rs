@@ -114,10 +114,10 @@ fn the_stored_format_of_version_6_is_unchanged() {
     let names = [request.1, outcome.1, ledger.1].join(" ");
     let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
     let declared = [
-        "cf7bafba499b2edc43a6cfe59fc1d7490c3a57739cf622b5c629fca462c7723a",
-        "424b759e960317324779c1f2722f7ac39d4d29850263d58fcf675e0e52d1f8d3",
-        "cb355b47831f095276e11d50c58fa0d0cfdcf6e7e145ce73ea5156394b5586df",
-        "6d6f3797f3d332c9c229e229ec8dea2c7bc23730b8eba04fe70460cf6fc454d2",
+        "ed744a8b4334119bab8f306957cb134c665e18eb6252844c5fd6eb19fc53c7da",
+        "8e5fb74d516550c4ebfb135a9dfd7267fa15f4950853af028c8a4c6e8524b739",
+        "03c39c72593c93354a0bb5c0343f56883fc8695cdf0df9a2e2083d365f42771b",
+        "81251c9b54764d093b0fad69279f70cc0cae7142ab6e6390b6249cef0ac4b52f",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");

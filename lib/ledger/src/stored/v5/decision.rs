@@ -50,7 +50,7 @@ stored! {
 
 stored! {
     pub struct Behaviour for decision::Behaviour { techniques: Vec<String>, traits: Vec<Trait>, workloads: Vec<String> }
-    without { is_user = false }
+    without { is_user = false, had_successes = false }
 }
 
 stored! {

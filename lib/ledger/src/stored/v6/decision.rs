@@ -53,7 +53,7 @@ stored! {
 }
 
 stored! {
-    pub struct Behaviour for decision::Behaviour { techniques: Vec<String>, traits: Vec<Trait>, workloads: Vec<String>, is_user: bool }
+    pub struct Behaviour for decision::Behaviour { techniques: Vec<String>, traits: Vec<Trait>, workloads: Vec<String>, is_user: bool, had_successes: bool }
 }
 
 stored! {

@@ -1,0 +1,166 @@
+//! Gives `netguard` the commands of `netguard-admin`, so that people need to know only one program.
+
+use crate::{cli::Cli, fleet::Place};
+use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+use netguard_admin::{EVERYDAY_COMMANDS, Failure, with_groups};
+use netguard_client::program_names::for_netguard;
+use netguard_daemon::remark;
+use netguard_responder::local::Request;
+use std::{
+    ffi::OsString,
+    io::{stderr, stdout},
+    net::IpAddr,
+    process::ExitCode,
+};
+
+const LOCAL: &str = "local";
+const UNDO: &str = "undo";
+
+/// Returns the command line of `netguard-admin`, in which `explain` and `unblock` can also turn to the responder of this host.
+fn admin_command() -> Command {
+    let flag = |name: &'static str, help: &'static str| {
+        Arg::new(name).long(name).action(ArgAction::SetTrue).help(help)
+    };
+    let local = flag(
+        LOCAL,
+        "Only on this host, without a coordinator. This is the default if no coordinator answers, or if this host may not command one",
+    );
+    with_own_examples(netguard_admin::Cli::command())
+        .mut_subcommand("explain", |command| command.arg(local.clone()))
+        .mut_subcommand("unblock", |command| {
+            command.arg(local.clone()).arg(flag(UNDO, "Enforce again what was lifted only on this host"))
+        })
+}
+
+fn with_own_examples(command: Command) -> Command {
+    match command.get_after_help().map(|text| for_netguard(&text.to_string())) {
+        Some(text) => command.after_help(text),
+        None => command,
+    }
+    .mut_subcommands(with_own_examples)
+}
+
+/// Returns all that `netguard` accepts after its name, for its help, its manual pages and its completions.
+pub(crate) fn whole_command() -> Command {
+    let (own, admin) = (Cli::command(), admin_command());
+    let is_everyday = |command: &Command| EVERYDAY_COMMANDS.split(' ').any(|name| name == command.get_name());
+    let others = admin.get_subcommands().filter(|command| own.find_subcommand(command.get_name()).is_none());
+    let others = others.map(|it| it.clone().args(admin.get_arguments().cloned()).hide(!is_everyday(it)));
+    let groups = [
+        ("Get started", "replay run init join migrate"),
+        ("Every day", EVERYDAY_COMMANDS),
+        ("When something is wrong", "panic resume doctor restore stop leave"),
+    ];
+    // With this option, `status` is passed on too.
+    let check = admin.find_subcommand("status").into_iter().flat_map(Command::get_arguments).cloned();
+    with_groups(own.clone().subcommands(others).mut_subcommand("status", |it| it.args(check)), &groups)
+}
+
+/// Returns whether `netguard-admin` has the command that follows the program's name, or an option that may precede one.
+pub(crate) fn is_for_admin(word: &str) -> bool {
+    if word.starts_with('-') {
+        return !["-h", "--help", "-V", "--version"].contains(&word);
+    }
+    admin_command().find_subcommand(word).is_some()
+}
+
+/// Returns whether this user can command a coordinator with the options of this command line.
+pub(crate) fn has_identity(arguments: &[OsString]) -> bool {
+    parse(arguments).is_ok_and(|(_, mut cli)| cli.find_identity())
+}
+
+fn parse(arguments: &[OsString]) -> Result<(ArgMatches, netguard_admin::Cli), clap::Error> {
+    let matches = admin_command().try_get_matches_from(arguments)?;
+    let cli = netguard_admin::Cli::from_arg_matches(&matches)?;
+    Ok((matches, cli))
+}
+
+/// Runs a command of `netguard-admin`, and returns its exit code.
+pub(crate) async fn run(arguments: Vec<OsString>) -> ExitCode {
+    let (matches, mut cli) = match parse(&arguments) {
+        Ok(parsed) => parsed,
+        Err(error) => return netguard_admin::report_usage(&error, &mut stdout(), &mut stderr()).into(),
+    };
+    let (place, request) = (Place { data_dir: cli.connection.data_dir.clone() }, local_request(&matches));
+    let is_local =
+        matches.subcommand().is_some_and(|(_, options)| is_set(options, LOCAL) || is_set(options, UNDO));
+    let Some(request) = request.filter(|_| cli.is_plain()) else {
+        let result = match is_local {
+            true => {
+                Err(Failure::usage("--local and --undo take one IP address, and neither -o nor --preview"))
+            }
+            false => netguard_admin::execute(cli, &mut stdout(), &mut stderr()).await,
+        };
+        return netguard_admin::report(result, &mut stderr()).into();
+    };
+    // A person who names a coordinator does not mean this host.
+    let names_server = !cli.connection.server.is_empty() || cli.connection.identity.is_some();
+    let may_be_local = !names_server && place.has_responder();
+    if !is_local && (!may_be_local || cli.find_identity()) {
+        match netguard_admin::execute(cli, &mut stdout(), &mut stderr()).await {
+            Err(Failure::Unreachable(_)) if may_be_local => {
+                remark!("No coordinator answers, so the command turns to this host alone.");
+            }
+            result => return netguard_admin::report(result, &mut stderr()).into(),
+        }
+    }
+    netguard_daemon::program::report("netguard", place.send(request).await)
+}
+
+fn is_set(options: &ArgMatches, flag: &str) -> bool {
+    options.try_get_one::<bool>(flag).is_ok_and(|value| value == Some(&true))
+}
+
+/// Returns the request with which the responder of this host can carry out the command.
+fn local_request(matches: &ArgMatches) -> Option<Request> {
+    let (command, options) = matches.subcommand()?;
+    let address = |name: &str| options.get_one::<String>(name)?.parse::<IpAddr>().ok();
+    match command {
+        "explain" => address("subject").map(Request::Explain),
+        "unblock" if options.contains_id("only") => None,
+        "unblock" if is_set(options, UNDO) => address("what").map(Request::Restore),
+        "unblock" => address("what").map(Request::Lift),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn request(line: &str) -> Option<Request> {
+        local_request(&parse(&line.split(' ').map(OsString::from).collect::<Vec<_>>()).unwrap().0)
+    }
+
+    #[test]
+    fn only_a_single_address_can_be_handled_without_a_coordinator() {
+        let address = "203.0.113.7".parse().unwrap();
+        assert_eq!(request("netguard explain 203.0.113.7 --verbose"), Some(Request::Explain(address)));
+        assert_eq!(request("netguard unblock 203.0.113.7 --reason customer"), Some(Request::Lift(address)));
+        assert_eq!(request("netguard unblock 203.0.113.7 --undo"), Some(Request::Restore(address)));
+        for line in [
+            "unblock 203.0.113.0/24",
+            "unblock --sensor web-1",
+            "unblock 203.0.113.7 --only a",
+            "block 203.0.113.7",
+        ] {
+            assert_eq!(request(&format!("netguard {line}")), None, "{line}");
+        }
+    }
+
+    #[test]
+    fn the_help_lists_every_visible_command_and_names_no_other_program() {
+        let mut whole = whole_command();
+        whole.clone().debug_assert();
+        let help = whole.render_help().to_string();
+        for command in whole.get_subcommands().filter(|it| !it.is_hide_set() && it.get_name() != "help") {
+            assert!(help.contains(&format!("\n  {} ", command.get_name())), "{}", command.get_name());
+            let examples = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+            assert!(
+                examples.contains("  netguard ") && !examples.contains("netguard-admin"),
+                "{}",
+                command.get_name()
+            );
+        }
+    }
+}
