@@ -7,6 +7,7 @@ use crate::{
     config::ConsoleConfig,
     live::Changes,
     metrics::ConsoleMetrics,
+    routes::router,
     server::{self, STAGE},
     state::Console,
     tls,
@@ -81,7 +82,6 @@ pub fn run(
             cluster: Cluster::new(endpoints, identity),
             config: Arc::new(config),
             public_url: url.as_str().into(),
-            assistant,
             changes: Changes::new(console_metrics.live_pages.clone()),
             metrics: console_metrics,
             budgets: Budgets::default(),
@@ -93,7 +93,8 @@ pub fn run(
             ready.block("coordinator"),
         );
         drain.spawn_until_drain(following);
-        drain.spawn(server::serve(listener, console, dropped, drain.clone()));
+        let routes = router(console.clone(), assistant);
+        drain.spawn(server::serve(listener, (console, routes), dropped, drain.clone()));
         let metrics =
             metrics::serve_until(metrics_address, shown.into_shared(), ready.clone(), drain.signal())
                 .await

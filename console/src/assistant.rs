@@ -25,7 +25,7 @@ pub(crate) use facts::FactReader;
 pub(crate) use tools::{Outcome, Tool};
 
 use crate::{config::AssistantConfig, state::Console};
-use axum::{Router, routing::get};
+use axum::{Extension, Router, routing::get};
 use budget::Budget;
 use model::Model;
 use std::{sync::Arc, time::Duration};
@@ -50,6 +50,6 @@ impl Assistant {
 }
 
 /// Returns the routes, to which a request gets with its whole body.
-pub(crate) fn routes() -> Router<Console> {
-    Router::new().route("/ui/ask", get(page::begin).post(page::answer))
+pub(crate) fn routes(assistant: Assistant) -> Router<Console> {
+    Router::new().route("/ui/ask", get(page::begin).post(page::answer)).layer(Extension(assistant))
 }

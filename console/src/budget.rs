@@ -57,7 +57,7 @@ impl Budgets {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::Client;
+    use crate::client::Client;
 
     fn program(token: &str) -> Credential {
         Credential::new(token, Client { address: [192, 0, 2, 9].into(), port: None }).unwrap()

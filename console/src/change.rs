@@ -92,6 +92,7 @@ acts! {
     RenameHost "rename-host" = hosts::RENAME,
     ReplaceHost "replace-host" = hosts::REPLACE,
     LabelHost "label-host" = hosts::LABEL,
+    RevokeToken "revoke-token" = hosts::REVOKE_TOKEN,
     PauseCapture "pause-capture" = capture::PAUSE,
     ResumeCapture "resume-capture" = capture::RESUME,
     AddPerson "add-person" = people::ADD,

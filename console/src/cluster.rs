@@ -7,7 +7,7 @@ mod places;
 pub use connection::Connection;
 pub use health::Outage;
 
-use crate::{credential::Credential, server::Client};
+use crate::{client::Client, credential::Credential};
 use health::Health;
 use netguard_client::{
     cluster::ClusterClock, coordinators::Coordinators, endpoints::Endpoints, identity::Identity,

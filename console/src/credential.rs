@@ -1,6 +1,6 @@
 //! The credential of the person or program for which the console calls the cluster.
 
-use crate::server::Client;
+use crate::client::Client;
 use base64::{Engine as _, engine::general_purpose::STANDARD as BASE64};
 use http::{HeaderMap, HeaderName, HeaderValue, header::AUTHORIZATION};
 use netguard_proto::{BACKGROUND_METADATA, CLIENT_ADDRESS_METADATA};

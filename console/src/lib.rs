@@ -8,17 +8,23 @@
 //! * Pages need no JavaScript. It only refreshes them.
 
 pub mod app;
+mod assets;
 mod assistant;
 mod budget;
 mod change;
 pub mod cli;
+mod client;
 pub mod cluster;
 mod compat;
+mod compression;
 pub mod config;
 pub mod credential;
+mod event_stream;
+mod link;
 mod live;
 mod mcp;
 mod metrics;
+mod moment;
 pub mod operations;
 mod pages;
 mod parts;
@@ -29,6 +35,7 @@ mod routes;
 pub mod self_test;
 mod server;
 mod session;
+mod shell;
 pub mod state;
 mod taxii;
 #[cfg(test)]

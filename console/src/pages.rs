@@ -5,6 +5,7 @@ mod account;
 mod alerts;
 mod allowlist;
 mod audit;
+mod counts;
 mod decisions;
 mod decoys;
 mod events;
@@ -25,7 +26,7 @@ mod suspects;
 mod top;
 mod traffic;
 
-use crate::{parts::asset, problem::Problem, rest, session::EVENTS, state::Console};
+use crate::{assets::asset, problem::Problem, rest, session::EVENTS, state::Console};
 use axum::{
     Router,
     response::{IntoResponse as _, Response},
@@ -37,6 +38,7 @@ use http::{StatusCode, Uri};
 pub(crate) fn routes() -> Router<Console> {
     Router::new()
         .route("/ui/", get(now::show))
+        .route("/ui/counts", get(counts::show))
         .route("/ui/top", get(top::show))
         .route("/ui/search", get(search::show))
         .route("/ui/explain", get(explain::show))

@@ -2,29 +2,30 @@
 
 mod actor;
 mod alerts;
-mod assets;
 mod attacks;
 mod badge;
 mod chart;
 mod conversations;
 mod decisions;
 mod export;
-mod link;
 mod list;
 mod listings;
+mod menu;
 mod missing;
 mod page;
 mod range;
 mod ranking;
-mod shell;
 mod table;
 mod tile;
-mod time;
 mod view;
 
-pub(crate) use actor::{action, actor};
-pub(crate) use alerts::alert_title;
-pub(crate) use assets::{addresses as asset_addresses, asset};
+pub(crate) use crate::{
+    link::link,
+    moment::{Moment, format_length},
+    shell::shell,
+};
+pub(crate) use actor::{action, actor, with_short_names};
+pub(crate) use alerts::{alert_title, is_of_honeytoken};
 pub(crate) use attacks::{
     DECISIONS, Ranks, Shown, attack, attack_title, attacked_hosts, country, describe, latest_attacks,
     location, location_credit, selection,
@@ -32,21 +33,19 @@ pub(crate) use attacks::{
 pub(crate) use badge::{Tone, badge, decision_end, state, state_badge};
 pub(crate) use chart::{Bar, Chart, Daily, Series, chart, millionths};
 pub(crate) use conversations::{
-    Talks, affected_peers, agent_address, central_address, data_size, host_names, recent_flows,
+    Talks, affected_peers, agent_address, central_address, count_once, data_size, host_names, recent_flows,
 };
 pub(crate) use decisions::{Enforcement, count, counted, decisions_table, explain_link};
 pub(crate) use export::{Batch, Row};
-pub(crate) use link::link;
 pub(crate) use list::{
     Listing, MAX_SELECTED, checkbox, choices, export_link, list_page, page_links, page_of, selectable,
 };
 pub(crate) use listings::{feed_link, listings, listings_card, technique};
+pub(crate) use menu::Place;
 pub(crate) use missing::{Gap, describe_gap, find_gaps, gap, host_link, notices};
-pub(crate) use page::{Place, head, page, prose};
+pub(crate) use page::{head, page, prose};
 pub(crate) use range::{Range, range_links};
 pub(crate) use ranking::{Rank, Ranking, ranking};
-pub(crate) use shell::shell;
 pub(crate) use table::{Column, Field, filters, next_page, table};
 pub(crate) use tile::{Tile, change, short_count, tiles};
-pub(crate) use time::{Moment, format_length};
 pub(crate) use view::View;

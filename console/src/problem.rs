@@ -1,9 +1,6 @@
 //! Why a page cannot be shown, or a form has no effect: the sentence for the person, and the HTTP status.
 
-use crate::{
-    parts::{link, shell},
-    untrusted::sentence,
-};
+use crate::{link::link, shell::shell, untrusted::sentence};
 use axum::response::{IntoResponse, Redirect, Response};
 use http::{HeaderValue, StatusCode, header::RETRY_AFTER};
 use maud::{Markup, html};

@@ -3,17 +3,12 @@
 //! Invariants: a request for another host name is refused; a handler gets a whole body of limited size; every response has the headers
 //! in `headers.rs`.
 
-mod compression;
-mod event_stream;
-mod gzip;
 mod headers;
 mod request_space;
 mod waiting;
 
-use crate::{rest::describe_refusal, routes::router, state::Console};
+use crate::{client::Client, compression, rest::describe_refusal, state::Console};
 use axum::{Router, body::Body as RoutedBody};
-pub(crate) use compression::Unchanging;
-pub(crate) use event_stream::{EVENT_STREAM, MessageSender, event_stream};
 use http::{HeaderName, Request, Response, StatusCode, header::HOST, request::Parts};
 use hyper::body::Incoming;
 use netguard_core::forward_auth;
@@ -49,24 +44,20 @@ const POLICY_PATHS: [&str; 6] = [
 ];
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 
-/// The browser or program that sent a request, in the extensions of each request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Client {
-    /// Its address, as the last trusted proxy names it.
-    pub address: IpAddr,
-    /// The port in the address that it requested.
-    pub port: Option<u16>,
-}
-
 /// Answers requests until `drain` starts.
-pub(crate) async fn serve(listener: HttpListener, console: Console, dropped: DropCounters, drain: Drain) {
+pub(crate) async fn serve(
+    listener: HttpListener,
+    (console, router): (Console, Router),
+    dropped: DropCounters,
+    drain: Drain,
+) {
     let proxies = console.config.trusted_proxies.clone();
     let mut listener = listener.with_http2();
     if !proxies.is_empty() {
         let is_trusted = move |address| forward_auth::is_trusted(address, &proxies);
         listener = listener.with_limits(Limits::for_proxies()).for_proxies(is_trusted);
     }
-    let (router, space) = (router(console.clone()), RequestSpace::default());
+    let space = RequestSpace::default();
     let handler = move |request: Request<Incoming>, peer: Peer| {
         let (console, router, dropped) = (console.clone(), router.clone(), dropped.clone());
         let space = space.clone();

@@ -1,8 +1,7 @@
 //! What all handlers of requests share.
 
 use crate::{
-    assistant::Assistant, budget::Budgets, cluster::Cluster, config::ConsoleConfig, live::Changes,
-    metrics::ConsoleMetrics,
+    budget::Budgets, cluster::Cluster, config::ConsoleConfig, live::Changes, metrics::ConsoleMetrics,
 };
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
@@ -14,18 +13,9 @@ pub struct Console {
     pub config: Arc<ConsoleConfig>,
     /// The address that people open, without a `/` at its end. Empty if it is not known.
     pub public_url: Arc<str>,
-    /// Answers questions. `None`: the settings name no model.
-    pub(crate) assistant: Option<Assistant>,
     pub(crate) metrics: ConsoleMetrics,
     pub(crate) changes: Changes,
     pub(crate) budgets: Budgets,
     /// Cancelled when the console stops.
     pub(crate) stop: CancellationToken,
-}
-
-impl Console {
-    /// Returns whether the menu has the page for questions.
-    pub(crate) fn has_assistant(&self) -> bool {
-        self.assistant.is_some()
-    }
 }

@@ -8,10 +8,10 @@ mod filter;
 mod tests;
 
 use crate::{
+    client::Client,
     credential::Credential,
     operations::{Context, Failure},
     rest::{json_response, within_budget},
-    server::Client,
     state::Console,
 };
 use axum::{

@@ -4,7 +4,7 @@ mod browser;
 
 pub(crate) use browser::{Answer, Browser};
 
-use crate::{cluster::Cluster, credential::Credential, server::Client};
+use crate::{client::Client, cluster::Cluster, credential::Credential};
 use netguard_client::{
     endpoints::Endpoints,
     identity::Identity,

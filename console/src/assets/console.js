@@ -1,4 +1,5 @@
-// Keeps open pages up to date, shows times in the browser's zone, and sends no form twice. Everything else works without it.
+// Keeps open pages up to date, shows times in the browser's zone, lets people drag a period, and sends no form twice.
+// Everything else works without it.
 //
 // The console sends which topics have changed. The page then reads itself again, and replaces the parts that differ. A part in which
 // somebody reads, selects or types stays, and a button says that there are changes.
@@ -14,16 +15,26 @@
 
   // ---- the browser's time zone and the names of countries
 
-  const format = (options) => new Intl.DateTimeFormat("en-US", { hourCycle: "h23", ...options });
-  const MINUTE = { hour: "2-digit", minute: "2-digit" };
+  // These do without Intl, whose first use would delay the first paint.
+  const digits = (number, length = 2) => String(number).padStart(length, "0");
+  const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
+  const minute = (at) => digits(at.getHours()) + ":" + digits(at.getMinutes());
+  const seconds = (at) => minute(at) + ":" + digits(at.getSeconds());
   const FORMS = {
-    hour: format(MINUTE),
-    minute: format(MINUTE),
-    seconds: format({ ...MINUTE, second: "2-digit" }),
-    precise: format({ ...MINUTE, second: "2-digit", fractionalSecondDigits: 3 }),
-    day: format({ month: "short", day: "numeric" }),
+    hour: minute,
+    minute,
+    seconds,
+    precise: (at) => seconds(at) + "." + digits(at.getMilliseconds(), 3),
+    day: (at) => MONTHS[at.getMonth()] + " " + at.getDate(),
   };
-  const COUNTRIES = new Intl.DisplayNames(["en"], { type: "region" });
+  const afterPaint = (work) => (document.hidden ? work() : requestAnimationFrame(() => setTimeout(work)));
+
+  function nameCountries(page) {
+    const names = new Intl.DisplayNames(["en"], { type: "region" });
+    for (const country of page.querySelectorAll("[data-country]")) {
+      if (/^[A-Z]{2}$/.test(country.dataset.country)) country.textContent = names.of(country.dataset.country);
+    }
+  }
 
   function localise(page) {
     const today = new Date(Number(page.querySelector("main")?.dataset.now) || Date.now());
@@ -31,10 +42,7 @@
       const [at, form] = [new Date(time.dateTime), time.dataset.form];
       const needsDay = (form === "minute" || form === "seconds") && at.toDateString() !== today.toDateString();
       const year = Math.abs(at - today) > 300 * 86400e3 ? " " + at.getFullYear() : "";
-      time.textContent = (needsDay ? FORMS.day.format(at) + year + " " : "") + FORMS[form].format(at);
-    }
-    for (const country of page.querySelectorAll("[data-country]")) {
-      if (/^[A-Z]{2}$/.test(country.dataset.country)) country.textContent = COUNTRIES.of(country.dataset.country);
+      time.textContent = (needsDay ? FORMS.day(at) + year + " " : "") + FORMS[form](at);
     }
     for (const bars of page.querySelectorAll(".bars")) {
       // A label is at the first bar of a round hour or a day of this zone, whose offset can change within a chart.
@@ -68,13 +76,80 @@
     for (const box of event.target.closest("table").querySelectorAll("tbody input[type=checkbox]")) box.checked = event.target.checked;
   });
 
+  // ---- choosing a period
+
+  for (const form of document.querySelectorAll(".period form")) {
+    for (const input of form.querySelectorAll("[type=datetime-local][value]")) {
+      const at = new Date(input.value + "Z");
+      input.value = new Date(at - at.getTimezoneOffset() * 60e3).toISOString().slice(0, 16);
+    }
+    form.addEventListener("formdata", ({ formData }) => {
+      for (const name of ["from", "to"]) if (formData.get(name)) formData.set(name, new Date(formData.get(name)).toISOString());
+    });
+  }
+
+  // Dragging the mouse over several bars shows the same page for their period.
+  let dragged = null;
+  document.addEventListener("pointerdown", (event) => {
+    const step = event.target.closest?.(".bars[data-until] > .step");
+    dragged = step && event.button === 0 && event.pointerType === "mouse" ? { from: step, steps: [] } : null;
+  });
+  document.addEventListener("dragstart", (event) => dragged && event.preventDefault());
+  document.addEventListener("pointermove", (event) => {
+    if (!dragged) return;
+    const all = [...dragged.from.parentElement.children];
+    const ends = [all.indexOf(dragged.from), Math.max(0, all.findLastIndex((step) => step.getBoundingClientRect().left <= event.clientX))];
+    dragged.steps = ends[0] === ends[1] ? [] : all.slice(Math.min(...ends), Math.max(...ends) + 1);
+    for (const step of all) step.classList.toggle("dragged", dragged.steps.includes(step));
+  });
+  document.addEventListener("pointerup", () => {
+    const steps = dragged?.steps ?? [];
+    dragged = null;
+    if (!steps.length) return;
+    const begin = (step) => step?.querySelector(".tick time").dateTime;
+    const address = new URL(location.href);
+    for (const name of ["range", "page"]) address.searchParams.delete(name);
+    address.searchParams.set("from", begin(steps[0]));
+    address.searchParams.set("to", begin(steps.at(-1).nextElementSibling) ?? steps[0].parentElement.dataset.until);
+    location.assign(address);
+  });
+
+  // ---- the counts in the menu
+
+  const COUNT_PAUSE = 5000; // in ms
+  let countedAt = -COUNT_PAUSE;
+  let nextCount = null;
+
+  // On a phone the menu is wider than the screen.
+  function showCurrent() {
+    const current = document.querySelector("header nav [aria-current]");
+    if (current && matchMedia("(max-width: 48rem)").matches) current.parentElement.scrollLeft = current.offsetLeft - innerWidth / 2;
+  }
+
+  function count() {
+    if (nextCount || !document.querySelector("header nav")) return;
+    nextCount = setTimeout(async () => {
+      const isFirst = countedAt < 0;
+      [nextCount, countedAt] = [null, performance.now()];
+      // Without an answer, the menu keeps what it has.
+      const counts = await fetch("/ui/counts", { headers: { "netguard-refresh": "1" } }).then((answer) => answer.json()).catch(() => ({}));
+      for (const [address, [number, meaning]] of Object.entries(counts)) {
+        const entry = document.querySelector(`header nav [href="${address}"]`);
+        entry.querySelector("b")?.remove();
+        if (number !== "0") entry.append(Object.assign(document.createElement("b"), { textContent: number, title: meaning }));
+      }
+      if (isFirst) showCurrent();
+    }, countedAt + COUNT_PAUSE - performance.now());
+  }
+
   localise(document);
   document.documentElement.classList.add("has-script");
-  const zone = document.getElementById("zone");
-  if (zone) zone.textContent = FORMS.day.resolvedOptions().timeZone;
-  // On a phone the menu is wider than the screen.
-  const current = document.querySelector("header nav [aria-current]");
-  if (current) current.parentElement.scrollLeft = current.offsetLeft - innerWidth / 2;
+  afterPaint(() => {
+    nameCountries(document);
+    for (const zone of document.querySelectorAll("#zone, .zone")) zone.textContent = Intl.DateTimeFormat().resolvedOptions().timeZone;
+    count();
+  });
+  showCurrent();
 
   const main = document.querySelector("main[data-topics]");
   if (!main || !main.dataset.topics) return;
@@ -97,7 +172,7 @@
   // ---- times
 
   const now = () => new Date(Date.now() + clockAhead);
-  const clock = (time) => FORMS.seconds.format(time);
+  const clock = (time) => FORMS.seconds(time);
 
   function setClock(page) {
     const time = Number(page.querySelector("main").dataset.now);
@@ -149,12 +224,14 @@
     live.removeAttribute("role");
     setClock(page);
     localise(page);
+    nameCountries(page);
     // Of the same moment, so that the passing of time alone is no difference.
     updateTimes(page);
     updateTimes(document);
     let left = 0;
     for (const part of document.querySelectorAll("[data-part]")) {
       const fresh = page.getElementById(part.id);
+      if (!fresh && part.matches("[data-until-gone]")) location.reload();
       if (!fresh) continue;
       keepFolds(part, fresh);
       if (part.isEqualNode(fresh)) continue;
@@ -214,6 +291,7 @@
     source.onopen = () => refresh(false);
     source.onmessage = (event) => {
       const changed = event.data.split(" ");
+      count();
       if (changed.some((topic) => topic === "all" || topics.includes(topic))) refresh(false);
     };
     source.addEventListener("signed-out", () => location.reload());

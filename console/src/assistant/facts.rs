@@ -4,7 +4,7 @@
 //! have been chosen by an attacker. A reference stands in its place, and people see the text beside the answer.
 
 use super::vocabulary::{Content, DETAILS, WORDS, find_field};
-use crate::Untrusted;
+use crate::untrusted::Untrusted;
 use netguard_core::{
     kind::Kind,
     net::{Prefix, is_service_name},

@@ -14,7 +14,7 @@ use crate::{
     session::{Visitor, seal::Sealed},
 };
 use axum::{
-    Form,
+    Extension, Form,
     response::{IntoResponse as _, Response},
 };
 use http::{HeaderValue, StatusCode, header::RETRY_AFTER};
@@ -36,14 +36,16 @@ pub(super) struct Question {
 }
 
 /// Answers `GET /ui/ask`.
-pub(super) async fn begin(visitor: Visitor) -> Result<Markup, Problem> {
-    let assistant = visitor.console.assistant.clone().ok_or(Problem::NotFound)?;
-    Ok(ask_page(&visitor, &assistant, Conversation::default(), "", None))
+pub(super) async fn begin(visitor: Visitor, Extension(assistant): Extension<Assistant>) -> Markup {
+    ask_page(&visitor, &assistant, Conversation::default(), "", None)
 }
 
 /// Answers the form of the page.
-pub(super) async fn answer(visitor: Visitor, Form(form): Form<Question>) -> Result<Response, Problem> {
-    let assistant = visitor.console.assistant.clone().ok_or(Problem::NotFound)?;
+pub(super) async fn answer(
+    visitor: Visitor,
+    Extension(assistant): Extension<Assistant>,
+    Form(form): Form<Question>,
+) -> Result<Response, Problem> {
     let metrics = &visitor.console.metrics;
     let mut conversation = Conversation::open(&visitor, &form.conversation, visitor.console.cluster.now());
     let question = form.question.trim();

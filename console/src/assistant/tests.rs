@@ -325,6 +325,6 @@ async fn without_a_model_there_is_no_such_page() {
     assert_eq!(ask(&browser, "Are we attacked?").await.status, 404);
     let server = ModelServer::obedient().await;
     let page = open(&fake, &server).await.get("/ui/ask").await;
-    assert!(page.body.contains("<a href=\"/ui/ask\" aria-current=\"page\">Ask</a>"), "{}", page.body);
+    assert!(page.body.contains("<a href=\"/ui/ask\" aria-current=\"page\">"), "{}", page.body);
     assert!(server.take_requests().is_empty());
 }

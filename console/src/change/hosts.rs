@@ -50,3 +50,10 @@ pub(super) const REPLACE: Action = Action {
     },
     ..REMOVE
 };
+
+pub(super) const REVOKE_TOKEN: Action = Action {
+    title: |id, _| html! { "Withdraw the token " (id) },
+    request: |input| Ok(Request::RevokeToken(v1::RevokeTokenRequest { id: input.what })),
+    preview: |_| Words::effect("No further host can join with it. Those that have joined stay.").ready(),
+    ..REMOVE
+};

@@ -5,11 +5,11 @@ use super::{
     action::{Action, Choices, Form, Input, Trial, Words},
 };
 use crate::{
-    parts::{Place, count, counted},
+    parts::{Place, count, counted, prose},
     untrusted::text,
 };
 use maud::html;
-use netguard_core::net::Prefix;
+use netguard_core::{alert::capitalised, net::Prefix};
 use netguard_proto::v1::{
     AllowlistEntry, BlockRequest, ForgetRequest, RemoveAllowlistRequest, UnblockRequest, Verb,
     preview_request::Change as Request,
@@ -181,7 +181,7 @@ fn allow(Trial { change, preview, .. }: Trial<'_>) -> Words {
     let name = change.what.trim().to_owned();
     let effects = vec![
         html! { "No host blocks it any more, whatever it does, and nobody can block it by mistake." },
-        html! { (text(&preview.outcome)) "." },
+        html! { (prose(&capitalised(&preview.outcome))) "." },
     ];
     let is_host = name.parse().is_ok_and(|prefix: Prefix| prefix.is_host());
     let warning = html! { "An attacker at any address of this prefix cannot be stopped either." };

@@ -5,8 +5,8 @@
 
 use super::{Cluster, health::Health};
 use crate::{
+    client::Client,
     credential::{Credential, add_client},
-    server::Client,
 };
 use bytes::Bytes;
 use http::{HeaderMap, Request, Response};

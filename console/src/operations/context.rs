@@ -1,7 +1,7 @@
 //! For whom an operation is carried out.
 
 use super::{Failure, bulk::Imported};
-use crate::{cluster::Connection, credential::Credential, parts::Moment, state::Console};
+use crate::{cluster::Connection, credential::Credential, moment::Moment, state::Console};
 use netguard_proto::{
     change::Answer,
     json::{ChangedPerson, NewApiToken, NewHoneytoken, NewToken, WriteResult},

@@ -105,7 +105,11 @@ pub(super) async fn list_feeds(context: Context, _: AllFeeds) -> Result<Feeds, F
 
 pub(super) async fn get_feed(context: Context, OneFeed { name }: OneFeed) -> Result<Feed, Failure> {
     let mut found = context.cluster().list_feeds(v1::ListFeedsRequest { name }).await?.into_inner();
-    found.feeds.pop().map(Feed::from).ok_or_else(crate::rest::not_found)
+    found
+        .feeds
+        .pop()
+        .map(Feed::from)
+        .ok_or_else(|| Failure::new(http::StatusCode::NOT_FOUND, "there is no such feed"))
 }
 
 pub(super) fn add_feed(_: &Context, feed: FeedSettings) -> Change {
@@ -194,5 +198,9 @@ pub(super) async fn get_campaign(
         .list_campaigns(v1::ListCampaignsRequest { since_seconds: 0, id })
         .await?
         .into_inner();
-    found.campaigns.pop().map(Campaign::from).ok_or_else(crate::rest::not_found)
+    found
+        .campaigns
+        .pop()
+        .map(Campaign::from)
+        .ok_or_else(|| Failure::new(http::StatusCode::NOT_FOUND, "there is no such campaign"))
 }

@@ -9,8 +9,8 @@ use crate::{
     change::Act,
     parts::{
         Batch, Column, Field, Listing, Moment, Place, Row, Tone, View, actor, alert_title, badge, checkbox,
-        choices, count, counted, export_link, filters, head, host_link, link, list_page, notices, page_links,
-        page_of, prose, selectable, table,
+        choices, count, counted, export_link, filters, head, host_link, is_of_honeytoken, link, list_page,
+        notices, page_links, page_of, prose, selectable, table,
     },
     problem::Problem,
     session::Visitor,
@@ -25,8 +25,11 @@ use std::collections::BTreeSet;
 /// Alerts that are read, which are the most that a cluster has, and those on a page.
 const MAX_ALERTS: u32 = 2_000;
 const PAGE: usize = 100;
-const STATES: [(&str, &str); 5] = [
+/// The state that the page gives to an open alert which needs nobody.
+const NOTED: &str = "noted";
+const STATES: [(&str, &str); 6] = [
     ("open", "open"),
+    (NOTED, "noted: needs nobody"),
     ("acknowledged", "acknowledged"),
     ("silenced", "silenced"),
     ("ended", "over or resolved"),
@@ -70,6 +73,7 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     };
     let (shown, next) = page_of(&view, &found, PAGE);
     let waiting = found.iter().filter(|alert| rank(alert) == 0).count();
+    let noted = all.alerts.iter().filter(|alert| alert.needs_nobody()).count();
     let caption = html! {
         @if found.len() > shown.len() { (shown.len()) " of " }
         (counted(found.len(), "alert")) ", " (count(waiting as u64)) " open"
@@ -80,11 +84,14 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
             h2.hidden { "List" }
             @if shown.is_empty() {
                 p.empty {
-                    @if all.alerts.is_empty() && !with_ended { "Nothing waits for a person. " } @else { "No alert matches. " }
+                    @if all.alerts.len() == noted && !with_ended { "Nothing waits for a person. " } @else { "No alert matches. " }
                     @if !with_ended { a href=(view.with(&[("state", "all")])) { "Also show those that are over" } }
                 }
             } @else {
                 (selectable(&visitor, &view, &CHANGES, &table(&caption, &COLUMNS, Some(&view), &rows)))
+            }
+            @if noted > 0 && !found.iter().any(Alert::needs_nobody) && view.get("state").is_empty() {
+                p.hint { "Not listed: " a href=(view.with(&[("state", NOTED)])) { (counted(noted, "attack")) " for which nobody is needed" } "." }
             }
             @if is_cut { p.hint { "This list is cut: there are " (all.count) " alerts, and the " (all.alerts.len()) " most severe were read." } }
             (page_links(&view, &next))
@@ -100,10 +107,14 @@ fn select(alerts: &[Alert], view: &View) -> Vec<Alert> {
     let (lowest, words) = (view.get("severity").parse::<Severity>().ok(), view.get("q").to_lowercase());
     let matches = |alert: &&Alert| {
         let has_state = match view.get("state") {
-            "" | "all" => true,
+            // A person who searches also looks for what needs nobody.
+            "" => {
+                !alert.needs_nobody() || ["q", "kind", "host"].iter().any(|name| !view.get(name).is_empty())
+            }
+            "all" => true,
             "ended" => has_ended(alert),
             "silenced" => alert.silenced_by.is_some(),
-            state => alert.state == state,
+            state => state_name(alert) == state,
         };
         let all = format!(
             "{} {} {} {} {}",
@@ -142,23 +153,32 @@ fn concerns(alert: &Alert, host: &str) -> bool {
     place_name(alert) == host || alert.group.as_deref().is_some_and(is_in)
 }
 
+fn state_name(alert: &Alert) -> &str {
+    if alert.needs_nobody() { NOTED } else { &alert.state }
+}
+
 fn has_ended(alert: &Alert) -> bool {
     matches!(alert.state.as_str(), "over" | "resolved")
 }
 
 /// Returns how little an alert needs a person. 0: it waits for one.
 fn rank(alert: &Alert) -> u8 {
-    match alert.state.as_str() {
+    match state_name(alert) {
         "open" if alert.silenced_by.is_none() => 0,
-        "open" | "acknowledged" => 1,
+        "open" | "acknowledged" | NOTED => 1,
         _ => 2,
     }
 }
 
 fn form(view: &View, alerts: &[Alert]) -> Markup {
     let kinds: BTreeSet<&str> = alerts.iter().map(|alert| alert.kind.as_str()).collect();
-    let hosts: BTreeSet<&str> = alerts.iter().map(place_name).filter(|name| !name.is_empty()).collect();
-    let states = choices("not ended", STATES, view.get("state"));
+    let hosts: BTreeSet<&str> = alerts
+        .iter()
+        .filter(|it| !is_of_honeytoken(it))
+        .map(place_name)
+        .filter(|name| !name.is_empty())
+        .collect();
+    let states = choices("needs somebody", STATES, view.get("state"));
     let severities = choices(
         "any",
         Severity::ALL.map(|severity| (severity.name(), severity.name())),
@@ -205,15 +225,13 @@ fn severity_badge(alert: &Alert) -> Markup {
 }
 
 fn state_badges(alert: &Alert) -> Markup {
-    let tone = match alert.state.as_str() {
-        // An attack that was handled needs nobody.
-        "open" if alert.severity == "notice" => Tone::Neutral,
+    let tone = match state_name(alert) {
         "open" => Tone::Warning,
         "acknowledged" => Tone::Info,
         "resolved" => Tone::Good,
         _ => Tone::Neutral,
     };
-    html! { (badge(tone, &alert.state)) @if alert.silenced_by.is_some() { " " (badge(Tone::Neutral, "silenced")) } }
+    html! { (badge(tone, state_name(alert))) @if alert.silenced_by.is_some() { " " (badge(Tone::Neutral, "silenced")) } }
 }
 
 /// Returns the host or group that an alert concerns, or an empty text for the cluster.
@@ -225,6 +243,7 @@ fn place_name(alert: &Alert) -> &str {
 fn place(alert: &Alert) -> Markup {
     html! {
         @match (&alert.host, &alert.group) {
+            _ if is_of_honeytoken(alert) => a href="/ui/decoys#honeytokens" { "a honeytoken" },
             (Some(host), _) => a href=(host_link(host)) { (text(host)) },
             (None, Some(group)) => { "hosts " (text(group)) "-…" }
             (None, None) => "the cluster",

@@ -2,7 +2,7 @@
 
 use crate::{
     change::{Act, Change},
-    parts::{Column, Place, actor, counted, explain_link, link, page, table},
+    parts::{Column, Place, actor, explain_link, link, page, table},
     problem::Problem,
     session::Visitor,
     untrusted::text,
@@ -108,7 +108,7 @@ fn by_cluster(entries: &[&AllowlistEntry]) -> Markup {
             tr {
                 th scope="row" { a href=(explain_link(prefix)) { (text(prefix)) } }
                 td.grows { (text(&Vec::from_iter(reasons).join("; "))) }
-                td.quiet { @if let [owner] = owners.as_slice() { (text(owner)) } @else { (counted(owners.len(), "list")) " of coordinators" } }
+                td.quiet { @if let [owner] = owners.as_slice() { (text(owner)) } @else { "the coordinators" } }
             }
         }
     };

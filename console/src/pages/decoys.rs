@@ -45,6 +45,7 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
         (head(&html! { "Decoys" }, &range_links(view, Some(&range), None)))
         (numbers(&decoys, &summary, &tokens, &all))
         (notices(&summary.notes))
+        (honeytokens::list(&visitor, view, &tokens))
         section #sessions data-part {
             div.head { h2 { "Latest sessions" } @if latest.total > 0 { a href=(all) { "All sessions" } } }
             @if decoys.is_empty() { p.empty { (prose(Decoys::FIRST)) } }
@@ -60,7 +61,6 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
             }
         }
         div #listeners data-part { @for decoy in &decoys { (card(decoy, now)) } }
-        (honeytokens::list(&visitor, view, &tokens))
     };
     Ok(page(&visitor, Place::Decoys, "Decoys", "decoys hosts", &main).into_response())
 }
@@ -97,7 +97,7 @@ fn tried((title, rows): (&str, &[TriedText])) -> Markup {
         shown: count(row.sessions),
     });
     let id = &title.split(' ').next().unwrap_or_default().to_lowercase();
-    let empty = html! { "None in this period." };
+    let empty = Markup::default();
     ranking(&Ranking { id, title, unit: "sessions", rows: rows.collect(), all: None, empty })
 }
 

@@ -1,8 +1,8 @@
 //! `/ui/events`: notifies an open page of changes, without their content. The page reads itself again, with the rights of its person.
 
 use crate::{
+    event_stream::{MessageSender, event_stream},
     live::Subscription,
-    server::{MessageSender, event_stream},
     session::Visitor,
 };
 use axum::response::{IntoResponse as _, Response};

@@ -1,13 +1,14 @@
 //! `/ui/explain?what=`: whether an address is blocked, on what evidence, what it did before, and its traffic.
 
 mod decision;
+mod summary;
 mod verdict;
 
 use super::search;
 use crate::{
     parts::{
-        Moment, Place, Range, Shown, Talks, View, count, head, latest_attacks, link, listings_card,
-        location_credit, page, prose, range_links, recent_flows,
+        Moment, Place, Range, Shown, Talks, View, count, count_once, head, latest_attacks, link,
+        listings_card, location_credit, page, prose, range_links, recent_flows,
     },
     problem::Problem,
     session::Visitor,
@@ -50,13 +51,18 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Response, Probl
         Some((own, flows))
     };
     let past = async { Some(read_past(&visitor, source?, &range).await) };
-    let (flows, past) = tokio::join!(flows, past);
+    let (mut flows, past) = tokio::join!(flows, past);
     let agents = visitor.agents_at(address, flows.as_ref().and_then(|(_, flows)| flows.as_ref().ok())).await;
+    if let Some((_, Ok(flows))) = &mut flows {
+        count_once(flows, &agents);
+    }
 
     let asked = explanation.decisions.iter().find(|it| it.decision.id.eq_ignore_ascii_case(what));
     let known = asked.or_else(|| verdict::leading(&target, &explanation)).or(explanation.decisions.first());
     let listed = past.as_ref().and_then(|past| past.as_ref().ok()).map(|(_, list)| list);
-    let remembered = listed.and_then(|list| list.decisions.first()).cloned().map(ended);
+    // A network with a hole is still blocked, although the explanation of that address lacks it.
+    let remembered =
+        listed.and_then(|list| list.decisions.iter().find(|it| it.holes.is_empty())).cloned().map(ended);
     let shown = known.or(remembered.as_ref());
     // The list of the past has the ended ones.
     let is_other = |it: &&ExplainedDecision| {
@@ -68,7 +74,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Response, Probl
         html! { (text(&target)) " " span #state data-part { (verdict::state(&target, &explanation)) } };
     let main = html! {
         (head(&title, &html! { @if source.is_some() { (range_links(&view, Some(&range), None)) } }))
-        (verdict::card(&visitor, &target, &explanation, address, &agents))
+        (verdict::card(&visitor, &target, (&explanation, shown), address, &agents))
         (decision::evidence(shown, &explanation, now))
         (listings_card(&explanation.listings, now))
         section #others data-part {

@@ -23,6 +23,23 @@ const BATCH: u32 = 1_000;
 const MAX_SEARCHES: usize = 8;
 /// By how much the console may know the cluster's clock wrongly.
 const CLOCK_ERROR_SECONDS: u64 = 2;
+/// The value of `type` for all events.
+const EVERYTHING: &str = "all";
+/// The types that repeat what another event says, or record routine work. The page leaves them out unless a person filters.
+const BOOKKEEPING: [&str; 12] = [
+    "warning",
+    "enforced",
+    "stopped",
+    "expire",
+    "probe",
+    "audit_head",
+    "agent",
+    "token",
+    "log_source",
+    "content",
+    "feed",
+    "loss",
+];
 const COLUMNS: [Column; 6] = [
     Column::SELECT,
     Column::new("Time", "-time", ""),
@@ -42,7 +59,11 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     if let Some(answer) = listing.answer(batch).await? {
         return Ok(answer);
     }
-    let types = choices("any", Event::TYPES.iter().map(|(name, _)| (*name, *name)), view.get("type"));
+    let types = choices(
+        "attacks and changes",
+        [(EVERYTHING, "everything")].into_iter().chain(Event::TYPES.iter().map(|(name, _)| (*name, *name))),
+        view.get("type"),
+    );
     let severities = choices(
         "any",
         Severity::ALL.map(|severity| (severity.name(), severity.name())),
@@ -72,8 +93,16 @@ async fn search(
 ) -> Result<(Batch<Past>, u64), Problem> {
     let (since, until) = range.map_or((0, 0), |range| range.limits(visitor.now));
     let lowest = view.get("severity").parse::<Severity>().ok();
+    let is_brief = ["type", "q", "severity"].iter().all(|name| view.get(name).is_empty());
+    let types: Vec<&str> = match view.get("type") {
+        _ if is_brief => {
+            Event::TYPES.iter().map(|(name, _)| *name).filter(|name| !BOOKKEEPING.contains(name)).collect()
+        }
+        EVERYTHING => Vec::new(),
+        names => names.split(',').filter(|name| !name.is_empty()).collect(),
+    };
     let request = ListEventsRequest {
-        types: view.get("type").split(',').filter(|name| !name.is_empty()).map(str::to_owned).collect(),
+        types: types.into_iter().map(str::to_owned).collect(),
         search: view.get("q").to_owned(),
         since_seconds: range.map_or(0, |range| range.seconds_until(visitor.now) + CLOCK_ERROR_SECONDS),
         limit,
@@ -85,8 +114,13 @@ async fn search(
     // The request has the beginning only in seconds, and older coordinators know neither the end nor the severity.
     let matches = |event: &Past| {
         let at = event.record.at.as_micros();
+        let is_repeated =
+            is_brief && matches!(&event.record.event, Event::Decision(it) if it.extended == Some(true));
         event.is_gap()
-            || (at >= since && (until == 0 || at < until) && Some(event.record.severity()) >= lowest)
+            || (!is_repeated
+                && at >= since
+                && (until == 0 || at < until)
+                && Some(event.record.severity()) >= lowest)
     };
     let rows = found.events.into_iter().map(Past::from).filter(matches).collect();
     Ok((Batch { rows, next: found.next_page, is_cut: false }, found.searched_to))

@@ -54,13 +54,14 @@ const FILTERS: [Field<'static>; 4] = [
     Field::Text("problem", "Problem"),
     Field::Text("coordinator", "Coordinator"),
 ];
-const COLUMNS: [Column; 6] = [
+const COLUMNS: [Column; 7] = [
     Column::new("Host", "name", ""),
     Column::new("State", "state", "grows"),
     Column::new("Address", "", "wide"),
     Column::new("Decisions", "-decisions", "number"),
     Column::new("Rules", "", "wide"),
     Column::new("Version", "version", "wide"),
+    Column::new("Change", "", ""),
 ];
 
 /// A host with its agents.
@@ -132,7 +133,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
     let number: usize = view.get("page").parse().unwrap_or_default();
     let (agents, all) = visitor.hosts(query(&sorted, number, report.as_ref().ok())).await?;
     let shown = group(&agents, report.as_ref().ok());
-    let rows = html! { @for host in &shown { (row(host, &range, status.revision, now)) } };
+    let rows = html! { @for host in &shown { (row(&visitor, host, &range, status.revision)) } };
     let caption = html! {
         @if all.total < all.hosts { (count(all.total.into())) " of " } (counted(all.hosts, "host"))
         ", with the decisions about attacks on them " (range.words(now)) "."
@@ -155,6 +156,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
         }
         div.columns { (cluster::coordinators(&status)) (rollouts::list(&visitor, &rollouts)) }
         (add::section(&visitor, &status))
+        (add::open_tokens(&visitor).await)
     };
     Ok(page(&visitor, Place::Hosts, "Hosts", "hosts rollouts decisions", &main))
 }
@@ -242,11 +244,11 @@ fn numbers(hosts: &HostPage, status: &Status, report: Option<&Report>, range: &R
     html! { div #numbers data-part { (tiles(&all)) } }
 }
 
-fn row(host: &Host<'_>, range: &Range, revision: u64, now: Moment) -> Markup {
+fn row(visitor: &Visitor, host: &Host<'_>, range: &Range, revision: u64) -> Markup {
     html! {
         tr {
             th.short scope="row" { a href=(host_link(host.id)) { (text(host.id)) } }
-            td.grows { (host.badge()) div.hint { (host.problems(now)) } }
+            td.grows { (host.badge()) " " (manage::labels(&host.agents)) div.hint { (host.problems(visitor.now)) } }
             td.wide { @for address in host.addresses() { div.short { (address.to_string()) } } }
             td.number {
                 @match host.decisions {
@@ -257,6 +259,7 @@ fn row(host: &Host<'_>, range: &Range, revision: u64, now: Moment) -> Markup {
             }
             td.wide.short { (rules(host, revision)) }
             td.wide { (text(&host.versions())) }
+            td { @if visitor.is_owner() { (manage::menu(host.id)) } }
         }
     }
 }
@@ -268,7 +271,7 @@ fn rules(host: &Host<'_>, revision: u64) -> Markup {
             None => span.quiet { "no responder" },
             Some(agent) if agent.conditions.iter().any(|name| name == FIREWALL_BYPASSED) => span.warning { "may be bypassed" },
             Some(agent) if agent.effective_revision >= revision => { "all in force, " (text(&agent.backend)) }
-            Some(agent) => span.warning { (counted(revision - agent.effective_revision, "revision")) " behind" },
+            Some(_) => span.warning { "not up to date" },
         }
     }
 }

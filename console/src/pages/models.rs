@@ -58,14 +58,14 @@ fn state(visitor: &Visitor, models: &Models) -> Markup {
             @if state == "learning" {
                 dl {
                     dt { "Days" } dd { progress aria-label="Days" value=(days) max=(needed_days) {} (format!(" {days:.1} of {needed_days}")) }
-                    dt { "Windows" } dd { progress aria-label="Windows" value=(windows) max=(needed_windows) {} " " (count(*windows)) " of " (count(*needed_windows)) }
+                    dt { "Samples" } dd { progress aria-label="Samples" value=(windows) max=(needed_windows) {} " " (count(*windows)) " of " (count(*needed_windows)) }
                 }
             }
             @if let Some(drift) = &models.drift { p { (drift.sentence()) } }
             @if !models.sensors_without_models.is_empty() {
                 p { "Without models until you upgrade them:" @for name in &models.sensors_without_models { " " a href=(host_link(name)) { (text(name)) } } }
             }
-            p.hint { "Models learn what is usual for this fleet from windows: what one address did in one minute. They raise alerts, and never block." }
+            p.hint { "Models learn what is usual for this fleet from samples of what one address did in one minute. They raise alerts, and never block." }
             @if visitor.may_operate() {
                 p.actions {
                     @if state == "off" { (button(Act::ModelsOn, "Switch on")) }
@@ -84,16 +84,17 @@ fn numbers(Models { budget, windows, days, .. }: &Models) -> Markup {
         href: href.to_owned(),
         trend: Vec::new(),
     };
+    let collected = html! { @if *days < 1.0 { "collected in less than a day" } @else { (format!("collected in {days:.1} days")) } };
     let limit = html! {
         "of at most " (budget.daily_limit) " for " (counted(budget.hosts, "host"))
         @if budget.suppressed_today > 0 { "; " b.bad { (budget.suppressed_today) " more only counted" } }
     };
     tiles(&[
-        tile("Windows", short_count(*windows), html! { (format!("of {days:.1} days")) }, "#windows"),
+        tile("Samples", short_count(*windows), collected, "#windows"),
         tile(
-            "Budget",
+            "False alarms allowed",
             budget.false_alarms.to_string(),
-            html! { "false alarms for each host and day" },
+            html! { "for each host and day" },
             "/ui/policy",
         ),
         tile("Alerts today", budget.alerts_today.to_string(), limit, ALERTS),
@@ -124,8 +125,8 @@ fn history(days: &[ModelDay], now: Moment) -> Markup {
     };
     html! {
         div.columns {
-            (card("windows", "Samples by day", "#windows", &[("guessing", "Windows")], |day| vec![day.windows]))
-            (card("raised", "Alerts by day", ALERTS, &[("scans", "Raised"), ("manual", "Beyond the limit")], |day| vec![day.alerts.into(), day.suppressed.into()]))
+            (card("windows", "Samples by day", "#windows", &[("guessing", "Samples")], |day| vec![day.windows]))
+            @if days.iter().any(|day| day.alerts + day.suppressed > 0) { (card("raised", "Alerts by day", ALERTS, &[("scans", "Raised"), ("manual", "Beyond the limit")], |day| vec![day.alerts.into(), day.suppressed.into()])) }
         }
     }
 }
@@ -135,7 +136,7 @@ fn versions(visitor: &Visitor, versions: &[ModelVersion]) -> Markup {
         ("Version", ""),
         ("State", "grows"),
         ("Trained", "wide"),
-        ("AUC", "number"),
+        ("Accuracy (AUC)", "number"),
         ("Simple rule", "number"),
     ];
     let rows = html! {
@@ -195,10 +196,16 @@ fn drift(drift: Option<&ModelDrift>) -> Markup {
     });
     let unit = &drift.map(|_| format!("stability index; drift begins at {limit}")).unwrap_or_default();
     let empty = html! {
-        @if measures.is_empty() { "Nothing was compared yet: that takes an active version, and newer samples." }
-        @else { "No measure has reached half of that." }
+        @if !measures.is_empty() { "The traffic is much as it was when the model was trained." }
     };
-    ranking(&Ranking { id: "drift", title: "Drift", unit, rows: rows.collect(), all: None, empty })
+    ranking(&Ranking {
+        id: "drift",
+        title: "Changes since the training (drift)",
+        unit,
+        rows: rows.collect(),
+        all: None,
+        empty,
+    })
 }
 
 #[cfg(test)]

@@ -1,7 +1,9 @@
 //! `/ui/`: is all handled, what needs a person, what happened, is it getting worse, and who attacks most?
 
 mod attention;
+mod checklist;
 mod numbers;
+mod review;
 mod situation;
 
 use crate::{
@@ -17,9 +19,10 @@ use crate::{
 use maud::{Markup, html};
 use netguard_proto::{
     hosts::SMALL_FLEET,
-    json::{AuditEntry, Blocklist},
+    json::{AuditEntry, Blocklist, Report},
     v1::{
-        AuditFilter, GetReportRequest, HostQuery, ListAlertsRequest, ListAuditRequest, ListDecisionsRequest,
+        AuditFilter, GetReportRequest, HostQuery, ListAlertsRequest, ListAuditRequest, ListChannelsRequest,
+        ListDecisionsRequest,
     },
 };
 
@@ -30,48 +33,91 @@ const MAX_ALERTS: u32 = 100;
 const MAX_CHANGES: u32 = 4;
 
 pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem> {
-    let (now, range) = (visitor.now, Range::or(&view, visitor.now, "24h")?);
-    let newest = ListDecisionsRequest { newest: true, group_lists: true, ..ListDecisionsRequest::default() };
-    let latest =
-        ListDecisionsRequest { period: Some(range.period()), limit: MAX_ATTACKS.into(), ..newest.clone() };
-    let counts = GetReportRequest {
-        period: Some(range.period()),
-        only: None,
-        step_seconds: range.step_seconds(),
-        top: RANKS.into(),
-        with_previous: true,
-        ..GetReportRequest::default()
-    };
+    let (now, chosen) = (visitor.now, Range::of(&view, visitor.now)?);
+    let usual = chosen.clone().map_or_else(|| Range::last("24h"), Ok)?;
     // The state of the fleet is shown even if its past cannot be read.
-    let past =
-        async { Ok::<_, Problem>(tokio::try_join!(visitor.report(counts), visitor.decisions(latest))) };
+    let past = async { Ok::<_, Problem>(read_past(&visitor, usual.clone(), chosen.is_none()).await) };
     let (status, (in_force, _), alerts, (agents, hosts), changes, past) = tokio::try_join!(
         visitor.status(),
-        visitor.decisions(ListDecisionsRequest { limit: 1, ..newest }),
+        visitor.decisions(newest(1)),
         visitor.alerts(ListAlertsRequest { limit: MAX_ALERTS, ..ListAlertsRequest::default() }),
         visitor.hosts(HostQuery { state: "attention".to_owned(), ..first_hosts(SMALL_FLEET) }),
         changes_by_people(&visitor),
         past
     )?;
+    let range = past.as_ref().map_or(&usual, |past| &past.range);
+    let is_new = past.as_ref().is_ok_and(|past| past.is_new);
+    let channels =
+        if is_new { visitor.cluster().list_channels(ListChannelsRequest {}).await.ok() } else { None };
+    let has_channel = channels.is_some_and(|listed| !listed.get_ref().channels.is_empty());
     let controls = html! {
-        (range_links(&view, Some(&range), None))
+        (range_links(&view, Some(range), None))
         a #mode.button href="/ui/policy" data-part { "Mode: " strong { (text(&status.mode)) } }
     };
     let main = html! {
         (head(&html! { "Overview" }, &controls))
         (attention::verdict(&status, &in_force, &alerts.alerts, &agents, &hosts, now))
         @match &past {
-            Ok((report, (latest, _))) => {
-                @let shown = Shown { report, range: &range, only: &[], now };
-                (numbers::numbers(shown, &status, &in_force, &hosts))
-                (happened(shown, latest))
+            Ok(Past { report, latest, .. }) => {
+                @let shown = Shown { report, range, only: &[], now };
+                (review::likely_mistakes(&visitor, shown, status.mode == "simulate"))
+                @if is_new { (checklist::checklist(&status, has_channel)) }
+                @if is_new && report.total.decisions == 0 && report.imports.is_empty() {
+                    // The script loads the page again when this part is gone.
+                    section #no-attacks data-part data-until-gone { p.empty { "No attack so far. Charts appear here with the first one." } }
+                } @else {
+                    (numbers::numbers(shown, &status, &in_force, &hosts))
+                    (happened(shown, latest))
+                }
             }
             Err(problem) => { p.problem role="alert" { "The past cannot be shown. " (problem.explanation()) } }
         }
         (last_changes(&changes, now))
-        @if let Ok((report, _)) = &past { (location_credit(&report.locations)) }
+        @if let Ok(past) = &past { (location_credit(&past.report.locations)) }
     };
-    Ok(page(&visitor, Place::Now, "Overview", "decisions alerts hosts rollouts policy audit", &main))
+    Ok(page(
+        &visitor,
+        Place::Now,
+        "Overview",
+        "decisions alerts hosts rollouts policy audit allowlist",
+        &main,
+    ))
+}
+
+/// What happened in a period.
+struct Past {
+    range: Range,
+    report: Report,
+    latest: Blocklist,
+    /// Whether the person has chosen no period, and the history is shorter than the usual one.
+    is_new: bool,
+}
+
+fn newest(limit: u32) -> ListDecisionsRequest {
+    ListDecisionsRequest { newest: true, group_lists: true, limit, ..ListDecisionsRequest::default() }
+}
+
+/// Reads a period. If it is only the default one, a history of less than an hour gets the steps of an hour.
+async fn read_past(visitor: &Visitor, range: Range, is_default: bool) -> Result<Past, Problem> {
+    let read = async |range: Range| {
+        let counts = GetReportRequest {
+            period: Some(range.period()),
+            step_seconds: range.step_seconds(),
+            top: RANKS.into(),
+            with_previous: true,
+            ..GetReportRequest::default()
+        };
+        let latest = ListDecisionsRequest { period: Some(range.period()), ..newest(MAX_ATTACKS.into()) };
+        let (report, (latest, _)) = tokio::try_join!(visitor.report(counts), visitor.decisions(latest))?;
+        let is_new = is_default && report.series.first().is_some_and(|step| step.incomplete);
+        Ok::<_, Problem>(Past { range, report, latest, is_new })
+    };
+    let (past, hour) = (read(range).await?, Range::last("1h")?);
+    let mut earlier = past.report.series.iter().filter(|step| step.since_us < hour.limits(visitor.now).0);
+    if past.is_new && earlier.all(|step| step.incomplete && step.total.decisions == 0) {
+        return Ok(Past { is_new: true, ..read(hour).await? });
+    }
+    Ok(past)
 }
 
 /// Shows the attacks of the period: over time, by their origins and targets, and the latest ones.
@@ -83,10 +129,8 @@ fn happened(shown: Shown<'_>, latest: &Blocklist) -> Markup {
         (shown.chart("Attackers over time"))
         (rankings([Ranks::Sources, Ranks::Networks, Ranks::Hosts]))
         section #latest data-part {
-            div.head { h2 { "Latest attacks" } a href=(shown.range.link(DECISIONS, &[])) { "All decisions" } }
-            @if latest.decisions.is_empty() && imports.is_empty() {
-                p.empty { "None " (shown.range.words(shown.now)) "." }
-            } @else {
+            @if !latest.decisions.is_empty() || !imports.is_empty() {
+                div.head { h2 { "Latest attacks" } a href=(shown.range.link(DECISIONS, &[])) { "All decisions" } }
                 (latest_attacks(&latest.decisions, imports, MAX_ATTACKS.into(), shown.now))
             }
         }
@@ -106,13 +150,14 @@ async fn changes_by_people(visitor: &Visitor) -> Result<Vec<AuditEntry>, Problem
 fn last_changes(changes: &[AuditEntry], now: Moment) -> Markup {
     html! {
         section #changed data-part {
-            div.head { h2 { "Last changes" } a href="/ui/audit" { "Who did what" } }
-            @if changes.is_empty() { p.empty { "Nobody has changed anything lately." } }
-            ul.lines {
-                @for entry in changes {
-                    li {
-                        span.quiet { (now.minute(entry.at_us)) } " " (actor(&entry.actor)) ": " (action(entry)) (text(&entry.subject)) " "
-                        span.quiet { (text(&entry.outcome)) }
+            @if !changes.is_empty() {
+                div.head { h2 { "Last changes" } a href="/ui/audit" { "Who did what" } }
+                ul.lines {
+                    @for entry in changes {
+                        li {
+                            span.quiet { (now.minute(entry.at_us)) } " " (actor(&entry.actor)) ": " (action(entry)) (text(&entry.subject)) " "
+                            span.quiet { (text(&entry.outcome)) }
+                        }
                     }
                 }
             }

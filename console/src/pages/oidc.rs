@@ -2,7 +2,7 @@
 //! browser there and back.
 
 use super::sign_in::{Next, sign_in_again, signed_in};
-use crate::{problem::Problem, server::Client, session::cookie, state::Console};
+use crate::{client::Client, problem::Problem, session::cookie, state::Console};
 use axum::{
     Extension,
     extract::{Query, State},

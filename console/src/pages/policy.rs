@@ -1,6 +1,7 @@
 //! `/ui/policy`: what holds, and how it is changed: edit, see the difference and whom it would stop, apply.
 
 mod change;
+mod general;
 mod kinds;
 
 pub(super) use change::{apply, preview};

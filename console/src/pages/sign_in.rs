@@ -3,10 +3,11 @@
 pub(super) mod second_step;
 
 use crate::{
+    assets,
+    client::Client,
     credential::Credential,
-    parts::{asset_addresses, link, shell},
+    parts::{link, shell},
     problem::Problem,
-    server::Client,
     session::{Visitor, check_origin, cookie},
     state::Console,
     untrusted::text,
@@ -135,7 +136,7 @@ fn with_retry(problem: &Problem, page: Markup) -> Response {
 
 /// Returns a page with one card, for people who are not signed in yet.
 fn card_page(content: &Markup) -> Markup {
-    let [.., icon] = asset_addresses();
+    let [.., icon] = assets::addresses();
     let body = html! {
         main #main.narrow {
             p.logo { img src=(icon) alt="" width="28" height="28"; "NetGuard" }
@@ -166,7 +167,7 @@ fn sign_in_page(options: &SignInOptions, name: &str, next: &str, refusal: Option
             p.provider { a.button href=(link("/ui/oidc", &[("next", next)])) { "Sign in with " (text(&options.oidc_name)) } }
         }
         p.hint {
-            "No account yet? An owner creates one with " code { "netguard-admin people add NAME --role viewer" }
+            "No account yet? An owner creates one with " (crate::parts::prose("`netguard-admin people add NAME --role viewer`"))
             ", which prints a link for you."
         }
     })

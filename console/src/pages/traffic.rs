@@ -6,9 +6,9 @@ mod rows;
 use crate::{
     change::Act,
     parts::{
-        Batch, Field, Listing, Moment, Place, Range, Rank, Ranking, Tile, View, count, counted, data_size,
-        export_link, filters, head, host_names, list_page, page_links, page_of, range_links, ranking,
-        selectable, short_count, tiles,
+        Batch, Field, Listing, Moment, Place, Range, Rank, Ranking, Tile, View, count, count_once, counted,
+        data_size, export_link, filters, head, host_names, list_page, page_links, page_of, range_links,
+        ranking, selectable, short_count, tiles,
     },
     problem::Problem,
     session::Visitor,
@@ -17,7 +17,10 @@ use crate::{
 use axum::response::Response;
 use maud::{Markup, html};
 use netguard_core::net::service_title;
-use netguard_proto::json::{Conversation, Flows, Volume};
+use netguard_proto::{
+    json::{Conversation, Flows, Volume},
+    v1::Agent,
+};
 use rows::service;
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -40,7 +43,7 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     let (visitor, view) = (&visitor, &listing.view);
     let range = &Range::or(view, visitor.now, "24h")?;
     let batch = move |_: String| async move {
-        let flows = query::read(visitor, view, range).await?;
+        let (flows, _) = read(visitor, view, range).await?;
         Ok::<_, Problem>(Batch {
             is_cut: flows.rest.flows > 0,
             rows: flows.conversations,
@@ -52,10 +55,18 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     }
     let controls = html! { (range_links(view, Some(range), None)) (export_link(view)) };
     let top = html! { (head(&html! { "Traffic" }, &controls)) (filters(view, &FILTERS)) };
-    let flows = query::read(visitor, view, range).await;
-    let agents = visitor.agents_at(None, flows.as_ref().ok()).await;
-    let list = flows.map(|flows| list(visitor, view, range, &flows, &host_names(&agents)));
+    let list = read(visitor, view, range)
+        .await
+        .map(|(flows, agents)| list(visitor, view, range, &flows, &host_names(&agents)));
     list_page(visitor, (Place::Traffic, "Traffic"), "", &top, list)
+}
+
+/// Returns the selected conversations, each once, and the agents of the hosts at their ends.
+async fn read(visitor: &Visitor, view: &View, range: &Range) -> Result<(Flows, Vec<Agent>), Problem> {
+    let mut flows = query::read(visitor, view, range).await?;
+    let agents = visitor.agents_at(None, Some(&flows)).await;
+    count_once(&mut flows, &agents);
+    Ok((flows, agents))
 }
 
 fn list(
@@ -104,7 +115,7 @@ fn limits(view: &View, flows: &Flows, now: Moment) -> Markup {
         @if flows.since_us > 0 {
             p.hint {
                 "Flows reach back to " (now.minute(flows.since_us)) "; coordinators keep them for up to a day. "
-                "A flow that two sensors saw counts twice."
+                "A conversation between two of your hosts counts once."
                 @if flows.other.flows > 0 { " Busy sensors counted " (counted(flows.other.flows, "more flow")) " without their addresses." }
                 @if !view.get("to").is_empty() { " Flows are always summed up to now." }
             }

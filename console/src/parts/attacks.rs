@@ -7,6 +7,7 @@ use super::{
 use crate::untrusted::text;
 use maud::{Markup, html};
 use netguard_core::{
+    alert::capitalised,
     escape::one_line,
     kind::{Category, kind_title},
     net::service_title,
@@ -19,6 +20,9 @@ use std::cmp::Reverse;
 
 /// The page that lists decisions. Its parameters are named like the fields of a selection.
 pub(crate) const DECISIONS: &str = "/ui/decisions";
+
+/// The fewest bars of a chart, so that a single one is not wide.
+const MIN_BARS: usize = 12;
 
 /// A report, and the parameters that list the same decisions.
 #[derive(Clone, Copy)]
@@ -79,7 +83,12 @@ impl Shown<'_> {
         let is_one = report.total.attackers == 1 && only.iter().any(|(name, _)| *name == "source");
         let height = |it: &Tally| if is_one { it.decisions } else { it.attackers + it.shields };
         let title = if is_one { "Timeline of decisions" } else { title };
-        let bars = report.series.iter().map(|step| {
+        // The time before the history began would fill the chart of a new fleet.
+        let unrecorded =
+            report.series.iter().take_while(|step| step.incomplete && step.total == Tally::default()).count();
+        let is_begun = unrecorded < report.series.len();
+        let skipped = if is_begun { unrecorded.min(report.series.len().saturating_sub(MIN_BARS)) } else { 0 };
+        let bars = report.series.iter().skip(skipped).map(|step| {
             let value = |category: &Category| step.by_category.get(category.name()).map_or(0, height);
             Bar {
                 since: step.since_us,
@@ -142,10 +151,10 @@ impl Shown<'_> {
             .then(|| ("All".to_owned(), self.range.link("/ui/top", &[self.only, &[("by", id)]].concat())));
         let problem = &self.report.locations.problem;
         let empty = match ranks {
-            Ranks::Networks | Ranks::Countries if !problem.is_empty() => {
+            Ranks::Countries if !problem.is_empty() && self.report.total.attackers > 0 => {
                 html! { (super::prose(&capitalised(problem))) "." }
             }
-            _ => html! { "None " (self.range.words(self.now)) "." },
+            _ => Markup::default(),
         };
         ranking(&Ranking { id, title, unit: "decisions", rows, all, empty })
     }
@@ -155,11 +164,6 @@ fn summarise(tally: &Tally) -> String {
     let floods =
         if tally.shields > 0 { format!(", {}", counted(tally.shields, "flood")) } else { String::new() };
     format!("{}{floods}, {}", counted(tally.attackers, "attacker"), counted(tally.decisions, "decision"))
-}
-
-pub(super) fn capitalised(sentence: &str) -> String {
-    let mut characters = sentence.trim_end_matches('.').chars();
-    characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }
 
 /// Returns the name of a row, and smaller words about it.
@@ -263,7 +267,7 @@ pub(crate) fn latest_attacks(
     });
     let lists = imports.iter().map(|list| {
         let row = html! {
-            th scope="row" { a href={ (DECISIONS) "?origin=import" } { (counted(list.decisions, "address")) } }
+            th scope="row" { a href={ (DECISIONS) "?origin=import" } { (counted(list.decisions, "entry")) } }
             td { (super::badge(super::Tone::Info, "imported")) }
             td.grows { "List " (text(&list.name)) @if !list.actor.is_empty() { span.quiet { " by " (super::actor(&list.actor)) } } }
             td.wide {}

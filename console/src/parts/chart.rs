@@ -5,6 +5,7 @@
 
 use super::{Moment, count, short_count};
 use maud::{Markup, html};
+use netguard_proto::json::format_iso;
 
 /// The distances between the labels of the time axis in seconds, and the most labels.
 const TICKS: [u64; 9] = [60, 300, 600, 1_800, 3_600, 10_800, 86_400, 432_000, 2_592_000];
@@ -93,6 +94,8 @@ pub(crate) fn chart(chart: &Chart<'_>, now: Moment) -> Markup {
         .find(|every| length / MICROS <= every * MAX_TICKS)
         .unwrap_or(length / MICROS / MAX_TICKS);
     let tick = |bar: &Bar| bar.since / MICROS / every;
+    // With its end, the script lets people drag over a chart to choose a period.
+    let end = chart.bars.last().filter(|_| chart.daily.is_none()).and_then(|last| format_iso(last.until));
     let earlier = std::iter::once(None).chain(chart.bars.iter().map(Some));
     html! {
         section.chart.daily[chart.daily.is_some()] id=(chart.id) data-part {
@@ -106,7 +109,7 @@ pub(crate) fn chart(chart: &Chart<'_>, now: Moment) -> Markup {
                 div.axis aria-hidden="true" {
                     @for line in (0..=GRID).rev() { div { span { (label(top / GRID * line)) } } }
                 }
-                div.bars data-every=(every) {
+                div.bars data-every=(every) data-until=[end] {
                     @for (bar, earlier) in chart.bars.iter().zip(earlier) {
                         div.step.incomplete[bar.is_incomplete] {
                             (column(chart, bar, top, now))

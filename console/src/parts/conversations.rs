@@ -38,6 +38,25 @@ pub(crate) fn host_names(agents: &[Agent]) -> BTreeMap<String, &str> {
     named.filter_map(|agent| Some((agent_address(agent)?.to_string(), agent.id.as_str()))).collect()
 }
 
+/// Keeps only one report of each conversation that several sensors saw: that of the server's host, or else that of the client's. Equal
+/// addresses of containers on different hosts belong to no host, and so stay apart.
+pub(crate) fn count_once(flows: &mut Flows, agents: &[Agent]) {
+    let names = host_names(agents);
+    let key = |row: &Conversation| {
+        (row.source.clone(), row.destination.clone(), row.protocol.clone(), row.destination_port)
+    };
+    let mut reporters = BTreeMap::new();
+    for is_server in [false, true] {
+        for row in &flows.conversations {
+            let end = if is_server { &row.destination } else { &row.source };
+            if names.get(end) == Some(&row.sensor.as_str()) {
+                reporters.insert(key(row), row.sensor.clone());
+            }
+        }
+    }
+    flows.conversations.retain(|row| reporters.get(&key(row)).is_none_or(|sensor| *sensor == row.sensor));
+}
+
 /// Returns the address that takes part in more of a sensor's conversations than any other one. That is usually its host's.
 pub(crate) fn central_address(flows: &Flows) -> Option<IpAddr> {
     let mut counts = BTreeMap::<&str, usize>::new();

@@ -84,10 +84,11 @@ pub(crate) fn count(number: u64) -> String {
 /// Returns a number with its noun, such as "1 decision" or "1,200 decisions".
 pub(crate) fn counted(number: impl TryInto<u64>, noun: &str) -> String {
     let number = number.try_into().unwrap_or(u64::MAX);
-    let plural = match number {
-        1 => "",
-        _ if noun.ends_with('s') => "es",
-        _ => "s",
+    let (noun, plural) = match noun.strip_suffix("ry") {
+        _ if number == 1 => (noun, ""),
+        Some(stem) => (stem, "ries"),
+        None if noun.ends_with('s') => (noun, "es"),
+        None => (noun, "s"),
     };
     format!("{} {noun}{plural}", count(number))
 }

@@ -1,58 +1,18 @@
 //! The frame of the pages for a person who is signed in: menu, search, and what keeps the page from being current.
 
-use super::{Moment, shell};
+use super::{
+    Moment,
+    menu::{Place, menu},
+    shell,
+};
 use crate::{
     cluster::Outage,
     session::Visitor,
     untrusted::{sentence, text},
 };
 use maud::{Markup, PreEscaped, html};
+use netguard_client::program_names::for_reader;
 
-/// The entry of the menu to which a page belongs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Place {
-    Now,
-    Decisions,
-    Alerts,
-    Hosts,
-    Events,
-    Traffic,
-    Suspects,
-    Access,
-    Intel,
-    Decoys,
-    Models,
-    Quality,
-    Policy,
-    Allowlist,
-    Audit,
-    People,
-    Ask,
-    Account,
-    /// A page about one thing, which is reached from others.
-    Other,
-}
-
-/// The menu, with the address of each page and the heading that comes before it.
-const MENU: [(Place, &str, &str, &str); 17] = [
-    (Place::Now, "/ui/", "Overview", ""),
-    (Place::Decisions, "/ui/decisions", "Decisions", ""),
-    (Place::Alerts, "/ui/alerts", "Alerts", ""),
-    (Place::Hosts, "/ui/hosts", "Hosts", ""),
-    (Place::Events, "/ui/history", "Events", "Investigate"),
-    (Place::Traffic, "/ui/traffic", "Traffic", ""),
-    (Place::Suspects, "/ui/suspects", "Suspects", ""),
-    (Place::Intel, "/ui/intel", "Intelligence", ""),
-    (Place::Decoys, "/ui/decoys", "Decoys", ""),
-    (Place::Models, "/ui/models", "Models", ""),
-    (Place::Quality, "/ui/quality", "Quality", ""),
-    (Place::Ask, "/ui/ask", "Ask", ""),
-    (Place::Policy, "/ui/policy", "Policy", "Manage"),
-    (Place::Access, "/ui/access", "Access", ""),
-    (Place::Allowlist, "/ui/allowlist", "Never blocked", ""),
-    (Place::Audit, "/ui/audit", "Audit", ""),
-    (Place::People, "/ui/people", "People", ""),
-];
 const SEARCH: &str = "Address, host, service or word";
 
 /// Returns a whole page. `topics` are the changes after which the script reads it again, such as `decisions alerts`.
@@ -61,14 +21,7 @@ pub(crate) fn page(visitor: &Visitor, place: Place, title: &str, topics: &str, m
         a.skip href="#main" { "Skip to the content" }
         header {
             a.brand href="/ui/" { span aria-hidden="true" { (PreEscaped(include_str!("../assets/icon.svg"))) } "NetGuard" }
-            nav aria-label="Pages" {
-                @for (entry, address, name, heading) in MENU {
-                    @if !heading.is_empty() { span { (heading) } }
-                    @if entry != Place::Ask || visitor.console.has_assistant() {
-                        a href=(address) aria-current=[(entry == place).then_some("page")] { (name) }
-                    }
-                }
-            }
+            (menu(visitor, place))
             a.account href="/ui/account" aria-current=[(place == Place::Account).then_some("page")] { (text(&visitor.name)) }
         }
         div.content {
@@ -96,7 +49,7 @@ pub(crate) fn head(title: &Markup, controls: &Markup) -> Markup {
 /// Returns a sentence of the cluster, in which commands and settings are between backticks.
 pub(crate) fn prose(words: &str) -> Markup {
     html! {
-        @for (number, piece) in words.split('`').enumerate() {
+        @for (number, piece) in for_reader(words).split('`').enumerate() {
             @if number % 2 == 1 { code { (sentence(piece)) } } @else if !piece.is_empty() { (sentence(piece)) }
         }
     }

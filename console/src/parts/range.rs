@@ -17,6 +17,8 @@ pub(crate) const RANGES: [(&str, &str, &str); 4] = [
 /// they are right in every time zone.
 const STEPS: [u64; 10] = [60, 300, 600, 1_800, 3_600, 10_800, 21_600, 43_200, 86_400, 604_800];
 const MAX_STEPS: u64 = 60;
+/// The length of a time with its minute, such as `2026-01-31T08:00`.
+const MINUTE_LENGTH: usize = 16;
 const MICROS: u64 = 1_000_000;
 
 /// A period of the past.
@@ -49,7 +51,7 @@ impl Range {
         Self::of(view, now)?.map_or_else(|| Self::last(default), Ok)
     }
 
-    fn last(name: &str) -> Result<Self, Problem> {
+    pub(crate) fn last(name: &str) -> Result<Self, Problem> {
         let seconds = parse_duration(name).ok().map(|length| length.as_secs()).filter(|seconds| *seconds > 0);
         let wrong = || Problem::Refused("`range` takes a duration such as 24h or 7d".to_owned());
         seconds.map(|seconds| Self::Last { name: name.to_owned(), seconds }).ok_or_else(wrong)
@@ -126,7 +128,7 @@ fn time(text: &str) -> Result<u64, Problem> {
     }
 }
 
-/// Returns links to the usual periods. `without` labels a first link to the page without a period, if it has such a form.
+/// Returns links to the usual periods, and a form for others. `without` labels a first link to the page without a period, if it has such a form.
 pub(crate) fn range_links(view: &View, chosen: Option<&Range>, without: Option<&str>) -> Markup {
     let address = |name| view.with(&[("range", name), ("from", ""), ("to", "")]);
     let current = chosen.and_then(Range::usual).map(|(name, ..)| name);
@@ -137,6 +139,29 @@ pub(crate) fn range_links(view: &View, chosen: Option<&Range>, without: Option<&
             }
             @for (name, label, _) in RANGES {
                 a href=(address(name)) aria-current=[(current == Some(name)).then_some("true")] { (label) }
+            }
+        }
+        (picker(view, chosen))
+    }
+}
+
+/// Returns the form for any period. Its times are in UTC, unless the script converts them to the browser's zone.
+fn picker(view: &View, chosen: Option<&Range>) -> Markup {
+    let (since, until) = match chosen {
+        Some(&Range::Between { since, until }) => (format_iso(since), format_iso(until)),
+        _ => (None, None),
+    };
+    let is_kept = |(name, _): &(&str, &str)| !["range", "from", "to", "page"].contains(name);
+    html! {
+        details.popup.period.chosen[since.is_some()] {
+            summary { "Period …" }
+            form.fields action=(view.path) {
+                @for (name, value) in view.parameters().filter(is_kept) { input type="hidden" name=(name) value=(value); }
+                label for="period-from" { "From (" span.zone { "UTC" } ")" }
+                input #period-from type="datetime-local" name="from" value=[since.as_ref().and_then(|it| it.get(..MINUTE_LENGTH))] required;
+                label for="period-to" { "To " small { "Empty: until now." } }
+                input #period-to type="datetime-local" name="to" value=[until.as_ref().and_then(|it| it.get(..MINUTE_LENGTH))];
+                button { "Show this period" }
             }
         }
     }

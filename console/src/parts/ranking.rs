@@ -24,11 +24,14 @@ pub(crate) struct Ranking<'a> {
     pub(crate) rows: Vec<Rank>,
     /// The words and the address of a link to all rows, if some are left out.
     pub(crate) all: Option<(String, String)>,
-    /// What is shown if there are no rows.
+    /// What is shown if there are no rows. If this is empty too, the card is hidden.
     pub(crate) empty: Markup,
 }
 
 pub(crate) fn ranking(ranking: &Ranking<'_>) -> Markup {
+    if ranking.rows.is_empty() && ranking.empty.0.is_empty() {
+        return html! { section.ranking id=(ranking.id) data-part {} };
+    }
     let most = ranking.rows.iter().map(|row| row.value).max().unwrap_or_default().max(1);
     html! {
         section.ranking id=(ranking.id) data-part {

@@ -1,8 +1,8 @@
 //! Describes the API as an OpenAPI 3.1 document, from the table of operations.
 
 use crate::{
+    compression::Unchanging,
     operations::{BASE, Field, Operation, PROBLEM_JSON, Place, capture::PCAPNG, operations},
-    server::Unchanging,
 };
 use axum::response::{IntoResponse as _, Response};
 use http::{HeaderValue, header::CONTENT_TYPE};

@@ -1,9 +1,9 @@
 //! Reads a request of a program: its token, its headers and its fields.
 
 use crate::{
+    client::Client,
     credential::Credential,
     operations::{Context, Failure, Input, Operation, read_object},
-    server::Client,
     state::Console,
 };
 use axum::{

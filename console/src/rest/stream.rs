@@ -3,10 +3,10 @@
 //! Invariant: each event has its cursor as its id, so a client that connects again continues after the last one, at any console.
 
 use crate::{
+    event_stream::{EVENT_STREAM, MessageSender, event_stream},
     live::Subscription,
     operations::{Context, Failure, Input, events::watch_request},
     rest::within_budget,
-    server::{EVENT_STREAM, MessageSender, event_stream},
 };
 use axum::response::Response;
 use http::{HeaderMap, HeaderName, StatusCode, header::ACCEPT};

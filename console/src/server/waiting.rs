@@ -1,12 +1,7 @@
 //! Answers people while the console in a pod is not enrolled yet.
 
 use super::{STAGE, headers};
-use crate::{
-    config::ConsoleConfig,
-    operations::Failure,
-    parts::{asset, shell},
-    rest, tls,
-};
+use crate::{assets::asset, config::ConsoleConfig, operations::Failure, rest, shell::shell, tls};
 use anyhow::Context as _;
 use axum::{
     Router,

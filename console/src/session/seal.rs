@@ -81,7 +81,7 @@ fn seconds(time: SystemTime) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::Client;
+    use crate::client::Client;
 
     fn credential(token: &str) -> Credential {
         Credential::new(token, Client { address: [127, 0, 0, 1].into(), port: None }).unwrap()

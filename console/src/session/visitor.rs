@@ -2,7 +2,7 @@
 
 use super::{check_origin, cookie};
 use crate::{
-    cluster::Connection, credential::Credential, parts::Moment, problem::Problem, server::Client,
+    client::Client, cluster::Connection, credential::Credential, moment::Moment, problem::Problem,
     state::Console,
 };
 use axum::extract::FromRequestParts;

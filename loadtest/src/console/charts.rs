@@ -1,4 +1,4 @@
-//! Checks the chart of the overview: its values on hover and by keyboard, and its times across a change of daylight saving time.
+//! Checks the chart of the overview: its values on hover and by keyboard, dragging a period, and its times across a change of daylight saving time.
 
 use super::{browser::Browser, figures::ConsoleFigures, keyboard::move_to, live::wait};
 use crate::made_up::site::Site;
@@ -42,6 +42,7 @@ const UTC_TICKS: [&str; 6] =
 pub(super) async fn check(site: &Site, browser: &Browser, figures: &mut ConsoleFigures) {
     for (what, checked) in [
         ("the values of bars", values(site, browser).await),
+        ("dragging a period", drag(site, browser).await),
         ("daylight saving time", zones(site, browser).await),
     ] {
         if let Err(error) = checked {
@@ -70,6 +71,22 @@ async fn values(site: &Site, browser: &Browser) -> anyhow::Result<()> {
         ensure!(focused == expected, "an arrow key leads to bar {focused} instead of {expected}");
     }
     Ok(())
+}
+
+async fn drag(site: &Site, browser: &Browser) -> anyhow::Result<()> {
+    browser.open(&site.address("/ui/")).await?;
+    let start = browser.run(FIND_BAR, Vec::new()).await?;
+    let left = start["x"].as_f64().context("the bar has no place")?;
+    for (event, x) in [("mousePressed", left), ("mouseMoved", left + 100.0), ("mouseReleased", left + 100.0)]
+    {
+        let event = json!({ "type": event, "x": x, "y": start["y"], "button": "left", "buttons": 1, "clickCount": 1 });
+        browser.devtools("Input.dispatchMouseEvent", event).await?;
+    }
+    let is_period = |address: &str| address.contains("/ui/?from=") && address.contains("&to=");
+    wait(browser, "return location.href;", "", |address| {
+        address.as_str().is_some_and(is_period).then_some(())
+    })
+    .await
 }
 
 async fn zones(site: &Site, browser: &Browser) -> anyhow::Result<()> {

@@ -118,8 +118,7 @@ fn histories() -> anyhow::Result<[History; 5]> {
         history("a gap in the history", with_gap, 2, &[NOT_RECORDED]),
         History {
             database: damaged,
-            // The rankings of networks and countries say what is wrong instead.
-            not_shown: &["None in the last 24 h", "Example Cloud", NOT_RECORDED],
+            not_shown: &["Example Cloud", NOT_RECORDED],
             ..history("a damaged location database", without_places, 2, &["198.18.0.2"])
         },
         History { database: marked_database, ..history("markup in every name", with_markup, 2, &AS_TEXT) },

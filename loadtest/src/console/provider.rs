@@ -18,7 +18,7 @@ const USER: &str = "test-user@localhost";
 const PASSWORD: &str = "verysecure";
 const START_DEADLINE: Duration = Duration::from_secs(60);
 
-/// Starts the provider, configures all coordinators as docs/security.md says, and signs in.
+/// Starts the provider, configures all coordinators as docs/reference/security.md says, and signs in.
 pub(super) async fn sign_in(
     stage: &mut Stage<'_>,
     binaries: &Binaries,

@@ -3,10 +3,10 @@
 mod captures;
 mod chart;
 mod closed_pipe;
-mod coordinator_layers;
 mod crate_dependencies;
 mod features;
 mod guarantees;
+mod layers;
 mod links;
 mod long;
 mod packaging;

@@ -33,6 +33,9 @@ pub(super) async fn show(visitor: &Visitor, id: u64) -> Result<Markup, Problem> 
                 @if let (Some(host), "compromised") = (&alert.host, alert.kind.as_str()) {
                     dt { "What to do" } dd { a href=(crate::parts::link("/ui/suspects", &[("host", host)])) { "Look at all signs of this host" } }
                 }
+                @if crate::parts::is_of_honeytoken(&alert) {
+                    dt { "What to do" } dd { "Find out who could read that place, and change the real secrets that are stored with it." }
+                }
                 @if alert.kind == "intel" { dt { "Earlier matches" } dd { a href="/ui/intel#matches" { "on the page Intelligence" } } }
                 dt { "Where" } dd { (place(&alert)) }
                 dt { "Kind" } dd { code { (text(&alert.kind)) } }

@@ -72,7 +72,7 @@ fn imported(list: &ImportedList, view: &View, now: Moment) -> Markup {
         tr {
             td.select {}
             td { (now.minute(list.at_us)) }
-            th scope="row" { a href=(entries) { (counted(list.decisions, "address")) } }
+            th scope="row" { a href=(entries) { (counted(list.decisions, "entry")) } }
             td { (badge(Tone::Info, "imported")) }
             td.grows { "List " (text(&list.name)) @if !list.actor.is_empty() { span.quiet { " by " (actor(&list.actor)) } } }
             td.wide {}

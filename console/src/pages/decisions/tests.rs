@@ -70,8 +70,7 @@ async fn the_cluster_searches_and_counts_and_the_next_page_keeps_the_filter() {
 #[tokio::test]
 async fn an_import_is_one_row_and_hostile_names_stay_text() {
     let page = cluster().await.1.get("/ui/decisions").await;
-    for expected in ["and 399 from 1 imported list", "399 addresses", "NL · AS64500", "Port scan: =<script>"]
-    {
+    for expected in ["and 399 from 1 imported list", "399 entries", "NL · AS64500", "Port scan: =<script>"] {
         assert!(page.text().contains(expected), "{expected}: {}", page.text());
     }
     assert!(page.body.contains("/ui/decisions?origin=import&amp;q=drop.txt"), "{}", page.body);

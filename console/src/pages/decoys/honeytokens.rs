@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use netguard_proto::json::Honeytokens;
 
 /// Honeytokens on a page.
-const PAGE: usize = 50;
+const PAGE: usize = 10;
 const COLUMNS: [Column; 5] = [
     Column::new("Honeytoken", "", ""),
     Column::new("Place", "", "grows"),
@@ -41,8 +41,7 @@ pub(super) fn list(visitor: &Visitor, view: &View, tokens: &Honeytokens) -> Mark
             }
         }
     };
-    let purpose =
-        html! { "A honeytoken is a secret that nobody needs. Its use names the place that leaked." };
+    let purpose = html! { "A honeytoken is a fake credential. If somebody uses it, an alert names the place that leaked." };
     html! {
         section #honeytokens data-part {
             div.head {

@@ -14,30 +14,34 @@ use netguard_proto::json::{Decision, ExplainedDecision, Explanation};
 /// Hosts that are listed for a decision.
 const MAX_HOSTS: usize = 50;
 
-/// Returns two cards: the evidence at the time of a decision, and what the judges know now.
+/// Returns two cards: what the judges know now, and the evidence at the time of a decision.
 pub(super) fn evidence(shown: Option<&ExplainedDecision>, explanation: &Explanation, now: Moment) -> Markup {
     let is_about_end =
-        |note: &&String| explanation.decisions.iter().any(|it| !it.active && note.contains(&it.decision.id));
-    let (ends, notes): (Vec<&String>, Vec<&String>) = explanation.notes.iter().partition(is_about_end);
+        |note: &&str| explanation.decisions.iter().any(|it| !it.active && note.contains(&it.decision.id));
+    let (ends, notes): (Vec<&str>, Vec<&str>) = explanation.plain_notes().partition(is_about_end);
+    let scores: Vec<&str> = explanation.score_notes().collect();
     // The heading of the page names it already.
     let subject = shown.map(|it| format!("{}: ", it.decision.target)).unwrap_or_default();
+    let list = |notes: &[&str]| {
+        html! { ul.lines { @for note in notes { li.capital { (prose(note.strip_prefix(&subject).unwrap_or(note))) } } } }
+    };
     html! {
         div.columns {
-            section #evidence data-part {
-                @if let Some(explained) = shown { (decided(explained, now)) }
-                @else { h2 { "Evidence" } p.empty { "There is no recent decision about it." } }
-            }
             section #current data-part {
-                h2 { "What is known now" }
-                @if shown.is_some_and(|it| it.decision.score > 0.0) {
-                    p.hint { "Points fade as evidence gets older, so those of now differ from the score at the decision." }
-                }
-                @if notes.is_empty() { p.empty { "There is no recent evidence." } }
-                ul.lines { @for note in notes { li { (prose(note.strip_prefix(&subject).unwrap_or(note))) } } }
-                @if !ends.is_empty() {
-                    details { summary { "How earlier decisions ended" } ul.lines { @for note in ends { li { (prose(note)) } } } }
+                @if !explanation.notes.is_empty() {
+                    h2 { "What is known now" }
+                    @if !notes.is_empty() { (list(&notes)) }
+                    @if !scores.is_empty() {
+                        details {
+                            summary { "Scores now" }
+                            p.hint { "Points fade as evidence gets older, so those of now differ from the score at a decision." }
+                            (list(&scores))
+                        }
+                    }
+                    @if !ends.is_empty() { details { summary { "How earlier decisions ended" } (list(&ends)) } }
                 }
             }
+            section #evidence data-part { @if let Some(explained) = shown { (decided(explained, now)) } }
         }
     }
 }
@@ -49,16 +53,18 @@ fn decided(explained: &ExplainedDecision, now: Moment) -> Markup {
             h2 { "Evidence: " (text(&attack_title(decision))) }
             span { (state_badge(decision)) @if !explained.active { " " (badge(Tone::Neutral, "ended")) } }
         }
-        @if !decision.reason.is_empty() { p { (prose(&decision.reason)) } }
-        @if !decision.score_parts.is_empty() { (score(decision)) }
         (facts(explained, now))
         @if !decision.claims.is_empty() { (claims(decision, now)) }
+        @if !decision.score_parts.is_empty() {
+            details { summary { "Scores at the decision" } p { (prose(&decision.reason)) } (score(decision)) }
+        }
         details {
             summary { "Timing, trace and flows" }
             (timeline(explained))
             dl {
                 dt { "Id" } dd { code { (text(&decision.id)) } }
                 dt { "Origin" } dd { (decision.origin) }
+                @if !decision.simulated && !explained.because.is_empty() { dt { "Why in force" } dd { (prose(&explained.because)) } }
                 @if let Some(trace) = &decision.trace_id { dt { "Trace" } dd { code { (text(trace)) } } }
                 @if !decision.sample_flows.is_empty() {
                     dt { "Flows" } dd { @for flow in &decision.sample_flows { code { (text(flow)) } " " } }
@@ -95,9 +101,7 @@ fn facts(explained: &ExplainedDecision, now: Moment) -> Markup {
             dt { "About" } dd { (text(&decision.target_text())) }
             dt { "Decided" } dd { (now.minute(decision.created_at_us)) ", " (now.since(decision.created_at_us)) }
             @if explained.active { dt { "Ends" } dd { (now.until(decision.expires_at_us)) } }
-            @if !explained.because.is_empty() {
-                dt { @if decision.simulated { "Why simulated" } @else { "Why in force" } } dd { (prose(&explained.because)) }
-            }
+            @if decision.simulated && !explained.because.is_empty() { dt { "Why simulated" } dd { (prose(&explained.because)) } }
             @if !decision.sensors.is_empty() {
                 dt { "Seen by" }
                 dd {

@@ -160,3 +160,18 @@ async fn an_address_of_ours_names_its_host_and_has_traffic_in_both_directions() 
     assert!(text.contains("This is your host web-2") && !text.contains("10.0.0.88"), "{text}");
     assert!(!page.body.contains("<script>alert") && !page.body.contains('\u{202e}'), "{}", page.body);
 }
+
+#[tokio::test]
+async fn the_advice_fits_a_block_that_no_host_has_and_an_address_that_is_never_blocked() {
+    let fake = FakeCoordinator::start().await;
+    fake.answer("Explain", |_: v1::ExplainRequest| Ok(decision(|it| drop(it.hosts.remove(0)))));
+    let text = explain(&fake, "203.0.113.7").await.text();
+    assert!(text.contains("No host enforces it") && !text.contains("nothing is needed"), "{text}");
+
+    let notes = vec!["203.0.113.7 is never blocked (allowlist)".to_owned()];
+    fake.answer("Explain", move |_: v1::ExplainRequest| {
+        Ok(v1::Explanation { notes: notes.clone(), ..Default::default() })
+    });
+    let page = explain(&fake, "203.0.113.7").await;
+    assert!(page.text().contains("It is on the list") && !page.body.contains("act=block"), "{}", page.text());
+}

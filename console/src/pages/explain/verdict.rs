@@ -1,16 +1,14 @@
 //! The top of the page: the state of an address, whose it is, and what a person can do about it.
 
+use super::summary;
 use crate::{
-    parts::{
-        DECISIONS, Moment, Tone, agent_address, badge, counted, country, host_link, link, prose, state_badge,
-    },
+    parts::{DECISIONS, Tone, agent_address, badge, counted, country, host_link, link, prose, state_badge},
     queries::MAX_NAMED_HOSTS,
     session::Visitor,
     untrusted::text,
 };
 use maud::{Markup, html};
 use netguard_core::{
-    decision::only_at,
     net::{Prefix, is_public},
     subject::Subject,
 };
@@ -46,6 +44,14 @@ fn includes(decided: &str, target: &str) -> bool {
     }
 }
 
+/// Returns whether the whole target is on the allowlist or the never-block list, which only a note of the coordinator says.
+fn is_spared(target: &str, explanation: &Explanation) -> bool {
+    explanation
+        .notes
+        .iter()
+        .any(|note| note.strip_prefix(target).is_some_and(|rest| rest.starts_with(" is never blocked")))
+}
+
 /// Returns whether the subject is an account or a host.
 fn is_named(target: &str) -> bool {
     matches!(target.parse(), Ok(Subject::Account(_) | Subject::Host(_)))
@@ -65,11 +71,11 @@ pub(super) fn state(target: &str, explanation: &Explanation) -> Markup {
     }
 }
 
-/// Returns the state in a sentence, the owner of the address, and the actions.
+/// Returns the three sentences with the actions, and the owner of the address.
 pub(super) fn card(
     visitor: &Visitor,
     target: &str,
-    explanation: &Explanation,
+    (explanation, shown): (&Explanation, Option<&ExplainedDecision>),
     address: Option<Prefix>,
     agents: &[Agent],
 ) -> Markup {
@@ -80,15 +86,25 @@ pub(super) fn card(
     let leading = leading(target, explanation);
     html! {
         section #explanation data-part {
-            p.sentence {
-                @match (leading, active(explanation).count()) {
-                    (Some(explained), _) => { (describe(explained, visitor.now)) }
-                    (None, 0) if is_named(target) => { "No firewall can act on this, so nothing is blocked." }
-                    (None, 0) => {
-                        "No decision about it is in force."
-                        @if !explanation.decisions.is_empty() { " An earlier one has ended." }
+            dl.summary {
+                dt { "What it did" } dd { (summary::behaviour(target, shown.map(|it| &it.decision), explanation)) }
+                dt { "What NetGuard did" }
+                dd.sentence {
+                    @match (leading, active(explanation).count()) {
+                        (Some(explained), _) => { (summary::effect(explained, visitor.now)) }
+                        (None, 0) if is_named(target) => { "No firewall can act on this, so nothing is blocked." }
+                        (None, 0) => { "No decision about it is in force." @if shown.is_some() { " An earlier one has ended." } }
+                        (None, parts) => { "It is not blocked as a whole. Within it: " (counted(parts, "decision")) "." }
                     }
-                    (None, parts) => { "It is not blocked as a whole. Within it: " (counted(parts, "decision")) "." }
+                }
+                dt { "What you can do" }
+                dd {
+                    @if leading.is_none() && is_spared(target, explanation) {
+                        "Nothing is needed. It is on the list of addresses that are " a href="/ui/allowlist" { "never blocked" } "."
+                    } @else {
+                        (summary::advice(leading, visitor.may_operate(), target.parse::<Prefix>().is_ok()))
+                        @if visitor.may_operate() { (actions(target, explanation)) }
+                    }
                 }
             }
             div.facts {
@@ -101,7 +117,6 @@ pub(super) fn card(
                 }
                 @if let Ok(source) = target.parse::<Prefix>() { (whereabouts(source, explanation)) }
             }
-            @if visitor.may_operate() { (actions(target, explanation)) }
         }
     }
 }
@@ -128,29 +143,6 @@ fn whereabouts(source: Prefix, explanation: &Explanation) -> Markup {
             }
         }
         @if !problem.is_empty() { span.hint.capital { (prose(problem)) "." } }
-    }
-}
-
-fn describe(explained: &ExplainedDecision, now: Moment) -> Markup {
-    let decision = &explained.decision;
-    let (effective, all) = explained.host_counts();
-    let done = match decision.verb {
-        "block" => "Blocked",
-        "throttle" => "Throttled",
-        "shield" => "Shielded",
-        _ => "In force",
-    };
-    html! {
-        @if decision.simulated {
-            "Nothing is stopped: the " (decision.verb) " is simulated"
-        } @else {
-            (done) (text(&only_at(decision.ports.as_ref())))
-            @if explained.hosts.is_empty() { ", although no host enforces decisions yet," }
-            @else { " on " (crate::parts::count(effective)) " of " (counted(all, "host")) }
-            @if decision.held_by_rollout > 0 { ", its canaries," }
-        }
-        @if decision.expires_at_us > 0 { " until " (now.minute(decision.expires_at_us)) }
-        "."
     }
 }
 

@@ -1,7 +1,7 @@
 //! Events as the rows of the page and of its file.
 
 use crate::{
-    parts::{Moment, Row, Tone, badge, checkbox, count, explain_link, host_link},
+    parts::{Moment, Row, Tone, badge, checkbox, count, explain_link, host_link, with_short_names},
     untrusted::{sentence, text},
 };
 use maud::{Markup, html};
@@ -50,7 +50,7 @@ impl Past {
                 th scope="row" { (about(&record.subject())) }
                 td.grows {
                     details {
-                        summary { @if self.is_gap() { strong { "Gap: " } } (sentence(&record.describe())) }
+                        summary { @if self.is_gap() { strong { "Gap: " } } (sentence(&with_short_names(&record.describe()))) }
                         pre { (self.pretty()) }
                     }
                 }

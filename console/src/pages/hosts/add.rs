@@ -1,9 +1,11 @@
 //! *Add a host*: creates a join token, and shows the command with it once.
 
 use crate::{
-    parts::{Place, counted, page},
+    change::{Act, Change},
+    parts::{Place, actor, counted, page, prose},
     problem::Problem,
     session::Visitor,
+    untrusted::text,
 };
 use axum::{
     Form,
@@ -12,10 +14,15 @@ use axum::{
 use maud::{Markup, html};
 use netguard_core::{identity::Token, time::format_duration};
 use netguard_daemon::config::parse_duration;
-use netguard_proto::{json::Status, v1::CreateTokenRequest};
+use netguard_proto::{
+    json::{Status, Tokens},
+    v1::{CreateTokenRequest, ListTokensRequest},
+};
 use serde::Deserialize;
 use std::net::SocketAddr;
 
+/// Join tokens that are listed.
+const MAX_TOKENS: usize = 20;
 const DURATIONS: [(&str, &str); 3] = [("1h", "1 hour"), ("1d", "1 day"), ("30d", "30 days")];
 
 pub(super) fn section(visitor: &Visitor, status: &Status) -> Markup {
@@ -27,7 +34,7 @@ pub(super) fn section(visitor: &Visitor, status: &Status) -> Markup {
             @if is_alone {
                 p { "Other hosts cannot reach this one yet. First run " code { "sudo netguard init" } " on it." }
             }
-            p { "A host joins with one command. Owners get it here, or from " code { "netguard-admin token create" } "." }
+            p { "A host joins with one command. Owners get it here, or from " (prose("`netguard-admin token create`")) "." }
             @if visitor.is_owner() {
                 form.filter method="post" action="/ui/hosts/add" {
                     label { "Number of hosts" input type="number" name="uses" value="1" min="1" required; }
@@ -38,6 +45,35 @@ pub(super) fn section(visitor: &Visitor, status: &Status) -> Markup {
                     } }
                     button { "Create the command" }
                 }
+            }
+        }
+    }
+}
+
+/// Lists the join tokens that can still be used, for owners.
+pub(super) async fn open_tokens(visitor: &Visitor) -> Markup {
+    if !visitor.is_owner() {
+        return Markup::default();
+    }
+    let listed = visitor.cluster().list_tokens(ListTokensRequest {}).await;
+    let mut open = listed.map(|it| Tokens::from(it.into_inner()).tokens).unwrap_or_default();
+    open.retain(|token| token.state == "open");
+    html! {
+        section #tokens data-part {
+            @if !open.is_empty() {
+                h2 { "Open invitations" }
+                ul.lines {
+                    @for token in open.iter().rev().take(MAX_TOKENS) {
+                        li.with-action {
+                            span {
+                                "A token for " (counted(token.uses.saturating_sub(token.spent), &token.role)) " expires " (visitor.now.until(token.expires_at_us)) ". "
+                                small { (text(&token.id)) ", by " (actor(&token.created_by)) }
+                            }
+                            a.button href=(Change::new(Act::RevokeToken, &token.id).preview_link()) { "Withdraw" span.hidden { " " (text(&token.id)) } " …" }
+                        }
+                    }
+                }
+                @if open.len() > MAX_TOKENS { p.hint { (prose("`netguard-admin token list` has the others.")) } }
             }
         }
     }
@@ -74,7 +110,7 @@ pub(crate) async fn create(visitor: Visitor, Form(form): Form<AddForm>) -> Resul
                 "It admits " (counted(uses as usize, "host")) " within " (format_duration(ttl_seconds))
                 ". A host then appears under its host name in " a href="/ui/hosts" { "Hosts" } "."
             }
-            p.hint { "Keep it secret. To withdraw it: " code { "netguard-admin token revoke " (created.id) } }
+            p.hint { "Keep it secret. You can withdraw it under " a href="/ui/hosts#tokens" { "Open invitations" } ", where its id is " code { (created.id) } "." }
         }
     };
     Ok(page(&visitor, Place::Hosts, "Add a host", "", &main).into_response())

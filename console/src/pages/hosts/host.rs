@@ -1,9 +1,9 @@
 //! One host: its attacks, its traffic, its logs, its sensor and its responder.
 
-use super::{Host, capture};
+use super::{Host, capture, manage};
 use crate::{
     parts::{
-        DECISIONS, Moment, Place, Range, Ranks, Shown, Talks, Tile, Tone, View, badge, central_address,
+        DECISIONS, Gap, Moment, Place, Range, Ranks, Shown, Talks, Tile, Tone, View, badge, central_address,
         count, counted, describe_gap, gap, head, latest_attacks, link, location_credit, page, prose,
         range_links, recent_flows, tiles,
     },
@@ -14,7 +14,7 @@ use crate::{
 use maud::{Markup, html};
 use netguard_core::{logs::LogState, net::Prefix};
 use netguard_proto::{
-    json::{Blocklist, ListeningService},
+    json::{Blocklist, ListeningService, Status},
     v1::{
         Agent, GetReportRequest, HostQuery, ListDecisionsRequest, ListFlowsRequest, ListPausesRequest,
         LogStatus, Selection, ServiceStatus,
@@ -67,7 +67,10 @@ pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Resul
     let title = html! { (text(name)) " " span #state data-part { (host.badge()) } };
     let main = html! {
         (head(&title, &range_links(view, Some(range), None)))
-        section #host.verdict.(host.state().0.class()) data-part { @if host.gap.is_some() { (host.problems(now)) } }
+        section #host.verdict.(host.state().0.class()) data-part {
+            @if host.gap.is_some() { (host.problems(now)) }
+            @if visitor.is_owner() && matches!(host.gap, Some(Gap::Silent | Gap::Gone)) { (manage::endings(name)) }
+        }
         @match &report {
             Ok(report) => {
                 @let shown = Shown { report, range, only: &only, now };
@@ -84,12 +87,12 @@ pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Resul
         (talks.card())
         @if let Ok((latest, _)) = &latest { (attacks(latest, &range.link(DECISIONS, &only), now)) }
         div #agents.columns data-part {
-            @for agent in &host.agents { section { (details(agent, status.revision, now)) } }
+            @for agent in &host.agents { section { (details(agent, &status, now)) } }
         }
         section #capture data-part {
             @if let (Some(sensor), Ok(listed)) = (sensor, &pauses) { (capture::card(visitor, sensor, &listed.get_ref().pauses)) }
         }
-        section #manage { (super::manage::card(visitor, name, &agents)) }
+        section #manage { (manage::card(visitor, name, &host.agents)) }
         section #listening data-part { @if let Some(sensor) = sensor { (services(&sensor.services)) } }
         section #logs data-part { @for agent in &host.agents { @if !agent.logs.is_empty() { (logs(&agent.logs)) } } }
         @if let Ok(report) = &report { (location_credit(&report.locations)) }
@@ -130,7 +133,7 @@ fn attacks(latest: &Blocklist, all: &str, now: Moment) -> Markup {
     }
 }
 
-fn details(agent: &Agent, revision: u64, now: Moment) -> Markup {
+fn details(agent: &Agent, status: &Status, now: Moment) -> Markup {
     // In the order of their names, so that the page stays the same as long as nothing changes.
     let lost: BTreeMap<&str, u64> = agent
         .losses
@@ -147,17 +150,17 @@ fn details(agent: &Agent, revision: u64, now: Moment) -> Markup {
         h2.capital { (text(&agent.role)) }
         dl {
             dt { "State" } dd { (state) }
-            dt { "Last seen" } dd { (now.since(agent.last_seen)) " at " (text(&agent.address)) ", by coordinator " (agent.coordinator) }
+            dt { "Last seen" } dd { (now.since(agent.last_seen)) " at " (text(&agent.address)) ", by coordinator " (text(&status.coordinator_title(agent.coordinator))) }
             dt { "Version" } dd { (text(&agent.version)) }
             dt { "Certificate" } dd { "expires " (now.until(agent.certificate_expires_at)) }
-            @if agent.role == "responder" { (responder_facts(agent, revision)) }
+            @if agent.role == "responder" { (responder_facts(agent, status.revision)) }
             @if agent.role == "decoy" { dt { "Listeners" } dd { a href="/ui/decoys#listeners" { "on the page Decoys" } } }
             @if !agent.networks.is_empty() { dt { "Networks" } dd { (text(&agent.networks.join(", "))) } }
             @if !agent.unconfirmed_networks.is_empty() {
                 dt { "Unconfirmed networks" }
                 dd {
                     (text(&agent.unconfirmed_networks.join(", "))) ": what the sensor reports about them is ignored until an owner runs "
-                    code { "netguard-admin agents accept-networks " (agent.id) }
+                    (prose(&format!("`netguard-admin agents accept-networks {}`", agent.id)))
                 }
             }
             @if !lost.is_empty() {
@@ -176,13 +179,12 @@ fn details(agent: &Agent, revision: u64, now: Moment) -> Markup {
 }
 
 fn responder_facts(agent: &Agent, revision: u64) -> Markup {
-    let behind = revision.saturating_sub(agent.effective_revision);
     html! {
         dt { "Firewall" } dd { (text(&agent.backend)) ", " (counted(agent.entries, "rule")) }
         dt { "Decisions" }
         dd {
-            @if behind == 0 { "all in force" }
-            @else { span.warning { (counted(behind, "revision")) " behind" } }
+            @if agent.effective_revision >= revision { "all in force" }
+            @else { span.warning { "the newest are not in force yet" } }
             @if !agent.digest_equal { ", " strong.bad { "and its rules differ from the cluster's" } }
         }
         dt { "Test packet" }

@@ -2,6 +2,7 @@
 
 use crate::{
     change::{Act, Change},
+    parts::host_link,
     session::Visitor,
     untrusted::text,
 };
@@ -9,16 +10,41 @@ use maud::{Markup, html};
 use netguard_proto::v1::Agent;
 use std::collections::BTreeMap;
 
-pub(super) fn card(visitor: &Visitor, name: &str, agents: &[Agent]) -> Markup {
+pub(super) fn labels(agents: &[&Agent]) -> Markup {
     let labels: BTreeMap<_, _> = agents.iter().flat_map(|agent| &agent.labels).collect();
+    html! { @for (key, value) in labels { code { (text(key)) "=" (text(value)) } " " } }
+}
+
+/// Returns the menu in the row of a host.
+pub(super) fn menu(name: &str) -> Markup {
+    html! {
+        details.menu {
+            summary { "Change" span.hidden { " " (text(name)) } }
+            a.short href={ (host_link(name)) "#manage" } { "Rename or label" }
+            a.short href=(Change::new(Act::ReplaceHost, name).preview_link()) { "Replace …" }
+            a.short href=(Change::new(Act::RemoveHost, name).preview_link()) { "Remove …" }
+        }
+    }
+}
+
+/// Returns the buttons for a host whose machine is gone, or is to go.
+pub(super) fn endings(name: &str) -> Markup {
+    html! {
+        p.actions {
+            a.button href=(Change::new(Act::ReplaceHost, name).preview_link()) { "Replace its machine …" }
+            a.button href=(Change::new(Act::RemoveHost, name).preview_link()) { "Remove …" }
+        }
+    }
+}
+
+pub(super) fn card(visitor: &Visitor, name: &str, agents: &[&Agent]) -> Markup {
     let forms = [
         (Act::LabelHost, "Labels: KEY=VALUE sets one, KEY- removes it", "Label …"),
         (Act::RenameHost, "New name", "Rename …"),
     ];
     html! {
         h2 { "Labels and membership" }
-        @if labels.is_empty() { p.empty { "It has no labels." } }
-        @else { p { @for (key, value) in labels { code { (text(key)) "=" (text(value)) } " " } } }
+        @if agents.iter().all(|agent| agent.labels.is_empty()) { p.quiet { "It has no labels." } } @else { p { (labels(agents)) } }
         @if visitor.is_owner() {
             @for (act, label, button) in forms {
                 form.filter action="/ui/preview" {
@@ -28,10 +54,7 @@ pub(super) fn card(visitor: &Visitor, name: &str, agents: &[Agent]) -> Markup {
                     button { (button) }
                 }
             }
-            p.actions {
-                a.button href=(Change::new(Act::ReplaceHost, name).preview_link()) { "Replace its machine …" }
-                a.button href=(Change::new(Act::RemoveHost, name).preview_link()) { "Remove …" }
-            }
+            (endings(name))
         }
     }
 }

@@ -89,7 +89,7 @@ async fn hosts_with_problems_come_first() {
     assert!(text.contains("Need attention 2"), "{text}");
     let at = |part: &str| text.find(part).unwrap_or_else(|| panic!("{part} is missing: {text}"));
     assert!(at("no data from its sensor since") < at("not effective: 1 rule"), "{text}");
-    assert!(at("2 revisions behind") < at("app-1"), "{text}");
+    assert!(at("not up to date") < at("app-1"), "{text}");
     assert!(page.body.contains("/ui/preview?act=revert&amp;what=4"), "{}", page.body);
     assert!(at("rollout-16") < at("rollout-12") && !text.contains("rollout-11"), "the newest five: {text}");
     assert!(!page.body.contains("<script>alert") && !page.body.contains('\u{202e}'), "{}", page.body);

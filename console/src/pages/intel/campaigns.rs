@@ -55,7 +55,7 @@ pub(super) async fn show(visitor: &Visitor, id: &str) -> Result<Markup, Problem>
     let (campaign, now) = (found.campaigns.first().ok_or(Problem::NotFound)?, visitor.now);
     let traits = html! {
         @for shared in &campaign.traits {
-            tr { th scope="row" { (text(&shared.kind)) } td.grows { code { (text(&shared.text)) } } td.number data-label="sources" { (count(shared.sources)) } }
+            tr { th scope="row" { (text(&shared.kind)) } td.grows { (text(&shared.in_words())) } td.number data-label="sources" { (count(shared.sources)) } }
         }
     };
     let sources = html! {

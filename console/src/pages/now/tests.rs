@@ -185,8 +185,8 @@ async fn the_past_is_in_tiles_bars_and_rankings_that_lead_to_their_lists() {
     for expected in [
         "Attackers 138 ▲up 38 % against the day before",
         "Password guessing 40 Scans 2 42 attackers, 43 decisions",
-        "not completely recorded",
-        "399 addresses",
+        "Get started",
+        "399 entries",
         "Countries and networks: Example Maps",
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
@@ -221,13 +221,10 @@ async fn an_empty_past_says_so_and_one_that_cannot_be_read_leaves_the_verdict() 
     });
     let browser = Browser::open(&fake).await;
     let text = browser.get("/ui/?range=7d").await.text();
-    for expected in [
-        "No attack in the last 7 d.",
-        "no history of the week before",
-        "Install the package libloc-database.",
-    ] {
+    for expected in ["No attack in the last 7 d.", "no history of the week before"] {
         assert!(text.contains(expected), "{expected}: {text}");
     }
+    assert!(!text.contains("libloc-database"), "an empty ranking has no card: {text}");
     fake.answer("GetReport", |_: v1::GetReportRequest| -> Result<v1::Report, _> {
         Err(Status::unimplemented(""))
     });

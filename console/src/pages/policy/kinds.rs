@@ -1,8 +1,8 @@
 //! The switch for the mode and the table of kinds, and the policy that their forms stand for.
 
-use super::change::show_preview;
+use super::{change::show_preview, general};
 use crate::{
-    parts::{Column, DECISIONS, Tone, badge, count, format_length, link, table},
+    parts::{Column, DECISIONS, Tone, badge, count, counted, format_length, link, table},
     problem::Problem,
     session::Visitor,
     untrusted::text,
@@ -75,7 +75,7 @@ impl Settings {
                 (number != self.threshold(kind))
                     .then(|| (path(kind, "threshold"), number.map(Into::into).unwrap_or_default()))
             }
-            _ => None,
+            _ => general::changed_by(&self.0, field, value)?,
         })
     }
 }
@@ -120,27 +120,40 @@ pub(super) async fn cards(visitor: &Visitor, policy: &PolicyDocument) -> Markup 
     let hits = report.as_ref().ok().map(|report| &report.by_kind);
     let (settings, may_edit) = (Settings::of(policy), visitor.is_owner());
 
-    let mut built_in: Vec<Kind> =
-        Kind::BUILT_IN.iter().copied().filter(|it| first_row(*it).is_some()).collect();
-    built_in.sort_by_key(|kind| kind.category());
-    let built_in: Vec<&str> = built_in.into_iter().map(Kind::name).collect();
+    let built_in: Vec<&str> =
+        Kind::BUILT_IN.iter().filter(|it| first_row(**it).is_some()).map(|it| it.name()).collect();
     let named = settings.0.get("kinds").and_then(Value::as_object).into_iter().flat_map(|kinds| kinds.keys());
     let others = named.chain(hits.into_iter().flat_map(|hits| hits.keys())).map(String::as_str);
     let others: BTreeSet<&str> =
         others.filter(|name| Kind::is_name(name) && !built_in.contains(name)).collect();
-    let rows = html! {
-        @for kind in built_in.iter().chain(others.iter().take(MAX_RULES)).copied() {
-            @let number = hits.map(|hits| hits.get(kind).copied().unwrap_or_default());
-            (row(kind, policy, &settings, number, may_edit))
+    let hits_of = |kind: &str| hits.map(|hits| hits.get(kind).copied().unwrap_or_default());
+    let group = |category: Category| {
+        let all = built_in.iter().chain(others.iter().take(MAX_RULES)).copied();
+        let kinds: Vec<&str> = all.filter(|kind| Category::of_kinds(&[kind]) == category).collect();
+        let rows = html! { @for kind in &kinds { (row(kind, policy, &settings, hits_of(kind), may_edit)) } };
+        let decisions: u64 = kinds.iter().filter_map(|kind| hits_of(kind)).sum();
+        html! {
+            @if !kinds.is_empty() {
+                details {
+                    summary {
+                        span.key.(category.name()) {} (category.title()) " "
+                        small { (counted(kinds.len(), "kind")) @if decisions > 0 { ", " (counted(decisions, "decision")) " in 7 days" } }
+                    }
+                    (table(&html! { span.hidden { (category.title()) } }, &COLUMNS, None, &rows))
+                }
+            }
         }
     };
-    let caption = html! {
-        "The other thresholds of a kind, such as that for slow attacks, change by the same factor. Groups of hosts can have their own."
-        @if others.len() > MAX_RULES { " Only " (MAX_RULES) " of " (others.len()) " rules of packs are listed." }
+    let kinds = html! {
+        p.hint {
+            "The other thresholds of a kind, such as that for slow attacks, change by the same factor. Groups of hosts can have their own."
+            @if others.len() > MAX_RULES { " Only " (MAX_RULES) " of " (others.len()) " rules of packs are listed." }
+        }
+        @for category in Category::ALL { (group(category)) }
     };
-    let kinds = table(&caption, &COLUMNS, None, &rows);
     html! {
         (switch(settings.mode(), policy.version, may_edit))
+        (general::cards(&settings.0, may_edit.then_some((FORM, policy.version))))
         // What an owner has typed is never replaced.
         section #kinds data-part[!may_edit] {
             h2 { "Kinds of attack" }

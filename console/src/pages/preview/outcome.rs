@@ -103,7 +103,7 @@ impl Outcome {
             ul.lines.effects {
                 @for effect in &words.effects { li { span.good aria-hidden="true" { "✓ " } (effect) } }
                 @for warning in &words.warnings { li { strong.warning { "! " } (warning) } }
-                @for note in &preview.notes { li { (prose(note)) } }
+                @for note in &preview.notes { li.capital { (prose(note)) } }
             }
             (self.decisions("It ends", &preview.ended, now))
             (self.decisions("In force besides, and unchanged", &preview.staying, now))

@@ -1,7 +1,7 @@
 //! `/ui/sign-in/code`: the code of a second factor, after the right password.
 
 use super::{OwnForm, card_page, sign_in_again, signed_in, with_retry};
-use crate::{problem::Problem, server::Client, session::cookie, state::Console};
+use crate::{client::Client, problem::Problem, session::cookie, state::Console};
 use axum::{Extension, Form, extract::State, response::Response};
 use http::HeaderMap;
 use maud::{Markup, html};

@@ -67,3 +67,26 @@ async fn filters_reach_the_cluster_and_wrong_ones_are_explained() {
     fake.answer("ListFlows", |_: v1::ListFlowsRequest| Ok(v1::ListFlowsResponse::default()));
     assert!(browser.get("/ui/traffic").await.text().contains("if flow_summaries is on"));
 }
+
+#[tokio::test]
+async fn a_conversation_between_two_of_our_hosts_counts_once() {
+    let (fake, browser) = cluster().await;
+    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+        let agents =
+            [("web-1", "10.0.0.1:4000"), ("app-1", "198.51.100.1:4000")].map(|(id, address)| v1::Agent {
+                id: id.into(),
+                role: "sensor".into(),
+                address: address.into(),
+                ..v1::Agent::default()
+            });
+        Ok(v1::ListAgentsResponse { agents: agents.into(), revision: 5, page: None })
+    });
+    fake.answer("ListFlows", |_: v1::ListFlowsRequest| {
+        let at_server = conversation(1, 443, 5_200_000);
+        let conversations =
+            vec![v1::SensorConversation { sensor: "app-1".into(), ..at_server.clone() }, at_server];
+        Ok(v1::ListFlowsResponse { conversations, since: AT, ..v1::ListFlowsResponse::default() })
+    });
+    let text = browser.get("/ui/traffic").await.text();
+    assert!(text.contains("1 conversation since") && text.contains("HTTPS 5.2 MB"), "{text}");
+}

@@ -1,6 +1,6 @@
 //! The frame of every page: its head and its assets.
 
-use super::assets;
+use crate::assets;
 use maud::{DOCTYPE, Markup, html};
 use netguard_core::escape;
 

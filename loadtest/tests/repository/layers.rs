@@ -1,10 +1,13 @@
-//! The modules of the coordinator import in one direction, as docs/architecture.md says.
+//! The modules of the coordinator and of the console import in one direction, as docs/architecture.md says.
+#![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
 
 use super::crate_dependencies::collect_sources;
 use std::{collections::BTreeSet, fs, path::Path};
 
 /// From the top: a module imports only those of the layers after its own. A module without a layer is an error.
-const LAYERS: &[&[&str]] = &[
+type Layers = &'static [&'static [&'static str]];
+
+const COORDINATOR: Layers = &[
     &["lib", "main", "cli", "testing", "simulation"],
     &["app", "self_test"],
     &["renaming"],
@@ -35,10 +38,21 @@ const LAYERS: &[&[&str]] = &[
     ],
 ];
 
-fn layer_of(module: &str) -> usize {
-    let layer = LAYERS.iter().position(|layer| layer.contains(&module));
-    layer.unwrap_or_else(|| panic!("the coordinator's module `{module}` has no layer: add it to LAYERS"))
-}
+const CONSOLE: Layers = &[
+    &["lib", "main", "cli", "testing"],
+    &["app", "self_test"],
+    &["server", "routes"],
+    &["pages", "compat", "mcp", "taxii"],
+    &["assistant"],
+    &["rest", "change"],
+    &["operations", "parts", "queries"],
+    &["session"],
+    &["problem", "state"],
+    &["shell", "live", "budget", "tls"],
+    &["assets", "cluster"],
+    &["credential"],
+    &["client", "compression", "config", "event_stream", "link", "metrics", "moment", "untrusted"],
+];
 
 /// Returns the first names of all paths that begin with `root`, also within braces.
 fn imported_modules(code: &str, root: &str) -> BTreeSet<String> {
@@ -63,7 +77,22 @@ fn imported_modules(code: &str, root: &str) -> BTreeSet<String> {
 
 #[test]
 fn modules_of_the_coordinator_import_only_lower_layers() {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../coordinator/src");
+    check("coordinator", COORDINATOR);
+}
+
+#[test]
+fn modules_of_the_console_import_only_lower_layers() {
+    check("console", CONSOLE);
+}
+
+fn check(program: &str, layers: Layers) {
+    let layer_of = |module: &str| {
+        let layer = layers.iter().position(|layer| layer.contains(&module));
+        layer.unwrap_or_else(|| {
+            panic!("the module `{module}` of the {program} has no layer: add it to its list")
+        })
+    };
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../{program}/src"));
     let (mut files, mut upwards, mut imports) = (Vec::new(), Vec::new(), 0);
     collect_sources(&source, &mut files);
     for file in files {

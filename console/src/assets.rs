@@ -1,6 +1,6 @@
 //! The style sheet, the script and the icon. Their addresses change with their content, so browsers keep them for a year.
 
-use crate::server::Unchanging;
+use crate::compression::Unchanging;
 use axum::{
     Extension,
     extract::Path,
@@ -23,14 +23,14 @@ static ASSETS: [Asset; 3] = [
     Asset {
         name: "console.css",
         media: "text/css; charset=utf-8",
-        content: include_str!("../assets/console.css"),
+        content: include_str!("assets/console.css"),
     },
     Asset {
         name: "console.js",
         media: "text/javascript; charset=utf-8",
-        content: include_str!("../assets/console.js"),
+        content: include_str!("assets/console.js"),
     },
-    Asset { name: "icon.svg", media: "image/svg+xml", content: include_str!("../assets/icon.svg") },
+    Asset { name: "icon.svg", media: "image/svg+xml", content: include_str!("assets/icon.svg") },
 ];
 
 /// The addresses of the assets, in their order.

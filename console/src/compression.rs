@@ -1,6 +1,8 @@
 //! Compresses pages and lists, which then need a fifth of the bytes.
 
-use super::gzip::gzip;
+mod gzip;
+
+use self::gzip::gzip;
 use axum::body::{Body, Bytes, HttpBody as _, to_bytes};
 use http::{
     HeaderMap, HeaderValue, Response,
@@ -37,7 +39,7 @@ fn compressed() -> MutexGuard<'static, BTreeMap<&'static str, Bytes>> {
 }
 
 /// Returns whether the client reads gzip.
-pub(super) fn is_accepted(headers: &HeaderMap) -> bool {
+pub(crate) fn is_accepted(headers: &HeaderMap) -> bool {
     let accepted = headers.get_all(ACCEPT_ENCODING);
     let mut accepted =
         accepted.iter().filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(','));
@@ -49,7 +51,7 @@ pub(super) fn is_accepted(headers: &HeaderMap) -> bool {
 }
 
 /// Compresses a response whose whole body is there. Streams and other media stay as they are.
-pub(super) async fn compress(response: Response<Body>) -> Response<Body> {
+pub(crate) async fn compress(response: Response<Body>) -> Response<Body> {
     let media =
         response.headers().get(CONTENT_TYPE).and_then(|media| media.to_str().ok()).unwrap_or_default();
     let media = media.split(';').next().unwrap_or_default().trim();
