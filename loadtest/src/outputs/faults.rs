@@ -132,7 +132,8 @@ impl<'a> Trial<'a> {
         kinds: &[Kind],
     ) -> anyhow::Result<Self> {
         let (mut targets, mut not_run) = (Vec::new(), Vec::new());
-        for (port, kind) in (9_200_u16..).zip(kinds) {
+        // HDFS is a place for the output `parquet`, and has no mock. The run without faults kills the real one.
+        for (port, kind) in (9_200_u16..).zip(kinds.iter().filter(|kind| **kind != Kind::Hdfs)) {
             match target::start(*kind, port, world, &args.tools).await {
                 Ok(target) => targets.push(target),
                 Err(error) if error.is::<MissingProgram>() => {
