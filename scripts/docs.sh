@@ -5,15 +5,10 @@ cd "$(dirname "$0")/.."
 scripts/install-rust-tool.sh mdbook 0.5 0.5.2
 pages=target/book-source
 rm -rf $pages
-mkdir -p target
-cp -r docs $pages
-# A book has nothing above its directory, so what the pages link to is copied into it.
-cp -r --parents README.md CHANGELOG.md CONTRIBUTING.md LICENSE install.sh packaging/release-keys contrib \
-    relay/src/format/ecs/template.json proto/proto/netguard/options.proto $pages
-cp SECURITY.md $pages/releases.md
-sed -i -e 's#](docs/#](#g' -e 's#](\.\./#](#g' -e 's#](SECURITY\.md#](releases.md#g' -e 's#](adr/)#](architecture.md)#g' \
-    -e 's#](SUMMARY\.md)#](first-block.md)#g' $pages/*.md
-sed -i 's#](\.\./\.\./#](../#g' $pages/*/*.md
+scripts/manual.sh $pages
+mv $pages/SECURITY.md $pages/releases.md
+sed -i -e 's#\(](\(\.\./\)\?\)SECURITY\.md#\1releases.md#g' -e 's#](adr/)#](architecture.md)#g' \
+    -e 's#\(](\(\.\./\)\?\)SUMMARY\.md#\1replay.md#g' $pages/*.md $pages/*/*.md
 # mdBook renames each README to index, but not the links to it.
 find $pages -name '*.md' ! -name SUMMARY.md -exec sed -i 's#\(]([^)]*\)README\.md#\1index.md#g' {} +
 sed -i '1a [NetGuard](README.md)' $pages/SUMMARY.md

@@ -45,13 +45,12 @@ cp install.sh "$shared"
 
 # Prints the commands in the code blocks of a page, one per line and without comments.
 commands() {
-    awk '/^```/ { inside = !inside; shown = inside && $0 == "```"; next } shown' "$1" |
+    awk '/^```/ { fence = fence == "" ? $0 : ""; next } fence == "```" || (fence == "```console" && sub(/^\$ /, ""))' "$1" |
         sed -e ':more; /\\$/ { N; s/ *\\\n */ /; b more }' -e 's/ *#.*//' -e '/^$/d'
 }
-commands docs/install-debian.md >"$shared/commands"
-# loadtest/tests/commands runs the commands that do not need root.
-for page in hosts recovery outputs console; do commands docs/$page.md | grep '^sudo ' >>"$shared/commands"; done
-commands README.md | grep '^sudo netguard ' >>"$shared/commands"
+for page in install-debian fleet reference/debian; do commands docs/$page.md; done >"$shared/commands"
+for page in recovery reference/{hosts,recovery,outputs,console}; do commands docs/$page.md | grep '^sudo '; done >>"$shared/commands"
+commands README.md | grep '^sudo ' >>"$shared/commands"
 # The packages above were built in the same way as by this command.
 echo 'make package' >"$shared/executed"
 
@@ -148,7 +147,8 @@ for stage in "${stages[@]}"; do
     stop
 done
 [ $# -le 1 ] || exit 0
-if sort -u "$shared/commands" | grep -vxFf "$shared/executed"; then
+# loadtest/tests/fleet runs the commands that `netguard` passes on to a coordinator.
+if sort -u "$shared/commands" | grep -vP '^sudo netguard (?!init|join|leave|restore)' | grep -vxFf "$shared/executed"; then
     echo "FAILED: these commands of the documentation were not run" >&2
     exit 1
 fi

@@ -50,18 +50,13 @@ install -m 644 relay/src/format/ecs/template.json "$doc/examples/elasticsearch-t
 install -D -m 644 -t "$share/netguard/alerts" packaging/alerts/*.yaml
 install -D -m 644 -t "$share/netguard" packaging/snowflake.sql
 install -D -m 644 -t "$share/netguard/dashboards" packaging/dashboards/*
-install -D -m 644 -t "$doc" docs/*.md
-install -D -m 644 -t "$doc/images" docs/images/*
-install -D -m 644 -t "$doc/reference" docs/reference/*
-install -D -m 644 -t "$doc/adr" docs/adr/*.md
+scripts/manual.sh "$doc"
+# Messages name a page as docs/PAGE.md.
+ln -s . "$doc/docs"
 install -D -m 644 -t "$doc/contrib/fail2ban" contrib/fail2ban/netguard*
 install -D -m 644 -t "$doc/contrib/fail2ban/action.d" contrib/fail2ban/action.d/*
 install -D -m 644 -t "$doc/contrib/fail2ban/jail.d" contrib/fail2ban/jail.d/*
-install -m 644 README.md CONTRIBUTING.md SECURITY.md install.sh packaging/release-keys "$doc"
-# In the package, these pages are in the same directory as those of docs/, and some files have other names.
-sed -i -e 's#](docs/#](#g' -e 's#](\.\./#](#g' -e 's#](packaging/release-keys)#](release-keys)#g' \
-    -e 's#](relay/src/format/ecs/template\.json)#](examples/elasticsearch-template.json)#g' \
-    -e 's#](CHANGELOG\.md)#](changelog.gz)#g' -e 's#](LICENSE)#](copyright)#g' "$doc"/*.md
+install -m 644 install.sh packaging/release-keys "$doc"
 install -D -m 644 LICENSE "$doc/copyright"
 gzip -9n <CHANGELOG.md >"$doc/changelog.gz"
 "$built/netguard" pages "$share"

@@ -80,7 +80,7 @@ coordinator:
     # -- The storage class; by default that of the cluster. Use a fast disk, because each decision waits until it is
     # written
     className: ""
-  # -- An idle coordinator uses 20 MiB (docs/benchmarks.md). Its limits follow from `limits.memory`; docs/scaling.md
+  # -- An idle coordinator uses a few tens of MiB. Its limits follow from `limits.memory`; docs/reference/scaling.md
   # has the sizes for large fleets
   resources:
     requests:
@@ -104,9 +104,9 @@ coordinator:
   # 4GiB. It never takes more than half of the volume
   history: {}
   # -- Name of a Secret whose keys are files in /etc/netguard/secrets, such as the `client_secret_file` of `sign_in.oidc`.
-  # With its key `netguard-key`, all private keys on the volumes are encrypted (docs/security.md)
+  # With its key `netguard-key`, all private keys on the volumes are encrypted (docs/reference/security.md)
   secret: ""
-  # -- Further settings of the configuration file, see docs/install-kubernetes.md
+  # -- Further settings of the configuration file, see docs/reference/configuration.md
   config: {}
 
 bouncers:
@@ -167,9 +167,9 @@ sensor:
       memory: 448Mi
   # -- The number or share of nodes that may be without a sensor during an upgrade
   maxUnavailable: 20%
-  # -- Mount the logs of the node's pods, in which sensors find those of web servers. See docs/containers.md
+  # -- Mount the logs of the node's pods, in which sensors find those of web servers. See docs/reference/containers.md
   podLogs: true
-  # -- A directory of the nodes with the logs of Zeek, which sensors find under the same path. See docs/zeek.md
+  # -- A directory of the nodes with the logs of Zeek, which sensors find under the same path. See docs/reference/zeek.md
   zeekDir: ""
   # -- Further settings of the configuration file, such as `save_packets: "on"`, see docs/reference/configuration.md
   config: {}
@@ -186,14 +186,14 @@ responder:
       memory: 32Mi
     limits:
       memory: 384Mi
-  # -- Also enforce with an eBPF program: `auto` where traffic bypasses the firewall, `on` or `off`. See docs/ebpf.md
+  # -- Also enforce with an eBPF program: `auto` where traffic bypasses the firewall, `on` or `off`. See docs/reference/ebpf.md
   ebpf: auto
   # -- The number or share of nodes that may be without a responder during an upgrade. Their rules stay in the kernel
   maxUnavailable: 20%
   # -- Networks from which the nodes are managed. Open connections from these networks are never interrupted
   managementNetworks: []
   forwardAuth:
-    # -- Let an ingress controller query the responder of its node through a Service, see docs/forward-auth.md
+    # -- Let an ingress controller query the responder of its node through a Service, see docs/reference/forward-auth.md
     enabled: false
     # -- The port of the node and of the Service
     port: 9446

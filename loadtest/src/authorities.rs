@@ -82,7 +82,7 @@ pub async fn run(args: &AuthoritiesArgs) -> anyhow::Result<ExitCode> {
     figures::finish(&figures, &figures.failures(), args.common.json)
 }
 
-/// Replaces the authorities as docs/security.md says for a cluster with bouncers, and follows a block between the steps.
+/// Replaces the authorities as docs/reference/security.md says for a cluster with bouncers, and follows a block between the steps.
 async fn rotate(
     admin: &AdminProgram,
     clients: &mut Clients<'_>,

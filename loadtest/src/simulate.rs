@@ -62,7 +62,7 @@ pub struct SimulateArgs {
     /// Do not check that planted faults are found, which takes most of the time.
     #[arg(long, conflicts_with = "fault")]
     pub without_planted_faults: bool,
-    /// Write the figures to the section that is marked for them in this file, such as docs/guarantees.md.
+    /// Write the figures to the section that is marked for them in this file, such as docs/reference/promises.md.
     #[arg(long)]
     pub write: Option<PathBuf>,
     /// Print the figures as one JSON object on the last line.

@@ -5,7 +5,7 @@
 #  - coordinator.example:7443
 
 # The address for browsers. It speaks HTTP on loopback, and HTTPS everywhere else. How to put the console behind a name of its own:
-# /usr/share/doc/netguard/console.md.
+# /usr/share/doc/netguard/reference/console.md.
 #listen: 0.0.0.0:7445
 
 # The address that people open. Links begin with it, and the console answers at no other name.
@@ -30,5 +30,5 @@ metrics: 127.0.0.1:9448
 #telemetry:
 #  log: info
 #  log_format: json                       # text
-#  otlp_endpoint: http://127.0.0.1:4317   # traces; docs: /usr/share/doc/netguard/operations.md
+#  otlp_endpoint: http://127.0.0.1:4317   # traces; docs: /usr/share/doc/netguard/reference/operations.md
 #  sample: 0.001                          # share of the traces without a decision

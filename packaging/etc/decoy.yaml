@@ -1,5 +1,5 @@
 # The settings of a NetGuard decoy. `netguard-decoy run --test` checks this file and the ports. Read in
-# /usr/share/doc/netguard/decoys.md where not to put one.
+# /usr/share/doc/netguard/reference/decoys.md where not to put one.
 
 # The coordinators to try first. The default is those that this host knows from joining, and from the cluster since then.
 #coordinators:

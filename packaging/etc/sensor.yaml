@@ -15,17 +15,17 @@ interfaces: ["auto"]
 # Inspect payloads (HTTP, DNS, TLS, SSH …), to detect more kinds of attacks.
 #application: on
 
-# Let owners fetch whole packets of this host, see /usr/share/doc/netguard/capture.md.
+# Let owners fetch whole packets of this host, see /usr/share/doc/netguard/reference/capture.md.
 #save_packets: on
 
-# The journal, and the logs of sshd, nginx and Apache, are read automatically. Here you can add others. `netguard-admin status` lists
+# The journal, and the logs of sshd, nginx and Apache, are read automatically. Here you can add others. `netguard status` lists
 # those that are read, and says what to do about those that cannot be.
 #logs:
 #  files: [{ path: /srv/shop/access.log, program: nginx }]
 #  proxies: [192.0.2.10]                  # your reverse proxies, which name the clients
-#  zeek_networks: [10.0.0.0/16]           # for a conn.log with `program: zeek`, see /usr/share/doc/netguard/zeek.md
+#  zeek_networks: [10.0.0.0/16]           # for a conn.log with `program: zeek`, see /usr/share/doc/netguard/reference/zeek.md
 
-# Records for other programs, see /usr/share/doc/netguard/events-and-records.md.
+# Records for other programs, see /usr/share/doc/netguard/reference/events-and-records.md.
 #records:
 #  - { format: eve, to: file, path: /var/log/netguard/eve.json, rotate_size: 100MiB, keep: 14 }
 
@@ -35,5 +35,5 @@ interfaces: ["auto"]
 #telemetry:
 #  log: info
 #  log_format: json                       # text
-#  otlp_endpoint: http://127.0.0.1:4317   # traces; docs: /usr/share/doc/netguard/operations.md
+#  otlp_endpoint: http://127.0.0.1:4317   # traces; docs: /usr/share/doc/netguard/reference/operations.md
 #  sample: 0.001                          # share of the traces without a decision

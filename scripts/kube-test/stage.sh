@@ -5,7 +5,7 @@ grep -qF "$here/cluster.sh" /proc/1/cmdline || fail "run stages with scripts/kub
 trap 'echo "kube-test: failed: $BASH_COMMAND" >&2' ERR
 trap 'jobs -p | xargs -r kill 2>/dev/null || true' EXIT
 
-export system=netguard-system agents=netguard-agents page=docs/install-kubernetes.md
+export system=netguard-system agents=netguard-agents page=kubernetes.md
 until_ready=(--wait --timeout 10m)
 
 # quietly COMMAND…: keeps the output in last-command.log, and shows it only if the command fails.
@@ -13,10 +13,10 @@ quietly() { "$@" >"$work/last-command.log" 2>&1 || fail "failed: $*"$'\n'"$(<"$w
 
 # Prints the commands on the pages for users, each as `PAGE: COMMAND` on one line.
 documented_commands() {
-    perl -0777 -ne 's/ *\\\n */ /g; s/ +# .*//g; print "$ARGV: $1\n" while /(?:^ *|`)((?:helm|kubectl) [^\s`]+ [^`\n]+)/mg' \
-        README.md docs/*.md
+    perl -0777 -ne 's/ *\\\n */ /g; s/ +# .*//g; print "$ARGV: $1\n" while /(?:^[ \$]*|`)((?:helm|kubectl) [^\s`]+ [^`\n]+)/mg' \
+        README.md docs/*.md docs/reference/*.md
 }
-# documented PAGE BEGINNING: prints the page's command with this beginning, which then counts as tested.
+# documented PAGE BEGINNING: prints the page's command with this beginning, which then counts as tested. PAGE is the end of its path.
 documented() {
     local command
     command=$(grep -m 1 -F "$1: $2" <(documented_commands)) || fail "$1 has no command that begins with: $2"

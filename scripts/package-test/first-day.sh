@@ -24,7 +24,7 @@ init)
     say "the first host of a fleet"
     install_package
     [[ $(runuser -u nobody netguard init 2>&1) == *'needs root'* ]] || fail "a user without rights gets no clear refusal"
-    twice 'netguard init .*--mail' 's|smtps://mail.example|smtp://10.2.0.25:25 --smtp-no-tls|' | tee /shared/init
+    twice 'netguard init .*--mail' 's|smtps://mail.example|smtp://10.2.0.25:25 --smtp-no-tls --enforce|' | tee /shared/init
     curl --fail --silent http://127.0.0.1:7445/ui/ --location >/dev/null || fail "the console shows no page"
     grep -q 'ops@example.org' /shared/mail || fail "there was no test message"
     ;;

@@ -43,11 +43,11 @@ stops() {
 }
 
 panic() {
-    netguard-responder panic
-    shows 'netguard-responder resume'
+    netguard panic
+    shows 'netguard resume'
     if netguard status >/dev/null 2>&1 || prints 'already protected' netguard join; then fail "this host passes for protected"; fi
 }
-resume() { netguard-responder resume; }
+resume() { netguard resume; }
 plant() { netguard-admin honeytoken create --kind login --place web-1:/root/.netrc --out /shared/netrc; }
 use_honeytoken() {
     ip address add "$(guesser 99)/32" dev fleet
@@ -69,7 +69,7 @@ decoy() {
 
 replace() {
     shows 'web-1: sensor and responder*not connected'
-    prints 'web-1 *unknown' netguard-admin explain 10.2.0.66 || fail "a host that is gone counts as protected"
+    prints 'unknown on web-1' netguard-admin explain 10.2.0.66 || fail "a host that is gone counts as protected"
     netguard-admin hosts replace web-1 >/shared/token
 }
 reinstall() {

@@ -79,7 +79,7 @@ attacks=(
     "/cgi-bin/.%2e/.%2e/.%2e/.%2e/bin/sh"
 )
 # Succeeds if there is a decision about a client that names this log, a rule and a count.
-is_explained() { own explain "10.1.0.$1" | grep -E "see .*$2 of [a-z0-9._-]+ \([^:]+: [0-9]+ lines?\)|[0-9]+ lines? of $2 on [a-z0-9]"; }
+is_explained() { own explain "10.1.0.$1" --verbose | grep -E "see .*$2 of [a-z0-9._-]+ \([^:]+: [0-9]+ lines?\)|[0-9]+ lines? of $2 on [a-z0-9]"; }
 in_kernel() { nft list table inet netguard 2>/dev/null | sed -n '/set block/,/^\t}/p' | grep -q "10\\.1\\.0\\.$1\\b"; }
 
 say "attacks are shown, with log, rule and count, and nobody is blocked"
@@ -115,7 +115,7 @@ logger -p auth.info 'rsyslog has started'
 eventually test -s /var/log/auth.log
 # Counted twice, these attempts would be an attack.
 guess 32 4 wrong
-seen() { own explain 10.1.0.32 | grep journal; }
+seen() { own explain 10.1.0.32 --verbose | grep journal; }
 eventually seen
 if in_kernel 32; then fail "four refused logins counted twice: $(own explain 10.1.0.32)"; fi
 guess 31 8 wrong

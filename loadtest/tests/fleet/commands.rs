@@ -43,6 +43,10 @@ fn lines(page: &str) -> Vec<String> {
         if !fence.as_deref().is_some_and(|language| matches!(language, "" | "sh" | "console")) {
             continue;
         }
+        // Without a prompt, it is the output of a command.
+        if fence.as_deref() == Some("console") && !is_continued && !line.contains("$ ") {
+            continue;
+        }
         let line = line.trim_end();
         let text = line.trim_end_matches('\\');
         match lines.last_mut() {

@@ -1,4 +1,4 @@
-//! Checks that docs/reference/tests.md names existing tests for every promise in docs/guarantees.md.
+//! Checks that docs/reference/tests.md names existing tests for every promise in docs/reference/promises.md.
 
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
 
@@ -14,8 +14,9 @@ fn rows<'a>(page: &'a str, header: &str) -> Vec<(&'a str, &'a str)> {
 #[test]
 fn every_guarantee_names_a_test_that_exists() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let [makefile, promises, shown_by] = ["Makefile", "docs/guarantees.md", "docs/reference/tests.md"]
-        .map(|file| fs::read_to_string(root.join(file)).unwrap());
+    let [makefile, promises, shown_by] =
+        ["Makefile", "docs/reference/promises.md", "docs/reference/tests.md"]
+            .map(|file| fs::read_to_string(root.join(file)).unwrap());
     let (promises, shown_by) = (rows(&promises, "| | promise |"), rows(&shown_by, "| promise | shown by |"));
     let [promised, shown] =
         [&promises, &shown_by].map(|rows| rows.iter().map(|row| row.0).collect::<Vec<_>>());

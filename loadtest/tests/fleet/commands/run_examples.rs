@@ -1,8 +1,9 @@
-//! Runs the `netguard-admin` commands of README.md and the guides in their order, page by page, on a real
-//! fleet. The examples in docs/reference/ are independent of each other and are not run.
+//! Runs the commands for admins in README.md and the written pages in their order, page by page, on a real fleet.
+//! The examples in the help of the programs are independent of each other and are not run.
 
 use super::{lines, pages, settings};
 use anyhow::{Context as _, ensure};
+use clap::CommandFactory as _;
 use netguard_lab::{
     fleet::{Binaries, Fleet},
     world::{World, in_world_with_hosts},
@@ -31,8 +32,10 @@ const SETUP: &str = "
 
 /// Creates the objects that the examples are about, whatever the previous page has done.
 const SETUP_FOR_EACH_PAGE: &str = "
-    netguard-admin allowlist remove 203.0.113.7 || true
-    netguard-admin block 203.0.113.7 --reason 'for the examples'
+    for address in 203.0.113.7 203.0.113.8; do
+        netguard-admin allowlist remove $address || true
+        netguard-admin block $address --reason 'for the examples'
+    done
     ";
 
 /// A replacement for CrowdSec's tool that reports one banned address.
@@ -92,16 +95,14 @@ async fn every_example_of_netguard_admin_works() {
         let shell = Shell::new(world, programs)?;
         shell.run(SETUP)?;
         let (mut count, mut failures) = (0, Vec::new());
-        for page in
-            pages().iter().filter(|page| !page.components().any(|part| part.as_os_str() == "reference"))
-        {
+        for page in pages().iter().filter(|page| !is_help(page)) {
             let (text, mut exported) = (fs::read_to_string(page)?, String::new());
             shell.run(SETUP_FOR_EACH_PAGE)?;
             for (name, content) in settings::files(&text) {
                 fs::write(world.scratch().join(name), content)?;
             }
             for line in lines(&text) {
-                let line = line.trim_start().trim_start_matches("$ ").trim_start_matches("sudo ");
+                let line = &for_admin(line.trim_start().trim_start_matches("$ ").trim_start_matches("sudo "));
                 if line.starts_with("export ") {
                     exported.push_str(&format!("{line}\n"));
                 } else if COMMANDS_TO_RUN.iter().any(|start| line.starts_with(start))
@@ -121,6 +122,23 @@ async fn every_example_of_netguard_admin_works() {
     })
     .await
     .unwrap();
+}
+
+fn is_help(page: &Path) -> bool {
+    page.file_name().is_some_and(|name| name.to_string_lossy().starts_with("netguard"))
+}
+
+/// Names the program of admins in a line that `netguard` would pass on to it.
+fn for_admin(line: &str) -> String {
+    let admin = netguard_admin::Cli::command();
+    let is_passed_on = |rest: &&str| {
+        rest.split(' ')
+            .next()
+            .is_some_and(|word| word.starts_with('-') || admin.find_subcommand(word).is_some())
+    };
+    line.strip_prefix("netguard ")
+        .filter(is_passed_on)
+        .map_or_else(|| line.to_owned(), |rest| format!("netguard-admin {rest}"))
 }
 
 /// An admin's shell in a directory of the test network.

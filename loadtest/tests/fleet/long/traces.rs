@@ -43,7 +43,7 @@ async fn jaeger_has_the_complete_trace_of_a_decision_and_no_unrelated_traces() {
     }
     in_world_with_hosts(HOSTS, async |world| {
         let jaeger = jaeger.to_str().context("not UTF-8")?;
-        // Without this setting from docs/operations.md, only programs on its own host reach it.
+        // Without this setting from docs/reference/operations.md, only programs on its own host reach it.
         let command = ["JAEGER_LISTEN_HOST=0.0.0.0", jaeger, "--set=service.telemetry.logs.level=error"];
         let mut jaeger = Process::start(&world.control, world.scratch(), "jaeger", "env", &command)?;
         wait_until("Jaeger answers", async || Ok(get_json("/api/services").is_ok().then_some(()))).await?;
