@@ -6,7 +6,7 @@ use serde::Serialize;
 use std::{collections::BTreeMap, fmt::Write as _};
 
 /// Goals. Times are in milliseconds.
-const FIRST_PAINT: f64 = 400.0;
+const FIRST_PAINT: f64 = 200.0;
 const SLOW_PAINT: f64 = 1_000.0;
 const ANSWER_P99: f64 = 200.0;
 const SEEN_P99: f64 = 1_000.0;
