@@ -463,6 +463,7 @@ impl<B: Backend> Service<B> {
         let changed = noticed_at.is_some();
         let noticed_at = noticed_at.unwrap_or_else(now);
         let had_pending = self.enforcer.is_pending();
+        let failures = self.enforcer.not_effective().count();
         let Verified { drift, is_restored: held } = self.enforcer.verify(self.reports.is_some(), now).await;
         if held {
             self.confirm_refused_change();
@@ -482,8 +483,13 @@ impl<B: Backend> Service<B> {
             let forgotten = self.pending_report.add_drifts(drift, noticed_at, repaired_at);
             self.dropped.count_many("report", "drift_untold", forgotten);
         }
-        self.follow_coverage();
-        if !self.pending_report.is_empty() || had_pending {
+        if held {
+            self.follow_coverage();
+        } else {
+            self.update_conditions();
+        }
+        if !self.pending_report.is_empty() || had_pending || self.enforcer.not_effective().count() != failures
+        {
             self.report();
         }
     }

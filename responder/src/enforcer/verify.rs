@@ -94,7 +94,9 @@ impl<B: Backend> Enforcer<B> {
         self.metrics.failed();
         self.plans_all = true;
         self.record_refusal(&error.to_string(), now);
-        Verified { drift: vec![error.to_string()], is_restored: false }
+        // `panic` is a condition of the host, and no change by another program.
+        let drift = (!matches!(error, BackendError::SwitchedOff)).then(|| error.to_string());
+        Verified { drift: Vec::from_iter(drift), is_restored: false }
     }
 }
 

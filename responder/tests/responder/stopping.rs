@@ -205,6 +205,7 @@ fn panic_removes_all_rules_until_resume() {
             .report(|report| report.not_effective.iter().any(|not| not.why.contains("switched off")))
             .await;
         assert_eq!(report.not_effective.len(), 2);
+        assert!(report.drift.is_empty(), "no other program has changed the firewall: {:?}", report.drift);
         assert!(!enforced());
         // A newly started responder does not restore them either, even after a reboot removed the mark in the
         // kernel.
