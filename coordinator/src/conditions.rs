@@ -10,7 +10,7 @@ pub(crate) use models::NO_ROOM_FOR_MODELS;
 pub(crate) use relay::has_channels;
 
 use crate::enforcement::agents::{COMPONENT_ROLE, Fleet};
-use netguard_core::{alert::Problem, identity::Role, logs::LogState, time::Timestamp};
+use netguard_core::{alert::Problem, identity::Role, logs::LogState, policy::Policy, time::Timestamp};
 use netguard_ledger::Ledger;
 use netguard_proto::convert::{AgentStatus, Condition};
 use relay::{condition, relay_conditions};
@@ -21,6 +21,7 @@ pub(crate) const EVIDENCE_IGNORED: &str = "evidence.ignored";
 const SENSOR_QUOTA: &str = "sensor.quota";
 /// The most sensors that are named with that condition.
 const MAX_AT_QUOTA: usize = 32;
+const TRUSTED_TOO_WIDE: &str = "trusted.too_wide";
 const PROXY_NOT_ENFORCING: &str = "proxy.not_enforcing";
 /// The condition of a sensor that reports networks which no admin has accepted yet.
 pub(crate) const UNCONFIRMED_NETWORKS: &str = "networks.unconfirmed";
@@ -69,6 +70,7 @@ pub(crate) fn of_ledger(
     found.retain(|derived| reported.iter().all(|own| own.named != derived.named));
     found.extend(ledger.feeds().filter_map(|feed| of_feed(feed, now)));
     found.extend(models::of_training(ledger));
+    found.extend(of_policy(ledger.policy()));
     for sensor in ledger.sensors_at_quota().into_iter().take(MAX_AT_QUOTA) {
         let what = Problem::describe(SENSOR_QUOTA).replace("HOST", sensor);
         found.push(condition(format!("sensor {sensor}"), SENSOR_QUOTA, what));
@@ -83,6 +85,17 @@ pub(crate) fn of_ledger(
         ));
     }
     found
+}
+
+/// Returns a condition for each trusted list that exempts most attackers.
+pub(crate) fn of_policy(policy: &Policy) -> impl Iterator<Item = HostCondition> {
+    policy.trusted.too_wide().map(|(list, member)| {
+        condition(
+            format!("{member} in trusted.{list}"),
+            TRUSTED_TOO_WIDE,
+            Problem::describe(TRUSTED_TOO_WIDE),
+        )
+    })
 }
 
 /// Explains all conditions of an agent. A sensor reports only the names of its own, and does not know the others.
@@ -161,5 +174,16 @@ mod tests {
         let names: Vec<_> = sensor.explained.iter().map(|condition| condition.name.as_str()).collect();
         assert_eq!(names, ["clock.off", "capture.blind", "later.one", EVIDENCE_IGNORED]);
         assert!(sensor.explained[1].what.contains("capture.workers"), "{:?}", sensor.explained);
+    }
+
+    #[test]
+    fn trusting_the_internet_is_a_condition_and_trusting_private_networks_is_none() {
+        let sources = |all: &[&str]| all.iter().map(|it| it.parse().unwrap()).collect();
+        let mut policy = Policy::default();
+        policy.trusted.scanners = sources(&["10.0.0.0/8", "fc00::/7", "uptimerobot"]);
+        policy.trusted.proxies = sources(&["192.0.2.1", "2000::/3"]);
+        policy.trusted.monitoring = sources(&["0.0.0.0/0", "::/0"]);
+        let named: Vec<_> = of_policy(&policy).flat_map(|it| it.named).collect();
+        assert_eq!(named, ["2000::/3 in trusted.proxies", "0.0.0.0/0 in trusted.monitoring"]);
     }
 }

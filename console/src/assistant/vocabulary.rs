@@ -96,6 +96,7 @@ pub(super) const WORDS: &[&str] = &[
     "ssh.sessions_unseen",
     "evidence.invalid",
     "block.ineffective",
+    "trusted.too_wide",
     "uplink.shedding",
     "uplink.spool_failed",
     "version.old",

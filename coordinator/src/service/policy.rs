@@ -7,7 +7,10 @@ use super::{
     policy_file::parse_policy,
     writer::{ChangeContext, Written},
 };
-use crate::evidence::policy_preview::{PolicyPreview, PreviewRequest, Recording};
+use crate::{
+    conditions,
+    evidence::policy_preview::{PolicyPreview, PreviewRequest, Recording},
+};
 use netguard_core::{kind::Kind, policy::Policy, rules::RuleSet, time::Timestamp};
 use netguard_ledger::{Command, Ledger, Outcome, Refusal};
 use serde_json::Value;
@@ -46,7 +49,10 @@ impl Service {
         let summary = if changes.is_empty() { "nothing changes".to_owned() } else { changes.join("\n") };
         let completed = ledger.complete_policy(policy.clone());
         let notes = mode_notes::of_change(&ledger, &completed, &self.shared.pipeline.rules());
-        let notes = [notes, self.preview_access(completed, 0).await?].concat();
+        let warnings: Vec<_> = conditions::of_policy(&completed)
+            .map(|it| format!("{}: {}", it.named.concat(), it.condition.what))
+            .collect();
+        let notes = [warnings, notes, self.preview_access(completed, 0).await?].concat();
         if dry_run {
             let current = ledger.policy_version();
             if base_version != 0 && base_version != current {

@@ -370,6 +370,11 @@ impl Problem {
             remedy: "make space on the disk, or replace it; then start `netguard` again",
         },
         Self {
+            kind: "trusted.too_wide",
+            meaning: "a trusted list of the policy contains a large part of the Internet, so attacks from there are ignored",
+            remedy: "list only your own systems there, with `netguard-admin policy set`",
+        },
+        Self {
             kind: "uplink.shedding",
             meaning: "the sensor drops evidence, proof last, since the coordinators accept less than it has or were away for long",
             remedy: "give the coordinators more processors, or add some; after an outage, raise `spool_size` in `sensor.yaml`",

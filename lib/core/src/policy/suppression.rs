@@ -29,6 +29,9 @@ pub struct Trusted {
     pub fronts: Vec<Source>,
 }
 
+/// The length of the widest network that one organisation has: the private range fc00::/7.
+const MIN_PREFIX_LEN: u8 = 7;
+
 /// The kinds from which the members of a list are exempt.
 const CRAWLERS: KindSet = KindSet::of_built_in(&[Kind::WebScan, Kind::HttpFlood, Kind::DecoyContact]);
 const MONITORING: KindSet = KindSet::of_built_in(&[
@@ -60,11 +63,20 @@ impl Trusted {
         self.lists().into_iter().flat_map(|(_, members, _)| members)
     }
 
+    /// Names the lists that contain a large part of the Internet, each with the first such member.
+    pub fn too_wide(&self) -> impl Iterator<Item = (&'static str, &Source)> {
+        let is_wide =
+            |it: &&Source| matches!(it, Source::Prefix(prefix) if prefix.prefix_len() < MIN_PREFIX_LEN);
+        self.lists()
+            .into_iter()
+            .filter_map(move |(name, members, _)| Some((name, members.iter().find(is_wide)?)))
+    }
+
     pub(super) fn validate(&self) -> Result<(), PolicyError> {
         if self.sources().any(Source::is_location) {
             return Err(PolicyError::new("trusted".to_owned(), "addresses, networks and names of lists"));
         }
-        if self.fronts.iter().any(|it| matches!(it, Source::Prefix(prefix) if prefix.prefix_len() < 7)) {
+        if self.too_wide().any(|(name, _)| name == "fronts") {
             return Err(PolicyError::new(
                 "trusted.fronts".to_owned(),
                 "only your proxies, since each of them can pose as any client",
