@@ -24,7 +24,7 @@ pub(crate) use crate::{
     moment::{Moment, format_length},
     shell::shell,
 };
-pub(crate) use actor::{action, actor, with_short_names};
+pub(crate) use actor::{action, actor};
 pub(crate) use alerts::{alert_title, is_of_honeytoken};
 pub(crate) use attacks::{
     DECISIONS, Ranks, Shown, attack, attack_title, attacked_hosts, country, describe, latest_attacks,

@@ -6,7 +6,7 @@ use crate::{
     moment::time_left,
     output::{View, pairs},
 };
-use netguard_core::net::Prefix;
+use netguard_core::{identity::with_short_names, net::Prefix};
 use netguard_proto::json::{ExplainedDecision, Explanation};
 use serde::Serialize;
 
@@ -24,7 +24,10 @@ pub(super) struct Brief(pub(super) Explanation);
 impl View for Brief {
     fn text(&self, now: u64) -> String {
         let Self(explanation) = self;
-        let leading = explanation.decisions.first();
+        let strongest = explanation.decisions.first();
+        let is_stopped = strongest.is_some_and(|it| it.active && !it.decision.simulated);
+        let rule = explanation.refused_by.first().filter(|_| !is_stopped);
+        let leading = strongest.filter(|_| rule.is_none());
         let mut lines: Vec<Line> = leading.map(facts).unwrap_or_default();
         lines.extend(explanation.listings.first().map(|_| ("listed by", feeds(explanation))));
         lines.extend(explanation.location.as_ref().map(|location| {
@@ -33,18 +36,19 @@ impl View for Brief {
                 country.chain([locations::network(location)]).filter(|it| !it.is_empty()).collect();
             ("location", format!("{} (by {})", parts.join(", "), explanation.locations.credit))
         }));
-        let others = explanation.decisions.iter().skip(1).filter(|it| it.active);
+        let others = explanation.decisions.iter().skip(usize::from(leading.is_some())).filter(|it| it.active);
         lines.extend(others.map(|it| ("also", state(it, now))));
-        lines.extend(explanation.plain_notes().map(|note| ("note", note.to_owned())));
+        lines.extend(explanation.plain_notes().map(|note| ("note", with_short_names(note))));
         // Scores say why there is no decision.
-        if leading.is_none_or(|it| !it.active) {
+        if rule.is_none() && leading.is_none_or(|it| !it.active) {
             lines.extend(explanation.score_notes().map(|note| ("note", note.to_owned())));
         }
         lines.retain(|(_, value)| !value.is_empty());
         let left_out = lines.drain(lines.len().min(MAX_LINES - 2)..).count();
-        let first = match leading {
-            Some(explained) => state(explained, now),
-            None => format!("There is no decision about {}", explanation.query),
+        let first = match (leading, rule) {
+            (Some(explained), _) => state(explained, now),
+            (None, Some(rule)) => format!("The access rule {rule} refuses {}", explanation.query),
+            (None, None) => format!("There is no decision about {}", explanation.query),
         };
         let parts = [format!("{}.", escape::one_line(&first)), pairs(&lines), next_step(leading, left_out)];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
@@ -196,5 +200,20 @@ mod tests {
     fn without_a_decision_the_scores_say_how_far_it_is() {
         let explained = Explanation { decisions: Vec::new(), ..explanation(&[], &["0.8 points"]) };
         assert_eq!(Brief(explained).text(0), "There is no decision about 203.0.113.7.\nnote  0.8 points");
+    }
+
+    #[test]
+    fn an_access_rule_comes_first_unless_a_decision_stops_the_address() {
+        let refused = || Explanation { refused_by: vec!["ssh".into()], ..explanation(&[], &["0.8 points"]) };
+        assert!(Brief(refused()).text(0).starts_with("203.0.113.7 is blocked"));
+        let mut ended = refused();
+        ended.decisions[0].active = false;
+        assert_eq!(Brief(ended).text(0), "The access rule ssh refuses 203.0.113.7.");
+    }
+
+    #[test]
+    fn people_are_named_without_their_cluster_and_role() {
+        let text = Brief(explanation(&["spiffe://prod/admin:owner/alice lifted it"], &[])).text(0);
+        assert!(text.contains(" alice lifted it"), "{text}");
     }
 }

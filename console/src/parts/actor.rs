@@ -13,15 +13,6 @@ pub(crate) fn actor(name: &str) -> Markup {
     }
 }
 
-/// Returns a sentence in which each identity is only its name.
-pub(crate) fn with_short_names(sentence: &str) -> String {
-    let shorten = |word: &str| {
-        let identity = word.trim_end_matches([')', ':', ',']);
-        identity.parse::<SpiffeId>().map_or_else(|_| word.to_owned(), |it| word.replacen(identity, &it.id, 1))
-    };
-    sentence.split(' ').map(shorten).collect::<Vec<_>>().join(" ")
-}
-
 /// Returns the name of an action, with a space after it. Some subjects begin with it, such as `block 203.0.113.7 for 60 s`.
 pub(crate) fn action(entry: &AuditEntry) -> Markup {
     let is_in_subject = entry.subject.split(' ').next() == Some(entry.action.as_str());

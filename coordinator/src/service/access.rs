@@ -148,8 +148,16 @@ fn origin(ledger: &Ledger, source: &Source) -> String {
     }
 }
 
-/// Names the access rules that apply to an address.
-pub(super) fn explain(ledger: &Ledger, address: IpAddr) -> Vec<String> {
+/// An access rule that applies to an address.
+pub(super) struct ApplyingRule {
+    pub(super) name: String,
+    /// False if it only counts or challenges the address.
+    pub(super) refuses: bool,
+    pub(super) note: String,
+}
+
+/// Returns the access rules that apply to an address.
+pub(super) fn explain(ledger: &Ledger, address: IpAddr) -> Vec<ApplyingRule> {
     let policy = ledger.policy();
     if policy.access.is_empty() || ledger.never_block().find_overlap(&Prefix::host(address)).is_some() {
         return Vec::new();
@@ -159,8 +167,9 @@ pub(super) fn explain(ledger: &Ledger, address: IpAddr) -> Vec<String> {
         let refused = Refused::by(rule, &policy.ranges, &exempt).ok()?;
         let is_refused = refused.at_websites.contains(address)
             || rule.closed_ports().iter().any(|it| refused.at(it.first).contains(address));
+        let refuses = rule.mode == Mode::Enforce && rule.challenge.is_empty();
         let verb = match rule.mode {
-            Mode::Enforce if rule.challenge.is_empty() => "refuses",
+            Mode::Enforce if refuses => "refuses",
             Mode::Enforce => "challenges",
             _ => "only counts",
         };
@@ -174,8 +183,8 @@ pub(super) fn explain(ledger: &Ledger, address: IpAddr) -> Vec<String> {
         } else {
             ""
         };
-        is_refused
-            .then(|| format!("the access rule {name} ({}) {verb} {address}{basis}{limit}", describe(rule)))
+        let note = format!("the access rule {name} ({}) {verb} {address}{basis}{limit}", describe(rule));
+        is_refused.then(|| ApplyingRule { name: name.clone(), refuses, note })
     });
     notes.collect()
 }

@@ -57,6 +57,10 @@ pub(crate) struct Explanation {
     pub(crate) location: Location,
     /// What feeds say about it.
     pub(crate) listings: Vec<Listing>,
+    /// Whether the whole source is on the allowlist or the never-block list.
+    pub(crate) never_blocked: bool,
+    /// The enforced access rules that refuse it.
+    pub(crate) refused_by: Vec<String>,
 }
 
 #[derive(Debug)]
@@ -247,12 +251,16 @@ impl Service {
             }
             _ => None,
         };
-        notes.extend(
-            source
-                .filter(Prefix::is_host)
-                .into_iter()
-                .flat_map(|it| super::access::explain(&ledger, it.address())),
-        );
+        let address = source.filter(Prefix::is_host).map(|it| it.address());
+        let mut refused_by = Vec::new();
+        for rule in address.into_iter().flat_map(|it| super::access::explain(&ledger, it)) {
+            notes.push(rule.note);
+            refused_by.extend(rule.refuses.then_some(rule.name));
+        }
+        let never_blocked = source.is_some_and(|prefix| {
+            let entry = ledger.never_block().find_overlap(&prefix);
+            entry.is_some_and(|entry| entry.prefix.prefix_len() <= prefix.prefix_len())
+        });
         let location = source.map(|prefix| self.shared.locations.lookup_prefix(prefix)).unwrap_or_default();
         let what = match &target {
             ExplainTarget::Indicator(what) => what.to_string(),
@@ -273,7 +281,16 @@ impl Service {
         scores.extend(
             notes.iter().find(|note| *note == reason::effect_of_mode(policy::Mode::Enforce)).cloned(),
         );
-        Explanation { decisions, notes, scores, revision: ledger.revision(), location, listings }
+        Explanation {
+            decisions,
+            notes,
+            scores,
+            revision: ledger.revision(),
+            location,
+            listings,
+            never_blocked,
+            refused_by,
+        }
     }
 
     /// Returns the effect of each enforced decision on each host. All are requested at once, so that a coordinator

@@ -124,6 +124,16 @@ impl FromStr for SpiffeId {
     }
 }
 
+/// Returns a sentence in which each identity is only its name.
+#[must_use]
+pub fn with_short_names(sentence: &str) -> String {
+    let shorten = |word: &str| {
+        let identity = word.trim_end_matches([')', ':', ',']);
+        identity.parse::<SpiffeId>().map_or_else(|_| word.to_owned(), |it| word.replacen(identity, &it.id, 1))
+    };
+    sentence.split(' ').map(shorten).collect::<Vec<_>>().join(" ")
+}
+
 /// Longest cluster name or agent id, in bytes: the limit of a DNS label, which every log format accepts too.
 pub const MAX_NAME_LEN: usize = 63;
 

@@ -23,6 +23,12 @@ pub struct Explanation {
     /// Those of the notes that are about scores and thresholds.
     #[serde(skip)]
     pub scores: Vec<String>,
+    /// Whether the whole address or prefix is on the allowlist or the never-block list.
+    #[serde(skip)]
+    pub never_blocked: bool,
+    /// The enforced access rules that refuse the address.
+    #[serde(skip)]
+    pub refused_by: Vec<String>,
 }
 
 #[derive(Debug, Serialize, JsonSchema)]
@@ -117,12 +123,32 @@ impl Explanation {
     /// Converts the response to `query`.
     #[must_use]
     pub fn new(query: String, explanation: v1::Explanation) -> Self {
-        let v1::Explanation { decisions, notes, revision, location, locations, listings, scores } =
-            explanation;
+        let v1::Explanation {
+            decisions,
+            notes,
+            revision,
+            location,
+            locations,
+            listings,
+            scores,
+            never_blocked,
+            refused_by,
+        } = explanation;
         let decisions = decisions.into_iter().map(ExplainedDecision::from).collect();
         let (location, locations) = (location.map(Location::from), locations.unwrap_or_default().into());
         let listings = listings.into_iter().map(Into::into).collect();
-        Self { query, decisions, notes, revision, location, locations, listings, scores }
+        Self {
+            query,
+            decisions,
+            notes,
+            revision,
+            location,
+            locations,
+            listings,
+            scores,
+            never_blocked,
+            refused_by,
+        }
     }
 
     /// Returns the notes that are understood without knowing how scores work.

@@ -47,7 +47,8 @@ async fn a_denylist_holds_until_an_allowed_name_moves_to_its_address() -> anyhow
         host.blocks().await?;
         for (command, expected) in [
             (format!("config diff --prune {file:?}").as_str(), "nothing changes"),
-            (&format!("explain {ATTACKER}"), "the access rule denylist"),
+            (&format!("explain {ATTACKER}"), "The access rule denylist refuses"),
+            ("policy set --dry-run 'trusted.monitoring=[0.0.0.0/0]'", "a large part of the Internet"),
             ("feeds remove unwanted", "the policy names the list"),
             ("policy set 'trusted.crawlers=[gogglebot]'", "there is no list gogglebot"),
             (

@@ -8,7 +8,10 @@ use crate::{
     untrusted::text,
 };
 use maud::{Markup, html};
-use netguard_core::kind::{Category, kind_title};
+use netguard_core::{
+    identity::with_short_names,
+    kind::{Category, kind_title},
+};
 use netguard_proto::json::{Decision, ExplainedDecision, Explanation};
 
 /// Hosts that are listed for a decision.
@@ -23,7 +26,7 @@ pub(super) fn evidence(shown: Option<&ExplainedDecision>, explanation: &Explanat
     // The heading of the page names it already.
     let subject = shown.map(|it| format!("{}: ", it.decision.target)).unwrap_or_default();
     let list = |notes: &[&str]| {
-        html! { ul.lines { @for note in notes { li.capital { (prose(note.strip_prefix(&subject).unwrap_or(note))) } } } }
+        html! { ul.lines { @for note in notes { li.capital { (prose(&with_short_names(note.strip_prefix(&subject).unwrap_or(note)))) } } } }
     };
     html! {
         div.columns {

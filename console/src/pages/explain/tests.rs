@@ -168,10 +168,20 @@ async fn the_advice_fits_a_block_that_no_host_has_and_an_address_that_is_never_b
     let text = explain(&fake, "203.0.113.7").await.text();
     assert!(text.contains("No host enforces it") && !text.contains("nothing is needed"), "{text}");
 
-    let notes = vec!["203.0.113.7 is never blocked (allowlist)".to_owned()];
-    fake.answer("Explain", move |_: v1::ExplainRequest| {
-        Ok(v1::Explanation { notes: notes.clone(), ..Default::default() })
+    fake.answer("Explain", |_: v1::ExplainRequest| {
+        Ok(v1::Explanation { never_blocked: true, ..Default::default() })
     });
     let page = explain(&fake, "203.0.113.7").await;
     assert!(page.text().contains("It is on the list") && !page.body.contains("act=block"), "{}", page.text());
+}
+
+#[tokio::test]
+async fn an_address_that_an_access_rule_refuses_is_not_called_free() {
+    let fake = FakeCoordinator::start().await;
+    fake.answer("Explain", |_: v1::ExplainRequest| {
+        Ok(v1::Explanation { refused_by: vec!["ssh".into()], ..Default::default() })
+    });
+    let text = explain(&fake, "203.0.113.7").await.text();
+    assert!(text.contains("203.0.113.7 is refused by an access rule"), "{text}");
+    assert!(text.contains("The access rule ssh refuses it") && !text.contains("Nothing is needed"), "{text}");
 }

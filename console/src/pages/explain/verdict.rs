@@ -44,12 +44,12 @@ fn includes(decided: &str, target: &str) -> bool {
     }
 }
 
-/// Returns whether the whole target is on the allowlist or the never-block list, which only a note of the coordinator says.
-fn is_spared(target: &str, explanation: &Explanation) -> bool {
+/// Returns the access rule that refuses the target, unless a decision stops it anyway.
+fn refusing_rule<'a>(target: &str, explanation: &'a Explanation) -> Option<&'a String> {
     explanation
-        .notes
-        .iter()
-        .any(|note| note.strip_prefix(target).is_some_and(|rest| rest.starts_with(" is never blocked")))
+        .refused_by
+        .first()
+        .filter(|_| leading(target, explanation).is_none_or(|it| it.decision.simulated))
 }
 
 /// Returns whether the subject is an account or a host.
@@ -62,6 +62,7 @@ pub(super) fn state(target: &str, explanation: &Explanation) -> Markup {
     html! {
         span.hidden { "is " }
         @match leading(target, explanation) {
+            _ if refusing_rule(target, explanation).is_some() => { (badge(Tone::Warning, "refused by an access rule")) }
             Some(explained) => { (state_badge(&explained.decision)) }
             None => {
                 @if active(explanation).any(|it| !it.decision.simulated) { (badge(Tone::Warning, "partly blocked")) }
@@ -83,26 +84,31 @@ pub(super) fn card(
         !agent.revoked && agent_address(agent).zip(address).is_some_and(|(own, all)| all.contains(own))
     };
     let hosts: BTreeSet<&str> = agents.iter().filter(is_within).map(|agent| agent.id.as_str()).collect();
-    let leading = leading(target, explanation);
+    let (leading, rule) = (leading(target, explanation), refusing_rule(target, explanation));
     html! {
         section #explanation data-part {
             dl.summary {
                 dt { "What it did" } dd { (summary::behaviour(target, shown.map(|it| &it.decision), explanation)) }
                 dt { "What NetGuard did" }
                 dd.sentence {
-                    @match (leading, active(explanation).count()) {
-                        (Some(explained), _) => { (summary::effect(explained, visitor.now)) }
-                        (None, 0) if is_named(target) => { "No firewall can act on this, so nothing is blocked." }
-                        (None, 0) => { "No decision about it is in force." @if shown.is_some() { " An earlier one has ended." } }
-                        (None, parts) => { "It is not blocked as a whole. Within it: " (counted(parts, "decision")) "." }
+                    @match (rule, leading, active(explanation).count()) {
+                        (Some(rule), ..) => { "The access rule " (text(rule)) " refuses it." }
+                        (None, Some(explained), _) => { (summary::effect(explained, visitor.now)) }
+                        (None, None, 0) if is_named(target) => { "No firewall can act on this, so nothing is blocked." }
+                        (None, None, 0) => { "No decision about it is in force." @if shown.is_some() { " An earlier one has ended." } }
+                        (None, None, parts) => { "It is not blocked as a whole. Within it: " (counted(parts, "decision")) "." }
                     }
                 }
                 dt { "What you can do" }
                 dd {
-                    @if leading.is_none() && is_spared(target, explanation) {
+                    @if leading.is_none() && explanation.never_blocked {
                         "Nothing is needed. It is on the list of addresses that are " a href="/ui/allowlist" { "never blocked" } "."
                     } @else {
-                        (summary::advice(leading, visitor.may_operate(), target.parse::<Prefix>().is_ok()))
+                        @if rule.is_some() && visitor.may_operate() {
+                            "If it is a customer or your own, change " a href="/ui/access" { "the rule" } " or choose Never block."
+                        } @else {
+                            (summary::advice(leading, visitor.may_operate(), target.parse::<Prefix>().is_ok()))
+                        }
                         @if visitor.may_operate() { (actions(target, explanation)) }
                     }
                 }

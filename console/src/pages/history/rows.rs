@@ -1,12 +1,13 @@
 //! Events as the rows of the page and of its file.
 
 use crate::{
-    parts::{Moment, Row, Tone, badge, checkbox, count, explain_link, host_link, with_short_names},
+    parts::{Moment, Row, Tone, badge, checkbox, count, explain_link, host_link},
     untrusted::{sentence, text},
 };
 use maud::{Markup, html};
 use netguard_core::{
     event::{Event, EventContext, EventRecord, EventSubject, EventTarget, LostEvent},
+    identity::with_short_names,
     time::Timestamp,
 };
 use netguard_proto::{json::format_iso, v1};

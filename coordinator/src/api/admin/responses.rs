@@ -106,7 +106,8 @@ impl From<ExplainedDecision> for v1::ExplainedDecision {
 
 impl From<Explanation> for v1::Explanation {
     fn from(explanation: Explanation) -> Self {
-        let Explanation { decisions, notes, scores, revision, location, listings } = explanation;
+        let Explanation { decisions, notes, scores, revision, location, listings, never_blocked, refused_by } =
+            explanation;
         let location = (!location.is_empty()).then(|| location.into());
         Self {
             decisions: decisions.into_iter().map(Into::into).collect(),
@@ -116,6 +117,8 @@ impl From<Explanation> for v1::Explanation {
             location,
             locations: None,
             listings,
+            never_blocked,
+            refused_by,
         }
     }
 }
