@@ -131,6 +131,7 @@ impl IntoResponse for Problem {
             main #main.narrow {
                 h1 { (self.title()) }
                 p { (self.explanation()) }
+                @if matches!(self, Self::Refused(_)) { p { "Go back in your browser to correct it." } }
                 p { a.button href="/ui/" { "Open the overview" } }
             }
         };

@@ -44,7 +44,17 @@ pub(in crate::pages) async fn preview(
     Form(Draft { yaml, base }): Form<Draft>,
 ) -> Result<Response, Problem> {
     // Browsers send line ends as in mails.
-    show_preview(&visitor, &yaml.replace("\r\n", "\n"), base, None).await
+    let yaml = yaml.replace("\r\n", "\n");
+    let shown = show_preview(&visitor, &yaml, base, None).await;
+    let Err(Problem::Refused(why)) = shown else { return shown };
+    let version = visitor.policy(0).await?.version;
+    let main = html! {
+        h1 { "This policy cannot be applied" }
+        p.problem role="alert" { (prose(&why)) ". Nothing has been changed." }
+        section { (editor(yaml.trim_start_matches('\n'), version)) }
+    };
+    let page = page(&visitor, Place::Policy, "Change the policy", "", &main);
+    Ok((StatusCode::UNPROCESSABLE_ENTITY, page).into_response())
 }
 
 pub(in crate::pages) async fn show_preview(
@@ -56,18 +66,7 @@ pub(in crate::pages) async fn show_preview(
     let yaml = yaml.trim_start_matches('\n');
     let dry_run = ApplyPolicyRequest { yaml: yaml.to_owned(), base_version: base, dry_run: true };
     let (current, checked) = tokio::join!(visitor.policy(0), visitor.apply_policy(dry_run));
-    let current = current?;
-    let notes = checked.as_ref().ok().cloned().unwrap_or_default();
-    if let Err(problem) = checked {
-        let Problem::Refused(why) = problem else { return Err(problem) };
-        let main = html! {
-            h1 { "This policy cannot be applied" }
-            p.problem role="alert" { (prose(&why)) ". Nothing has been changed." }
-            section { (editor(yaml, current.version)) }
-        };
-        let page = page(visitor, Place::Policy, "Change the policy", "", &main);
-        return Ok((StatusCode::UNPROCESSABLE_ENTITY, page).into_response());
-    }
+    let (current, notes) = (current?, checked?);
     let request = TestPolicyRequest {
         yaml: yaml.to_owned(),
         since_seconds: EVIDENCE_SECONDS,

@@ -80,6 +80,10 @@ async fn a_wrong_policy_and_one_that_is_out_of_date_are_not_applied() {
     let browser = Browser::open(&fake).await;
     let wrong = browser.post("/ui/policy", &[("yaml", "bad: 1\n"), ("base", "3")]).await;
     assert!(wrong.status == 422 && wrong.text().contains("unknown setting bad"), "{}", wrong.text());
+    assert!(wrong.body.contains("bad: 1\n</textarea>"), "{}", wrong.body);
+    let field = browser.post("/ui/policy/settings", &[("base", "3"), ("trusted.proxies", "bad")]).await;
+    assert!(field.status == 422 && field.text().contains("unknown setting"), "{}", field.text());
+    assert!(!field.body.contains("<textarea"), "{}", field.body);
     let preview = browser.post("/ui/policy", &[("yaml", "act_score: 9\n"), ("base", "3")]).await;
     let fields = ["made", "about", "seal"].map(|name| (name, preview.hidden_field(name)));
     let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
