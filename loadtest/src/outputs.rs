@@ -44,7 +44,7 @@ pub struct OutputsArgs {
     pub common: CommonArgs,
 }
 
-/// Runs the command. The exit code is a failure if an event is lost or a goal is missed.
+/// Runs the command. The exit code is a failure if an event is lost, or memory grows with the waiting events.
 pub async fn run(args: &OutputsArgs) -> anyhow::Result<ExitCode> {
     tools::require(tools::WORLD, false)?;
     tools::require(tools::WEBSITE, false)?;

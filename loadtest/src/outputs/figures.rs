@@ -59,16 +59,17 @@ pub(super) async fn run(args: &OutputsArgs) -> anyhow::Result<ExitCode> {
     println!("decision → rule in the kernel while {} events wait", args.most);
     let enforcement = in_world(async |world| enforcement::measure(world, &binaries, args).await).await?;
     let mut figures = OutputFigures::of(args, relay, rsyslog, most, dead, enforcement);
-    figures.ok = figures.goals().iter().all(|(_, _, _, is_met)| *is_met);
+    let failure = figures.failure();
+    figures.ok = failure.is_none();
     println!("\n{}", figures.table());
     if let Some(path) = &args.write {
         let command = format!("netguard-lab outputs --events {} --most {}", args.events, args.most);
         write_section(path, "outputs", &command, &figures.table())?;
     }
-    let missed = figures.goals().into_iter().filter(|(_, _, _, is_met)| !is_met);
-    let missed: Vec<_> =
-        missed.map(|(what, result, goal, _)| format!("{what}: {result}, goal {goal}")).collect();
-    finish(&figures, &missed, args.common.json)
+    for (what, result, goal, _) in figures.goals().into_iter().filter(|(_, _, _, is_met)| !is_met) {
+        println!("an aim is missed on this machine: {what}: {result}, goal {goal}");
+    }
+    finish(&figures, failure.as_slice(), args.common.json)
 }
 
 /// Starts one coordinator that emits events.

@@ -18,6 +18,7 @@ const SLOWER_ENFORCEMENT: f64 = 1.05;
 /// The figures. Their JSON form is a stable interface that other programs read.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(super) struct OutputFigures {
+    /// Whether the behaviour holds. A missed aim for speed does not count.
     pub(super) ok: bool,
     events: u64,
     events_per_cpu_second: f64,
@@ -69,6 +70,13 @@ impl OutputFigures {
             enforced_ms: enforcement.without_relay_ms,
             enforced_while_most_wait_ms: enforcement.while_events_wait_ms,
         }
+    }
+
+    /// Describes the failure if memory grows with the waiting events. That depends on no machine's speed.
+    pub(super) fn failure(&self) -> Option<String> {
+        let (few, many) = (self.waiting_mib, self.most_waiting_mib);
+        (many > few * GROWTH)
+            .then(|| format!("memory grows with the waiting events, from {few:.0} to {many:.0} MiB"))
     }
 
     /// Returns the name of each figure, the result, the goal, and whether the goal is met.
@@ -179,8 +187,10 @@ mod tests {
         };
         assert!(figures.goals().iter().all(|(_, _, _, is_met)| *is_met), "{}", figures.table());
         assert!(figures.table().contains("| 1.6 × rsyslog (125) | – |"), "{}", figures.table());
+        assert_eq!(OutputFigures { waiting_seconds: 9.0, ..figures }.failure(), None);
         let worse = OutputFigures { most_waiting_mib: 40.0, waiting_seconds: 9.0, ..figures };
         let missed: Vec<_> = worse.goals().iter().map(|(_, _, _, is_met)| *is_met).collect();
         assert_eq!(missed, [true, true, false, false, true, true, true]);
+        assert_eq!(worse.failure().unwrap(), "memory grows with the waiting events, from 20 to 40 MiB");
     }
 }
