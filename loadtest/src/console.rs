@@ -62,6 +62,9 @@ pub struct ConsoleArgs {
     /// Check only what the console shows of the past: a made-up week of 40 hosts, and unusual histories. --short alone leaves that out
     #[arg(long)]
     pub week: bool,
+    /// Number of made-up days; --short has only 2
+    #[arg(long, default_value_t = DAYS, value_parser = clap::value_parser!(u32).range(2..=90))]
+    pub days: u32,
     /// List the routes of older systems and what they answer with, and do nothing else
     #[arg(long)]
     pub routes: bool,
@@ -154,7 +157,7 @@ async fn show_week(binaries: &Binaries, args: &ConsoleArgs) -> anyhow::Result<()
 }
 
 const fn days(args: &ConsoleArgs) -> u32 {
-    if args.short { SHORT_DAYS } else { DAYS }
+    if args.short { SHORT_DAYS } else { args.days }
 }
 
 /// Records how the checks in a world have ended. The figures measured before an error are reported, too.
