@@ -33,7 +33,7 @@ enum Command {
     Run(Box<Run>),
     /// Show which sources NetGuard would have blocked in your logs; needs no root, and changes nothing
     #[command(
-        after_help = "Examples:\n  netguard replay /var/log/auth.log* /var/log/nginx\n  journalctl -u ssh | netguard replay -"
+        after_help = "Examples:\n  netguard replay /var/log/nginx\n  journalctl -u ssh | netguard replay -"
     )]
     Replay(netguard_replay::Replay),
     /// Take over the settings and bans of fail2ban

@@ -6,7 +6,7 @@ use clap::Subcommand;
 pub enum AuthorityCommand {
     /// Replace both authorities while everybody stays connected
     #[command(
-        after_help = "The cluster does it by itself, also after a crash: coordinators get the new keys, all agents and admins renew, and then the old authorities are withdrawn. Connected agents renew at once, those of 0.2.0 within about 12 hours, and an admin with `ca status`. That command also shows the progress.\n\nIf there are bouncers, give them the certificates that `ca show` prints, and then use --finish."
+        after_help = "The cluster does it by itself, also after a crash: coordinators get the new keys, all agents and admins renew, and then the old authorities are withdrawn. Connected agents renew at once, and an admin with `ca status`. That command also shows the progress.\n\nIf there are bouncers, give them the certificates that `ca show` prints, and then use --finish."
     )]
     Rotate {
         /// Withdraw the old authorities now, when all have renewed

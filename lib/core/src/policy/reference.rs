@@ -136,10 +136,8 @@ fn table_row(page: &mut String, row: &KindRow, threshold: &str, counts: &str, te
     let verb = |verb: Option<Verb>| match verb {
         None => "nothing".to_owned(),
         Some(_) if row.measure.is_report_only() => "report".to_owned(),
-        Some(verb) if row.kind == Kind::WebScan => {
-            format!("{verb}; report ({verb}) if first installed as 0.1.0 or 0.2.0")
-        }
-        Some(verb) if row.report_only_by_default => format!("report ({verb})"),
+        // Only upgraded installations merely report web scanners, which the upgrade notes say.
+        Some(verb) if row.report_only_by_default && row.kind != Kind::WebScan => format!("report ({verb})"),
         Some(verb) => verb.to_string(),
     };
     let slow =

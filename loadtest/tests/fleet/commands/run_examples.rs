@@ -102,7 +102,9 @@ async fn every_example_of_netguard_admin_works() {
                 fs::write(world.scratch().join(name), content)?;
             }
             for line in lines(&text) {
-                let line = &for_admin(line.trim_start().trim_start_matches("$ ").trim_start_matches("sudo "));
+                let piped = line.trim_start().trim_start_matches("$ ").split(" | ");
+                let piped: Vec<_> = piped.map(|it| for_admin(it.trim_start_matches("sudo "))).collect();
+                let line = &piped.join(" | ");
                 if line.starts_with("export ") {
                     exported.push_str(&format!("{line}\n"));
                 } else if COMMANDS_TO_RUN.iter().any(|start| line.starts_with(start))
