@@ -62,8 +62,8 @@ pub struct ConsoleArgs {
     /// Check only what the console shows of the past: a made-up week of 40 hosts, and unusual histories. --short alone leaves that out
     #[arg(long)]
     pub week: bool,
-    /// Number of made-up days; --short has only 2
-    #[arg(long, default_value_t = DAYS, value_parser = clap::value_parser!(u32).range(2..=90))]
+    /// Number of made-up days, which have to fit into the 30 that coordinators keep; --short has only 2
+    #[arg(long, default_value_t = DAYS, value_parser = clap::value_parser!(u32).range(2..=29))]
     pub days: u32,
     /// List the routes of older systems and what they answer with, and do nothing else
     #[arg(long)]

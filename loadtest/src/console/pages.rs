@@ -81,6 +81,7 @@ pub(super) fn all(attacker: Ipv4Addr, host: &str) -> Vec<Page> {
 pub(super) fn of_the_week() -> Vec<Page> {
     let mut pages = all(MOST_FREQUENT, "web-1");
     pages.retain(|page| page.name != "ask");
+    pages.push(Page { name: "overview-30d", path: "/ui/?range=30d".to_owned() });
     pages.push(Page { name: "feed", path: "/ui/intel?feed=partner-scanners".to_owned() });
     pages.push(Page { name: "decoy-session", path: format!("/ui/decoys?session={NEWEST_SESSION}") });
     pages.push(Page { name: "sign-in", path: "/ui/sign-in".to_owned() });
