@@ -57,10 +57,10 @@ impl Change {
             return Some("Name the place where you will put it. Each place gets a honeytoken of its own.");
         }
         if self.act.action().form.needs_subject && self.what.trim().is_empty() {
-            return Some("Say what this is about.");
+            return Some("Fill in the form. Nothing changes before you have seen what it would do.");
         }
         if self.choices().first().is_some_and(|(value, _)| !value.is_empty()) && self.choice.is_empty() {
-            return Some("Choose one of these.");
+            return Some("Make your choice. Nothing changes before you have seen what it would do.");
         }
         let is_silence = self.act == Act::Silence;
         if is_silence && self.ttl.is_empty() {

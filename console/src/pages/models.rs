@@ -11,6 +11,7 @@ use crate::{
     untrusted::text,
 };
 use maud::{Markup, html};
+use netguard_core::identity::with_short_names;
 use netguard_proto::{
     json::{ModelDay, ModelDrift, ModelVersion, Models},
     v1,
@@ -144,7 +145,7 @@ fn versions(visitor: &Visitor, versions: &[ModelVersion]) -> Markup {
             tr {
                 th scope="row" { a href={ "/ui/models?version=" (it.version) "#version" } { "Version " (it.version) } }
                 td.grows {
-                    (badge(tone(&it.state), &it.state)) " " small { (prose(&it.why)) }
+                    (badge(tone(&it.state), &it.state)) " " small { (prose(&with_short_names(&it.why))) }
                     @if visitor.may_operate() && it.threshold.is_some() && matches!(it.state.as_str(), "ready" | "retired") {
                         " " a.button href=(Change::new(Act::ActivateModel, it.version.to_string()).preview_link()) { "Activate …" }
                     }

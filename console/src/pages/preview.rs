@@ -105,6 +105,18 @@ fn confirmation(
     })
 }
 
+/// Returns the label of the field that says what a change is about.
+fn subject_label(act: Act) -> &'static str {
+    match (act, act.action().place) {
+        (Act::Silence, _) => "Kind of alert (empty: all)",
+        (Act::CreateHoneytoken, _) => "Place, such as web-3:/root/.netrc",
+        (Act::Resolve, _) => "Number of the alert",
+        (_, Place::Intel | Place::People) => "Name",
+        (_, Place::Decisions) => "Address or network",
+        _ => "What",
+    }
+}
+
 /// Returns the form with the choices of a change, which leads to another preview.
 fn options(change: &Change, is_open: bool) -> Markup {
     let (durations, choices) = (change.durations(), change.choices());
@@ -115,7 +127,7 @@ fn options(change: &Change, is_open: bool) -> Markup {
                 summary { "Change this" }
                 form.fields action="/ui/preview" {
                     input type="hidden" name="act" value=(change.act.name());
-                    label for="subject" { @if is_silence { "Kind of alert (empty: all)" } @else if change.act.action().place == Place::Intel { "Name" } @else if change.act == Act::CreateHoneytoken { "Place, such as web-3:/root/.netrc" } @else { "What" } }
+                    label for="subject" { (subject_label(change.act)) }
                     input #subject name="what" value=(change.what) maxlength="200" required[!is_silence];
                     @if is_silence {
                         label for="host" { "Host (empty: all)" }

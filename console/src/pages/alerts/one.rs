@@ -47,7 +47,13 @@ pub(super) async fn show(visitor: &Visitor, id: u64) -> Result<Markup, Problem> 
         section #points data-part {
             @if let Some(explained) = explained {
                 div.head { h2 { "What is known now about " (text(&explained.query)) } a href="/ui/models" { "Models" } }
-                ul.lines { @for note in &explained.notes { li { (prose(note)) } } }
+                ul.lines { @for note in explained.plain_notes() { li.capital { (prose(note)) } } }
+                @if !explained.scores.is_empty() {
+                    details {
+                        summary { "Scores now" }
+                        ul.lines { @for note in explained.score_notes() { li.capital { (prose(note)) } } }
+                    }
+                }
                 p.hint { "Unusual is not always hostile, so a model never blocks. Your verdict counts on the page Quality." }
             }
         }
