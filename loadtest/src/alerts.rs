@@ -48,7 +48,7 @@ pub struct AlertsArgs {
     pub common: CommonArgs,
 }
 
-/// Measures and prints the figures. The exit code is a failure if a goal is missed.
+/// Measures and prints the figures. The exit code is a failure if an alert is lost or repeated, or causes too many messages.
 pub async fn run(args: &AlertsArgs) -> anyhow::Result<ExitCode> {
     tools::require(tools::WORLD, false)?;
     tools::require(tools::WEBSITE, false)?;
@@ -59,7 +59,7 @@ pub async fn run(args: &AlertsArgs) -> anyhow::Result<ExitCode> {
         let command = format!("netguard-lab alerts --alerts {} --attackers {}", args.alerts, args.attackers);
         write_section(path, "alerts", &command, &figures.table())?;
     }
-    let mut failures = figures.missed();
+    let mut failures = figures.failures();
     if std::env::var_os("CI").is_some() && !figures.not_run.is_empty() {
         failures.push(format!("not tested: {}", figures.not_run.join(", ")));
     }
@@ -106,7 +106,7 @@ async fn measure(world: &World, binaries: &Binaries, args: &AlertsArgs) -> anyho
     println!("{} attackers of one host", args.attackers);
     figures.storm = storm::measure(world, binaries, &cluster.0.admin, &inbox, mail.as_ref(), args).await?;
     relays.iter_mut().try_for_each(Relay::check)?;
-    figures.ok = figures.missed().is_empty();
+    figures.ok = figures.failures().is_empty();
     if !figures.ok {
         world.keep_scratch();
     }

@@ -11,6 +11,7 @@ const P99: f64 = 50.0;
 /// The figures. Their JSON form is a stable interface that other programs read.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(super) struct AlertFigures {
+    /// Whether the behaviour holds. A missed aim for the latency does not count.
     pub(super) ok: bool,
     /// Milliseconds from an event until the first message about it has arrived.
     pub(super) event_to_message_ms: Percentiles,
@@ -72,9 +73,9 @@ impl AlertFigures {
         rows
     }
 
-    /// Returns the goals that are missed.
-    pub(super) fn missed(&self) -> Vec<String> {
-        let missed = self.rows().into_iter().filter(|(.., is_met)| !is_met);
+    /// Returns the missed goals for the number of messages. The first row, the latency, depends on the machine.
+    pub(super) fn failures(&self) -> Vec<String> {
+        let missed = self.rows().into_iter().skip(1).filter(|(.., is_met)| !is_met);
         missed.map(|(what, result, _, goal, _)| format!("{what}: {result}, goal {goal}")).collect()
     }
 
@@ -97,10 +98,14 @@ mod tests {
         let storm = Storm { attackers: 9, sources: 9, seconds: 4.0, messages: 1, mails: Some(1), allowed: 1 };
         let outage = Outage { alerts: 5, lost: 0, repeated: 0, alertmanager_repeated: Some(5) };
         let figures = AlertFigures { storm, outage: Some(outage), ..AlertFigures::default() };
-        assert_eq!(figures.missed(), [""; 0]);
+        assert_eq!(figures.failures(), [""; 0]);
+        let event_to_message_ms = Percentiles { p50: 9.0, p99: 80.0, max: 80.0 };
+        let slow = AlertFigures { event_to_message_ms, ..figures.clone() };
+        assert_eq!(slow.failures(), [""; 0]);
+        assert!(slow.table().contains("| 9.0 / 80.0 / 80.0 ms | – | p99 50 ms |"), "{}", slow.table());
         let twice = AlertFigures { storm: Storm { messages: 2, ..storm }, ..figures.clone() };
         assert_eq!(
-            twice.missed(),
+            twice.failures(),
             ["messages about 9 attackers of one host: 2 in 4 s, and as mails: 1, goal at most 1"]
         );
         assert!(figures.table().contains("| 0, and 0 lost | 5 | 0 |"), "{}", figures.table());

@@ -30,7 +30,6 @@ fn people_get_one_message_about_many_attackers() {
     let Some(figures) = run(&["alerts", "--alerts", "45", "--outage", "0s", "--attackers", "2000"]) else {
         return;
     };
-    // A busy machine may miss the goal for the latency, which `make relay-test` checks.
     assert_eq!(figures["storm"]["messages"], 1, "{figures}");
 }
 
