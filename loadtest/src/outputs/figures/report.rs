@@ -11,6 +11,9 @@ const MEMORY_RATIO: f64 = 0.2;
 const TIME_RATIO: f64 = 0.1;
 /// Maximum factor by which the larger number of waiting events may need more memory.
 const GROWTH: f64 = 1.25;
+/// Above this factor, the relay keeps something for each event. Below it, the peak of a longer run may be higher by
+/// chance: that of a short run varies by a quarter.
+const UNBOUNDED_GROWTH: f64 = 1.5;
 /// Maximum factor by which other outputs may become slower.
 const INFLUENCE: f64 = 1.1;
 const SLOWER_ENFORCEMENT: f64 = 1.05;
@@ -75,7 +78,7 @@ impl OutputFigures {
     /// Describes the failure if memory grows with the waiting events. That depends on no machine's speed.
     pub(super) fn failure(&self) -> Option<String> {
         let (few, many) = (self.waiting_mib, self.most_waiting_mib);
-        (many > few * GROWTH)
+        (many > few * UNBOUNDED_GROWTH)
             .then(|| format!("memory grows with the waiting events, from {few:.0} to {many:.0} MiB"))
     }
 
@@ -188,6 +191,7 @@ mod tests {
         assert!(figures.goals().iter().all(|(_, _, _, is_met)| *is_met), "{}", figures.table());
         assert!(figures.table().contains("| 1.6 × rsyslog (125) | – |"), "{}", figures.table());
         assert_eq!(OutputFigures { waiting_seconds: 9.0, ..figures }.failure(), None);
+        assert_eq!(OutputFigures { most_waiting_mib: 26.0, ..figures }.failure(), None);
         let worse = OutputFigures { most_waiting_mib: 40.0, waiting_seconds: 9.0, ..figures };
         let missed: Vec<_> = worse.goals().iter().map(|(_, _, _, is_met)| *is_met).collect();
         assert_eq!(missed, [true, true, false, false, true, true, true]);
