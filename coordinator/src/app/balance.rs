@@ -12,6 +12,8 @@ const END_PERCENT: u64 = 1;
 const CALM_SECONDS: u32 = 5;
 /// Seconds after which releases must have had an effect.
 const TRIAL_SECONDS: u32 = 10;
+/// The same while released agents are still connecting. A coordinator that has just started can be slow to accept them.
+const SLOW_TRIAL_SECONDS: u32 = 60;
 /// Seconds of the first pause after releases without effect. It doubles up to 128 times that, which is 21 hours.
 const REST_SECONDS: u32 = 600;
 const MAX_DOUBLINGS: u32 = 7;
@@ -32,6 +34,7 @@ struct Trial {
     seconds: u32,
     released: u64,
     emptiest_before: u32,
+    total_before: u64,
 }
 
 impl Balance {
@@ -60,14 +63,22 @@ impl Balance {
     }
 
     fn release(&mut self, agents: u32, emptiest: u32) -> u32 {
-        if let Some(ended) = self.trial.take_if(|trial| trial.seconds >= TRIAL_SECONDS)
-            && u64::from(emptiest.saturating_sub(ended.emptiest_before)) * 8 < ended.released
-        {
-            self.wait_seconds = REST_SECONDS << self.failures.min(MAX_DOUBLINGS);
-            self.failures += 1;
-            return 0;
+        if let Some(trial) = self.trial.as_mut().filter(|trial| trial.seconds >= TRIAL_SECONDS) {
+            let has_effect = u64::from(emptiest.saturating_sub(trial.emptiest_before)) * 8 >= trial.released;
+            let are_connecting = trial.total_before.saturating_sub(self.total) * 8 >= trial.released;
+            if !has_effect && are_connecting && trial.seconds < SLOW_TRIAL_SECONDS {
+                trial.seconds += 1;
+                return 0;
+            }
+            self.trial = None;
+            if !has_effect {
+                self.wait_seconds = REST_SECONDS << self.failures.min(MAX_DOUBLINGS);
+                self.failures += 1;
+                return 0;
+            }
         }
-        let trial = self.trial.get_or_insert(Trial { emptiest_before: emptiest, ..Trial::default() });
+        let new = Trial { emptiest_before: emptiest, total_before: self.total, ..Trial::default() };
+        let trial = self.trial.get_or_insert(new);
         trial.seconds += 1;
         trial.released += u64::from(agents);
         agents
@@ -109,5 +120,20 @@ mod tests {
         assert_eq!(run(&mut [SMALL_FLEET, 0, 0], 3_600, |_, n| n % 3), 0);
         let in_a_day = run(&mut [10_000, 0, 0], 86_400, |left, _| left);
         assert!((1..10_000).contains(&in_a_day), "{in_a_day}");
+    }
+
+    #[test]
+    fn a_coordinator_that_is_slow_to_accept_agents_gets_its_share() {
+        let (mut balances, mut agents) = (<[Balance; 2]>::default(), [10_000, 10_000, 0]);
+        // Each entry has the agents that arrive in one of the next 15 seconds.
+        let mut connecting = std::collections::VecDeque::from([0; 15]);
+        for _ in 0..150 {
+            agents[2] += connecting.pop_front().unwrap();
+            let released =
+                [0, 1].map(|node| balances[node].step(agents[node], &[agents[1 - node], agents[2]]));
+            (agents[0], agents[1]) = (agents[0] - released[0], agents[1] - released[1]);
+            connecting.push_back(released.iter().sum());
+        }
+        assert!(agents.iter().all(|own| *own > 5_000), "{agents:?}");
     }
 }
