@@ -140,7 +140,7 @@ fn options(change: &Change, is_open: bool) -> Markup {
                         label for="ttl" { "For how long" }
                         select #ttl name="ttl" {
                             @for (value, words) in durations { option value=(value) selected[*value == change.ttl] { (words) } }
-                            @if !durations.iter().any(|(value, _)| *value == change.ttl) {
+                            @if !change.ttl.is_empty() && !durations.iter().any(|(value, _)| *value == change.ttl) {
                                 option value=(change.ttl) selected { (change.ttl_in_words()) }
                             }
                         }

@@ -93,6 +93,13 @@ async fn an_alert_has_its_attackers_and_its_buttons() {
 }
 
 #[tokio::test]
+async fn a_new_silence_offers_only_real_durations() {
+    let (_fake, browser) = cluster().await;
+    let page = browser.get("/ui/preview?act=silence").await.body;
+    assert!(page.contains("For how long") && !page.contains(">0 ms<"), "{page}");
+}
+
+#[tokio::test]
 async fn operators_test_a_channel_and_viewers_get_no_button() {
     let (fake, mut browser) = cluster().await;
     fake.answer("TestChannel", |request: v1::TestChannelRequest| match request.name.as_str() {
