@@ -125,6 +125,7 @@ restore() {
     cd /shared
     run_documented 'netguard restore' >/dev/null
     shows 'third: sensor and responder not connected'
+    prints 'join --coordinator --name second' netguard hosts replace second || fail "a lost coordinator returns as an ordinary host"
     for name in second third; do netguard-admin hosts remove $name; done
     eventually netguard-admin alerts test email
     eventually prints 10.2.0.66 netguard-admin events 10.2.0.66 --since 1d

@@ -92,8 +92,10 @@ pub(super) fn introduce(created: &NewToken, hides_secret: bool, output: &mut Out
     if !command.is_empty() {
         // An argument would show the token with the fleet's keys in sudo's log. `join` prompts for it.
         let command = command.replace(&format!("{token} --coordinator"), "--coordinator");
+        let place = if *uses == 1 { "the" } else { "each" };
+        let then = if command.contains(token) { "" } else { ", and paste the token when it prompts for one" };
         let command = if hides_secret { command.replace(token, "TOKEN") } else { command };
-        for line in ["Run this on each new host:", "", &format!("  {command}"), ""] {
+        for line in [&format!("Run this on {place} new host{then}:"), "", &format!("  {command}"), ""] {
             output.remark(line);
         }
     }

@@ -138,7 +138,7 @@ impl CurrentState {
             let is_connected = view.live.contains(node) || *node == view.node_id;
             let last_seen = self.coordinators.entry(*node).or_insert(now);
             // A host that is gone as a whole has one alert, under its name.
-            let host = crate::hosts::of_coordinator(&ledger, &view, *node)
+            let host = netguard_cluster::members::host_of(&ledger, &view.addresses, *node)
                 .and_then(|host| ledger.agent(Role::Sensor, &host));
             let has_alert = host.is_some_and(|row| {
                 row.revoked.is_none()

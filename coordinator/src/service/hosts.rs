@@ -8,7 +8,7 @@ use super::{
     writer::{ChangeContext, Written},
 };
 use crate::{hosts, single_host};
-use netguard_cluster::raft::Consensus;
+use netguard_cluster::{members, raft::Consensus};
 use netguard_core::{
     identity::{Role, SpiffeId},
     trace::TraceParent,
@@ -99,7 +99,9 @@ impl Service {
             ephemeral: false,
             replaces: true,
         };
-        if agents_only || self.coordinators_on(&name).is_empty() {
+        let had_coordinator =
+            !self.coordinators_on(&name).is_empty() || self.ledger().has_lost_coordinator(&name);
+        if agents_only || !had_coordinator {
             return self.create_token(by, order).await;
         }
         // A coordinator replaces the agents of its host by itself.
@@ -187,7 +189,7 @@ fn coordinators_on(consensus: &Consensus, name: &str) -> Vec<u64> {
     view.addresses
         .keys()
         .copied()
-        .filter(|id| hosts::of_coordinator(&ledger, &view, *id).as_deref() == Some(name))
+        .filter(|id| members::host_of(&ledger, &view.addresses, *id).as_deref() == Some(name))
         .collect()
 }
 

@@ -284,7 +284,7 @@ fn coordinators(
         let (peer_address, agent_address) = view.addresses.get(id).cloned().unwrap_or_default();
         CoordinatorStatus {
             id: *id,
-            host: crate::hosts::of_coordinator(ledger, view, *id).unwrap_or_default(),
+            host: netguard_cluster::members::host_of(ledger, &view.addresses, *id).unwrap_or_default(),
             agents: (view.live.contains(id) && !silent.contains(id))
                 .then(|| counts.by_coordinator.get(id).copied().unwrap_or_default()),
             peer_address,

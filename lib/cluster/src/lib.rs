@@ -1,6 +1,6 @@
 //! The cluster of coordinators: who its members are, what they agreed on, and how it is started and recovered.
 //!
-//! * [`node`] identifies this coordinator; [`setup`] creates a cluster, a node or an admin
+//! * [`node`] identifies this coordinator, and [`members`] the hosts of all; [`setup`] creates a cluster, a node or an admin
 //! * [`raft`] replicates the ledger; [`store`] writes its log to disk
 //! * [`recover`] rebuilds a cluster from one disk or a backup
 //! * [`authority`] has the two certificate authorities; [`peer_client`] calls the other coordinators
@@ -14,6 +14,7 @@ pub mod identities;
 pub mod issued_admins;
 pub mod key_ring;
 pub mod kubernetes;
+pub mod members;
 pub mod node;
 pub mod peer_client;
 pub mod raft;

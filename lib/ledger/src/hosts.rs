@@ -10,6 +10,7 @@ use super::{
 use netguard_core::{identity::Role, policy::Labels, time::Timestamp};
 use rpds::RedBlackTreeMapSync;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// The roles that have the name of their host.
 const ROLES: [Role; 5] = [Role::Sensor, Role::Responder, Role::Decoy, Role::Relay, Role::Console];
@@ -26,6 +27,8 @@ pub(crate) struct Hosts {
     /// The token whose first use replaces the host.
     pub(crate) replacements: RedBlackTreeMapSync<String, TokenId>,
     pub(crate) coordinators: RedBlackTreeMapSync<u64, String>,
+    /// The hosts whose coordinators a recovery has given up, and that have had none since.
+    pub(crate) lost_coordinators: BTreeSet<String>,
 }
 
 /// The last machine that has lost a name.
@@ -107,6 +110,19 @@ impl Ledger {
         self.hosts.coordinators.get(&node).map(String::as_str)
     }
 
+    /// Returns whether a recovery has given up the coordinator of this host, which has had none since.
+    #[must_use]
+    pub fn has_lost_coordinator(&self, name: &str) -> bool {
+        self.hosts.lost_coordinators.contains(name)
+    }
+
+    /// Records the hosts whose coordinators a recovery gives up. Earlier versions cannot store them.
+    pub fn record_lost_coordinators(&mut self, hosts: Vec<String>) {
+        if self.version() >= 6 {
+            self.hosts.lost_coordinators.extend(hosts);
+        }
+    }
+
     /// Returns the generation that a certificate for this name must have. It is 0 unless a machine has lost the name.
     #[must_use]
     pub fn generation(&self, name: &str) -> u64 {
@@ -140,6 +156,7 @@ impl Ledger {
             HostCommand::Remove => {
                 self.free_name(context.now, name, None);
                 self.hosts.labels.remove_mut(name);
+                self.hosts.lost_coordinators.remove(name);
             }
             HostCommand::Rename { to } => self.rename_host(context.now, name, to)?,
             HostCommand::Replace(token) => {
@@ -148,7 +165,10 @@ impl Ledger {
                 return Ok(created);
             }
             HostCommand::Label(labels) => self.label_host(name, labels)?,
-            HostCommand::Coordinator { node } => self.hosts.coordinators.insert_mut(*node, name.to_owned()),
+            HostCommand::Coordinator { node } => {
+                self.hosts.coordinators.insert_mut(*node, name.to_owned());
+                self.hosts.lost_coordinators.remove(name);
+            }
         }
         let state = |hosts: &Hosts| {
             (hosts.labels.get(name).cloned(), hosts.former.get(name).cloned(), hosts.coordinators.clone())
@@ -205,6 +225,9 @@ impl Ledger {
         }
         for (node, _) in self.hosts.coordinators.clone().iter().filter(|(_, host)| *host == name) {
             self.hosts.coordinators.insert_mut(*node, to.to_owned());
+        }
+        if self.hosts.lost_coordinators.remove(name) {
+            self.hosts.lost_coordinators.insert(to.to_owned());
         }
         self.free_name(now, name, Some((to.to_owned(), self.generation(to))));
         agents.into_iter().for_each(|agent| self.registry.insert(Agent { id: to.to_owned(), ..agent }));

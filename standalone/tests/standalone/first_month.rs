@@ -120,4 +120,32 @@ mod long {
         })
         .await
     }
+
+    #[tokio::test]
+    async fn after_a_restore_a_lost_coordinator_is_replaced_by_a_coordinator() -> anyhow::Result<()> {
+        if !has_root() {
+            return Ok(());
+        }
+        in_world(async |world| {
+            let first = Machine::new(world, &world.coordinators[0], "c1");
+            let second = Machine::new(world, &world.coordinators[1], "c2");
+            let web = Machine::new(world, &world.hosts[0], "web-1");
+            let tokens = first.set_up("init")?;
+            second.set_up(&format!("join {} --coordinator", tokens["coordinator_token"]))?;
+            web.set_up(&format!("join {}", tokens["host_token"]))?;
+            let backup = world.scratch().join("fleet.backup");
+            first.run(&format!("admin snapshot save {backup:?}"))?;
+            for lost in [&first, &second] {
+                lost.run("stop")?;
+                fs::remove_dir_all(&lost.directory)?;
+            }
+
+            first.set_up(&format!("restore {backup:?}"))?;
+            first.shows("admin status", "hosts replace").await?;
+            assert!(first.output("hosts replace web-1").contains("for one host"));
+            second.set_up(&format!("join {} --coordinator", first.run("hosts replace c2")?.trim()))?;
+            first.shows("admin status", "2 of 2 live").await
+        })
+        .await
+    }
 }

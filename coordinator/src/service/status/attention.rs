@@ -27,7 +27,7 @@ pub(super) fn absent(ledger: &Ledger, fleet: &Fleet, now: Timestamp) -> Vec<Host
     let mut hosts: BTreeMap<Vec<&str>, Vec<&str>> = BTreeMap::new();
     roles.into_iter().for_each(|(host, roles)| hosts.entry(roles).or_default().push(host));
     let state = if fleet.silent.is_empty() {
-        "not connected: `netguard status` there gives the remedy, and `netguard-admin hosts remove` removes a host that is gone"
+        "not connected: `netguard status` there gives the remedy. If the machine is gone, use `netguard-admin hosts replace` or `netguard-admin hosts remove`"
     } else {
         "in an unknown state, since a coordinator has not answered"
     };

@@ -10,7 +10,10 @@ use super::{
     stored::encode,
     types::ReadError,
 };
-use crate::store::{Log, Snapshots, StoreKind, StoredSnapshot};
+use crate::{
+    members,
+    store::{Log, Snapshots, StoreKind, StoredSnapshot},
+};
 use anyhow::Context as _;
 use netguard_core::{shard::NodeId, trace::TraceParent};
 use netguard_daemon::BoxFuture;
@@ -126,6 +129,9 @@ impl ClusterState {
         (peer, agent): (String, String),
         reason: &str,
     ) -> anyhow::Result<()> {
+        let lost =
+            self.addresses.keys().filter_map(|id| members::host_of(&self.ledger, &self.addresses, *id));
+        self.ledger.record_lost_coordinators(lost.collect());
         let (term, index) = (self.term + 1, self.log_index + RECOVERY_INDEX_GAP);
         let record = Request {
             id: RequestId(rand::random()),

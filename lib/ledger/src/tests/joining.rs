@@ -127,3 +127,18 @@ fn a_host_is_replaced_only_when_the_token_for_that_is_used() {
     assert!(test.ledger.generation("web-1") > 0);
     assert_eq!(test.ledger.host_agents("web-1").count(), 2);
 }
+
+#[test]
+fn a_lost_coordinator_is_remembered_until_its_host_has_another_or_is_removed() {
+    let mut test = with_token(Sensor, 5);
+    for (number, name) in (1..).zip(["c1", "c2", "c3"]) {
+        test.accepted(join(1, Sensor, name, (number, number)));
+        test.ledger.record_lost_coordinators(vec![name.to_owned()]);
+    }
+    test.accepted(host("c1", crate::HostCommand::Coordinator { node: 101 }));
+    test.accepted(host("c2", crate::HostCommand::Remove));
+    test.accepted(host("c3", crate::HostCommand::Rename { to: "c4".into() }));
+    let stored = Ledger::from_bytes(&test.ledger.to_bytes().unwrap()).unwrap();
+    let lost = ["c1", "c2", "c3", "c4"].map(|name| stored.has_lost_coordinator(name));
+    assert_eq!(lost, [false, false, false, true]);
+}

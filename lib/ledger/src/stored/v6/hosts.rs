@@ -8,7 +8,7 @@ use crate::{
         v5::CountedToken,
     },
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 stored! {
     pub(crate) struct Hosts for hosts::Hosts {
@@ -16,6 +16,7 @@ stored! {
         former: Map<String, FormerHolder>,
         replacements: Map<String, TokenId>,
         coordinators: Map<u64, String>,
+        lost_coordinators: BTreeSet<String>,
     }
 }
 
