@@ -31,7 +31,10 @@ fn versions(coordinators: &Coordinators) -> String {
 
 impl View for Coordinators {
     fn text(&self, _: u64) -> String {
-        format!("{}\n{}", coordinators_table(&self.coordinators), versions(self))
+        let knows_logs = self.coordinators.iter().any(|coordinator| coordinator.matched > 0);
+        let hint =
+            if knows_logs { "" } else { "\nonly the leader knows LOG: run this command there to see it" };
+        format!("{}\n{}{hint}", coordinators_table(&self.coordinators), versions(self))
     }
 }
 

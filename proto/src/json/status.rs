@@ -196,7 +196,7 @@ fn find_notices(status: &v1::Status) -> Vec<String> {
     let remedy = match status.settings_file.as_str() {
         "" if status.cluster == SINGLE_HOST => "add one to `alerts` in standalone.yaml, and restart netguard",
         "" => {
-            "run `netguard init --mail ADDRESS`, or add one to `alerts` in relay.yaml and restart netguard-relay"
+            "run `netguard init --mail ADDRESS`, or add one to `alerts` in relay.yaml and restart netguard-relay. With Helm, set `relay.alerts`"
         }
         file => &format!("add one to `alerts` in {file}, and restart netguard"),
     };
@@ -211,7 +211,7 @@ fn find_notices(status: &v1::Status) -> Vec<String> {
 "since the upgrade, the strict thresholds for strangers are only simulated: check `netguard-admin blocklist`, \
          then run `netguard-admin policy set strict_thresholds=enforce`".to_owned() });
     let cause = match status.cluster_version {
-        ..6 => "until all coordinators are upgraded: see `netguard-admin cluster status`",
+        ..6 => "until the upgrade is complete: see `netguard-admin cluster status`",
         _ => "while the policy turns the kind `compromised` off: see `netguard-admin policy show`",
     };
     let signs = status.collects_no_signs.then(|| format!("compromised hosts are not reported {cause}"));
