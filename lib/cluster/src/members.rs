@@ -17,7 +17,7 @@ pub fn host_of(
     }
     let advertised: HostPort = addresses.get(&node)?.0.parse().ok()?;
     let Some(address) = advertised.address() else {
-        return netguard_client::machine::agent_name(advertised.host());
+        return netguard_daemon::machine::agent_name(advertised.host());
     };
     let mut owners = ledger.hosts_within(Prefix::host(address));
     owners

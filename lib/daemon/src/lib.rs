@@ -26,6 +26,6 @@ pub mod ticks;
 pub mod tls;
 
 pub use netguard_client::{
-    BoxFuture, backoff, clock, connection as client, crypto, encryption, identity, ownership, renewal,
-    replace,
+    BoxFuture, backoff, clock, connection as client, crypto, encryption, identity, machine, ownership,
+    renewal, replace,
 };

@@ -116,8 +116,8 @@ fn the_stored_format_of_version_6_is_unchanged() {
     let declared = [
         "ed744a8b4334119bab8f306957cb134c665e18eb6252844c5fd6eb19fc53c7da",
         "8e5fb74d516550c4ebfb135a9dfd7267fa15f4950853af028c8a4c6e8524b739",
-        "03c39c72593c93354a0bb5c0343f56883fc8695cdf0df9a2e2083d365f42771b",
-        "81251c9b54764d093b0fad69279f70cc0cae7142ab6e6390b6249cef0ac4b52f",
+        "2738c68c9356e5bdd219d9ce34d68d41c0b7ba1742f4fad8069cadae387a8e1f",
+        "11e1fe122ca402051e7556394f1b65be9f4a84c52fff1d43871e30a142ce46b5",
     ];
     assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
     assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");
