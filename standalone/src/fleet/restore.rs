@@ -47,7 +47,14 @@ impl Restore {
                 "The hosts do not know this address. Run this on each of them:\n  sudo netguard join --server {agents}"
             );
         }
-        self.init.run().await
+        self.init.run().await?;
+        if former.len() > 1 {
+            remark!(
+                "\nThe fleet had {} coordinators, and has only this one now. To replace the others, see docs/recovery.md.",
+                former.len()
+            );
+        }
+        Ok(())
     }
 
     async fn restore_single_host(self, mode: Mode) -> anyhow::Result<()> {

@@ -70,7 +70,7 @@ impl Setup<'_> {
         };
         let status = self.wait_for(ROLE, votes).await?;
         self.take_typed_name(false);
-        self.take_over_name(&admin).await?;
+        self.take_over_name(&admin, &status).await?;
         self.add_role(Role::Sensor).await?;
         self.add_role(Role::Responder).await?;
         self.claim_host(&admin, &status, id).await?;
@@ -98,7 +98,11 @@ impl Setup<'_> {
     }
 
     /// Replaces the agents of a machine that had the name of this one, and is away.
-    async fn take_over_name(&mut self, admin: &crate::admin::Admin) -> anyhow::Result<()> {
+    async fn take_over_name(
+        &mut self,
+        admin: &crate::admin::Admin,
+        status: &serde_json::Value,
+    ) -> anyhow::Result<()> {
         if self.host.single.is_some() || !self.needs_identity(Role::Sensor, Some(&admin.server)).await? {
             return Ok(());
         }
@@ -109,6 +113,14 @@ impl Setup<'_> {
             host["sensor"]["connected"] == false && host["responder"]["connected"] != true
         }) {
             remark!("This machine takes the place of the former {}.", self.name);
+            // Earlier versions cannot free a name. The only coordinator of a restored cluster runs this program.
+            let is_alone = status["coordinators"].as_array().is_some_and(|all| all.len() == 1);
+            if is_alone && status["cluster_version"].as_u64() < Some(6) {
+                remark!(
+                    "For that, the fleet enables the features of this release. Upgrade its other hosts too."
+                );
+                admin.run(&["cluster", "upgrade"]).await?;
+            }
             let token = admin.run(&["hosts", "replace", &self.name, "--agents-only", "--ttl", "10m"]).await?;
             for role in [Role::Sensor, Role::Responder] {
                 self.prepare(role).await?;
