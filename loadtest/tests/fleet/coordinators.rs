@@ -118,9 +118,10 @@ pub fn admin_program() -> PathBuf {
     program
 }
 
+/// Starts a coordinator as its program does. On the few threads of a test, Raft would wait for the work of all of them.
 async fn run(data_dir: &Path) -> (Running, Drain) {
     let drain = Drain::new();
-    let running = app::run(local_config(data_dir), drain.clone()).await.unwrap();
+    let running = app::run_with_raft_threads(local_config(data_dir), drain.clone()).await.unwrap();
     (running, drain)
 }
 
