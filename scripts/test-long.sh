@@ -6,6 +6,7 @@ cd "$(dirname "$0")/.."
 scripts/timed.sh chart scripts/chart.sh
 scripts/test.sh long::
 scripts/test.sh --ignored a_first_week_ends
+scripts/test.sh --ignored a_large_import_leaves_room
 scripts/test.sh --ignored a_thousand_hosts
 # Debian has no Traefik, but micromamba can install it.
 if command -v traefik micromamba >/dev/null; then

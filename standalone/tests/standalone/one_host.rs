@@ -375,6 +375,7 @@ mod long {
     use super::*;
 
     #[test]
+    #[ignore = "needs all processors: `make test-long` runs it after the others"]
     fn a_large_import_leaves_room_for_attackers_and_admins() -> anyhow::Result<()> {
         if !has_root() {
             return Ok(());
@@ -384,6 +385,8 @@ mod long {
             let (host, attacker) = (&world.hosts[0], &world.attackers[0]);
             let running = netguard(world, host, "full", &["--enforce", "--backend", "memory"])?;
             wait_for_output(&running, "enforces its decisions").await?;
+            // A debug build on a slow machine misses the default deadline, and the import would be reverted.
+            run_admin(world, host, &["policy", "set", "canary.deadline_seconds=86400"])?;
             let list = world.scratch().join("list.txt").display().to_string();
             let line = |number: u32| format!("{}\n", std::net::Ipv4Addr::from(0x2d00_0000 + 2 * number));
             fs::write(&list, (0..204_000).map(line).collect::<String>())?;
