@@ -26,7 +26,7 @@ BUILD_LAB = $(BUILD) --release --workspace --bins
 MEASUREMENTS := access logs relay console intel decoys learn simulate fleet host
 TIMED := scripts/timed.sh
 
-.PHONY: help run demo shop check test test-long peers-test access-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
+.PHONY: help run demo shop check test test-long load-test peers-test access-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
 
 help:
 	@echo "To use NetGuard (most need root or sudo):"
@@ -45,6 +45,7 @@ help:
 	@echo "  make shop          attacks a web shop with 200 buyers in ways that only logs reveal"
 	@echo "  make screenshots   takes pictures of the web console, and renews the one in README.md"
 	@echo "  make test-long     runs the slow tests, and those of the chart"
+	@echo "  make load-test     runs the tests with large lists, fleets and histories"
 	@echo "  make peers-test    runs the tests with Traefik"
 	@echo "  make package-test  installs the package in a Debian of its own, and tries it there"
 	@echo "  make kube-test     installs the chart on two Kubernetes nodes in namespaces"
@@ -80,11 +81,22 @@ test-long: setup-test setup-long go-tools
 	scripts/test-long.sh
 
 # Incremental builds would make the first one much slower. Set CARGO_INCREMENTAL=1 if you change the code.
-test test-long peers-test upgrade-test package-test kube-test: export CARGO_INCREMENTAL ?= 0
+test test-long load-test peers-test upgrade-test package-test kube-test: export CARGO_INCREMENTAL ?= 0
 
 measure:
 	$(if $(filter $(WHAT),$(MEASUREMENTS)),,$(error set WHAT to one of: $(MEASUREMENTS)))
 	$(MAKE) --no-print-directory $(WHAT)-test
+
+# These need more CPU time than the gate has. Each has the machine to itself.
+load-test: setup-test setup-long
+	scripts/test.sh --ignored a_hundred_thousand_lines_are_imported
+	scripts/test.sh --ignored ten_thousand_allowlist_entries
+	scripts/test.sh --ignored fifty_rotations
+	scripts/test.sh --ignored the_engine_allocates_nothing
+	scripts/test.sh --ignored the_judge_keeps_to_its_allocations
+	scripts/test.sh --ignored a_thousand_hosts
+	scripts/test.sh --ignored fifty_simulated_clusters
+	scripts/test.sh --ignored the_first_four_questions
 
 peers-test:
 	scripts/install-traefik.sh

@@ -1,4 +1,4 @@
-# The gate of .ci/run, in parallel jobs. The release workflow runs it too.
+# The gate of .ci/run and the load tests, in parallel jobs. The release workflow runs it too.
 name: check
 
 on:
@@ -20,6 +20,7 @@ jobs:
           - { command: make verify rustdoc docs, cache: lints }
           - { command: make test, cache: tests }
           - { command: make test-long, cache: long-tests }
+          - { command: make load-test, cache: long-tests }
     runs-on: ubuntu-24.04
     container:
       # The oldest supported Rust and Debian.

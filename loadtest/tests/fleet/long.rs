@@ -1,4 +1,4 @@
-//! The tests of `make test-long`: they take long, or need programs that Debian does not have.
+//! The tests of `make test-long` and `make load-test`: they take long, or need programs that Debian does not have.
 
 mod canary;
 mod console_lab;
