@@ -2,11 +2,13 @@
 
 #[path = "build/operations.rs"]
 mod operations;
+#[path = "build/services.rs"]
+mod services;
 
 use prost::Message;
 use tonic_prost_build::manual;
 
-const CODEC: &str = "crate::codec::SmallBuffers";
+const CODEC: &str = "crate::grpc::codec::SmallBuffers";
 
 /// Messages that the types of `src/json` contain as they are, so that the names of their fields must stay.
 const SHOWN_AS_JSON: [&str; 17] = [
@@ -55,18 +57,21 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     std::fs::write(out.join("methods.rs"), operations::role_table(&methods))?;
     std::fs::write(out.join("change.rs"), operations::changes(&pool, &methods)?)?;
     std::fs::write(out.join("change_metadata.rs"), operations::change_metadata(&methods))?;
-    let mut builder = tonic_prost_build::configure().codec_path(CODEC);
+    let mut builder = prost_build::Config::new();
+    builder.service_generator(Box::new(services::Generator));
     for name in SHOWN_AS_JSON {
         let derive = "#[derive(serde::Serialize, schemars::JsonSchema)]";
-        builder = builder.type_attribute(format!(".netguard.v1.{name}"), derive);
+        builder.type_attribute(format!(".netguard.v1.{name}"), derive);
     }
     builder
-        .bytes(".netguard.peer.v1.ForwardedEvidence")
-        .bytes(".netguard.v1.ContentPart")
-        .bytes(".netguard.v1.AccessSettings")
-        .btree_map(".netguard.v1.AccessSettings")
-        .bytes(".netguard.v1.Delta.packed")
-        .bytes(".netguard.v1.SnapshotPart.packed")
+        .bytes([
+            ".netguard.peer.v1.ForwardedEvidence",
+            ".netguard.v1.ContentPart",
+            ".netguard.v1.AccessSettings",
+            ".netguard.v1.Delta.packed",
+            ".netguard.v1.SnapshotPart.packed",
+        ])
+        .btree_map([".netguard.v1.AccessSettings"])
         .compile_fds(files)?;
     manual::Builder::new().compile(&[ingest()]);
     // Compiled separately, because it is Envoy's interface. Responders serve it, and the role table does not

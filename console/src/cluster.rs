@@ -48,28 +48,24 @@ impl Cluster {
 
     /// Returns a client for calls with the rights of the credential. Clients are cheap.
     #[must_use]
-    pub fn as_person(&self, credential: &Credential) -> AdminServiceClient<Connection> {
+    pub fn as_person(&self, credential: &Credential) -> AdminServiceClient {
         self.as_person_within(ANSWER_TIMEOUT, credential)
     }
 
     /// Returns a client like [`Self::as_person`], whose calls may take up to `time_limit`.
     #[must_use]
-    pub fn as_person_within(
-        &self,
-        time_limit: Duration,
-        credential: &Credential,
-    ) -> AdminServiceClient<Connection> {
+    pub fn as_person_within(&self, time_limit: Duration, credential: &Credential) -> AdminServiceClient {
         let connection = Connection::for_person(self, time_limit, credential);
         AdminServiceClient::new(connection).max_decoding_message_size(MAX_LIST_BYTES)
     }
 
     /// Returns a client for the session of a person.
-    pub(crate) fn session_of(&self, credential: &Credential) -> SessionServiceClient<Connection> {
+    pub(crate) fn session_of(&self, credential: &Credential) -> SessionServiceClient {
         SessionServiceClient::new(Connection::for_person(self, ANSWER_TIMEOUT, credential))
     }
 
     /// Returns a client for calls without a person: to sign in, and to learn of changes.
-    pub(crate) fn without_person(&self, client: Option<Client>) -> SessionServiceClient<Connection> {
+    pub(crate) fn without_person(&self, client: Option<Client>) -> SessionServiceClient {
         SessionServiceClient::new(Connection::for_console(self, ANSWER_TIMEOUT, client))
     }
 

@@ -4,19 +4,20 @@
 
 use netguard_fuzz::fuzz_target;
 use netguard_ledger::{
-    Command, Ledger, OLDEST_VERSION, Request,
-    stored::{Stored as _, v3, v4},
+    Command, Ledger, OLDEST_VERSION,
+    stored::{Stored as _, v3, v4, v6},
 };
 
 fuzz_target!(|bytes: &[u8]| {
     let mut ledger = Ledger::new();
     let mut rest = bytes;
     let mut log_index = 0;
-    while let Ok((request, remaining)) = postcard::take_from_bytes::<Request>(rest) {
+    while let Ok((request, remaining)) = postcard::take_from_bytes::<v6::Request>(rest) {
         if remaining.len() == rest.len() {
             break;
         }
         rest = remaining;
+        let request = request.restore();
         // The log of an older version cannot hold newer commands, except the one that ends that version.
         let is_newer = match ledger.version() {
             OLDEST_VERSION => v3::Request::store(&request).is_err(),

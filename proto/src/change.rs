@@ -4,6 +4,7 @@ mod outcome;
 
 use crate::{
     REQUEST_ID_METADATA,
+    grpc::Call,
     methods::{MethodRules, named},
     v1::{
         self, admin_service_client::AdminServiceClient, admin_service_server::AdminService,
@@ -12,9 +13,6 @@ use crate::{
 };
 use tonic::{
     Extensions, Request, Response, Status,
-    body::Body,
-    client::GrpcService,
-    codegen::{Body as HttpBody, Bytes, StdError},
     metadata::{MetadataMap, MetadataValue},
 };
 
@@ -46,6 +44,14 @@ pub fn with_id<T>(message: T, id: &[u8]) -> Request<T> {
     request
 }
 
+/// Starts a handler in a stack frame of its own. Without optimisation, one frame would have room for all handlers.
+fn boxed<'a, T, F>(start: impl FnOnce() -> F) -> Call<'a, T>
+where
+    F: Future<Output = Result<Response<T>, Status>> + Send + 'a,
+{
+    Box::pin(start())
+}
+
 /// Connects each change with the call that has the same name.
 macro_rules! changes {
     (calls { $($change:ident $call:ident $answered:ident,)* } answers { $($answer:ident $response:ident,)* }) => {
@@ -65,13 +71,11 @@ macro_rules! changes {
             }
 
             /// Sends the change to the cluster. With the same `id`, it takes effect once, however often it is sent.
-            pub async fn send<T>(self, mut client: AdminServiceClient<T>, id: &[u8]) -> Result<Response<Answer>, Status>
-            where
-                T: GrpcService<Body>,
-                T::ResponseBody: HttpBody<Data = Bytes, Error: Into<StdError> + Send> + Send + 'static,
-            {
-                Ok(match self {
-                    $(Self::$change(message) => client.$call(with_id(message, id)).await?.map(Answer::$answered),)*
+            pub fn send(self, mut client: AdminServiceClient, id: &[u8]) -> Call<'_, Answer> {
+                Box::pin(async move {
+                    Ok(match self {
+                        $(Self::$change(message) => client.$call(with_id(message, id)).await?.map(Answer::$answered),)*
+                    })
                 })
             }
 
@@ -85,7 +89,7 @@ macro_rules! changes {
                 Ok(match self {
                     $(Self::$change(message) => {
                         let request = Request::from_parts(metadata, extensions, message);
-                        Answer::$answered(service.$call(request).await?.into_inner())
+                        Answer::$answered(boxed(|| service.$call(request)).await?.into_inner())
                     })*
                 })
             }

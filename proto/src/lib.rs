@@ -5,9 +5,9 @@
 //! Invariant: nothing that was received is used before a `TryFrom` in [`convert`] has checked it.
 
 pub mod change;
-mod codec;
 pub mod convert;
 pub mod error;
+pub mod grpc;
 pub mod hosts;
 pub mod ingest;
 pub mod json;

@@ -1,7 +1,6 @@
 //! Pauses sensors, and fetches packets from them.
 
 use super::{Context, Failure, Input, cluster::NoFields};
-use crate::cluster::Connection;
 use axum::{
     body::Body,
     response::{IntoResponse as _, Response},
@@ -66,10 +65,7 @@ pub(crate) struct Packets {
 
 impl Packets {
     /// Answers with the file while it grows. If the capture breaks off, so does the response.
-    pub(crate) async fn download(
-        self,
-        mut cluster: AdminServiceClient<Connection>,
-    ) -> Result<Response, Status> {
+    pub(crate) async fn download(self, mut cluster: AdminServiceClient) -> Result<Response, Status> {
         let Self { name: sensor, filter, for_seconds: seconds, max_bytes } = self;
         let name = sensor.replace(|it: char| !it.is_ascii_alphanumeric(), "-");
         let request = v1::SavePacketsRequest { sensor, filter, seconds, max_bytes };

@@ -1,7 +1,7 @@
 //! For whom an operation is carried out.
 
 use super::{Failure, bulk::Imported};
-use crate::{cluster::Connection, credential::Credential, moment::Moment, state::Console};
+use crate::{credential::Credential, moment::Moment, state::Console};
 use netguard_proto::{
     change::Answer,
     json::{ChangedPerson, NewApiToken, NewHoneytoken, NewToken, WriteResult},
@@ -38,7 +38,7 @@ impl Context {
     }
 
     /// Returns a client for calls with the rights of the credential.
-    pub(crate) fn cluster(&self) -> AdminServiceClient<Connection> {
+    pub(crate) fn cluster(&self) -> AdminServiceClient {
         self.console.cluster.as_person(&self.credential)
     }
 

@@ -1,10 +1,7 @@
 //! The person who opened a page.
 
 use super::{check_origin, cookie};
-use crate::{
-    client::Client, cluster::Connection, credential::Credential, moment::Moment, problem::Problem,
-    state::Console,
-};
+use crate::{client::Client, credential::Credential, moment::Moment, problem::Problem, state::Console};
 use axum::extract::FromRequestParts;
 use http::{HeaderName, Method, request::Parts};
 use netguard_core::identity::Role;
@@ -44,7 +41,7 @@ impl Visitor {
     }
 
     /// Returns a client for calls with the rights of this person.
-    pub(crate) fn cluster(&self) -> AdminServiceClient<Connection> {
+    pub(crate) fn cluster(&self) -> AdminServiceClient {
         self.console.cluster.as_person(&self.credential)
     }
 

@@ -116,7 +116,6 @@ fn written<T>(result: Result<impl Into<T>, ServiceError>) -> RpcResult<T> {
     Ok(Response::new(result?.into()))
 }
 
-#[tonic::async_trait]
 impl admin_service_server::AdminService for Admin {
     type WatchStream = Pin<Box<dyn Stream<Item = Result<Event, GrpcStatus>> + Send>>;
     type SavePacketsStream = Packets;

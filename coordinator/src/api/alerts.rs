@@ -67,7 +67,6 @@ impl AlertApi {
     }
 }
 
-#[tonic::async_trait]
 impl AlertService for AlertApi {
     type WatchAlertsStream = Pin<Box<dyn Stream<Item = Result<v1::AlertUpdate, Status>> + Send>>;
 

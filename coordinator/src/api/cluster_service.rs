@@ -170,7 +170,6 @@ async fn send_keepalives(acks: mpsc::Sender<Result<peer::ForwardAck, Status>>) {
     }
 }
 
-#[tonic::async_trait]
 impl ClusterService for ClusterServer {
     type ForwardEvidenceStream = ReceiverStream<Result<peer::ForwardAck, Status>>;
     type ReadContentStream = Parts;

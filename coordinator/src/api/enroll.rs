@@ -403,7 +403,6 @@ struct AcceptedRequest {
     needs_no_token: bool,
 }
 
-#[tonic::async_trait]
 impl EnrollService for EnrolmentService {
     async fn enroll(&self, request: Request<EnrollRequest>) -> Result<Response<EnrollResponse>, Status> {
         let peer = request.extensions().get::<PeerInfo>().cloned();

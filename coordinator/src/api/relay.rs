@@ -50,7 +50,6 @@ impl RelayApi {
     }
 }
 
-#[tonic::async_trait]
 impl relay_service_server::RelayService for RelayApi {
     type ReadEventsStream = Pin<Box<dyn Stream<Item = Result<v1::EventBatch, Status>> + Send>>;
 

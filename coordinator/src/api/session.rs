@@ -57,7 +57,6 @@ impl SessionApi {
     }
 }
 
-#[tonic::async_trait]
 impl SessionService for SessionApi {
     type WatchChangesStream = Pin<Box<dyn Stream<Item = Result<v1::Changes, Status>> + Send>>;
 

@@ -32,7 +32,6 @@ pub(crate) type Parts = ReceiverStream<Result<ContentPart, Status>>;
 #[derive(Debug, Clone)]
 pub struct ContentServer(pub(crate) ContentHub);
 
-#[tonic::async_trait]
 impl ContentService for ContentServer {
     type ReadContentStream = Parts;
 

@@ -265,7 +265,6 @@ pub(crate) async fn push_to_simulated_responder(
     subscriber.run(Feed::new(request.from_revision, request.ledger_id).not_before(request.at_least)).await;
 }
 
-#[tonic::async_trait]
 impl ResponderService for PushService {
     type SubscribeStream = BoxStream<v1::Push>;
 

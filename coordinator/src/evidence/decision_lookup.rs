@@ -12,7 +12,6 @@ use tonic::{Request, Response, Status};
 #[derive(Debug, Clone)]
 pub struct DecisionLookup(pub(super) Consensus);
 
-#[tonic::async_trait]
 impl DecisionService for DecisionLookup {
     async fn find_source(
         &self,

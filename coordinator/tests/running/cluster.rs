@@ -119,11 +119,11 @@ impl Cluster {
         connect(identity, &self.address()).await
     }
 
-    pub(crate) async fn admin(&self, identity: &Identity) -> AdminServiceClient<Channel> {
+    pub(crate) async fn admin(&self, identity: &Identity) -> AdminServiceClient {
         AdminServiceClient::new(self.connect(identity).await)
     }
 
-    pub(crate) async fn owner(&self) -> AdminServiceClient<Channel> {
+    pub(crate) async fn owner(&self) -> AdminServiceClient {
         self.admin(&self.owner).await
     }
 

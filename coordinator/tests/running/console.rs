@@ -44,11 +44,11 @@ impl Console {
         Self { token: token.to_owned(), ..self.clone() }
     }
 
-    pub(crate) fn sessions(&self) -> SessionServiceClient<Channel> {
+    pub(crate) fn sessions(&self) -> SessionServiceClient {
         SessionServiceClient::new(self.channel.clone())
     }
 
-    pub(crate) fn admin(&self) -> AdminServiceClient<Channel> {
+    pub(crate) fn admin(&self) -> AdminServiceClient {
         AdminServiceClient::new(self.channel.clone())
     }
 

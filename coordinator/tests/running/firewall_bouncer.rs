@@ -108,12 +108,12 @@ async fn wait_for_firewall(dir: &Path, expected: &[(&str, bool)]) {
     }
 }
 
-async fn block(admin: &mut AdminServiceClient<tonic::transport::Channel>, prefix: &str) {
+async fn block(admin: &mut AdminServiceClient, prefix: &str) {
     let request = BlockRequest { prefix: prefix.into(), ..BlockRequest::default() };
     admin.block(request).await.unwrap();
 }
 
-async fn unblock(admin: &mut AdminServiceClient<tonic::transport::Channel>, what: &str) {
+async fn unblock(admin: &mut AdminServiceClient, what: &str) {
     let request = UnblockRequest { what: what.into(), ..UnblockRequest::default() };
     admin.unblock(request).await.unwrap();
 }
@@ -319,7 +319,7 @@ async fn across_coordinators() {
     third.running.finished().await.unwrap();
 }
 
-async fn at(owner: &Identity, address: SocketAddr) -> AdminServiceClient<tonic::transport::Channel> {
+async fn at(owner: &Identity, address: SocketAddr) -> AdminServiceClient {
     AdminServiceClient::new(connect(owner, &address.to_string()).await)
 }
 

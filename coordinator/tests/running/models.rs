@@ -20,7 +20,6 @@ use netguard_proto::v1::{
 };
 use netguard_testkit::waiting::until;
 use std::{fs, ops::Range, process::Command, time::Duration};
-use tonic::transport::Channel;
 
 const WHY: &str = "model 1: peers 340, usually 4";
 
@@ -38,7 +37,7 @@ fn frames(samples: &[Sample]) -> Vec<Vec<u8>> {
 /// A sensor and an owner at one coordinator.
 struct Scene {
     sensor: Agent,
-    owner: AdminServiceClient<Channel>,
+    owner: AdminServiceClient,
     digests: Digests,
 }
 

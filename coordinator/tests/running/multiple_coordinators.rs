@@ -11,7 +11,7 @@ use netguard_proto::v1::{
     RemoveCoordinatorRequest, ReplaceCoordinatorRequest, Status, admin_service_client::AdminServiceClient,
 };
 use netguard_testkit::waiting::until;
-use tonic::{Code, transport::Channel};
+use tonic::Code;
 
 pub(crate) struct FurtherCoordinator {
     pub(crate) running: Running,
@@ -59,7 +59,7 @@ pub(crate) async fn add(cluster: &Cluster, request: &AddCoordinatorRequest) {
     assert!(added.outcome.contains("is now a voter"), "{}", added.outcome);
 }
 
-pub(crate) async fn owner_at(cluster: &Cluster, node: &Running) -> AdminServiceClient<Channel> {
+pub(crate) async fn owner_at(cluster: &Cluster, node: &Running) -> AdminServiceClient {
     AdminServiceClient::new(connect(&cluster.owner, &node.agents.to_string()).await)
 }
 

@@ -8,9 +8,9 @@ use netguard_proto::v1::{
     relay_service_client::RelayServiceClient,
 };
 use tokio::time::timeout;
-use tonic::{Code, transport::Channel};
+use tonic::Code;
 
-type Relay = RelayServiceClient<Channel>;
+type Relay = RelayServiceClient;
 
 async fn relay(cluster: &Cluster, id: &str) -> Relay {
     RelayServiceClient::new(cluster.connect(&cluster.enrol("relay", id).await).await)

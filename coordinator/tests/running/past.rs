@@ -20,9 +20,9 @@ use netguard_proto::v1::{
 use netguard_testkit::waiting::until;
 use serde_json::json;
 use std::time::Duration;
-use tonic::{Code, transport::Channel};
+use tonic::Code;
 
-type Admin = AdminServiceClient<Channel>;
+type Admin = AdminServiceClient;
 
 const HOUR: u64 = 3_600;
 

@@ -12,9 +12,9 @@ use netguard_proto::{
 };
 use prost::Message as _;
 use std::{collections::HashSet, mem::discriminant};
-use tonic::{Request, metadata::MetadataValue, transport::Channel};
+use tonic::{Request, metadata::MetadataValue};
 
-type Admin = admin_service_client::AdminServiceClient<Channel>;
+type Admin = admin_service_client::AdminServiceClient;
 
 async fn preview(admin: &mut Admin, change: Change) -> PreviewResponse {
     admin.preview(PreviewRequest { change: Some(change), after: Vec::new() }).await.unwrap().into_inner()

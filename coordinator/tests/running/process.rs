@@ -54,7 +54,7 @@ impl Process {
         connect(identity, &self.address).await
     }
 
-    pub(crate) async fn owner(&self) -> AdminServiceClient<Channel> {
+    pub(crate) async fn owner(&self) -> AdminServiceClient {
         AdminServiceClient::new(self.connect(&self.owner).await)
     }
 

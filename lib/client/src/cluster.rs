@@ -47,7 +47,7 @@ const MAX_CLOCK_ERROR: Duration = Duration::from_secs(72 * 3600);
 pub const CLOCK_TOLERANCE: Duration = Duration::from_secs(3);
 
 /// A client of `AdminService`.
-pub type Client = AdminServiceClient<InterceptedService<Channel, ReadConsistency>>;
+pub type Client = AdminServiceClient;
 
 type AnyAnswer = Box<dyn Any + Send>;
 type AnyCall<'a> = dyn Fn(Client) -> BoxFuture<'a, Result<Response<AnyAnswer>, Status>> + Sync + 'a;
@@ -425,8 +425,9 @@ impl Cluster {
             return Ok(client.clone());
         }
         let server = self.servers.front().cloned().unwrap_or_default();
-        let client = AdminServiceClient::with_interceptor(self.connect(&server).await?, self.reads)
-            .max_decoding_message_size(MAX_LIST_BYTES);
+        let client =
+            AdminServiceClient::new(InterceptedService::new(self.connect(&server).await?, self.reads))
+                .max_decoding_message_size(MAX_LIST_BYTES);
         self.client = Some(client.clone());
         Ok(client)
     }

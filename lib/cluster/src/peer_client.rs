@@ -8,7 +8,7 @@ use netguard_proto::{MAX_MESSAGE_BYTES, peer};
 /// included.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
 
-pub type PeerClient = peer::cluster_service_client::ClusterServiceClient<tonic::transport::Channel>;
+pub type PeerClient = peer::cluster_service_client::ClusterServiceClient;
 
 /// Returns a client for another coordinator, if it is a member.
 pub fn peer_client(consensus: &Consensus, node: NodeId) -> Option<PeerClient> {

@@ -273,7 +273,6 @@ impl KeyReceiver {
     }
 }
 
-#[tonic::async_trait]
 impl AuthorityService for KeyReceiver {
     async fn store_authorities(
         &self,

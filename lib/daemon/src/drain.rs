@@ -19,6 +19,11 @@ use tokio_util::{
 
 type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
 
+/// Hides the type of a task, since tokio's code for tasks is compiled again for each type.
+fn erased<T>(task: impl Future<Output = T> + Send + 'static) -> crate::BoxFuture<'static, T> {
+    Box::pin(task)
+}
+
 /// The shutdown signal of a process, shared by all its components. The process waits for the tasks spawned through it.
 #[derive(Clone, Default)]
 pub struct Drain {
@@ -107,7 +112,7 @@ impl Drain {
     where
         F: Future<Output: Send + 'static> + Send + 'static,
     {
-        self.tasks.spawn(task)
+        self.tasks.spawn(erased(task))
     }
 
     /// Runs a task that is dropped as soon as draining starts.
@@ -116,7 +121,7 @@ impl Drain {
         F: Future<Output: Send + 'static> + Send + 'static,
     {
         let token = self.token.clone();
-        self.tasks.spawn(async move { token.run_until_cancelled(task).await })
+        self.spawn(token.run_until_cancelled_owned(erased(task)))
     }
 
     /// Waits until draining starts, and then up to `deadline` until all tasks are done. The error is the number of

@@ -11,7 +11,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// The most encoded ranges of all sources, about 500,000. They reach a responder in one message of at most 4 MiB.
@@ -42,7 +42,7 @@ pub struct Ranges {
 }
 
 /// How far a rule has spread.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct RuleTrial {
     /// The hosts that enforce the rule as the policy has it.
     pub canaries: Vec<String>,
@@ -50,7 +50,7 @@ pub struct RuleTrial {
     pub promoted: Option<AccessRule>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum AccessCommand {
     /// Adds bytes of an [`AddressSet`], which is larger than a command may be.
     Chunk {

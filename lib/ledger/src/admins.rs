@@ -7,7 +7,7 @@
 use super::{Ledger, Outcome, Refusal, apply::Context};
 use netguard_core::{identity::Role, time::Timestamp};
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::net::IpAddr;
 
 /// Maximum number of certificates of one admin. A renewal each hour leaves eight valid ones.
@@ -19,7 +19,7 @@ const MAX_UNKNOWN: usize = 8;
 const MAX_UNKNOWN_ADMINS: usize = 1_000;
 
 /// A certificate of an admin.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AdminCertificate {
     /// The digest of the whole certificate.
     pub sha256: [u8; 32],
@@ -32,7 +32,7 @@ pub struct AdminCertificate {
 }
 
 /// A command about the identities of admins.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum IdentityCommand {
     /// Records a certificate that a coordinator issued, and the one with which it was renewed.
     Issued { role: Role, name: String, sha256: [u8; 32], expires_at: Timestamp, renewed: Option<[u8; 32]> },

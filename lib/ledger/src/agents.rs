@@ -12,7 +12,6 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
-use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// Maximum number of agents in the registry, including revoked ones: ten times the fleet with which one
@@ -35,7 +34,7 @@ const SHOWN_AFTER_EXPIRY: Duration = Duration::from_secs(7 * 24 * 3600);
 pub const MAX_PRUNED_AT_ONCE: usize = 1_000;
 
 /// An agent in the registry.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Agent {
     pub role: Role,
     pub id: String,
@@ -76,7 +75,7 @@ impl Agent {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Revocation {
     pub by: String,
     pub at: Timestamp,
@@ -84,7 +83,7 @@ pub struct Revocation {
 }
 
 /// The registry of agents, and of the tokens with which they join.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone)]
 pub(crate) struct Registry {
     pub(crate) agents: RedBlackTreeMapSync<(Role, String), Agent>,
     pub(crate) tokens: RedBlackTreeMapSync<TokenId, Token>,
@@ -94,15 +93,11 @@ pub(crate) struct Registry {
     /// The id of the next coordinator. It only grows, so that no id is used twice.
     pub(crate) next_node_id: u64,
     /// Sensors, responders, relays and consoles, sorted by when their last certificates expire.
-    #[serde(skip)]
     pub(crate) by_end: RedBlackTreeSetSync<(Timestamp, Role, String)>,
-    #[serde(skip)]
     pub(crate) places: LocationIndex,
     /// Number of sensors in `agents` that are not revoked.
-    #[serde(skip)]
     pub(crate) sensors: usize,
     /// Stored since version 5.
-    #[serde(skip)]
     pub(crate) departed: Departed,
 }
 

@@ -17,7 +17,7 @@ use netguard_core::{
     identity::is_name,
     time::{Timestamp, format_duration},
 };
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::{collections::BTreeSet, time::Duration};
 
 /// Maximum number of alerts for which the ledger computes the messages. If there are more of the same kinds, the relay
@@ -27,7 +27,7 @@ const MAX_COMPUTED: usize = 200;
 const MAX_POSITION: usize = 4_096;
 
 /// A command about alerts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum AlertCommand {
     /// Applies the changes of alerts that follow from events.
     Record {
@@ -72,7 +72,7 @@ pub enum AlertCommand {
 }
 
 /// A message that a relay is about to send.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BegunMessage {
     /// The name of the relay.
     pub holder: String,

@@ -2,21 +2,21 @@
 
 use super::{EndReason, Ledger, Outcome, Refusal, apply::Context};
 use netguard_core::{net::Prefix, time::Timestamp};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// Maximum number of entries of one command. All are changes of the same revision, and each takes a search
 /// for decisions to lift.
 pub const MAX_ALLOW: usize = 1_000;
 
 /// Entries to add to the operator's allowlist.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Allow {
     pub entries: Vec<AllowEntry>,
     /// Whether an entry may cover a large share of all addresses.
     pub wide: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct AllowEntry {
     pub prefix: Prefix,
     pub reason: String,
@@ -24,7 +24,7 @@ pub struct AllowEntry {
 }
 
 /// The result for the entries of an [`Allow`] command. Those that are not listed were added.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Allowed {
     /// Entries that were on the list before with the same reason and expiry, by their indexes in the command,
     /// ascending.

@@ -6,7 +6,6 @@ use netguard_core::{
     net::{NeverBlockEntry, Prefix},
     time::Timestamp,
 };
-use serde::{Deserialize, Serialize};
 
 /// Maximum number of entries on the operator's allowlist, which take some MiB of memory at each coordinator
 /// and responder.
@@ -19,7 +18,7 @@ pub const MAX_NEVER_BLOCK_PER_OWNER: usize = 256;
 const MAX_NEVER_BLOCK_OWNERS: usize = 64;
 
 /// A prefix that must never be blocked, by the decision of an operator.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AllowlistEntry {
     pub prefix: Prefix,
     pub reason: String,

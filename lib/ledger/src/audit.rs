@@ -9,11 +9,10 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 use std::ops::Bound;
 
 /// The audit trail: the latest entries, oldest first.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Audit {
     pub(crate) entries: RedBlackTreeMapSync<u64, AuditEntry>,
     pub(crate) written: u64,

@@ -8,14 +8,14 @@
 use super::{Agent, Ledger, Outcome, RENEWAL_GRACE, Refusal, apply::Context};
 use netguard_core::{identity::Role, shard::NodeId, time::Timestamp};
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::collections::BTreeSet;
 
 /// The beginning of the name under which root acts on a coordinator, followed by its number.
 pub const ROOT_ADMIN_PREFIX: &str = "root.coordinator-";
 
 /// A step of a rotation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum RotationStep {
     /// Coordinators receive the new keys, and trust both authorities.
     Distribute,
@@ -63,7 +63,7 @@ pub struct AuthorityState {
 }
 
 /// A command about the authorities.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum AuthorityCommand {
     /// Begins a rotation to the certificates with this digest. With `replaces`, it replaces a rotation that still
     /// distributes its keys.

@@ -5,7 +5,7 @@ use super::{
     apply::{Context, check_name},
 };
 use netguard_core::{decision::Ports, time::Timestamp};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// Maximum number of bouncers with a key. Each polls every few seconds, and a host needs one.
 pub const MAX_BOUNCERS: usize = 10_000;
@@ -14,7 +14,7 @@ pub const MAX_BOUNCERS: usize = 10_000;
 ///
 /// The key has 256 random bits, so its plain SHA-256 is as hard to reverse as the key is to guess. A slow
 /// hash is only needed for passwords that people choose.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Bouncer {
     pub name: String,
     pub key_sha256: [u8; 32],
@@ -24,7 +24,7 @@ pub struct Bouncer {
 }
 
 /// The blocks that a bouncer gets. It enforces each at everything that it guards.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub enum BouncerScope {
     #[default]
     EveryBlock,

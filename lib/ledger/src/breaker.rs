@@ -5,7 +5,6 @@ use netguard_core::{
     identity::{Role, is_name},
     time::Timestamp,
 };
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// Maximum number of tripped responders that are stored, unless it takes more to open the breaker.
@@ -14,7 +13,7 @@ const MAX_TRIPS: usize = 64;
 const RESPONDERS_PER_TRIP: usize = 100;
 
 /// A responder that refuses decisions, because they would stop its known peers.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Trip {
     pub at: Timestamp,
     /// A description of the known peers that the decisions would stop.
@@ -23,7 +22,7 @@ pub struct Trip {
 
 /// The cluster's breaker. It keeps automatic decisions from being enforced if they stop known peers of
 /// several responders.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Breaker {
     /// The responders that have tripped since the last reset, by name.
     pub trips: BTreeMap<String, Trip>,

@@ -6,7 +6,7 @@ use netguard_core::{
     time::{Timestamp, format_duration},
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::time::Duration;
 
 const MAX_PAUSE_SECONDS: u64 = 86_400;
@@ -14,14 +14,14 @@ const MAX_PAUSE_SECONDS: u64 = 86_400;
 const MAX_REASON: usize = 160;
 
 /// The pause of one sensor.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pause {
     pub until: Timestamp,
     pub by: String,
     pub reason: String,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Pauses {
     /// Those that have ended stay until the next change.
     pub(crate) by_sensor: RedBlackTreeMapSync<String, Pause>,
@@ -29,7 +29,7 @@ pub(crate) struct Pauses {
 }
 
 /// A command about the capture of one sensor, or without a name of all that are enrolled.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum CaptureCommand {
     Pause {
         sensor: Option<String>,

@@ -12,10 +12,9 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 
 /// The claims of all decisions that have more than one.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Claims {
     pub(crate) by_decision: RedBlackTreeMapSync<DecisionId, Vec<Claim>>,
 }

@@ -5,14 +5,13 @@
 
 use super::{Ledger, Outcome, TokenState, apply::Context};
 use netguard_core::{net::Prefix, time::Timestamp};
-use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// A smaller difference is ignored, because the clock continues while the command is on its way.
 const MIN_STEP: Duration = Duration::from_secs(1);
 
 /// The state of the ledger's clock.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Clock {
     /// The log index of the last command that set the clock, or 0 if none did.
     pub(crate) set_at: u64,
@@ -21,7 +20,7 @@ pub(crate) struct Clock {
 }
 
 /// An allowlist entry whose expiry was postponed, because it would have expired when the clock was set.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PostponedExpiry {
     pub(crate) prefix: Prefix,
     /// The expiry that an operator gave it.

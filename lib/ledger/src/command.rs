@@ -16,11 +16,11 @@ use netguard_core::{
     time::{self, Timestamp},
     trace::TraceParent,
 };
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::{collections::BTreeSet, fmt, net::IpAddr};
 
 /// The sender of a request.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum Actor {
     /// A person or an agent with a certificate.
     Identity(SpiffeId),
@@ -47,7 +47,7 @@ impl fmt::Display for Actor {
 pub type AgentRole = Role;
 
 /// An entry of the Raft log, as the leader completed it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Request {
     pub id: RequestId,
     /// The leader's clock when it proposed the request. The ledger's time never goes back to an earlier one.
@@ -58,7 +58,7 @@ pub struct Request {
 }
 
 /// A command to the ledger.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum Command {
     /// The first command of a cluster.
     Initialise {
@@ -306,7 +306,7 @@ pub enum Command {
 }
 
 /// The result of a command.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Applied {
     pub log_index: u64,
     /// The ledger's revision after the command. It grows by one with every command that changes what
@@ -315,7 +315,7 @@ pub struct Applied {
     pub outcome: Result<Outcome, Refusal>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum Outcome {
     /// The decisions that were made, extended or lifted.
     Decisions(Vec<Decision>),
@@ -373,7 +373,7 @@ pub enum Outcome {
 
 /// The reason for which a command was refused, with advice for the operator. The audit trail contains these texts,
 /// which all replicas must write alike: do not change them.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, serde::Deserialize, thiserror::Error)]
 pub enum Refusal {
     #[error("{prefix} overlaps {never_block}, which is never blocked: {why}")]
     NeverBlock { prefix: Prefix, never_block: Prefix, why: String },

@@ -17,7 +17,7 @@ use netguard_core::{
     identity::{Role, is_name},
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// Maximum number of versions of an item. The oldest one that is not in use is dropped when there is another
@@ -27,7 +27,7 @@ pub const MAX_CONTENT_VERSIONS: usize = 5;
 const MAX_CANARIES: usize = 64;
 
 /// A command about content.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum ContentCommand {
     /// Adds a version, whose bytes a majority of the coordinators has stored. Canaries use it first.
     Add { name: String, content_type: String, digest: ContentDigest, size: u64 },
@@ -84,7 +84,7 @@ impl ContentCommand {
 }
 
 /// All items by name.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Contents {
     pub(crate) items: RedBlackTreeMapSync<String, ContentItem>,
     /// Number of changes so far, by which sensors recognise an outdated list.

@@ -12,7 +12,6 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
-use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, ops::Bound, time::Duration};
 
 /// Maximum number of ended decisions that are kept for `explain`.
@@ -24,14 +23,14 @@ pub const MAX_UNBLOCK: usize = MAX_DECISIONS_IN_OUTCOME;
 pub const MAX_DECISIONS_IN_OUTCOME: usize = 1_000;
 
 /// A decision that is no longer live, and why it ended.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EndedDecision {
     pub decision: Decision,
     pub ended_at: Timestamp,
     pub why: EndReason,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EndReason {
     Expired,
     Unblocked {
@@ -87,7 +86,7 @@ impl From<&Decision> for Recency {
 }
 
 /// The live decisions, at most one for each verb and target, and those that ended last.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Decisions {
     pub(crate) live: RedBlackTreeMapSync<DecisionId, Decision>,
     pub(crate) ended: RedBlackTreeMapSync<u64, EndedDecision>,
@@ -97,19 +96,13 @@ pub(crate) struct Decisions {
     /// those about proven sources.
     pub(crate) new_by_second: Vec<(u64, u32)>,
     /// The same for sources that may be forged. Stored since version 5.
-    #[serde(skip)]
     pub(crate) forgeable_by_second: Vec<(u64, u32)>,
     /// The same for shields. Stored since version 5.
-    #[serde(skip)]
     pub(crate) shields_by_second: Vec<(u64, u32)>,
-    #[serde(skip)]
     pub(crate) evictable: Evictable,
-    #[serde(skip)]
     pub(crate) by_target: RedBlackTreeMapSync<(Target, Verb), DecisionId>,
     /// Prefix lengths of the sources in `by_target`, counted once for each verb.
-    #[serde(skip)]
     pub(crate) lengths: PrefixLengths,
-    #[serde(skip)]
     pub(crate) by_recency: RedBlackTreeSetSync<Recency>,
 }
 

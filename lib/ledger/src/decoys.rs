@@ -11,7 +11,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// Longest id and place of a honeytoken, in bytes. The summary of an alert has room for both.
 const MAX_ID: usize = 32;
@@ -21,7 +21,7 @@ const MAX_PLACE: usize = 200;
 const MAX_REQUESTED_PORTS: usize = 256;
 
 /// A honeytoken that is in force.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Honeytoken {
     pub id: String,
     pub kind: HoneytokenKind,
@@ -36,14 +36,14 @@ pub struct Honeytoken {
 }
 
 /// A spare port that a decoy is to keep open or closed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RequestedPort {
     pub protocol: String,
     pub port: u16,
     pub open: bool,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Decoys {
     pub(crate) honeytokens: RedBlackTreeMapSync<String, Honeytoken>,
     /// By the name of the decoy.
@@ -52,7 +52,7 @@ pub(crate) struct Decoys {
 }
 
 /// A change of honeytokens or decoys.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum DecoyCommand {
     AddHoneytoken {
         id: String,

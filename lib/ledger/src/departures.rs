@@ -6,18 +6,16 @@
 use super::{Agent, Ledger, Outcome, apply::Context};
 use netguard_core::{identity::Role, time::Timestamp};
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
-use serde::{Deserialize, Serialize};
 
 /// Maximum number of identities that are kept: 2,200 hosts a day with three agents, each for 15 days.
 const MAX_DEPARTED: usize = 100_000;
 /// Maximum number of identities that one departure drops, so that none takes long.
 const MAX_DROPPED_AT_ONCE: usize = 16;
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Departed {
     pub(crate) agents: RedBlackTreeMapSync<(Role, String), Agent>,
     /// Sorted by when their last certificates expire.
-    #[serde(skip)]
     pub(crate) by_end: RedBlackTreeSetSync<(Timestamp, Role, String)>,
 }
 

@@ -8,7 +8,6 @@ use netguard_core::{
     kind::Kind,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 
 /// Maximum number of detections that are kept to be listed and explained.
 pub const MAX_DETECTIONS: usize = 1_000;
@@ -16,7 +15,7 @@ pub const MAX_DETECTIONS: usize = 1_000;
 const MAX_REASON: usize = 1024;
 
 /// The latest detections by number, one for each subject and strongest kind.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Detections {
     pub(crate) latest: RedBlackTreeMapSync<u64, Detection>,
     pub(crate) made_so_far: u64,

@@ -24,7 +24,6 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 
 /// Maximum number of URLs of a feed, and their length in bytes.
 const MAX_URLS: usize = 8;
@@ -33,7 +32,7 @@ const MAX_URL: usize = 2_048;
 const MAX_EXCEPTIONS: usize = 1_000;
 
 /// All feeds by name.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Feeds {
     pub(crate) items: RedBlackTreeMapSync<String, Feed>,
     pub(crate) changes: u64,

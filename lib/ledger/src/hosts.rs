@@ -9,7 +9,7 @@ use super::{
 };
 use netguard_core::{identity::Role, policy::Labels, time::Timestamp};
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::collections::BTreeSet;
 
 /// The roles that have the name of their host.
@@ -20,7 +20,7 @@ const MAX_LABELS: usize = 32;
 /// The most renamings that a certificate follows. It is renewed after the first.
 const MAX_RENAMINGS: usize = 8;
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Hosts {
     pub(crate) labels: RedBlackTreeMapSync<String, Labels>,
     pub(crate) former: RedBlackTreeMapSync<String, FormerHolder>,
@@ -32,7 +32,7 @@ pub(crate) struct Hosts {
 }
 
 /// The last machine that has lost a name.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct FormerHolder {
     pub(crate) generation: u64,
     /// The log index at which it lost the name.
@@ -43,7 +43,7 @@ pub(crate) struct FormerHolder {
     pub(crate) kept_until: Timestamp,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum HostCommand {
     Remove,
     Rename {

@@ -6,7 +6,7 @@ use netguard_core::{
     kind::Kind,
     net::Prefix,
 };
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::time::Duration;
 
 /// Maximum number of entries of one import command. Each takes about 20 bytes, and all are changes of the
@@ -14,7 +14,7 @@ use std::time::Duration;
 pub const MAX_IMPORT: usize = 1_000;
 
 /// A blocklist from another system, or a part of it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Import {
     /// Entry `i` becomes decision `first_id + i`, modulo 2^128.
     pub first_id: DecisionId,
@@ -25,7 +25,7 @@ pub struct Import {
     pub entries: Vec<ImportEntry>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ImportEntry {
     pub prefix: Prefix,
     pub ttl_seconds: u64,
@@ -33,7 +33,7 @@ pub struct ImportEntry {
 }
 
 /// The number of entries of an import for each result.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Imported {
     pub made: u32,
     pub prolonged: u32,

@@ -8,7 +8,7 @@ use netguard_core::{
     identity::{Role, TokenUses},
     time::Timestamp,
 };
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// Maximum number of uses of a token: as many hosts with two agents as the registry holds.
 const MAX_TOKEN_USES: usize = MAX_AGENTS / 2;
@@ -18,7 +18,7 @@ const MAX_EPHEMERAL_USES: usize = 1_000_000;
 const HOST_ROLES: [Role; 3] = [Role::Sensor, Role::Responder, Role::Decoy];
 
 /// A new token that counts hosts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct CountedToken {
     pub id: TokenId,
     pub secret_sha256: [u8; 32],
@@ -29,14 +29,14 @@ pub struct CountedToken {
 }
 
 /// The digests by which later requests of an agent and of its machine are recognised.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Applicant {
     pub key_sha256: [u8; 32],
     pub machine_sha256: [u8; 32],
 }
 
 /// The request to enrol an agent or a coordinator with a token that counts hosts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Join {
     pub token: TokenId,
     pub secret_sha256: [u8; 32],

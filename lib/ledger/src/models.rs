@@ -19,7 +19,6 @@ use netguard_core::{
     escape::beginning,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
 /// Maximum number of versions that are kept, with their files.
@@ -28,7 +27,7 @@ pub const MAX_MODEL_VERSIONS: usize = 16;
 const MAX_WHY: usize = 512;
 
 /// All that the cluster knows about models.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Models {
     pub(crate) key: Option<[u8; 32]>,
     /// Versions keep their states meanwhile.

@@ -18,7 +18,7 @@ use netguard_core::{
     net::Prefix,
 };
 use rpds::RedBlackTreeSetSync;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::{collections::BTreeSet, net::IpAddr};
 
 /// Maximum number of networks, and of addresses, of one host. A host has tens at most, and containers that are
@@ -31,7 +31,7 @@ const LAN_PREFIX_LENGTHS: (u8, u8) = (16, 48);
 const MIN_PREFIX_LENGTHS: (u8, u8) = (8, 32);
 
 /// The networks and addresses of a host, in order.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct ReportedNetworks {
     pub networks: BTreeSet<Prefix>,
     pub addresses: BTreeSet<IpAddr>,
@@ -75,7 +75,7 @@ fn is_at_least(network: &Prefix, (ipv4, ipv6): (u8, u8)) -> bool {
 }
 
 /// The networks and addresses of a sensor, and those that the cluster has not accepted yet.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SensorLocation {
     /// The address from which it last connected.
     pub from: IpAddr,

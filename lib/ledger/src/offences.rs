@@ -11,7 +11,6 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
-use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// Maximum number of sources that are stored: half as many as live decisions.
@@ -19,17 +18,16 @@ pub const MAX_OFFENDERS: usize = 100_000;
 /// Maximum number of sources that one command drops, so that none takes long.
 const MAX_DROPPED_AT_ONCE: usize = 16;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Offence {
     pub(crate) count: u32,
     /// When the last decision ends.
     pub(crate) until: Timestamp,
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Offences {
     pub(crate) by_source: RedBlackTreeMapSync<Prefix, Offence>,
-    #[serde(skip)]
     pub(crate) by_end: RedBlackTreeSetSync<(Timestamp, Prefix)>,
 }
 

@@ -15,7 +15,7 @@ pub use second_factor::{CodeProof, RECOVERY_CODES, SecondFactor};
 pub use secret::SecretHash;
 
 use netguard_core::{identity::Role, time::Timestamp};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::{fmt, net::IpAddr, time::Duration};
 
 /// Most people in the ledger.
@@ -34,7 +34,7 @@ pub const SESSION_USE_INTERVAL: Duration = Duration::from_secs(10 * 60);
 pub const API_TOKEN_USE_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// A person who may sign in.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Person {
     /// Obeys [`netguard_core::identity::is_name`].
     pub name: String,
@@ -52,7 +52,7 @@ pub struct Person {
 }
 
 /// How a person proves who they are.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq)]
 pub enum Account {
     /// With a password, of which this is the argon2id hash as a PHC string. There is none before the first sign-in.
     Local { password_hash: Option<String> },
@@ -74,14 +74,14 @@ impl fmt::Debug for Account {
 }
 
 /// A link with which a person can sign in once.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignInLink {
     pub secret: SecretHash,
     pub expires_at: Timestamp,
 }
 
 /// A browser in which a person is signed in.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Session {
     pub person: String,
     pub started_at: Timestamp,
@@ -110,7 +110,7 @@ impl Session {
 pub const TAXII_ROLE: &str = "taxii";
 
 /// A secret with which a program has rights of a person.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ApiToken {
     /// Unique among the tokens of the person.
     pub name: String,
@@ -122,12 +122,11 @@ pub struct ApiToken {
     /// The last use that was recorded. There is one record in [`API_TOKEN_USE_INTERVAL`] at most.
     pub used_at: Option<Timestamp>,
     /// Whether it only reads the blocks that are shared over TAXII. Since version 6.
-    #[serde(default)]
     pub taxii_only: bool,
 }
 
 /// Who acts with a secret, and with which role.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
 pub struct SignedIn {
     pub name: String,
     pub role: Role,

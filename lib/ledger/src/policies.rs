@@ -7,14 +7,13 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// Maximum number of versions of the policy that are kept to be shown, compared and rolled back to.
 pub const MAX_POLICY_VERSIONS: usize = 16;
 
 /// A version of the policy.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PolicyVersion {
     /// From 1, which has the defaults.
     pub version: u64,
@@ -24,7 +23,7 @@ pub struct PolicyVersion {
 }
 
 /// The latest versions of the policy. The last one is in force.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone)]
 pub(crate) struct Policies {
     pub(crate) versions: RedBlackTreeMapSync<u64, PolicyVersion>,
 }

@@ -6,7 +6,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// Number of days that are kept, of the fleet and of the lab each.
 pub const QUALITY_DAYS: u32 = 400;
@@ -15,7 +15,7 @@ const MAX_FIGURES: usize = 64;
 const MAX_KIND: usize = 64;
 
 /// What a figure is about.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub enum QualityMeasure {
     LatencyMedian,
     LatencyP99,
@@ -55,7 +55,7 @@ impl QualityMeasure {
 }
 
 /// One measure on one day.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct QualityFigure {
     pub measure: QualityMeasure,
     /// Of false alarms: the kind of the alerts.
@@ -88,7 +88,7 @@ impl QualityFigure {
 pub type QualityDays = RedBlackTreeMapSync<u64, Vec<QualityFigure>>;
 
 /// The figures of this fleet, and imported ones of the lab.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Quality {
     pub fleet: QualityDays,
     pub lab: QualityDays,
@@ -120,7 +120,7 @@ impl Quality {
 }
 
 /// A change of the figures.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum QualityCommand {
     /// Adds what the leader has measured in its history.
     Record { day: u64, figures: Vec<QualityFigure> },

@@ -11,7 +11,6 @@ use netguard_core::{
     rollout::{MAX_PENDING_ROLLOUTS, Rollout, RolloutId},
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// Maximum number of decisions in a confinement: a large botnet, and a fifth of the list of decisions.
@@ -20,7 +19,7 @@ const MAX_CONFINED: u64 = 50_000;
 const ADDRESSES_PER_NETWORK: u32 = 16;
 
 /// Forged packets must not use up the quota for proven sources.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Quota {
     Proven,
     Forgeable,
@@ -28,18 +27,17 @@ pub(crate) enum Quota {
     Networks,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Charge {
     pub(crate) witness: String,
     /// `None` for a decision beyond the quota.
     pub(crate) quota: Option<Quota>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Quotas {
     /// Of live, enforced decisions.
     pub(crate) charges: RedBlackTreeMapSync<DecisionId, Charge>,
-    #[serde(skip)]
     pub(crate) counts: RedBlackTreeMapSync<Charge, u32>,
 }
 

@@ -2,11 +2,11 @@
 
 use super::TokenId;
 use netguard_core::{net::Prefix, time::Timestamp};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::fmt;
 
 /// The reason for which an attempt to enrol was refused. The order is stored, so new reasons must be added at the end.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub enum EnrolmentRefusal {
     /// The text does not have the form of a join token, for example because it is truncated.
     Malformed,
@@ -51,7 +51,7 @@ impl fmt::Display for EnrolmentRefusal {
 }
 
 /// Attempts to enrol that were refused for the same reason.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RefusedEnrolments {
     pub why: EnrolmentRefusal,
     /// The address or IPv6 /64 from which they came, or `None` if there were several.

@@ -11,7 +11,7 @@ use super::{
 };
 use netguard_core::{escape::beginning, identity::is_name, output::OutputActivity, time::Timestamp};
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::time::Duration;
 
 /// Time for which a relay may send after it last renewed its lease.
@@ -40,7 +40,7 @@ const MAX_EVENT_ID: usize = 64;
 const MAX_REASON: usize = 512;
 
 /// A command of the relay, or to it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum RelayCommand {
     /// Takes or renews the lease for [`RELAY_LEASE`]. [`Outcome::Unchanged`] means that another relay has it.
     Lease { holder: String },
@@ -56,7 +56,7 @@ pub enum RelayCommand {
 }
 
 /// The progress of an output since the last report.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct OutputProgress {
     pub name: String,
     /// The position behind the last event that is finished, if it has changed.
@@ -74,7 +74,7 @@ pub struct OutputProgress {
 }
 
 /// An event that the target of an output refuses.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RefusedEvent {
     pub id: String,
     pub reason: String,
@@ -82,7 +82,7 @@ pub struct RefusedEvent {
 }
 
 /// An action that an admin can request of the relay.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum RelayAction {
     /// Send a marked message to an output.
     TestOutput,
@@ -110,7 +110,7 @@ impl RelayAction {
 }
 
 /// A request to the relay, with its answer once there is one.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RelayRequest {
     pub id: u64,
     pub action: RelayAction,
@@ -121,7 +121,7 @@ pub struct RelayRequest {
     pub answer: Option<RelayAnswer>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RelayAnswer {
     pub at: Timestamp,
     pub text: String,
@@ -129,7 +129,7 @@ pub struct RelayAnswer {
 }
 
 /// The right to send, which one relay has at a time.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lease {
     /// The name of the relay.
     pub holder: String,

@@ -5,14 +5,13 @@ use netguard_core::{
     net::Prefix,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 
 /// Maximum number of removals that are kept. A bouncer that polls every 10 s misses one only if more than
 /// this number end between two of its polls.
 pub const MAX_REMOVALS: usize = 65_536;
 
 /// A source that is no longer enforced, because its decision expired or was lifted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Removal {
     /// The revision in which it was removed.
     pub revision: u64,
@@ -26,14 +25,13 @@ pub struct Removal {
 ///
 /// Invariant: a bouncer may keep a list for each origin. So a source that ends under one origin is also noted
 /// for every other origin under which it was enforced lately.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Removals {
     pub(crate) entries: RedBlackTreeMapSync<u64, Removal>,
     pub(crate) removed_so_far: u64,
     /// Every removal of a later revision is in `entries`.
     pub(crate) complete_after: u64,
     /// The number of the latest removal of each source, by verb and origin.
-    #[serde(skip)]
     pub(crate) newest: RedBlackTreeMapSync<(Prefix, Verb, Origin), u64>,
 }
 

@@ -2,7 +2,6 @@
 
 use super::{Applied, Outcome, RequestId};
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 
 /// Maximum number of requests whose outcomes are kept, so that a repeated request is answered and not applied
 /// again. Clients repeat a request for 10 s, in which up to 400 commands a second are applied.
@@ -12,7 +11,7 @@ pub const MAX_CACHED_REQUESTS: usize = 4096;
 pub(super) const MAX_CACHED_DECISIONS: usize = 16;
 
 /// The outcomes of the latest requests, oldest first.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct RequestCache {
     pub(crate) answers: RedBlackTreeMapSync<RequestId, Applied>,
     pub(crate) order: RedBlackTreeMapSync<u64, RequestId>,

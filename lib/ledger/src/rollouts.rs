@@ -11,7 +11,6 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -26,7 +25,7 @@ const BURST_WINDOW_SECONDS: u64 = 60;
 
 /// All rollouts, and the one to which each live decision belongs. A decision keeps its rollout after that
 /// ended, so that the end of a rollout is a single change for responders.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Rollouts {
     pub(crate) pending: RedBlackTreeMapSync<RolloutId, Rollout>,
     pub(crate) past: RedBlackTreeMapSync<RolloutId, Rollout>,

@@ -40,14 +40,12 @@ use netguard_core::{
     time::Timestamp,
 };
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
-use serde::{Deserialize, Serialize};
 use std::{net::IpAddr, ops::Bound, sync::Arc};
 
 /// The replicated state of a cluster.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 pub struct Ledger {
     /// [`Ledger::to_bytes`] writes it before everything else.
-    #[serde(skip)]
     pub(crate) version: Version,
     pub(crate) id: String,
     pub(crate) cluster: String,
@@ -67,34 +65,24 @@ pub struct Ledger {
     pub(crate) rollouts: Rollouts,
     pub(crate) breaker: Breaker,
     /// Stored since version 4.
-    #[serde(skip)]
     pub(crate) clock: Clock,
     /// Stored since version 4.
-    #[serde(skip)]
     pub(crate) claims: Claims,
     /// Stored since version 4.
-    #[serde(skip)]
     pub(crate) detections: Detections,
     /// Stored since version 4.
-    #[serde(skip)]
     pub(crate) contents: Contents,
     /// Stored since version 4.
-    #[serde(skip)]
     pub(crate) alerts: AlertState,
     /// Stored since version 4.
-    #[serde(skip)]
     pub(crate) relay: Relay,
     /// Stored since version 4.
-    #[serde(skip)]
     pub(crate) people: People,
     /// Stored since version 4.
-    #[serde(skip)]
     pub(crate) admins: Admins,
     /// Stored since version 4.
-    #[serde(skip)]
     pub(crate) authorities: AuthorityState,
     /// Stored since version 5.
-    #[serde(skip)]
     pub(crate) feeds: Feeds,
     pub(crate) decoys: Decoys,
     pub(crate) models: Models,
@@ -103,19 +91,14 @@ pub struct Ledger {
     pub(crate) forgotten: crate::Forgotten,
     pub(crate) hosts: crate::hosts::Hosts,
     pub(crate) backup_fetched_at: Option<Timestamp>,
-    #[serde(skip)]
     pub(crate) suspects: netguard_suspects::Suspects,
-    #[serde(skip)]
     pub(crate) access: crate::Access,
     pub(crate) quality: Quality,
     /// The version with which the installation began, on which defaults depend. `None`: one before 5. Stored since
     /// version 5.
-    #[serde(skip)]
     pub(crate) first_version: Option<u16>,
     /// The id of the first incarnation, or an empty text if that began before version 5. Stored since version 5.
-    #[serde(skip)]
     pub(crate) first_id: String,
-    #[serde(skip)]
     pub(crate) derived: Derived,
 }
 

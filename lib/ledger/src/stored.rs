@@ -13,6 +13,7 @@ mod convert;
 #[macro_use]
 mod declare;
 mod encoding;
+mod read;
 #[cfg(test)]
 mod tests;
 pub mod v3;

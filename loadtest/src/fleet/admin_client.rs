@@ -19,7 +19,7 @@ use std::{
     },
     time::{Duration, Instant},
 };
-use tonic::{Code, Response, Status, transport::Channel};
+use tonic::{Code, Response, Status};
 
 /// Time limit of one call to one coordinator: long enough for a commit, short enough to try another one.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3);
@@ -31,7 +31,7 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// Pause between two attempts, so that a cluster without a leader is not flooded with calls.
 const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 
-type Client = AdminServiceClient<Channel>;
+type Client = AdminServiceClient;
 
 /// A connection to the cluster with the rights of an owner.
 #[derive(Debug, Clone)]

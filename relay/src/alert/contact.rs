@@ -82,7 +82,7 @@ async fn read(
 
 /// Reads the updates of one coordinator until another one is needed.
 async fn read_from(
-    mut client: AlertServiceClient<tonic::transport::Channel>,
+    mut client: AlertServiceClient,
     request: WatchAlertsRequest,
     updates: &mpsc::Sender<AlertUpdate>,
     reached: &watch::Sender<()>,

@@ -170,7 +170,6 @@ fn caller<T>(request: &Request<T>) -> String {
     peer.spiffe.id.clone()
 }
 
-#[tonic::async_trait]
 impl RelayService for Service {
     type ReadEventsStream = ReceiverStream<Result<v1::EventBatch, Status>>;
 

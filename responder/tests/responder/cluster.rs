@@ -55,7 +55,6 @@ struct Service {
     reports: mpsc::Sender<v1::EnforcementReport>,
 }
 
-#[tonic::async_trait]
 impl ResponderService for Service {
     type SubscribeStream = ReceiverStream<Result<v1::Push, Status>>;
 

@@ -17,14 +17,14 @@ use std::{
     time::Duration,
 };
 use tokio::time::Instant;
-use tonic::{Code, transport::Channel};
+use tonic::Code;
 
 /// Shortest and longest pause between attempts. The first pause gives a member time to find its leader.
 const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(5));
 /// Time for which a pod tries to leave. It is shorter than the time that Kubernetes gives the pod to stop.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(45);
 
-async fn connect_admin(owner: &Path, address: &str) -> anyhow::Result<AdminServiceClient<Channel>> {
+async fn connect_admin(owner: &Path, address: &str) -> anyhow::Result<AdminServiceClient> {
     let identity = Identity::load(owner)?;
     Ok(AdminServiceClient::new(client::connect(&identity, address, COORDINATOR_SERVER_NAME).await?))
 }

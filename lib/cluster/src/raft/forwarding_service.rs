@@ -24,7 +24,6 @@ pub trait ReadHistory: std::fmt::Debug + Send + Sync {
 
 type EmptyStream<T> = tokio_stream::Empty<Result<T, Status>>;
 
-#[tonic::async_trait]
 impl service::ClusterService for ForwardingService {
     type ForwardEvidenceStream = EmptyStream<peer::ForwardAck>;
     type WatchLocalEventsStream = EmptyStream<netguard_proto::v1::Event>;

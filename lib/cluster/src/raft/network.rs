@@ -20,7 +20,7 @@ use openraft::{
     },
 };
 use std::{sync::Arc, time::Duration};
-use tonic::{Code, Response, Status, transport::Channel};
+use tonic::{Code, Response, Status};
 
 /// Pause before a member that cannot be reached is tried again.
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(100);
@@ -61,7 +61,7 @@ impl PeerConnection {
         Result<R, Refusal>: Versioned,
         E: std::error::Error + TryFrom<RefusedChunk>,
         F: AsyncFnOnce(
-            &mut RaftServiceClient<Channel>,
+            &mut RaftServiceClient,
             tonic::Request<RaftMessage>,
         ) -> Result<Response<RaftMessage>, Status>,
     {

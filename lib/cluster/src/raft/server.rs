@@ -109,7 +109,6 @@ where
     Ok(Response::new(RaftMessage { cluster: request.cluster.clone(), from: node_id, to: request.from, body }))
 }
 
-#[tonic::async_trait]
 impl RaftService for RaftRpc {
     async fn append_entries(&self, request: Request<RaftMessage>) -> Result<Response<RaftMessage>, Status> {
         self.check_log_message(&request)?;

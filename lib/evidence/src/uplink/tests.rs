@@ -17,7 +17,6 @@ type Instructions = mpsc::Sender<Result<SensorInstruction, Status>>;
 /// A mock that passes each stream to the test.
 struct MockCoordinator(mpsc::Sender<(Streaming<SensorMessage>, Instructions)>);
 
-#[tonic::async_trait]
 impl SensorService for MockCoordinator {
     type StreamEvidenceStream = ReceiverStream<Result<SensorInstruction, Status>>;
 

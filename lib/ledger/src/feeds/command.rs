@@ -6,10 +6,10 @@ use netguard_core::{
     net::Prefix,
     time::Timestamp,
 };
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// A command about a feed. A majority of the coordinators has stored the bytes of each set that it names.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum FeedCommand {
     /// Adds a feed or replaces its settings, with what an upload or a new confidence gave.
     Set {
@@ -61,7 +61,7 @@ pub enum FeedCommand {
 }
 
 /// What a try gave. Each reason has at most 512 bytes, and no control characters.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[expect(clippy::large_enum_variant, reason = "its command is in a box")]
 pub enum FetchResult {
     /// A good fetch or upload, also one that found the same set.
@@ -81,7 +81,7 @@ pub enum FetchResult {
 }
 
 /// A feed after a command that changed one of these.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct FeedOutcome {
     /// The name of its state.
     pub state: String,

@@ -2,10 +2,10 @@
 
 use super::{ModelDrift, ModelState, ModelThreshold, ModelVersion, TrainingRequest};
 use netguard_core::content::ContentDigest;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// A command about models. A majority of the coordinators has stored each file that it names.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum ModelCommand {
     /// Sets the key for the digests of addresses, unless there is one.
     SetKey {
@@ -76,7 +76,7 @@ impl ModelCommand {
 }
 
 /// The state of a version after a command.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ModelChange {
     pub version: u64,
     pub state: ModelState,

@@ -4,7 +4,6 @@ use super::{ModelState, ShadowPhase};
 use crate::{Detection, Ledger, MAX_AGENTS, Outcome, Quality};
 use netguard_core::{identity::Role, subject::Subject, time::Timestamp};
 use rpds::RedBlackTreeMapSync;
-use serde::{Deserialize, Serialize};
 
 /// Number of days whose counts are kept, as long as samples are.
 const KEPT_DAYS: usize = 28;
@@ -17,7 +16,7 @@ const SMALL_FLEET: usize = 100;
 const SENSORS_PER_LIMIT: u32 = 10;
 
 /// The alerts of one day, and the findings beyond its limit.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ModelDay {
     pub alerts: u32,
     pub suppressed: u32,

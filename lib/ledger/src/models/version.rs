@@ -1,10 +1,10 @@
 //! A version of the learned model, with what is known about it. Fractions are in millionths.
 
 use netguard_core::{content::ContentDigest, policy::FalseAlarms, time::Timestamp};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 /// The state of a version.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub enum ModelState {
     /// Sensors score with it, and report no finding.
     Shadow,
@@ -36,7 +36,7 @@ impl ModelState {
 }
 
 /// Why a training is made, and with which seed.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct TrainingRequest {
     /// `first`, `schedule`, `drift`, or the admin who requested it.
     pub cause: String,
@@ -44,7 +44,7 @@ pub struct TrainingRequest {
 }
 
 /// The result of one training, also of one that made no model.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct ModelVersion {
     pub number: u64,
     /// The version that was active during its training.
@@ -82,7 +82,7 @@ impl ModelVersion {
 }
 
 /// How well one scorer separates held-out windows from planted ones.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ModelFigures {
     pub name: String,
     pub used: bool,
@@ -92,7 +92,7 @@ pub struct ModelFigures {
 }
 
 /// How long sensors have scored with a version.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct ShadowPhase {
     /// The first Unix hour that counts.
     pub since: u32,
@@ -102,7 +102,7 @@ pub struct ShadowPhase {
 }
 
 /// The score that keeps a budget.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct ModelThreshold {
     pub budget: FalseAlarms,
     pub score: u32,
@@ -114,7 +114,7 @@ pub struct ModelThreshold {
 }
 
 /// How recent samples differ from the data of a version.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ModelDrift {
     pub version: u64,
     pub at: Timestamp,

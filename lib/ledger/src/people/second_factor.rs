@@ -1,14 +1,14 @@
 //! The second factor of a local account: one-time codes of an app (TOTP), and recovery codes.
 
 use super::SecretHash;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::fmt;
 
 /// Number of recovery codes that a person gets.
 pub const RECOVERY_CODES: usize = 10;
 
 /// What a person's codes are checked with.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize)]
 pub struct SecondFactor {
     /// The key that the app has too: 160 bits, as RFC 4226 recommends. Codes are computed from it, so it cannot be hashed.
     pub key: [u8; 20],
@@ -19,7 +19,7 @@ pub struct SecondFactor {
 }
 
 /// A code that a person entered. The coordinator has checked it, and the ledger makes sure that it is used once.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum CodeProof {
     /// The app's code for this time step.
     Step(u64),

@@ -1,6 +1,6 @@
 //! Digests of secrets.
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 use std::fmt::{self, Write as _};
 
@@ -8,7 +8,7 @@ use std::fmt::{self, Write as _};
 ///
 /// Such a secret has 256 random bits, so its plain digest is as hard to reverse as the secret is to guess. A slow hash
 /// is only needed for passwords.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct SecretHash(pub [u8; 32]);
 
 impl SecretHash {

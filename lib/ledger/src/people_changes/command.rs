@@ -6,14 +6,14 @@ use netguard_core::{
     identity::Role,
     time::{Timestamp, format_duration},
 };
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::{fmt, net::IpAddr};
 
 /// Longest description of a command, in bytes: that of refused sign-ins under 20 names.
 const MAX_SUBJECT: usize = 2_560;
 
 /// A command about people.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize)]
 pub enum PeopleCommand {
     Add {
         name: String,
@@ -105,7 +105,7 @@ pub enum PeopleCommand {
 }
 
 /// The method by which a person signed in. The coordinator has checked it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize)]
 pub enum SignInProof {
     /// By the password with this hash.
     Password { name: String, password_hash: String },
@@ -116,7 +116,7 @@ pub enum SignInProof {
 }
 
 /// A session to begin.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct NewSession {
     pub secret: SecretHash,
     pub address: Option<IpAddr>,
@@ -124,21 +124,21 @@ pub struct NewSession {
     pub browser: Option<SecretHash>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct NewLink {
     pub secret: SecretHash,
     pub ttl_seconds: u64,
 }
 
 /// The last use of a session or API token.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SecretUse {
     pub secret: SecretHash,
     pub at: Timestamp,
 }
 
 /// Refused attempts to sign in under the same name from the same address.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RefusedSignIn {
     /// Empty if the name is invalid, or if the attempt was made with a link or an account at a provider.
     pub name: String,

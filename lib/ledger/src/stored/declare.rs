@@ -14,8 +14,10 @@ macro_rules! stored {
         $(derived { $($computed:ident),* $(,)? })?
     ) => {
         $(#[$attribute])*
-        #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
+        #[derive(Debug, Clone, serde::Serialize)]
         $vis struct $name { $($field: $type),* }
+
+        stored!(@read $name from fields { Ok(Self { $($field: $crate::stored::read::next(fields)?),* }) });
 
         impl TryFrom<&$domain> for $name {
             type Error = $crate::stored::NeedsUpgrade;
@@ -87,8 +89,20 @@ macro_rules! stored {
         $(without { $($newer:ident),* $(,)? })?
     ) => {
         $(#[$attribute])*
-        #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
+        #[derive(Debug, Clone, serde::Serialize)]
         $vis enum $name { $($variant $({ $($field: $type),* })? $(($($inner_type),+))?),* }
+
+        stored!(@read $name from fields {
+            #[allow(clippy::enum_variant_names, reason = "the names are those of the stored type")]
+            enum Number { $($variant),* }
+            let number: u32 = $crate::stored::read::next(fields)?;
+            $(if number == Number::$variant as u32 {
+                return Ok(Self::$variant
+                    $({ $($field: $crate::stored::read::next(fields)?),* })?
+                    $(($($crate::stored::read::next::<$inner_type, _>(fields)?),+))?);
+            })*
+            Err(serde::de::Error::custom("unknown variant"))
+        });
 
         impl TryFrom<&$domain> for $name {
             type Error = $crate::stored::NeedsUpgrade;
@@ -140,6 +154,17 @@ macro_rules! stored {
                     }));
                 })*
                 samples
+            }
+        }
+    };
+    (@read $name:ident from $fields:ident $body:block) => {
+        impl $crate::stored::read::FromFields for $name {
+            fn from_fields<'de, A: serde::de::SeqAccess<'de>>($fields: &mut A) -> Result<Self, A::Error> $body
+        }
+
+        impl<'de> serde::Deserialize<'de> for $name {
+            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                $crate::stored::read::deserialize(deserializer)
             }
         }
     };

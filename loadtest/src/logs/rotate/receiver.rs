@@ -131,7 +131,6 @@ fn source(subject: Option<&Subject>) -> Option<Ipv4Addr> {
     Some(address.into())
 }
 
-#[tonic::async_trait]
 impl SensorService for LineCounts {
     type StreamEvidenceStream = ReceiverStream<Result<SensorInstruction, Status>>;
 

@@ -127,7 +127,6 @@ impl Cluster {
     }
 }
 
-#[tonic::async_trait]
 impl AlertService for Service {
     type WatchAlertsStream = ReceiverStream<Result<v1::AlertUpdate, Status>>;
 
