@@ -306,6 +306,9 @@ pub enum Command {
         /// Where the responder listens, as in its `forward_auth.listen`
         #[arg(long, default_value = netguard_access::Proxy::USUAL_RESPONDER, value_name = "HOST:PORT")]
         responder: String,
+        /// The main file of nginx, which is checked for directives with which the lines are not safe
+        #[arg(long, default_value = netguard_access::nginx::USUAL_FILE, value_name = "FILE")]
+        nginx_config: PathBuf,
     },
     /// List your own hosts that show signs of a compromise, the most suspect first
     #[command(after_help = "Examples:\n  netguard-admin suspects\n  netguard-admin suspects --host web-2")]

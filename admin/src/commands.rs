@@ -151,8 +151,8 @@ pub(crate) async fn execute(
             allowlist::execute(command.unwrap_or(AllowlistCommand::List), cluster, output).await
         }
         Command::Access { command } => access::execute(command, cluster, output).await,
-        Command::ProxyConfig { proxy, responder } => {
-            access::proxy_config(proxy, &responder, cluster, output).await
+        Command::ProxyConfig { proxy, responder, nginx_config } => {
+            access::proxy_config(proxy, &responder, &nginx_config, cluster, output).await
         }
         Command::Suspects { host, command } => {
             suspects::execute(host.unwrap_or_default(), command, cluster, output).await

@@ -11,6 +11,7 @@ fuzz_target!(|input: (&str, &[u8])| {
     let (format, text) = input;
     // Formats are part of the settings of a web server, which are searched for logs too.
     let _ = NamedFiles::parse(format);
+    assert!(netguard_access::nginx::statements(format).count() <= format.len());
     let _ = LogSettings::parse(format);
     if let Ok(format) = AccessFormat::parse(format) {
         LogReader::new(Program::Nginx, format).read(text);

@@ -14,6 +14,7 @@ use crate::{
     host::Host,
     local,
     metrics::ResponderMetrics,
+    nginx_check::NginxCheck,
     service::{CommitConfirm, Inputs, Local, Service, Status, is_recoverable},
     subscription::{FromCluster, PUSH_QUEUE, ResumePoint, Subscription},
 };
@@ -126,7 +127,7 @@ pub async fn run_with<B: Backend + 'static>(
     let mut enforcer = create_enforcer(backend, &config, &known_peers_file, &responder_metrics);
     enforcer.mirror.set_own_name(&identity.spiffe.id);
     let access = start_access(&config, backend_name, forward_auth.clone(), &drain);
-    if let Some(forward_auth) = forward_auth {
+    if let Some(forward_auth) = forward_auth.clone() {
         enforcer = enforcer.with_forward_auth(forward_auth);
     }
     repair_firewall(&mut enforcer).await?;
@@ -153,7 +154,7 @@ pub async fn run_with<B: Backend + 'static>(
     let subscription =
         Subscription { challenge, endpoints, identity, backend: backend_name, resume, to_enforcer };
     let settings = CommitConfirm::from_config(&config).with_known_coordinators(known_coordinators.clone());
-    let inputs = read_host(&config, known_coordinators, from_cluster, &drain).await;
+    let inputs = read_host(&config, known_coordinators, forward_auth, from_cluster, &drain).await;
     let management = inputs.host.borrow().management_peers.clone();
     let ebpf = crate::backend::Layer::inner_mut(enforcer.backend_mut());
     // A dry run has no rules that packets could bypass.
@@ -236,13 +237,17 @@ async fn repair_firewall<B: Backend>(enforcer: &mut Enforcer<B>) -> anyhow::Resu
 async fn read_host(
     config: &ResponderConfig,
     known_coordinators: KnownCoordinators,
+    forward_auth: Option<ForwardAuth>,
     from_cluster: mpsc::Receiver<FromCluster>,
     drain: &Drain,
 ) -> Inputs {
     let decoys = DecoySockets::new(&config.decoys.endpoints, &Files::with_root("/"));
+    let nginx_file = config.forward_auth.clone().unwrap_or_default().nginx_config;
+    let nginx = (nginx_file.as_os_str() != "off").then(|| NginxCheck::new(nginx_file, forward_auth));
     let mut host = Host::new(config.never_block.clone(), config.coordinators.clone())
         .with_known_coordinators(known_coordinators)
         .with_decoys(decoys.clone())
+        .with_nginx(nginx)
         .with_management(config.management.clone());
     let (list, host_view) = watch::channel(host.read().await);
     drain.spawn_until_drain(host.watch(list));

@@ -1,7 +1,11 @@
 //! Conditions on a host that need an operator's attention but do not stop the responder.
 
 use crate::host::SessionsSeen;
-use netguard_core::alert::{ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED, Problem};
+use netguard_access::nginx::Conflict;
+use netguard_core::{
+    alert::{ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED, Problem},
+    escape::{beginning, one_line},
+};
 use netguard_proto::convert::Condition;
 
 /// SSH sessions cannot be distinguished from connections that only guess passwords.
@@ -15,9 +19,16 @@ const VERSION_OLD: &str = "version.old";
 const RULES_UNLOADABLE: &str = "rules.unloadable";
 /// The eBPF program does not run where it should.
 const EBPF_FAILING: &str = "ebpf.failing";
+/// NetGuard's lines conflict with a site's own directives.
+const PROXY_UNSAFE: &str = "proxy.unsafe";
+/// It is unknown whether they do.
+const PROXY_UNCHECKED: &str = "proxy.unchecked";
+
+/// Longest text with paths in a condition, in bytes. Coordinators accept 1,024 for the whole.
+const MAX_QUOTED: usize = 700;
 
 /// The names of all conditions, as in metrics and events.
-pub(crate) const CONDITIONS: [&str; 8] = [
+pub(crate) const CONDITIONS: [&str; 10] = [
     ENFORCEMENT_STOPPED,
     IDENTITY_COPIED,
     SESSIONS_NOT_RECOGNISED,
@@ -26,6 +37,8 @@ pub(crate) const CONDITIONS: [&str; 8] = [
     RULES_UNLOADABLE,
     FIREWALL_BYPASSED,
     EBPF_FAILING,
+    PROXY_UNSAFE,
+    PROXY_UNCHECKED,
 ];
 
 fn condition(name: &str, what: String) -> Condition {
@@ -81,4 +94,26 @@ pub(crate) fn of_host(is_stopped: bool, is_copy: bool) -> impl Iterator<Item = C
         .into_iter()
         .flatten()
         .map(|name| condition(name, Problem::describe(name)))
+}
+
+/// Returns the condition that names the first of these conflicts.
+pub(crate) fn nginx_unsafe(conflicts: &[Conflict]) -> Option<Condition> {
+    let (first, others) = conflicts.split_first()?;
+    let mut what = beginning(&one_line(&first.to_string()), MAX_QUOTED).to_owned();
+    if !others.is_empty() {
+        what +=
+            &format!(" (the first of {} conflicts; the next is shown once it is mended)", conflicts.len());
+    }
+    Some(condition(PROXY_UNSAFE, what))
+}
+
+/// Returns the condition that the configuration of nginx is unknown.
+pub(crate) fn nginx_unchecked(why: &str) -> Condition {
+    let what = format!(
+        "nginx's configuration cannot be checked ({}): make it readable, or name its main file as \
+         `forward_auth.nginx_config`; or look for `satisfy any` and another `auth_request` yourself, as \
+         docs/reverse-proxies.md says, and set that to `off`",
+        beginning(&one_line(why), MAX_QUOTED)
+    );
+    condition(PROXY_UNCHECKED, what)
 }

@@ -62,6 +62,7 @@ struct Shared {
     /// Whether enforcement is switched off. Set by the task that watches the emergency stop.
     is_switched_off: AtomicBool,
     was_asked: AtomicBool,
+    was_queried_by_nginx: AtomicBool,
 }
 
 impl ForwardAuth {
@@ -74,6 +75,14 @@ impl ForwardAuth {
     #[must_use]
     pub fn web(&self) -> &Web {
         &self.0.web
+    }
+
+    pub(crate) fn record_nginx(&self) {
+        self.0.was_queried_by_nginx.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn was_queried_by_nginx(&self) -> bool {
+        self.0.was_queried_by_nginx.load(Ordering::Relaxed)
     }
 
     fn read(&self) -> RwLockReadGuard<'_, DecidedSources> {

@@ -13,7 +13,9 @@ mod management;
 pub(crate) mod parse;
 mod sessions;
 
-use crate::{backend::MAX_MANAGEMENT_CONNECTIONS, connections::diag, decoys::DecoySockets};
+use crate::{
+    backend::MAX_MANAGEMENT_CONNECTIONS, connections::diag, decoys::DecoySockets, nginx_check::NginxCheck,
+};
 pub use management::Management;
 use netguard_client::known_coordinators::KnownCoordinators;
 use netguard_core::net::{NeverBlockEntry, Prefix, canonical};
@@ -21,6 +23,7 @@ use netguard_daemon::{
     host::{DHCP_SERVER, Files, NameCache, TIME_SERVER, resolve_all, servers},
     ticks,
 };
+use netguard_proto::convert::Condition;
 use parse::{
     Connection, TcpSocket, TcpState, gateways_ipv4, gateways_ipv6, nameservers, tcp_sockets, udp_servers,
 };
@@ -53,10 +56,12 @@ pub struct HostView {
     pub management_peers: BTreeSet<SocketAddr>,
     /// Which SSH sessions can be recognised.
     pub sessions_seen: SessionsSeen,
+    /// What is wrong in the configuration of nginx.
+    pub nginx: Vec<Condition>,
 }
 
 /// Reads the list. If a name cannot be resolved, its previous addresses are kept.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub struct Host {
     configured: Vec<Prefix>,
     coordinators: Vec<String>,
@@ -71,6 +76,7 @@ pub struct Host {
     /// The names of servers in the host's files, with their addresses.
     names: NameCache,
     sessions: Sessions,
+    nginx: Option<NginxCheck>,
 }
 
 impl Host {
@@ -87,6 +93,7 @@ impl Host {
             kubernetes_host: env::var("KUBERNETES_SERVICE_HOST").ok(),
             names: NameCache::refreshed_every(RESOLVE_EVERY),
             sessions: Sessions::default(),
+            nginx: None,
         }
     }
 
@@ -105,6 +112,19 @@ impl Host {
     /// Leaves out the connections of decoys, which must protect nobody.
     pub(crate) fn with_decoys(self, decoys: DecoySockets) -> Self {
         Self { decoys, ..self }
+    }
+
+    /// Also checks the configuration of nginx at each reading.
+    pub(crate) fn with_nginx(self, nginx: Option<NginxCheck>) -> Self {
+        Self { nginx, ..self }
+    }
+
+    async fn check_nginx(&mut self) -> Vec<Condition> {
+        let Some(mut check) = self.nginx.take() else { return Vec::new() };
+        let checking = tokio::task::spawn_blocking(move || (check.conditions(), Some(check)));
+        let (conditions, check) = checking.await.unwrap_or_default();
+        self.nginx = check;
+        conditions
     }
 
     /// Sends the list whenever it changes, until the receiver is closed. Runs beside the event loop, which
@@ -175,7 +195,7 @@ impl Host {
             MAX_MANAGEMENT_CONNECTIONS,
         );
         let never_block = entries.into_iter().map(|(prefix, why)| NeverBlockEntry { prefix, why }).collect();
-        HostView { never_block, management_peers: kept, sessions_seen }
+        HostView { never_block, management_peers: kept, sessions_seen, nginx: self.check_nginx().await }
     }
 }
 
@@ -342,7 +362,7 @@ mod tests {
         let mut host = Host::new(Vec::new(), Vec::new());
         host.files = Files::with_root(root.path());
         host.kubernetes_host = Some("10.0.4.2".to_owned());
-        let HostView { never_block: entries, management_peers, sessions_seen } = host.read().await;
+        let HostView { never_block: entries, management_peers, sessions_seen, .. } = host.read().await;
         assert_eq!(sessions_seen, SessionsSeen::All);
         assert_eq!(management_peers, BTreeSet::from(["10.0.0.7:54321".parse().unwrap()]), "the SSH session");
         let mut found: Vec<_> = entries

@@ -29,6 +29,7 @@ pub mod host;
 pub mod hostile;
 pub mod local;
 pub mod metrics;
+mod nginx_check;
 pub mod preflight;
 pub mod privileges;
 mod probe;

@@ -7,10 +7,11 @@ use crate::{
     cluster::{Cluster, Retry},
     output::{Output, View, table},
 };
-use netguard_access::Proxy;
+use netguard_access::{Proxy, nginx};
 use netguard_core::escape::one_line;
 use netguard_proto::v1::{AcceptRangesRequest, AccessOverview, GetAccessRequest, preview_request::Change};
 use serde::Serialize;
+use std::path::Path;
 
 pub(super) async fn execute(
     command: Option<AccessCommand>,
@@ -86,6 +87,7 @@ impl View for AccessOverview {
 #[derive(Serialize)]
 struct ProxyConfig {
     snippets: Vec<Snippet>,
+    warnings: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -107,11 +109,36 @@ impl View for ProxyConfig {
 pub(super) async fn proxy_config(
     proxy: Proxy,
     responder: &str,
+    nginx_config: &Path,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let snippets = proxy.snippets(responder, &fetch(cluster).await?.fronts);
-    output.show(&ProxyConfig {
+    let shown = ProxyConfig {
         snippets: snippets.into_iter().map(|it| Snippet { place: it.place, lines: it.lines }).collect(),
-    })
+        warnings: if proxy == Proxy::Nginx { check_nginx(nginx_config) } else { Vec::new() },
+    };
+    output.show(&shown)?;
+    // They come last, so that they stay on the screen.
+    for warning in &shown.warnings {
+        output.remark(&format!("Warning: {}", one_line(warning)));
+    }
+    Ok(())
+}
+
+/// Returns a warning for each directive with which the lines would not be safe.
+fn check_nginx(file: &Path) -> Vec<String> {
+    let configuration = nginx::Configuration::read(file);
+    let conflicts = configuration.conflicts(nginx::Lines::InEachServer);
+    let unchecked = configuration.failure().map(|why| {
+        format!(
+            "nginx's configuration could not be checked ({why}): name its main file with --nginx-config, or look for \
+             `satisfy any` and `auth_request` in the output of `nginx -T` before you add these lines"
+        )
+    });
+    conflicts
+        .iter()
+        .map(|conflict| format!("if every `server` gets these lines: {conflict}"))
+        .chain(unchecked)
+        .collect()
 }

@@ -34,7 +34,7 @@ impl Proxy {
     /// Returns its lines for a responder at `host:port`, and for the prefixes of the fronts.
     #[must_use]
     pub fn snippets(self, responder: &str, fronts: &[String]) -> Vec<Snippet> {
-        // A line with `FRONT` is repeated for each one, and a line with `FRONTS` is left out if there is none.
+        // A line with `FRONT` is repeated for each one, and a line with `FRONTS` or `IF_FRONT` is left out if there is none.
         let (template, separator) = match self {
             Self::Nginx => (include_str!("proxies/nginx.txt"), " "),
             Self::Caddy => (include_str!("proxies/caddy.txt"), " "),
@@ -43,6 +43,7 @@ impl Proxy {
         };
         let fill = |line: &str| match line {
             _ if line.contains("FRONT") && fronts.is_empty() => String::new(),
+            _ if line.contains(" IF_FRONT") => line.replace(" IF_FRONT", ""),
             _ if line.contains("FRONTS") => line.replace("FRONTS", &fronts.join(separator)),
             _ if line.contains("FRONT") => fronts.iter().map(|front| line.replace("FRONT", front)).collect(),
             _ => line.replace("RESPONDER", responder),

@@ -34,6 +34,8 @@ pub struct ForwardAuthConfig {
     /// Whether a visitor with an automatic block of only the web ports can pass by solving the challenge. The web ports of this
     /// host then stay open to that address, so all of them have to be behind the proxy.
     pub challenge: ChallengeBlocked,
+    /// The main file of nginx, which is checked for directives with which NetGuard's lines are not safe, or `off`.
+    pub nginx_config: PathBuf,
 }
 
 /// `on` or `off`.
@@ -73,6 +75,7 @@ impl Default for ForwardAuthConfig {
             trusted_proxies: ["127.0.0.0/8", "::1"].into_iter().filter_map(|p| p.parse().ok()).collect(),
             header: HeaderName::from_static("x-forwarded-for"),
             on_error: OnError::default(),
+            nginx_config: netguard_access::nginx::USUAL_FILE.into(),
             challenge: ChallengeBlocked::Off,
         }
     }

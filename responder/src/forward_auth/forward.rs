@@ -70,6 +70,9 @@ impl Responder {
             &if self.config.trusts(peer) { visit } else { Visit::default() },
         );
         let by_nginx = request.uri().path() == NGINX;
+        if by_nginx && self.config.trusts(peer) {
+            self.forward_auth.record_nginx();
+        }
         response_for(&answer, by_nginx)
     }
 }

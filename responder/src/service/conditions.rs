@@ -38,6 +38,7 @@ impl<B: Backend> Service<B> {
             .into_iter()
             .flatten()
             .chain(crate::conditions::of_host(is_stopped, self.local.is_copy))
+            .chain(self.host.borrow().nginx.clone())
             .collect();
         if before != self.coverage {
             self.probe_schedule.probe_soon(Instant::now());

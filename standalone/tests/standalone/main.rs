@@ -13,6 +13,7 @@ mod first_month;
 mod fleet_file;
 mod machine;
 mod migration;
+mod nginx_logins;
 mod one_host;
 mod outcomes;
 mod services;

@@ -21,6 +21,9 @@ forward_auth:
   listen: "{{ $.Values.coordinator.listenAddress }}:{{ .port | default 9446 }}"
   trusted_proxies: {{ .trustedProxies | default "" | required "responder.forwardAuth.trustedProxies: name the networks of the pods that query it" | toJson }}
   challenge: {{ .challenge | default false | ternary "on" "off" | quote }}
+  {{- if .nginxChecked }}
+  nginx_config: "off"
+  {{- end }}
   tls: {certificate: /etc/netguard/tls/tls.crt, key: /etc/netguard/tls/tls.key}
 {{- end }}
 {{- end }}

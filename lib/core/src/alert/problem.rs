@@ -335,6 +335,16 @@ impl Problem {
             remedy: "set `forward_auth` and point the proxy at it, or give the proxy a bouncer; or accept this with `logs.accept_unprotected: [proxies]`",
         },
         Self {
+            kind: "proxy.unchecked",
+            meaning: "the configuration of nginx cannot be read, so NetGuard's lines may switch off a login unnoticed",
+            remedy: "`netguard-admin status` names the file; set `forward_auth.nginx_config`",
+        },
+        Self {
+            kind: "proxy.unsafe",
+            meaning: "NetGuard's lines conflict with the login of a site in nginx, so visitors pass who should not",
+            remedy: "`netguard-admin status` names the file, the line and what to change",
+        },
+        Self {
             kind: "records.failing",
             meaning: "the sensor cannot write its records, such as `eve.json`",
             remedy: "its log names the file or socket; check the free space and the permissions",

@@ -1,0 +1,145 @@
+//! Splits a file of nginx into statements, by the rules of nginx for quotes and comments.
+
+use std::{iter::Peekable, str::Chars};
+
+/// Words up to a `;`, `{` or `}`.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Statement {
+    /// The name and the first argument. No checked directive has more.
+    pub(super) words: Vec<String>,
+    /// The line on which it begins, from 1.
+    pub(super) line: usize,
+    pub(super) end: End,
+    /// The comment that follows it on its line.
+    pub(super) comment: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum End {
+    Semicolon,
+    OpeningBrace,
+    ClosingBrace,
+    /// The file ends within the statement.
+    File,
+}
+
+/// Iterates over the statements of any text. Blocks of Lua count as statements without a block.
+pub fn statements(text: &str) -> impl Iterator<Item = Statement> {
+    let mut reader = Reader { rest: text.trim_start_matches('\u{feff}').chars().peekable(), line: 1 };
+    std::iter::from_fn(move || reader.statement())
+}
+
+struct Reader<'a> {
+    rest: Peekable<Chars<'a>>,
+    line: usize,
+}
+
+impl Reader<'_> {
+    fn take(&mut self) -> Option<char> {
+        let character = self.rest.next()?;
+        self.line += usize::from(character == '\n');
+        Some(character)
+    }
+
+    fn skip(&mut self, expected: char) -> bool {
+        self.rest.next_if_eq(&expected).is_some()
+    }
+
+    fn rest_of_line(&mut self) -> String {
+        std::iter::from_fn(|| self.rest.next_if(|next| *next != '\n')).collect()
+    }
+
+    fn statement(&mut self) -> Option<Statement> {
+        let mut words: Vec<String> = Vec::new();
+        let mut line = self.line;
+        let end = loop {
+            if words.is_empty() {
+                line = self.line;
+            }
+            match self.take() {
+                None if words.is_empty() => return None,
+                None => break End::File,
+                Some(';') => break End::Semicolon,
+                Some('{') if words.first().is_some_and(|name| name.ends_with("_by_lua_block")) => {
+                    break self.skip_lua();
+                }
+                Some('{') => break End::OpeningBrace,
+                Some('}') => break End::ClosingBrace,
+                Some('#') => drop(self.rest_of_line()),
+                Some(quote @ ('"' | '\'')) => words.push(self.quoted(quote)),
+                Some(space) if space.is_ascii_whitespace() => {}
+                Some(first) => words.push(self.word(first)),
+            }
+            words.truncate(2);
+        };
+        while self.skip(' ') || self.skip('\t') {}
+        let comment = if self.skip('#') { self.rest_of_line() } else { String::new() };
+        Some(Statement { words, line, end, comment })
+    }
+
+    fn quoted(&mut self, quote: char) -> String {
+        let mut word = String::new();
+        while let Some(character) = self.take().filter(|character| *character != quote) {
+            word.extend(if character == '\\' { self.take() } else { Some(character) });
+        }
+        word
+    }
+
+    /// Reads a word without quotes. Within it, `#`, `}` and the brace of `${name}` are ordinary characters.
+    fn word(&mut self, first: char) -> String {
+        let mut word = String::new();
+        let mut current = Some(first);
+        while let Some(character) = current {
+            word.push(character);
+            if character == '\\' {
+                word.extend(self.take());
+            }
+            current = self.rest.next_if(|next| match next {
+                '{' => character == '$',
+                ';' => false,
+                other => !other.is_ascii_whitespace(),
+            });
+        }
+        word
+    }
+
+    /// Skips a block of Lua, which has its own comments and strings.
+    fn skip_lua(&mut self) -> End {
+        let mut depth = 1_usize;
+        while let Some(character) = self.take() {
+            match character {
+                '{' => depth += 1,
+                '}' if depth == 1 => return End::Semicolon,
+                '}' => depth -= 1,
+                '"' | '\'' => drop(self.quoted(character)),
+                '[' => _ = self.skip_long_bracket(),
+                '-' if self.skip('-') => {
+                    let was_long = self.skip('[') && self.skip_long_bracket();
+                    if !was_long {
+                        self.rest_of_line();
+                    }
+                }
+                _ => {}
+            }
+        }
+        End::File
+    }
+
+    /// Skips Lua's `[[…]]` or `[=[…]=]` after its first bracket. Returns whether there was one.
+    fn skip_long_bracket(&mut self) -> bool {
+        let level = self.skip_equal_signs();
+        if !self.skip('[') {
+            return false;
+        }
+        while let Some(character) = self.take() {
+            if character == ']' && self.skip_equal_signs() == level && self.skip(']') {
+                break;
+            }
+        }
+        true
+    }
+
+    fn skip_equal_signs(&mut self) -> usize {
+        std::iter::from_fn(|| self.rest.next_if_eq(&'=')).count()
+    }
+}
