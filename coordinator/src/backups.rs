@@ -6,7 +6,7 @@ use crate::{
 };
 use anyhow::Context as _;
 use netguard_cluster::{
-    backup::{self, CHANNELS_FILE},
+    backup::{self, CHANNELS_FILE, DIRECTORY},
     key_ring::KeyRing,
     raft::{ClusterState, Consensus},
     wall_clock::now,
@@ -35,7 +35,6 @@ const CHECK_EVERY: Duration = Duration::from_secs(60);
 /// The pause after a failure, since each attempt can fill the disk for a moment.
 const AFTER_FAILURE: Duration = Duration::from_secs(600);
 
-const DIRECTORY: &str = "backups";
 const ENDING: &str = concat!("-", env!("CARGO_PKG_VERSION"), ".backup");
 
 /// The backups that a coordinator writes to `backups` in its data directory.

@@ -25,6 +25,20 @@ use std::{
 const MAGIC: &[u8] = b"netguard backup 1\n";
 const DIGEST_BYTES: usize = 32;
 
+/// The directory of the daily backups, in a coordinator's data directory.
+pub const DIRECTORY: &str = "backups";
+
+/// Returns whether an entry of a data directory has backups, and so has to outlast the other data.
+#[must_use]
+pub fn is_backup(entry: &std::path::Path) -> bool {
+    let name = entry.file_name().unwrap_or_default().to_string_lossy();
+    if name == DIRECTORY || name.contains(".backup") {
+        return true;
+    }
+    let mut inside = std::fs::read_dir(entry).into_iter().flatten().flatten();
+    !entry.is_symlink() && inside.any(|found| is_backup(&found.path()))
+}
+
 /// Everything a cluster needs to serve again.
 #[derive(Debug)]
 pub(crate) struct Backup {

@@ -10,7 +10,7 @@ use crate::{admin::Admin, first_host::Invocation};
 use anyhow::Context as _;
 use clap::Args;
 use netguard_client::{endpoints::Endpoints, known_coordinators, machine};
-use netguard_cluster::{node::DataDir, root_admin};
+use netguard_cluster::{backup, node::DataDir, root_admin};
 use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::config::Config;
 use netguard_core::{
@@ -20,7 +20,7 @@ use netguard_core::{
 use netguard_daemon::{
     identity::{Identity, IdentityDir},
     ownership::check_only_root_writes,
-    say,
+    remark, say,
 };
 use netguard_relay::config::RelayConfig;
 use netguard_responder::{config::ResponderConfig, emergency_stop::EmergencyStop};
@@ -247,14 +247,14 @@ impl Host {
         Ok(())
     }
 
-    /// Stops a role for good, and deletes its data. Its directory stays, since that has the right owner.
+    /// Stops a role for good, and deletes its data except for backups. Its directory stays, since that has the right owner.
     pub(super) async fn remove(&self, role: Role) -> anyhow::Result<()> {
         self.service(role).disable().await?;
         let directory = self.directory(role)?;
         // A directory with another name was chosen by a person, and may have other files.
         let is_ours = |name: &std::ffi::OsStr| {
             directory.ends_with(role.name())
-                || ["identity", "node.json", "ca", "raft", "raft.begun", "history", "backups", "channels"]
+                || ["identity", "node.json", "ca", "raft", "raft.begun", "history", "channels"]
                     .iter()
                     .any(|own| name == *own)
         };
@@ -264,6 +264,13 @@ impl Host {
             .flatten()
             .filter(|entry| is_ours(&entry.file_name()))
         {
+            if backup::is_backup(&entry.path()) {
+                remark!(
+                    "The backups in {} are kept, and contain the keys of the fleet. Copy those that you need: new daily backups replace old ones.",
+                    entry.path().display()
+                );
+                continue;
+            }
             let remove =
                 if entry.file_type()?.is_dir() { std::fs::remove_dir_all } else { std::fs::remove_file };
             remove(entry.path()).with_context(|| format!("cannot delete {}", entry.path().display()))?;

@@ -31,7 +31,7 @@ impl Restore {
             .with_context(|| format!("{} cannot be used", self.backup.display()))?;
         anyhow::ensure!(
             host.identity(Role::Coordinator)?.is_none(),
-            "this host has a coordinator, and nothing was changed: `netguard init` completes an earlier restore, and `netguard leave --force` gives up its present data"
+            "this host has a coordinator, and nothing was changed: `netguard init` completes an earlier restore, and `netguard leave --force` gives up its present data, except for the backups"
         );
         if cluster == single_host::CLUSTER && former.iter().all(|address| address.starts_with("127.")) {
             return self.restore_single_host(mode).await;

@@ -1,6 +1,7 @@
 //! Tests of `netguard` on hosts in network namespaces.
 
 mod access;
+mod backups;
 mod capture;
 mod compromised;
 mod conditions;

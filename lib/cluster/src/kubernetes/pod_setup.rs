@@ -223,14 +223,14 @@ fn clear_unfinished(data_dir: &Path) -> anyhow::Result<()> {
     remove(["raft.begun", "ca", "identity", "issued", "owner"].map(|name| data_dir.join(name)))
 }
 
-/// Removes everything if this pod's coordinator was removed from the cluster before it stopped.
+/// Removes all but the backups if this pod's coordinator was removed from the cluster before it stopped.
 fn clear_left_volume(data_dir: &Path) -> anyhow::Result<()> {
     let marker = data_dir.join(LEFT_MARKER);
     if !marker.exists() {
         return Ok(());
     }
     let entries: io::Result<Vec<_>> = fs::read_dir(data_dir)?.map(|entry| Ok(entry?.path())).collect();
-    remove(entries?.into_iter().filter(|path| *path != marker))?;
+    remove(entries?.into_iter().filter(|path| *path != marker && !crate::backup::is_backup(path)))?;
     // It is removed last, so that the next start continues after an interruption.
     remove([marker])
 }
@@ -314,19 +314,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_volume_whose_coordinator_left_the_cluster_is_empty_at_the_next_start() {
+    fn a_volume_whose_coordinator_left_the_cluster_has_only_backups_at_the_next_start() {
         let volume = tempfile::tempdir().unwrap();
-        for directory in ["raft", "ca", "identity/agents", "history", "evidence", "content"] {
+        for directory in
+            ["raft", "ca", "identity/agents", "history", "evidence", "content", "backups", "saved"]
+        {
             fs::create_dir_all(volume.path().join(directory)).unwrap();
             fs::write(volume.path().join(directory).join("file"), "old").unwrap();
         }
-        for file in ["node.json", "raft.begun"] {
+        for file in ["node.json", "raft.begun", "saved/old.backup.gz"] {
             fs::write(volume.path().join(file), "old").unwrap();
         }
         clear_left_volume(volume.path()).unwrap();
         assert!(volume.path().join("node.json").exists(), "a member keeps its data");
         fs::write(volume.path().join(LEFT_MARKER), "").unwrap();
         clear_left_volume(volume.path()).unwrap();
-        assert_eq!(fs::read_dir(volume.path()).unwrap().count(), 0);
+        assert_eq!(fs::read_dir(volume.path()).unwrap().count(), 2);
+        assert!(volume.path().join("backups/file").exists());
     }
 }
