@@ -23,9 +23,9 @@ services:
     # Only root can use added capabilities.
     user: "0:0"
     cap_drop: [ALL]
-    # For capturing, the firewall, the eBPF program, and logs that belong to other users. The last four are for decoys:
-    # without `decoys:`, the program gives them up at its start.
-    cap_add: [NET_RAW, NET_ADMIN, BPF, DAC_READ_SEARCH, NET_BIND_SERVICE, SETUID, SETGID, KILL]
+    # For capturing, the firewall, and logs that belong to other users. The last four are for decoys:
+    # without `decoys:`, the program gives them up at its start. Docker 20.10 refuses BPF: add it if `status` asks for it.
+    cap_add: [NET_RAW, NET_ADMIN, DAC_READ_SEARCH, NET_BIND_SERVICE, SETUID, SETGID, KILL]
     # SELinux would deny the logs.
     security_opt: ["no-new-privileges:true", "label=disable"]
     read_only: true

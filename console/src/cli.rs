@@ -154,7 +154,11 @@ impl Run {
             enrolled = until_enrolled(&config, &pod, &drain) => enrolled?,
             () = drain.started() => return Ok(()),
         }
-        let running = app::run(config, socket, drain.clone()).await?;
+        let Some(running) =
+            drain.unless_draining(app::run(config, socket, drain.clone())).await.transpose()?
+        else {
+            return Ok(());
+        };
         service_manager::report_state(&running.ready, &drain);
         drain.started().await;
         drain.finish(DRAIN).await.map_err(|left| anyhow::anyhow!("{left} tasks did not stop in time"))

@@ -246,7 +246,11 @@ async fn run(args: RunArgs) -> anyhow::Result<()> {
             () = drain.started() => return Ok(()),
         }
     }
-    let running = app::run_with_raft_threads(config, drain.clone()).await?;
+    let Some(running) =
+        drain.unless_draining(app::run_with_raft_threads(config, drain.clone())).await.transpose()?
+    else {
+        return Ok(());
+    };
     service_manager::report_state(&running.readiness, &drain);
     running.finished().await
 }

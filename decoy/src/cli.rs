@@ -173,7 +173,9 @@ impl Run {
             () = drain.started() => return Ok(()),
         }
         metrics::wait_for_ports();
-        let running = app::run(config, drain.clone()).await?;
+        let Some(running) = drain.unless_draining(app::run(config, drain.clone())).await.transpose()? else {
+            return Ok(());
+        };
         service_manager::report_state(&running.ready, &drain);
         finish(&drain).await
     }

@@ -146,7 +146,9 @@ impl Run {
             () = drain.started() => return Ok(()),
         }
         metrics::wait_for_ports();
-        let running = app::run(config, drain.clone()).await?;
+        let Some(running) = drain.unless_draining(app::run(config, drain.clone())).await.transpose()? else {
+            return Ok(());
+        };
         service_manager::report_state(&running.ready, &drain);
         drain.started().await;
         drain.finish(DRAIN).await.map_err(|left| anyhow::anyhow!("{left} tasks did not stop in time"))

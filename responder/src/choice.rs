@@ -42,7 +42,8 @@ pub fn choose(facts: &DetectedFirewalls) -> Choice {
     if facts.firewalld {
         return choice(BackendKind::Firewalld, "firewalld runs here");
     }
-    if facts.ufw {
+    // ufw does not bring ipset, which its backend needs.
+    if facts.ufw && facts.iptables {
         return choice(BackendKind::Ufw, "ufw is enabled here (/etc/ufw/ufw.conf)");
     }
     if facts.legacy_rules > 0 && facts.iptables {
@@ -54,6 +55,9 @@ pub fn choose(facts: &DetectedFirewalls) -> Choice {
     }
     if !facts.nft && facts.iptables {
         return choice(BackendKind::Iptables, "`nft` is not installed, iptables and ipset are");
+    }
+    if facts.ufw {
+        return choice(BackendKind::Nftables, "it works beside ufw, and needs no ipset");
     }
     choice(BackendKind::Nftables, "no other firewall is in use here")
 }
@@ -113,6 +117,7 @@ mod tests {
                 BackendKind::Firewalld,
             ),
             (DetectedFirewalls { ufw: true, legacy_rules: 3, ..all.clone() }, BackendKind::Ufw),
+            (DetectedFirewalls { ufw: true, iptables: false, ..all.clone() }, BackendKind::Nftables),
             (DetectedFirewalls { legacy_rules: 3, ..all.clone() }, BackendKind::Iptables),
             (DetectedFirewalls { legacy_rules: 3, iptables: false, ..all.clone() }, BackendKind::Nftables),
             (DetectedFirewalls { nf_tables: false, ..all.clone() }, BackendKind::Iptables),

@@ -200,7 +200,9 @@ impl Run {
         restrictions.log();
         let drain = Drain::new();
         drain.on_signals().context("cannot listen for signals")?;
-        let running = app::run(config, drain.clone()).await?;
+        let Some(running) = drain.unless_draining(app::run(config, drain.clone())).await.transpose()? else {
+            return Ok(());
+        };
         service_manager::report_state(&running.ready, &drain);
         running.finished().await;
         drain.finish(STOP_TIMEOUT).await.map_err(|left| anyhow::anyhow!("{left} tasks did not stop in time"))

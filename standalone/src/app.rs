@@ -57,7 +57,6 @@ pub(crate) fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyh
         tokio::select! {
             () = coordinator.readiness.ready() => {}
             reason = coordinator.consensus.wait_for_failure() => return Err(store_failed(&reason)),
-            () = drain.started(), if options.is_in_fleet => anyhow::bail!("stopped before the fleet had a leader"),
         }
         // In a fleet, a channel for this host does not get the alerts of all others.
         let channels = if options.is_in_fleet { &mut [] } else { options.relay.alerts.as_mut_slice() };

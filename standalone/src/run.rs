@@ -123,11 +123,14 @@ impl Run {
         };
         let interfaces = options.sensor.interfaces.iter().flat_map(names).collect::<Vec<_>>().join(", ");
         metrics::wait_for_ports();
-        let running = app::run(options, drain.clone()).await?;
+        let Some(running) = drain.unless_draining(app::run(options, drain.clone())).await.transpose()? else {
+            return Ok(());
+        };
         // Now all roles run, and the coordinator has a leader.
         service_manager::report_state(&running.coordinator.readiness, &drain);
         // The host stays protected without a link.
-        let link = sign_in_link(&running, person.as_deref()).await.unwrap_or_else(|error| {
+        let link = drain.unless_draining(sign_in_link(&running, person.as_deref())).await;
+        let link = link.unwrap_or(Ok(None)).unwrap_or_else(|error| {
             remark!("netguard: there is no link to sign in: {error:#}");
             None
         });

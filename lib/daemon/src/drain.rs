@@ -90,6 +90,16 @@ impl Drain {
         self.token.cancelled().await;
     }
 
+    /// Runs the start of a program, and returns `None` if draining begins first. A start may wait for tasks that the
+    /// drain has ended.
+    pub async fn unless_draining<T>(&self, start: impl Future<Output = T>) -> Option<T> {
+        tokio::select! {
+            biased;
+            () = self.started() => None,
+            started = start => Some(started),
+        }
+    }
+
     /// Returns an owned future that completes when draining starts, for instance for `serve_with_shutdown`.
     pub fn signal(&self) -> WaitForCancellationFutureOwned {
         self.token.clone().cancelled_owned()

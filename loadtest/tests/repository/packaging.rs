@@ -129,3 +129,15 @@ fn systemd_accepts_the_units_and_reports_a_low_exposure() {
         assert!(analysis.status.success(), "{name}: {}", output.lines().last().unwrap_or_default());
     }
 }
+
+/// systemd 245 takes a line without a known name for an empty one, which resets the set. Docker 20.10 refuses to start.
+#[test]
+fn no_start_depends_on_a_system_that_knows_cap_bpf() {
+    for (unit, _) in MAX_EXPOSURE {
+        let text = fs::read_to_string(packaging().join(format!("systemd/{unit}.service"))).unwrap();
+        assert!(!text.lines().any(|line| line.ends_with("=CAP_BPF")), "{unit}");
+    }
+    let compose = fs::read_to_string(packaging().join("../compose.yaml")).unwrap();
+    let added = compose.lines().find(|line| line.contains("cap_add: [")).unwrap();
+    assert!(!added.contains("BPF"), "{added}");
+}

@@ -19,6 +19,7 @@ mod one_host;
 mod outcomes;
 mod services;
 mod standing;
+mod stopping;
 mod trace;
 mod unprotected;
 mod website;
