@@ -32,13 +32,21 @@ pub(super) fn of_ledger(ledger: &Ledger) -> Vec<ComponentCondition> {
         }));
     }
     for source in policy.named_sources().into_iter().filter(|it| !access.ranges.contains_key(*it)) {
-        if let Source::List(name) = source
-            && PublishedList::named(name)
-                .and_then(|it| it.copied_at)
-                .is_some_and(|at| now().since(at) > OLD_COPY)
-        {
-            found.push(condition(format!("list {name}"), OUTDATED, format!("its built-in copy is older than a year: `netguard-admin feeds add {name}` keeps it current")));
-        }
+        let Source::List(name) = source else { continue };
+        let what = match PublishedList::named(name) {
+            Some(list) if list.addresses.is_empty() => format!(
+                "it has no built-in addresses, since anybody can rent some of them: put the ranges from which this CDN \
+                 reaches you into a file, run `netguard-admin feeds add {name} FILE --action list`, and renew the lines of \
+                 `netguard-admin proxy-config`"
+            ),
+            Some(list) if list.copied_at.is_some_and(|at| now().since(at) > OLD_COPY) => {
+                format!(
+                    "its built-in copy is older than a year: `netguard-admin feeds add {name}` keeps it current"
+                )
+            }
+            _ => continue,
+        };
+        found.push(condition(format!("list {name}"), OUTDATED, what));
     }
     let created_at = access.ranges.values().filter_map(|it| it.created_at).min();
     found.extend(

@@ -145,7 +145,10 @@ impl Service {
                 ),
                 None if PublishedList::named(name).is_some() => {}
                 None => {
-                    let built_in: Vec<_> = PublishedList::all().map(|it| it.name).collect();
+                    let built_in: Vec<_> = PublishedList::all()
+                        .filter(|it| !it.addresses.is_empty())
+                        .map(|it| it.name)
+                        .collect();
                     return Err(format!(
                         "there is no list {name}: add or enable a feed with that name, or use one of {}. A country is written as country:DE, and a DNS name belongs on the allowlist",
                         built_in.join(", ")

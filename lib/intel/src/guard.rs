@@ -57,6 +57,7 @@ impl Checks {
             (ranges::RESERVED, RESERVED),
             (private, PRIVATE),
             (ranges::SHARED, SHARED),
+            (ranges::AKAMAI, CDN),
             (ranges::DNS, RESOLVER),
         ];
         let built_in = lists.into_iter().flat_map(|(list, refusal)| {

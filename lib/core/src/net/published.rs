@@ -4,8 +4,8 @@ use super::AddressSet;
 use crate::time::Timestamp;
 use std::{net::IpAddr, sync::LazyLock};
 
-/// The CDNs are from the MISP project's warning lists (CC0, <https://github.com/MISP/misp-warninglists>), with their dates in
-/// seconds since 1970. Of Akamai there are the networks from /16 and /32 up, without 172.232.0.0/13, which has rented servers.
+/// The CDNs have the ranges that they publish for their edges, with their dates in seconds since 1970. That of Cloudflare is from
+/// the MISP project's warning lists (CC0, <https://github.com/MISP/misp-warninglists>).
 /// Of the crawlers there are the ranges in which nobody can rent a server, as their operators publish them.
 #[rustfmt::skip]
 const COPIES: [(&str, Publisher, Option<u64>, &str); 6] = [
@@ -14,16 +14,13 @@ const COPIES: [(&str, Publisher, Option<u64>, &str); 6] = [
         131.0.72.0/22 141.101.64.0/18 162.158.0.0/15 172.64.0.0/13 173.245.48.0/20 188.114.96.0/20
         190.93.240.0/20 197.234.240.0/22 198.41.128.0/17 2400:cb00::/32 2405:8100::/32 2405:b500::/32
         2606:4700::/32 2803:f800::/32 2a06:98c0::/29 2c0f:f248::/32"),
-    ("fastly", Publisher::Cdn, Some(1_713_744_000), "
-        103.244.50.0/24 103.245.222.0/23 103.245.224.0/24 104.156.80.0/20 146.75.0.0/16 151.101.0.0/16
+    ("fastly", Publisher::Cdn, Some(1_785_542_400), "
+        103.244.50.0/24 103.245.222.0/23 103.245.224.0/24 104.156.80.0/20 146.75.0.0/17 151.101.0.0/16
         157.52.64.0/18 167.82.0.0/17 167.82.128.0/20 167.82.160.0/20 167.82.224.0/20 172.111.64.0/18
         185.31.16.0/22 199.232.0.0/16 199.27.72.0/21 23.235.32.0/20 2a04:4e40::/32 2a04:4e42::/32
-        43.249.72.0/22"),
-    ("akamai", Publisher::Cdn, Some(1_713_744_000), "
-        104.64.0.0/10 118.214.0.0/16 172.224.0.0/13 173.222.0.0/15 184.24.0.0/13 184.50.0.0/15 184.84.0.0/14
-        2.16.0.0/13 2001:4878::/32 23.0.0.0/12 23.192.0.0/11 23.32.0.0/11 23.64.0.0/14 23.72.0.0/13
-        2405:9600::/32 2600:1400::/24 2a02:26f0::/29 69.192.0.0/16 72.246.0.0/15 88.221.0.0/16 92.122.0.0/15
-        95.100.0.0/15 96.16.0.0/15 96.6.0.0/15"),
+        43.249.72.0/22 140.248.64.0/18 140.248.128.0/17"),
+    // Akamai rents out servers in its networks. The name stays valid for the policies that have it.
+    ("akamai", Publisher::Cdn, None, ""),
     ("googlebot", Publisher::SearchEngine, None, "
         66.249.64.0/19 192.178.5.0/27 192.178.6.0/27 2001:4860:4801::/48"),
     ("bingbot", Publisher::SearchEngine, None, "
@@ -92,6 +89,13 @@ impl Publisher {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rented_servers_and_exits_of_private_relay_are_no_edges() {
+        let name = |address: &str| PublishedList::with(address.parse().unwrap()).map(|list| list.name);
+        assert_eq!(["104.64.0.9", "104.105.0.9", "172.224.0.9", "146.75.128.9"].map(name), [None; 4]);
+        assert_eq!(["140.248.64.9", "140.248.128.9", "146.75.0.9"].map(name), [Some("fastly"); 3]);
+    }
 
     #[test]
     fn all_ranges_are_valid_and_apart() {

@@ -23,6 +23,12 @@ pub(super) const DNS: &str = "
     198.97.190.53 2001:500:1::53 192.36.148.17 2001:7fe::53 192.58.128.30 2001:503:c27::2:30 193.0.14.129
     2001:7fd::1 199.7.83.42 2001:500:9f::42 202.12.27.33 2001:dc3::35";
 
+/// The large networks of Akamai's edges, from MISP's warning lists (CC0), without those in which it rents out servers.
+/// A feed may not list them, but their own attacks count like any other.
+pub(super) const AKAMAI: &str = "
+    2.16.0.0/13 23.0.0.0/12 23.32.0.0/11 23.64.0.0/14 23.72.0.0/13 23.192.0.0/11 92.122.0.0/15 95.100.0.0/15
+    96.6.0.0/15 96.16.0.0/15 184.24.0.0/13 184.50.0.0/15 184.84.0.0/14 2a02:26f0::/32";
+
 /// A name below one of these belongs to one customer, and may be listed.
 pub(super) const CDN_NAMES: &[&str] = &[
     "akamai.net",

@@ -34,6 +34,11 @@ fn innocent_entries_are_refused_with_line_and_reason_and_the_rest_is_taken() {
 }
 
 #[test]
+fn a_server_that_is_rented_from_a_cdn_can_be_listed() {
+    assert_eq!(read("104.64.0.9\n104.105.0.9\n172.232.0.9").unwrap().summary.entries(), 3);
+}
+
+#[test]
 fn allow_reserved_admits_only_private_and_test_ranges() {
     let settings = FeedSettings { allow_reserved: true, ..FeedSettings::default() };
     let list = b"10.0.0.1\n203.0.113.5\nfd00::1\n127.0.0.1\n10.0.0.0/8\n8.8.8.8";
