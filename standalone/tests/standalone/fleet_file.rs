@@ -13,6 +13,7 @@ allowlist:
 feeds:
   - { name: ours, file: list.txt }
   - { name: keyed, url: 'http://127.0.0.1:1/list?key=1', allow_private: true }
+  - { name: plain, url: 'http://127.0.0.1:1/opensesame/l.txt', allow_private: true }
 packs:
   - name: door
     type: log-rules
@@ -43,13 +44,14 @@ async fn a_file_is_applied_once_and_an_invalid_one_not_at_all() -> anyhow::Resul
         };
         let before = host.run("admin config export")?;
         let refusal = format!("{:?}", config("apply", &FILE.replace("owner", "king")));
-        assert!(refusal.contains("fleet.yaml:15:"), "{refusal}");
+        assert!(refusal.contains("fleet.yaml:16:"), "{refusal}");
         assert!(config("diff", FILE).is_err());
         assert_eq!(host.run("admin config export")?, before);
 
         config("apply", FILE)?;
         let exported = host.run("admin config export")?;
         assert!(exported.contains("edge") && !exported.contains(&key), "{exported}");
+        assert!(exported.contains("plain") && !exported.contains("opensesame"), "{exported}");
         for same in [FILE, &exported, &format!("\u{feff}{}", FILE.replace('\n', "\r\n"))] {
             assert_eq!(config("diff --prune", same)?.trim(), "nothing changes");
         }

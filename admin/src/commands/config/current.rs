@@ -98,7 +98,7 @@ impl Current {
         }
         let feeds: Vec<Feed> = self.feeds.into_values().map(Feed::from).collect();
         for feed in feeds.iter().filter(|feed| feed.url.is_empty()) {
-            output.remark(&format!("the feed {} is an upload, or its URL may contain a key: for another fleet, add `file` or `url_file`", feed.name));
+            output.remark(&format!("the feed {} is an upload, or its URL may contain a key: for another fleet, add `file`, `url` or `url_file`", feed.name));
         }
         let allowed = |(prefix, reason): (String, String)| Allowed {
             wide: prefix.parse::<Prefix>().is_ok_and(|it| it.prefix_len() < 8),
@@ -143,18 +143,11 @@ async fn texts_of(
         .collect())
 }
 
-/// Returns whether a URL has a query, a user, or a word in its path that could be a key.
-fn may_contain_key(url: &str) -> bool {
-    let is_key = |word: &str| {
-        word.len() >= 24 || (word.len() >= 12 && word.bytes().filter(u8::is_ascii_digit).count() >= 2)
-    };
-    url.contains(['?', '@']) || url.split('/').skip(3).flat_map(|segment| segment.split('.')).any(is_key)
-}
-
 impl From<v1::Feed> for Feed {
     fn from(feed: v1::Feed) -> Self {
         let settings = feed.settings.unwrap_or_default();
-        let is_secret = feed.credit.is_empty() && settings.urls.iter().any(|url| may_contain_key(url));
+        // Only feeds of the catalogue have a credit. Any part of another URL can be a key.
+        let is_secret = feed.credit.is_empty();
         Self {
             name: feed.name,
             disabled: feed.state == "disabled",
