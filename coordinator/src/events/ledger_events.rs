@@ -18,7 +18,7 @@ use netguard_core::{
     decision::Origin,
     event::{AuditHeadEvent, Event, EventContext, EventRecord, MembershipEvent, PolicyEvent},
 };
-use netguard_ledger::{Actor, Change, Command, Outcome};
+use netguard_ledger::{Actor, Change, Command, HostCommand, Outcome};
 
 /// Returns the events of one log entry.
 #[must_use]
@@ -119,11 +119,15 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
             Event::Policy(PolicyEvent { version, mode: policy.mode.name().to_owned(), previous_mode })
         }
         Command::Initialise { .. } => Event::Membership(MembershipEvent::Initialise),
+        Command::Host { name, command: HostCommand::Remove } if entry.is_by_lasting_responder => {
+            let what = format!("{name} is removed from the fleet with `netguard leave`");
+            Event::Membership(MembershipEvent::Changed { what, left_host: Some(name.clone()) })
+        }
         Command::Host { name, command } => {
-            Event::Membership(MembershipEvent::Changed { what: command.describe(name) })
+            Event::Membership(MembershipEvent::Changed { what: command.describe(name), left_host: None })
         }
         Command::MembershipChanged { what } => {
-            Event::Membership(MembershipEvent::Changed { what: what.clone() })
+            Event::Membership(MembershipEvent::Changed { what: what.clone(), left_host: None })
         }
         Command::RaiseVersion { to } => {
             let what = format!("the cluster now uses version {to}");

@@ -15,6 +15,11 @@ use netguard_core::{
 };
 use netguard_ledger::{Actor, Command, HostCommand, Outcome, RequestId};
 use netguard_proto::v1;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// Longest wait until this coordinator learns of a change of the members: several elections.
+const MEMBERS_KNOWN_WITHIN: Duration = Duration::from_secs(5);
 
 impl Service {
     pub(crate) async fn remove_host(&self, by: ChangeContext, name: String) -> Result<Written, ServiceError> {
@@ -198,7 +203,17 @@ pub(crate) async fn leave(
     consensus: &Consensus,
     caller: SpiffeId,
 ) -> Result<v1::LeaveResponse, ServiceError> {
-    if caller.role != Role::Responder || !coordinators_on(consensus, &caller.id).is_empty() {
+    // The host may have just removed its coordinator through another member than this one.
+    let mut view = consensus.cluster();
+    let without_coordinator = async {
+        while !coordinators_on(consensus, &caller.id).is_empty() {
+            view.changed().await.ok()?;
+        }
+        Some(())
+    };
+    if caller.role != Role::Responder
+        || timeout(MEMBERS_KNOWN_WITHIN, without_coordinator).await != Ok(Some(()))
+    {
         return Err(ServiceError::precondition(
             "only the responder of a host without a coordinator can remove it",
         ));

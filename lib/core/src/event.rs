@@ -150,7 +150,8 @@ events! {
         "A signed head of the audit trail, at most one a minute. Keep it where no coordinator can change it: `netguard-admin audit verify` \
          compares the trail with it.",
     Membership(MembershipEvent) = "membership"
-        "The members of the cluster, the leader or the live coordinators have changed.",
+        "The members of the cluster, the leader or the live coordinators have changed. If a host has removed itself, \
+         `left_host` names it, and the event is a warning.",
     Content(ContentEvent) = "content"
         "A version of a rule pack, indicator set or model for sensors was added, given to its canaries (`staged`), given to all sensors \
          (`promoted`) or rolled back; or all versions were removed.",

@@ -4,7 +4,7 @@
 //! earlier generation no longer stand for it.
 
 use super::{
-    Agent, CountedToken, Join, Ledger, MAX_AGENTS, Outcome, RENEWAL_GRACE, Refusal, TokenId,
+    Actor, Agent, CountedToken, Join, Ledger, MAX_AGENTS, Outcome, RENEWAL_GRACE, Refusal, TokenId,
     apply::{Context, check_name},
 };
 use netguard_core::{identity::Role, policy::Labels, time::Timestamp};
@@ -94,6 +94,14 @@ impl Ledger {
     /// Iterates over all agents of a host, including revoked ones.
     pub fn host_agents(&self, name: &str) -> impl Iterator<Item = &Agent> {
         ROLES.into_iter().filter_map(move |role| self.agent(role, name))
+    }
+
+    /// Returns whether an actor is the responder of a host that is not ephemeral.
+    #[must_use]
+    pub fn is_lasting_responder(&self, actor: &Actor) -> bool {
+        let Actor::Identity(identity) = actor else { return false };
+        identity.role == Role::Responder
+            && self.agent(identity.role, &identity.id).is_some_and(|agent| !agent.ephemeral)
     }
 
     #[must_use]

@@ -172,6 +172,7 @@ impl Past {
         let (applied, changes) = self.ledger.apply(log_index, &request);
         for mut record in events_of(&AppliedEvent {
             mode_before: Default::default(),
+            is_by_lasting_responder: false,
             log_index,
             at,
             request,

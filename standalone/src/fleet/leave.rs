@@ -3,7 +3,7 @@
 use super::host::{Host, Place, ROLES};
 use anyhow::Context as _;
 use clap::Args;
-use netguard_client::{known_coordinators::KnownCoordinators, leaving};
+use netguard_client::{endpoints::Endpoints, known_coordinators::KnownCoordinators, leaving};
 use netguard_cluster::node::Node;
 use netguard_core::identity::Role;
 use netguard_daemon::{remark, say};
@@ -73,14 +73,18 @@ async fn deregister(host: &Host) -> anyhow::Result<()> {
     admin.server = others.join(",");
     let status = admin.json(&["status"]).await?;
     // Another machine may have the name of a coordinator that was replaced.
-    if super::setup::member(&status, node.node_id).is_none() {
-        return leaving::remove_host(identity, netguard_client::endpoints::Endpoints::new(others)?).await;
-    }
-    let (name, id) = (identity.spiffe.id.as_str(), node.node_id.to_string());
-    admin.run(&["hosts", "label", name, "--coordinator", &id]).await?;
-    if host.single.is_some() {
+    if super::setup::member(&status, node.node_id).is_some() {
+        let (name, id) = (identity.spiffe.id.as_str(), node.node_id.to_string());
+        admin.run(&["hosts", "label", name, "--coordinator", &id]).await?;
+        if host.single.is_none() {
+            // It is refused if no majority would be left.
+            admin.run(&["hosts", "remove", name, "--preview"]).await?;
+        }
         admin.run(&["cluster", "remove", &id]).await?;
-        host.stop().await?;
+        if host.single.is_some() {
+            host.stop().await?;
+        }
     }
-    admin.run(&["hosts", "remove", name]).await.map(drop)
+    // The responder makes the request, so that people are notified as for any other host.
+    leaving::remove_host(identity, Endpoints::new(others)?).await
 }

@@ -144,7 +144,10 @@ mod long {
             first.shows("admin status", "hosts replace").await?;
             assert!(first.output("hosts replace web-1").contains("for one host"));
             second.set_up(&format!("join {} --coordinator", first.run("hosts replace c2")?.trim()))?;
-            first.shows("admin status", "2 of 2 live").await
+            first.shows("admin status", "2 of 2 live").await?;
+
+            second.run("leave")?;
+            first.shows("admin alerts list", "host_left").await
         })
         .await
     }

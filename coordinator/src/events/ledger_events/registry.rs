@@ -39,12 +39,12 @@ pub(super) fn from_outcome(command: &Command, outcome: &Outcome) -> Option<Event
 
 pub(super) fn host_deleted(host: &str, deleted: bool) -> Event {
     let what = format!("the node {host} {}", if deleted { "was deleted" } else { "is back" });
-    Event::Membership(MembershipEvent::Changed { what })
+    Event::Membership(MembershipEvent::Changed { what, left_host: None })
 }
 
 pub(super) fn agent_left(role: Role, agent: &str, left: bool) -> Event {
     let what = format!("the ephemeral {role} {agent} {}", if left { "has left" } else { "is back" });
-    Event::Membership(MembershipEvent::Changed { what })
+    Event::Membership(MembershipEvent::Changed { what, left_host: None })
 }
 
 pub(super) fn renewed(role: Role, agent: &str) -> Event {
@@ -66,12 +66,12 @@ pub(super) fn identity_changed(command: &IdentityCommand) -> Event {
         }),
         IdentityCommand::Accept { role, name } => {
             let what = format!("all certificates of {role} {name} are known now");
-            Event::Membership(MembershipEvent::Changed { what })
+            Event::Membership(MembershipEvent::Changed { what, left_host: None })
         }
         IdentityCommand::RefuseUnknown { refuses } => {
             let how = if *refuses { "refused" } else { "accepted" };
             let what = format!("unknown certificates of admins are {how} now");
-            Event::Membership(MembershipEvent::Changed { what })
+            Event::Membership(MembershipEvent::Changed { what, left_host: None })
         }
     }
 }
@@ -91,7 +91,7 @@ pub(super) fn authority_changed(command: &AuthorityCommand) -> Event {
             "the old certificate authorities were withdrawn"
         }
     };
-    Event::Membership(MembershipEvent::Changed { what: what.to_owned() })
+    Event::Membership(MembershipEvent::Changed { what: what.to_owned(), left_host: None })
 }
 
 pub(super) fn revoked(role: Role, agent: &str, reason: &str) -> Event {

@@ -349,6 +349,7 @@ pub(super) fn replicated() -> Vec<String> {
         let (applied, changes) = ledger.apply(log_index, &request);
         let entry = AppliedEvent {
             mode_before: Default::default(),
+            is_by_lasting_responder: false,
             log_index,
             at,
             request,

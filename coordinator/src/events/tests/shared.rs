@@ -33,6 +33,7 @@ fn apply(ledger: &mut Ledger, second: u64, command: Command) -> Vec<Option<u64>>
     assert!(applied.outcome.is_ok(), "{applied:?}");
     let events = events_of(&AppliedEvent {
         mode_before: Default::default(),
+        is_by_lasting_responder: false,
         log_index,
         at,
         request,

@@ -232,6 +232,7 @@ mod tests {
         let (applied, changes) = ledger.apply(n, &request);
         AppliedEvent {
             mode_before: Default::default(),
+            is_by_lasting_responder: false,
             log_index: n,
             at: ledger.now(),
             request,

@@ -116,6 +116,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 EntryPayload::Normal(request) => {
                     let request = simulation::with_planted_faults(&mut self.ledger, log_index, request);
                     let mode_before = self.ledger.policy().mode;
+                    let is_by_lasting_responder = self.ledger.is_lasting_responder(&request.actor);
                     let (applied, changes, own_blocks) =
                         apply_with_own_blocks(&mut self.ledger, log_index, &request);
                     // A repeated request was already an event the first time.
@@ -128,6 +129,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                             applied,
                             changes: changes.into(),
                             mode_before,
+                            is_by_lasting_responder,
                             own_blocks,
                         });
                     }

@@ -126,6 +126,8 @@ pub struct AppliedEvent {
     pub changes: Arc<[Change]>,
     /// The mode of the policy before the command.
     pub mode_before: netguard_core::policy::Mode,
+    /// Whether a responder that is not ephemeral sent the command. The ledger may no longer know it.
+    pub is_by_lasting_responder: bool,
     pub own_blocks: Vec<super::own_blocks::OwnBlock>,
 }
 

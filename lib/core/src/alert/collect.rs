@@ -4,8 +4,8 @@ use super::{
     AlertChange, AlertNews, Basis, Concern, MAX_NAMED_SOURCES, Problem, Sighting, Silences,
     change::later_end,
     problem::{
-        BREAKER, CONTENT_WITHDRAWN, ENFORCEMENT_OFF, ENROLMENT_REFUSED, FIREWALL_CHANGED, MODEL_WITHDRAWN,
-        NOT_EFFECTIVE, ROLLOUT_REVERTED,
+        BREAKER, CONTENT_WITHDRAWN, ENFORCEMENT_OFF, ENROLMENT_REFUSED, FIREWALL_CHANGED, HOST_LEFT,
+        MODEL_WITHDRAWN, NOT_EFFECTIVE, ROLLOUT_REVERTED,
     },
 };
 use crate::{
@@ -13,7 +13,7 @@ use crate::{
     escape::beginning,
     event::{
         AgentEvent, BreakerAction, ConditionAction, DecisionDetails, DecisionEvent, Event, EventRecord,
-        EventSubject, EventTarget, Severity,
+        EventSubject, EventTarget, MembershipEvent, Severity,
     },
     kind::Kind,
     net::Prefix,
@@ -290,6 +290,9 @@ fn observe(record: &EventRecord) -> Option<Observation> {
             let sources = source.iter().filter_map(|source| source.parse().ok()).collect();
             let seen = Seen::occurrence(later(HOUR)).with_sources(sources);
             Some(Observation::seen(ENROLMENT_REFUSED, Concern::Cluster, seen))
+        }
+        Event::Membership(MembershipEvent::Changed { left_host: Some(name), .. }) => {
+            Some(Observation::seen(HOST_LEFT, host(name), Seen::occurrence(later(DAY))))
         }
         // An unknown event of a newer coordinator also causes an alert if it is severe.
         Event::Other(event) if record.severity() >= Severity::Warning => {

@@ -13,6 +13,7 @@ pub const FIREWALL_BYPASSED: &str = "firewall.bypassed";
 pub const ENFORCEMENT_STOPPED: &str = "enforcement.stopped";
 pub const IDENTITY_COPIED: &str = "identity.copied";
 pub const FIREWALL_CHANGED: &str = "firewall_changed";
+pub(super) const HOST_LEFT: &str = "host_left";
 pub(super) const MODEL_WITHDRAWN: &str = "model_withdrawn";
 pub const NOT_EFFECTIVE: &str = "not_effective";
 pub(super) const ROLLOUT_REVERTED: &str = "rollout_reverted";
@@ -223,6 +224,11 @@ impl Problem {
             kind: "history.failing",
             meaning: "a coordinator cannot store events",
             remedy: "check its disk, and its log for the reason",
+        },
+        Self {
+            kind: HOST_LEFT,
+            meaning: "a host has removed itself from the fleet, so it is no longer watched or protected",
+            remedy: "if no admin ran `netguard leave` there, an intruder has root on it; otherwise resolve this alert",
         },
         Self {
             kind: "host.unknown",

@@ -101,6 +101,7 @@ impl Event {
             Self::Person(event) if event.action == PersonAction::SignInRefused => (Notice, Cluster),
             Self::Person(_) => (Informational, Cluster),
             Self::Membership(MembershipEvent::Seen { leader: None, .. }) => (Warning, Cluster),
+            Self::Membership(MembershipEvent::Changed { left_host: Some(name), .. }) => (Warning, host(name)),
             Self::Membership(_) => (Informational, Cluster),
             Self::Loss(event) => (Warning, host(&event.sensor)),
             Self::Condition(event) => {

@@ -258,24 +258,19 @@ pub enum MembershipEvent {
     Initialise,
     Changed {
         what: String,
+        /// A host that is not ephemeral, and has removed itself.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        left_host: Option<String>,
     },
     /// The cluster uses a newer version.
-    Upgraded {
-        what: String,
-    },
+    Upgraded { what: String },
     /// The clock of the ledger was set.
     ClockSet {
         #[serde(with = "as_text")]
         to: Timestamp,
     },
     /// One coordinator sees another leader, or other members.
-    Seen {
-        leader: Option<NodeId>,
-        term: u64,
-        live: Vec<NodeId>,
-        voters: Vec<NodeId>,
-        learners: Vec<NodeId>,
-    },
+    Seen { leader: Option<NodeId>, term: u64, live: Vec<NodeId>, voters: Vec<NodeId>, learners: Vec<NodeId> },
 }
 
 /// A signed head of the audit trail.

@@ -328,7 +328,7 @@ fn describe_person(event: &PersonEvent) -> String {
 fn describe_membership(event: &MembershipEvent) -> String {
     match event {
         MembershipEvent::Initialise => "the cluster was created".to_owned(),
-        MembershipEvent::Changed { what } | MembershipEvent::Upgraded { what } => what.clone(),
+        MembershipEvent::Changed { what, .. } | MembershipEvent::Upgraded { what } => what.clone(),
         MembershipEvent::ClockSet { to } => format!("the clock of the cluster was set to {}", eve_time(*to)),
         MembershipEvent::Seen { leader, live, voters, .. } => {
             let leader = leader.map_or_else(|| "no leader".to_owned(), |leader| format!("leader {leader}"));
