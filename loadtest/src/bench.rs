@@ -1,20 +1,12 @@
 //! `netguard-lab bench`: benchmarks of single components.
 
 pub mod capture;
-mod coordinator;
 pub mod drop;
 pub mod engine;
-pub mod fairness;
-pub mod flood;
 pub mod forward_auth;
-mod history;
 mod host;
 pub mod judge;
 pub(crate) mod sensor;
-pub mod tracing;
-
-pub use coordinator::CoordinatorArgs;
-pub use history::{HistoryArgs, HistoryFigures};
 
 use crate::{
     figures::{conclude, write_section},
@@ -38,9 +30,6 @@ pub enum Benchmark {
     /// Measure how many packets per second the sensor's engine processes from memory on one core, compared
     /// with the minimal work for each packet.
     Engine(engine::EngineArgs),
-    /// Flood the engine with millions of invented five-tuples, and measure memory, detection of real
-    /// attackers, and time per packet.
-    Flood(flood::FloodArgs),
     /// Measure live capture over a veth pair: lost frames, and the time per frame compared with a minimal
     /// reader.
     Capture(capture::CaptureArgs),
@@ -61,16 +50,6 @@ pub enum Benchmark {
         #[arg(long)]
         write: Option<PathBuf>,
     },
-    /// Measure what the history of events costs a coordinator, and how fast a reader catches up.
-    History(HistoryArgs),
-    /// Measure the cost of traces for a coordinator that judges the evidence of a busy fleet.
-    Tracing(tracing::TracingArgs),
-    /// Measure how much a flooding sensor, or a viewer that previews policies in a loop, slows down detection
-    /// for all others.
-    Fairness(fairness::FairnessArgs),
-    /// Run a coordinator for another benchmark, in a separate process.
-    #[command(hide = true)]
-    Coordinator(CoordinatorArgs),
     /// Read a log beside the capture of another benchmark, in a separate process.
     #[command(hide = true)]
     LogNeighbour(capture::LogNeighbourArgs),
@@ -108,19 +87,11 @@ struct ForwardAuthResult {
 pub fn run(args: &BenchArgs) -> anyhow::Result<ExitCode> {
     match &args.benchmark {
         Benchmark::Engine(args) => engine::run(args),
-        Benchmark::Flood(args) => flood::run(args),
         Benchmark::Capture(args) => capture::run(args),
         Benchmark::Drop(args) => drop::run(args),
         Benchmark::Host(args) => {
             become_root()?;
             tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(host::run(args))
-        }
-        Benchmark::History(args) => history::run(args),
-        Benchmark::Tracing(args) => tracing::run(args),
-        Benchmark::Fairness(args) => fairness::run(args),
-        Benchmark::Coordinator(args) => {
-            coordinator::run(args)?;
-            Ok(ExitCode::SUCCESS)
         }
         Benchmark::LogNeighbour(args) => {
             capture::run_log_neighbour(args)?;

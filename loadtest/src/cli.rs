@@ -3,7 +3,6 @@
 use crate::{
     access::{self, AccessArgs},
     alerts::{self, AlertsArgs},
-    authorities::{self, AuthoritiesArgs},
     bench::{self, BenchArgs},
     console::{self, ConsoleArgs},
     decoys::{self, DecoysArgs},
@@ -58,8 +57,6 @@ pub enum Command {
     Access(AccessArgs),
     /// Measure how fast and how often people are notified, beside Alertmanager.
     Alerts(AlertsArgs),
-    /// Replace the certificate authorities again and again, and measure how long clients are without an answer.
-    Authorities(AuthoritiesArgs),
     /// Measure one component in isolation.
     Bench(BenchArgs),
     /// Use the web console as people and programs do, and measure how fast it answers.
@@ -131,10 +128,6 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Alerts(args) => {
             become_root()?;
             runtime()?.block_on(alerts::run(&args))
-        }
-        Command::Authorities(args) => {
-            become_root()?;
-            runtime()?.block_on(authorities::run(&args))
         }
         Command::Bench(args) => bench::run(&args),
         Command::Console(args) if args.routes => {

@@ -15,7 +15,6 @@ macro_rules! eprintln {
 
 pub mod access;
 pub mod alerts;
-pub mod authorities;
 pub mod bench;
 pub mod cli;
 pub mod console;

@@ -1,7 +1,7 @@
 //! In a flood from spoofed sources memory stays bounded, every loss is counted, and real connections and scans are
 //! still detected.
 //!
-//! `NETGUARD_FLOOD=10000000` sends ten million packets; `netguard-lab bench flood` measures more.
+//! `NETGUARD_FLOOD=10000000` sends ten million packets.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test: a panic is its report")]
 
 use netguard_core::{evidence::Fact, subject::Subject, time::Timestamp};

@@ -1,16 +1,19 @@
 //! Sensors that report conditions and attackers chosen by the lab. Each condition causes an alert of its own kind.
 
 use crate::{
-    bench::{
-        fairness::attacks::scan_evidence,
-        sensor::{batch_message, now, open_stream},
-    },
+    bench::sensor::{batch_message, now, open_stream},
     fleet::{admin_client::AdminClient, coordinators::agents_address},
     world::{World, benchmark_address},
 };
 use anyhow::Context;
 use netguard_client::enrolment::{EnrollError, enrol_client};
-use netguard_core::{identity::Role, trace::TraceParent};
+use netguard_core::{
+    evidence::{EvidenceRecord, Fact},
+    identity::Role,
+    subject::Subject,
+    time::Timestamp,
+    trace::TraceParent,
+};
 use netguard_daemon::{client, identity::JoinToken};
 use netguard_proto::{
     COORDINATOR_SERVER_NAME,
@@ -20,11 +23,14 @@ use netguard_proto::{
 };
 use std::{
     collections::BTreeSet,
+    net::IpAddr,
     time::{Duration, Instant},
 };
 use tokio::sync::mpsc;
 use tonic::{Streaming, transport::Channel};
 
+/// Number of ports that each attacker tries. 15 are enough for a port scan.
+const PORTS: u16 = 40;
 /// Attackers in a batch.
 const ATTACKERS: u32 = 50;
 /// The most batches that are not acknowledged: half of what a coordinator permits for one stream.
@@ -102,4 +108,16 @@ impl ReportingSensor {
             _ => 0,
         })
     }
+}
+
+/// Returns the evidence of a source that scans ports.
+fn scan_evidence(source: IpAddr, at: Timestamp) -> EvidenceRecord {
+    let mut record = EvidenceRecord::new(Subject::Source(source), at, at);
+    for port in 1..=PORTS {
+        record.counters.add(Fact::Attempt, 1);
+        record.counters.add(Fact::Refused, 1);
+        record.failed_ports.insert_port(port);
+    }
+    record.add_destination(IpAddr::from([10, 0, 0, 1]));
+    record
 }
