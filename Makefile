@@ -181,7 +181,7 @@ host-test:
 	scripts/as-root.sh target/release/netguard-lab bench drop --json
 	scripts/as-root.sh target/release/netguard-lab bench host --json
 
-upgrade-test: FROM ?= 0.3.0
+upgrade-test: FROM ?= 0.4.0
 upgrade-test:
 	$(BUILD) --workspace --bins
 	scripts/install-tools.sh

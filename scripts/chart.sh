@@ -81,6 +81,10 @@ if grep -E 'LoadBalancer|[pP]ort: 22$' "$work/new.yaml"; then fail "a default ca
 if grep ' image: ' "$work/new.yaml" | grep -vF ' netguard.invalid/'; then fail "a default pulls an image"; fi
 if chart=$work/upgraded render --set image.tag=0.3.0 | grep imagePullPolicy | grep -v Never; then fail "reused values pull an image"; fi
 
+cp "$chart/ci/released/0.4.0.yaml" "$work/upgraded/values.yaml"
+chart=$work/upgraded render --is-upgrade --set decoy.enabled=true | diff -u "$work/new.yaml" - ||
+    fail "an upgrade from 0.4.0 with --reuse-values differs from one with today's defaults"
+
 render --values "$chart/ci/openshift.yaml" --set openShift=null --api-versions security.openshift.io/v1 >"$work/openshift.yaml"
 if grep 65532 "$work/openshift.yaml"; then fail "OpenShift refuses pods with these ids"; fi
 [ "$(grep -c 'port: 5353$' "$work/openshift.yaml")" = "$(grep -c 'port: 53$' "$work/openshift.yaml")" ] ||

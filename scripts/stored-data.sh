@@ -5,7 +5,7 @@
 # separate network namespaces, once with each store. The cluster decides about real attacks, and the script uses every
 # command that stores something, except those that need a wrong clock or an OpenID Connect provider. Afterwards, the
 # fixtures have the files without keys and certificates, and the output of this version's `netguard-admin` as JSON.
-# Needs root, and lz4, nmap and hping3. Takes five minutes.
+# Needs root, and lz4, nginx, nmap and hping3. Takes five minutes.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 here=$PWD/scripts
@@ -22,7 +22,7 @@ programs=$1 store=$3
 out=$PWD/lib/cluster/tests/fixtures/$2/$store
 mkdir -p "$out"
 export PATH="$programs:$PATH:/usr/sbin:/sbin"
-for tool in lz4 nmap hping3 sshpass jq perl; do command -v "$tool" >/dev/null || { echo "missing: $tool" >&2; exit 1; }; done
+for tool in lz4 nmap hping3 sshpass jq perl nginx; do command -v "$tool" >/dev/null || { echo "missing: $tool" >&2; exit 1; }; done
 release=$(netguard-coordinator --version | cut -d' ' -f2)
 work=$(mktemp -d)
 trap 'code=$?; [ $code -eq 0 ] && rm -rf "$work" || echo "the logs are in $work" >&2' EXIT
@@ -35,6 +35,8 @@ install -m 644 /dev/null /var/log/syslog
 install -D -m 644 /dev/null /var/log/nginx/access.log
 echo "nameserver 10.77.0.1" >"$work/resolv.conf"
 mount --bind "$work/resolv.conf" /etc/resolv.conf
+echo 0123456789abcdef0123456789abcdef >"$work/machine-id"
+mount --bind "$work/machine-id" /etc/machine-id
 
 # Two hosts and the peers and attackers outside are connected to one bridge, which also has the addresses of the
 # coordinators.
@@ -236,6 +238,8 @@ admin breaker reset --reason 'that was a mistake' >/dev/null
 . "$here/stored-data/version-4.sh"
 # shellcheck source=scripts/stored-data/version-5.sh
 . "$here/stored-data/version-5.sh"
+# shellcheck source=scripts/stored-data/version-6.sh
+. "$here/stored-data/version-6.sh"
 
 # One coordinator stops here. Its log begins with the first entry, and it has no snapshot.
 say "coordinator 3 stops"
@@ -270,6 +274,7 @@ netguard-admin --server 10.77.0.12:7443 --identity "$work/owner" -o json events 
     jq -r '"\(.event_id) \(.event_type)"' >"$work/events.txt"
 for number in 4 2 1; do stop "$number"; done
 
+keep() { install -D -m 644 -t "$1/tests/fixtures/$release" "${@:2}"; } # CRATE FILE…
 pack() { # NAME FOLDER FILE…
     tar --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 --format=ustar -C "$work/$2" -c "${@:3}" | lz4 -12 -q -f - "$out/$1.tar.lz4"
 }
@@ -280,5 +285,6 @@ if [ "$store" = sled ]; then
     install -D -m 644 -t "sensor/tests/fixtures/$release" "$work"/host-1-sensor/{baselines-*,log-*}
     install -D -m 644 -t "coordinator/src/history/testdata/$release" "$work"/coordinator-2/history/* "$work/events.txt"
     store_files_of_version_5
+    store_files_of_version_6
 fi
 ls -l "$out" >&2

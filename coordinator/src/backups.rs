@@ -246,3 +246,17 @@ pub fn read_channels(file: &Path) -> anyhow::Result<ChannelBackup> {
     )?;
     Ok(ChannelBackup::decode(bytes.as_slice())?)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_channels_of_0_4_0_are_read() {
+        let file =
+            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/channels"));
+        let channels = read_channels(file).unwrap();
+        assert!(channels.alerts.contains("pager"), "{channels:?}");
+        assert_eq!(read_channels(&file.with_extension("restored")).unwrap(), channels);
+    }
+}

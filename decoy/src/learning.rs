@@ -115,10 +115,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_added_logs_and_the_records_of_0_3_0_are_read() {
-        let released = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0"));
-        let stored = fs::read(released.join(LEARNED)).unwrap();
-        assert_eq!(postcard::to_stdvec(&added(released).unwrap()).unwrap(), stored);
-        assert_eq!(train(Sessions::default(), released).sessions, 1);
+    fn the_added_logs_and_the_records_of_each_release_are_read() {
+        for release in ["0.3.0", "0.4.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let released = Path::new(&fixtures);
+            let stored = fs::read(released.join(LEARNED)).unwrap();
+            assert_eq!(postcard::to_stdvec(&added(released).unwrap()).unwrap(), stored);
+            assert_eq!(train(Sessions::default(), released).sessions, 1);
+        }
     }
 }

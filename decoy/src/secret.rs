@@ -59,15 +59,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_secret_of_0_3_0_is_read() {
-        let stored = include_bytes!("../tests/fixtures/0.3.0/secret");
-        assert_eq!(
-            postcard::to_stdvec(
-                &Secret::open(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")))
-                    .unwrap()
-            )
-            .unwrap(),
-            stored
-        );
+    fn the_secret_of_each_release_is_read() {
+        for release in ["0.3.0", "0.4.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let stored = &std::fs::read(format!("{fixtures}/secret")).unwrap()[..];
+            assert_eq!(postcard::to_stdvec(&Secret::open(Path::new(&fixtures)).unwrap()).unwrap(), stored);
+        }
     }
 }

@@ -84,9 +84,14 @@ mod tests {
     }
 
     #[test]
-    fn the_id_of_0_3_0_is_read() {
-        let installation =
-            Installation::stored_in(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")));
-        assert_eq!(*installation.id.borrow(), include_str!("../tests/fixtures/0.3.0/installation"));
+    fn the_id_of_each_release_is_read() {
+        for release in ["0.3.0", "0.4.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let installation = Installation::stored_in(Path::new(&fixtures));
+            assert_eq!(
+                *installation.id.borrow(),
+                std::fs::read_to_string(format!("{fixtures}/installation")).unwrap()
+            );
+        }
     }
 }

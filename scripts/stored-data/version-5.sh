@@ -29,7 +29,7 @@ ip netns exec host-2 perl "$here/stored-data/peers.pl" serve 143 &
 reads_mail() {
     ip netns exec attacker-4 curl -s -m 0.2 --http0.9 10.77.0.22:143 || true
     echo "$(date '+%b %e %T') host-2 dovecot: imap-login: Login: user=<info>, method=PLAIN, rip=10.77.0.104, lip=10.77.0.22" >>/var/log/syslog
-    [ -e "$work/host-2-sensor/accepted-logins.json" ]
+    grep -q 10.77.0.104 "$work/host-2-sensor/standing.json"
 }
 until_true "a sensor has stored an accepted login" reads_mail
 admin capture stop host-2 --reason 'a new disk' >/dev/null
@@ -37,13 +37,12 @@ admin capture stop host-2 --reason 'a new disk' >/dev/null
 # Stores the files that are not the ledger's, after the cluster has stopped.
 store_files_of_version_5() {
     local data=$work/host-1-sensor
-    keep() { install -D -m 644 -t "$1/tests/fixtures/$release" "${@:2}"; }
     keep decoy "$work"/decoy/{secret,sources,learned}
     install -D -m 644 -t "decoy/tests/fixtures/$release/records" "$work"/decoy/records/*
     keep relay "$work/relay/installation"
     keep responder "$work/host-1-responder/decisions"
-    keep sensor "$data/content.json" "$work/host-2-sensor/accepted-logins.json"
-    install -D -m 644 "$(grep -rl ^NGI1 "$data/content")" "lib/intel/tests/fixtures/$release/set"
+    keep sensor "$data/content.json" "$work/host-2-sensor/standing.json"
+    install -D -m 644 "$(grep -rl ^NGI1 "$data/content" | xargs grep -l bad.example)" "lib/intel/tests/fixtures/$release/set"
 
     say "evidence that no coordinator takes"
     ip netns exec host-1 netguard-sensor run --config "$data.yaml" >"$data.log" 2>&1 &

@@ -93,14 +93,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_of_0_3_0_is_read() {
-        let host = FirstHost::load(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")))
-            .unwrap()
-            .unwrap();
-        assert_eq!(
-            [host.agents, host.peers].map(|it| it.to_string()),
-            ["10.77.0.22:7443", "10.77.0.22:7444"]
-        );
-        assert_eq!(host.invocation.arguments[..3], ["run", "--data-dir", "/srv/netguard"]);
+    fn the_file_of_each_release_is_read() {
+        for release in ["0.3.0", "0.4.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let host = FirstHost::load(Path::new(&fixtures)).unwrap().unwrap();
+            assert_eq!(
+                [host.agents, host.peers].map(|it| it.to_string()),
+                ["10.77.0.22:7443", "10.77.0.22:7444"]
+            );
+            assert_eq!(host.invocation.arguments[..3], ["run", "--data-dir", "/srv/netguard"]);
+        }
     }
 }

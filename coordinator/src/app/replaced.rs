@@ -3,7 +3,11 @@
 use crate::enforcement::agents::Components;
 use netguard_cluster::{raft::Consensus, recover::REPLACED_FILE};
 use netguard_daemon::ticks;
-use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 const EVERY: Duration = Duration::from_secs(5);
 
@@ -12,11 +16,7 @@ const AT_MOST_FOR: Duration = Duration::from_secs(90 * 86_400);
 
 pub(super) async fn watch(consensus: Consensus, components: Components, data_dir: PathBuf) {
     let file = data_dir.join(REPLACED_FILE);
-    let Ok(replaced) =
-        serde_json::from_slice::<BTreeMap<u64, String>>(&std::fs::read(&file).unwrap_or_default())
-    else {
-        return;
-    };
+    let Some(replaced) = read(&file) else { return };
     let Ok(recovered_at) = file.metadata().and_then(|found| found.modified()) else { return };
     while recovered_at.elapsed().unwrap_or_default() < AT_MOST_FOR {
         for (id, address) in &replaced {
@@ -30,5 +30,22 @@ pub(super) async fn watch(consensus: Consensus, components: Components, data_dir
             }
         }
         ticks::pause(EVERY).await;
+    }
+}
+
+/// Returns the address of each replaced coordinator, by its id.
+fn read(file: &Path) -> Option<BTreeMap<u64, String>> {
+    serde_json::from_slice(&std::fs::read(file).ok()?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_replaced_coordinators_of_0_4_0_are_read() {
+        let file =
+            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/replaced.json"));
+        assert_eq!(read(file).unwrap()[&2], "10.77.0.12:7444");
     }
 }

@@ -158,3 +158,20 @@ fn instruction(ledger: &Ledger, watched: &[DecisionId]) -> v1::StandingInstructi
             .collect(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_ineffective_blocks_of_0_4_0_are_read() {
+        let file = std::path::Path::new(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/fixtures/0.4.0/ineffective-blocks.json"
+        ));
+        let stored = std::fs::read(file).unwrap();
+        let read = serde_json::from_slice::<Leaks>(&stored).unwrap();
+        assert_eq!(serde_json::to_vec(&read).unwrap(), stored);
+        assert_eq!(read.len(), 1);
+    }
+}

@@ -152,10 +152,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_sources_of_0_3_0_are_read() {
-        let Sources { memories, file, .. } =
-            Sources::open(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")));
-        assert!(memories.get([10, 77, 0, 104].into()).is_some());
-        assert_eq!(postcard::to_stdvec(&memories).unwrap(), fs::read(file).unwrap());
+    fn the_sources_of_each_release_are_read() {
+        for release in ["0.3.0", "0.4.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let Sources { memories, file, .. } = Sources::open(Path::new(&fixtures));
+            assert!(memories.get([10, 77, 0, 104].into()).is_some());
+            assert_eq!(postcard::to_stdvec(&memories).unwrap(), fs::read(file).unwrap());
+        }
     }
 }

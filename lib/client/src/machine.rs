@@ -45,11 +45,13 @@ const MACHINE_IDS: [&str; 2] = ["/etc/machine-id", "/sys/class/dmi/id/product_uu
 fn ids() -> [String; 2] {
     MACHINE_IDS.map(|file| match fs::read_to_string(file).unwrap_or_default().trim() {
         "" | "uninitialized" => String::new(),
-        id => netguard_core::content::ContentDigest::of(
-            format!("netguard identity {}", id.to_lowercase()).as_bytes(),
-        )
-        .to_string(),
+        id => recorded_form(id),
     })
+}
+
+fn recorded_form(id: &str) -> String {
+    netguard_core::content::ContentDigest::of(format!("netguard identity {}", id.to_lowercase()).as_bytes())
+        .to_string()
 }
 
 /// Records that the identity in `directory` belongs to this machine.
@@ -65,4 +67,16 @@ pub fn is_copy(directory: &Path) -> bool {
         .inspect_err(|_| claim(directory))
         .unwrap_or_default();
     recorded.lines().zip(ids()).any(|(then, now)| !then.is_empty() && !now.is_empty() && then != now)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_machine_of_0_4_0_is_recognised() {
+        let file = std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/machine"));
+        let recorded = fs::read_to_string(file).unwrap();
+        assert_eq!(recorded.lines().next().unwrap(), recorded_form("0123456789abcdef0123456789abcdef"));
+    }
 }

@@ -145,10 +145,8 @@ pub fn inspect(file: &std::path::Path) -> anyhow::Result<(String, Vec<String>, n
     ))
 }
 
-/// Decodes a backup.
-///
-/// Errors: the file is not a backup, is incomplete or damaged, or was written by a newer program.
-pub(crate) fn read(bytes: &[u8]) -> anyhow::Result<Backup> {
+/// Verifies the checksums, and decodes all but the keys.
+fn decode(bytes: &[u8]) -> anyhow::Result<(Header, Ledger, Files)> {
     let (bytes, files) = archive::unpack(bytes)?;
     anyhow::ensure!(bytes.starts_with(MAGIC), "it is not a backup, or one of a newer version");
     let split = bytes.len().checked_sub(DIGEST_BYTES).and_then(|at| bytes.split_at_checked(at));
@@ -158,7 +156,14 @@ pub(crate) fn read(bytes: &[u8]) -> anyhow::Result<Backup> {
     let parts = rest
         .and_then(|(length, rest)| rest.split_at_checked(usize::try_from(u64::from_be_bytes(*length)).ok()?));
     let (head, ledger) = parts.context("the length of its header is not valid")?;
-    let head: Header = serde_json::from_slice(head)?;
+    Ok((serde_json::from_slice(head)?, Ledger::from_bytes(ledger)?, files))
+}
+
+/// Decodes a backup.
+///
+/// Errors: the file is not a backup, is incomplete or damaged, or was written by a newer program.
+pub(crate) fn read(bytes: &[u8]) -> anyhow::Result<Backup> {
+    let (head, ledger, files) = decode(bytes)?;
     let authority = |pem: &Authority| CertificateAuthority::from_pem(&pem.certificate, &pem.key);
     let both = |agents: &Authority, peers: &Authority| {
         anyhow::Ok(Arc::new(Authorities { agents: authority(agents)?, peers: authority(peers)? }))
@@ -175,11 +180,28 @@ pub(crate) fn read(bytes: &[u8]) -> anyhow::Result<Backup> {
             next: next.transpose()?,
         },
         cluster_state: ClusterState {
-            ledger: Ledger::from_bytes(ledger)?,
+            ledger,
             term: head.term,
             log_index: head.log_index,
             voters: head.voters,
             addresses: addresses.collect(),
         },
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_backup_of_0_4_0_is_read() {
+        let file = std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/backups/0.4.0.backup"));
+        // Its private keys are overwritten.
+        let (head, ledger, files) = decode(&std::fs::read(file).unwrap()).unwrap();
+        assert_eq!((&*head.program_version, head.voters.len(), head.next.is_some()), ("0.4.0", 3, true));
+        assert_eq!((ledger.version(), &*ledger.labels_of("host-1")["role"]), (6, "web"));
+        assert!(ledger.decisions().any(|decision| decision.reason == "only websites"));
+        let kinds: BTreeSet<_> = files.iter().filter_map(|(path, _)| path.split('/').next()).collect();
+        assert_eq!(kinds, ["channels", "content", "history"].into());
+    }
 }

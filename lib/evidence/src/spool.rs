@@ -209,17 +209,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_spool_of_0_3_0_is_read() {
-        let released = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0"));
-        let (spool, mut records) = (Spool::new(released.clone(), MAX_FILE_BYTES, 1), 0);
-        for file in fs::read_dir(released).unwrap() {
-            let name = Name::parse(file.unwrap().file_name().to_str().unwrap()).unwrap();
-            assert_eq!(
-                spool.read(name).unwrap().iter().map(|portion| portion.subjects.len()).sum::<usize>(),
-                name.records as usize
-            );
-            records += name.records;
+    fn the_spool_of_each_release_is_read() {
+        for release in ["0.3.0", "0.4.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let released = PathBuf::from(&fixtures);
+            let (spool, mut records) = (Spool::new(released.clone(), MAX_FILE_BYTES, 1), 0);
+            for file in fs::read_dir(released).unwrap() {
+                let name = Name::parse(file.unwrap().file_name().to_str().unwrap()).unwrap();
+                assert_eq!(
+                    spool.read(name).unwrap().iter().map(|portion| portion.subjects.len()).sum::<usize>(),
+                    name.records as usize
+                );
+                records += name.records;
+            }
+            assert!(records > 0);
         }
-        assert!(records > 0);
     }
 }

@@ -333,10 +333,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_set_of_0_3_0_is_read() {
-        let stored = include_bytes!("../tests/fixtures/0.3.0/set");
-        let set = IndicatorSet::from_bytes(stored.to_vec()).unwrap();
-        assert_eq!(set.counts(), [3, 1, 1, 0]);
+    fn a_set_of_each_release_is_read() {
+        for release in ["0.3.0", "0.4.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let stored = &std::fs::read(format!("{fixtures}/set")).unwrap()[..];
+            let set = IndicatorSet::from_bytes(stored.to_vec()).unwrap();
+            assert_eq!(set.counts(), [3, 1, 1, 0]);
+            assert_eq!(IndicatorSet::new(set.rating().clone(), set.entries()).bytes(), stored);
+        }
+    }
+
+    #[test]
+    fn a_set_of_0_4_0_with_a_lifetime_and_an_exception_is_read() {
+        let file =
+            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/dated-set"));
+        let stored = std::fs::read(file).unwrap();
+        let set = IndicatorSet::from_bytes(stored.clone()).unwrap();
+        assert!(stored.starts_with(b"NGI2"));
         assert_eq!(IndicatorSet::new(set.rating().clone(), set.entries()).bytes(), stored);
     }
 }

@@ -103,12 +103,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_model_and_samples_of_0_3_0_are_read() {
-        let model = include_bytes!("../tests/fixtures/0.3.0/model");
-        assert!(Model::from_bytes(model).unwrap().to_bytes() == model);
-        let samples = include_bytes!("../tests/fixtures/0.3.0/all.samples");
-        let written: Vec<u8> =
-            crate::read_frames(samples).flat_map(|batch| batch.unwrap().to_bytes()).collect();
-        assert!(written == samples);
+    fn a_model_and_samples_of_each_release_are_read() {
+        for release in ["0.3.0", "0.4.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let model = &std::fs::read(format!("{fixtures}/model")).unwrap()[..];
+            assert!(Model::from_bytes(model).unwrap().to_bytes() == model);
+            let samples = &std::fs::read(format!("{fixtures}/all.samples")).unwrap()[..];
+            let written: Vec<u8> =
+                crate::read_frames(samples).flat_map(|batch| batch.unwrap().to_bytes()).collect();
+            assert!(written == samples);
+        }
     }
 }

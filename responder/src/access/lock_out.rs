@@ -101,3 +101,16 @@ fn open_connections() -> Vec<(IpAddr, u16)> {
         .filter(|(_, port)| ports.contains(port))
         .collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_withheld_rules_of_0_4_0_are_read() {
+        let file =
+            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/withheld-rules"));
+        let problem = LockOuts::in_directory(file.parent().unwrap()).problem("staff").unwrap();
+        assert!(problem.contains("10.77.0.50, which uses port 7070"), "{problem}");
+    }
+}

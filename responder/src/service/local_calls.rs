@@ -155,3 +155,18 @@ impl<B: Backend> Service<B> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lifts_of_0_4_0_are_read() {
+        let file =
+            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/local.json"));
+        let stored = std::fs::read(file).unwrap();
+        let read = serde_json::from_slice::<Notes>(&stored).unwrap();
+        assert_eq!(serde_json::to_vec(&read).unwrap(), stored);
+        assert_eq!(read.lifts.len(), 1);
+    }
+}

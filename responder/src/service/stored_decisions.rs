@@ -127,12 +127,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_decisions_of_0_3_0_are_read() {
-        let mirror = read(
-            &Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")).join(DECISIONS_FILE),
-        )
-        .unwrap();
-        assert!(mirror.position().is_some_and(|position| position.revision > 20));
-        assert!(format!("{mirror:?}").contains("198.51.100.77"));
+    fn the_decisions_of_each_release_are_read() {
+        for release in ["0.3.0", "0.4.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let mirror = read(&Path::new(&fixtures).join(DECISIONS_FILE)).unwrap();
+            assert!(mirror.position().is_some_and(|position| position.revision > 20));
+            assert!(format!("{mirror:?}").contains("198.51.100.77"));
+        }
     }
 }

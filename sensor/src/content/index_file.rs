@@ -93,12 +93,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_index_of_0_3_0_is_read() {
-        let contents =
-            IndexFile::in_directory(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.3.0")))
-                .load()
-                .contents;
-        let names: Vec<_> = contents.into_iter().map(|entry| entry.content().unwrap().name).collect();
-        assert!(names.len() == 3 && names.contains(&"shop".to_owned()), "{names:?}");
+    fn the_index_of_each_release_is_read() {
+        for (release, count) in [("0.3.0", 3), ("0.4.0", 5)] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let contents = IndexFile::in_directory(Path::new(&fixtures)).load().contents;
+            let names: Vec<_> = contents.into_iter().map(|entry| entry.content().unwrap().name).collect();
+            assert!(names.len() == count && names.contains(&"shop".to_owned()), "{names:?}");
+        }
     }
 }

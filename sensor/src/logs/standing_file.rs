@@ -56,4 +56,13 @@ mod tests {
             stored
         );
     }
+
+    #[test]
+    fn the_standing_of_0_4_0_is_read() {
+        let file =
+            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/standing.json"));
+        let stored = std::fs::read(file).unwrap();
+        let read = StoredStandings::read(&stored).unwrap();
+        assert_eq!(serde_json::to_vec(&read).unwrap(), stored);
+    }
 }

@@ -222,3 +222,16 @@ impl Source {
             .to_owned())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fleet_file_of_0_4_0_keeps_its_meaning() {
+        let file =
+            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/fleet.yaml"));
+        let source = Source::read(file).unwrap();
+        assert_eq!(serde_norway::to_string(&source.parse().unwrap()).unwrap(), source.text);
+    }
+}

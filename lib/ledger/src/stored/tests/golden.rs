@@ -103,22 +103,23 @@ fn the_stored_format_of_version_5_is_unchanged() {
     check_order(&names, "b89ae6bdb5566ef2182c73bc49b752979bde3fb2db7afde34514d09b9f73f47b");
 }
 
-/// Not released yet: these digests follow the declarations, so a failure shows the new ones.
+/// NetGuard 0.4.0. These digests never change.
 #[test]
 fn the_stored_format_of_version_6_is_unchanged() {
-    let (request, outcome, ledger) = (
-        written::<v6::Request>("a version 6 request"),
-        written::<v6::Applied>("a version 6 outcome"),
-        written::<v6::Ledger>("a version 6 ledger"),
-    );
-    let names = [request.1, outcome.1, ledger.1].join(" ");
-    let digests = [digest(&request.0), digest(&outcome.0), digest(&ledger.0), digest(names.as_bytes())];
-    let declared = [
-        "ed744a8b4334119bab8f306957cb134c665e18eb6252844c5fd6eb19fc53c7da",
-        "8e5fb74d516550c4ebfb135a9dfd7267fa15f4950853af028c8a4c6e8524b739",
-        "2738c68c9356e5bdd219d9ce34d68d41c0b7ba1742f4fad8069cadae387a8e1f",
-        "11e1fe122ca402051e7556394f1b65be9f4a84c52fff1d43871e30a142ce46b5",
+    let names = [
+        check::<v6::Request>(
+            "a version 6 request",
+            "ed744a8b4334119bab8f306957cb134c665e18eb6252844c5fd6eb19fc53c7da",
+        ),
+        check::<v6::Applied>(
+            "a version 6 outcome",
+            "8e5fb74d516550c4ebfb135a9dfd7267fa15f4950853af028c8a4c6e8524b739",
+        ),
+        check::<v6::Ledger>(
+            "a version 6 ledger",
+            "2738c68c9356e5bdd219d9ce34d68d41c0b7ba1742f4fad8069cadae387a8e1f",
+        ),
     ];
-    assert_eq!(digests, declared, "the digests of requests, outcomes, ledgers and the order of names");
+    check_order(&names, "11e1fe122ca402051e7556394f1b65be9f4a84c52fff1d43871e30a142ce46b5");
     assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");
 }

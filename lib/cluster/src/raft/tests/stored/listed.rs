@@ -3,7 +3,7 @@
 mod version_4;
 
 use netguard_core::{
-    decision::Decision,
+    decision::{Decision, Target},
     identity::Role,
     net::{NeverBlockEntry, builtin_never_block},
     time::Timestamp,
@@ -123,7 +123,7 @@ fn decision(ledger: &Ledger, decision: &Decision) -> Value {
     let mut row = json!({
         "id": decision.id.to_string(),
         "verb": decision.verb.name(),
-        "target": decision.target.to_string(),
+        "target": decision.target.without_ports().to_string(),
         "simulated": decision.is_simulated(),
         "held_by_rollout": held.map_or(0, |hold| hold.rollout.0),
         "origin": decision.origin.name(),
@@ -137,6 +137,9 @@ fn decision(ledger: &Ledger, decision: &Decision) -> Value {
         "revision": decision.revision,
         "traceparent": decision.trace.as_str(),
     });
+    if let Target::SourceAt(ports, _) = decision.target {
+        row["ports"] = ports.to_string().into();
+    }
     if ledger.claim_reasons(decision.id).count() > 1 {
         row["claims"] = version_4::claims(ledger, decision);
     }
@@ -176,7 +179,7 @@ fn allowlist(ledger: &Ledger) -> Vec<Value> {
 fn tokens(ledger: &Ledger) -> Vec<Value> {
     let rows = ledger.tokens().map(|token| {
         let mut row = json!({
-            "id": token.id.to_string(), "role": token.role.name(), "name": token.name.clone().unwrap_or_default(),
+            "id": token.id.to_string(), "role": token.role_name(), "name": token.name.clone().unwrap_or_default(),
             "state": token.state.name(), "created_by": token.created_by,
         });
         time(&mut row, "created_at", Some(token.created_at));
