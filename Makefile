@@ -16,23 +16,22 @@ FUZZ_SECONDS ?= 60
 # Samples of logs, rules and captures.
 NETGUARD_DATA ?= ../shared/data
 export CARGO_TERM_COLOR ?= never
-# There are two sets of features, and the gate compiles both. Whatever has the lab or the tests selects the whole workspace.
+# There are two sets of features. Whatever has the lab or the tests selects the whole workspace.
 # Releases have only the programs of users, with Kafka.
 DEMO_PROGRAMS ?= target/demo
-# Huge pages make the compiler faster.
-BUILD = MALLOC_CONF=thp:always $(CARGO) build --locked
+BUILD = $(CARGO) build --locked
 BUILD_DEMO = $(BUILD) --profile demo --workspace
 BUILD_LAB = $(BUILD) --release --workspace --bins
 MEASUREMENTS := access logs relay console intel decoys learn simulate fleet host
 TIMED := scripts/timed.sh
 
-.PHONY: help run demo shop check test test-long load-test peers-test access-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
+.PHONY: help run demo shop check test test-system test-full lint-release test-long load-test peers-test access-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
 
 help:
 	@echo "To use NetGuard (most need root or sudo):"
 	@echo "  make run           watches this host without blocking, and prints the link to its web console"
 	@echo "  make demo          attacks four hosts in network namespaces, and shows how they stop it"
-	@echo "  make test          runs the tests"
+	@echo "  make test          runs the unit tests, without root"
 	@echo "  make package       builds the Debian package in target/package"
 	@echo "  make image         builds the container image"
 	@echo ""
@@ -44,8 +43,9 @@ help:
 	@echo "  make rustdoc       builds and checks the documentation of the code"
 	@echo "  make shop          attacks a web shop with 200 buyers in ways that only logs reveal"
 	@echo "  make screenshots   takes pictures of the web console, and renews the one in README.md"
-	@echo "  make test-long     runs the slow tests, and those of the chart"
-	@echo "  make load-test     runs the tests with large lists, fleets and histories"
+	@echo "  make test-system   runs the tests with real firewalls, clusters and servers"
+	@echo "  make test-full     runs both kinds of tests with new seeds, the load tests, and the lints of releases"
+	@echo "  make load-test     runs the tests with large lists and fleets, and shortened measurements"
 	@echo "  make peers-test    runs the tests with Traefik"
 	@echo "  make package-test  installs the package in a Debian of its own, and tries it there"
 	@echo "  make kube-test     installs the chart on two Kubernetes nodes in namespaces"
@@ -74,38 +74,41 @@ shop:
 check:
 	scripts/check.sh
 
-test: setup-test
-	scripts/test.sh --skip long::
+test:
+	scripts/test.sh
 
-test-long: setup-test setup-long go-tools
-	scripts/test-long.sh
+test-system: setup-test
+	$(TIMED) chart scripts/chart.sh
+	scripts/test-system.sh
 
-# Incremental builds would make the first one much slower. Set CARGO_INCREMENTAL=1 if you change the code.
-test test-long load-test peers-test upgrade-test package-test kube-test: export CARGO_INCREMENTAL ?= 0
+test-long: test-system
+
+test-full: export PROPTEST_RNG_SEED := $(or $(PROPTEST_RNG_SEED),$(shell date +%s))
+test-full:
+	@echo "PROPTEST_RNG_SEED=$$PROPTEST_RNG_SEED repeats the inputs of this run"
+	scripts/summary.sh $(MAKE) --no-print-directory test test-system load-test lint-release
+
+# This profile has no debug assertions, like releases.
+lint-release:
+	$(TIMED) "lints of the releases' features" $(CARGO) clippy --locked --profile demo --workspace \
+		--exclude netguard-lab --exclude netguard-features --exclude netguard-testkit --exclude netguard-world \
+		--features netguard-relay/kafka,netguard-fuzz/targets -- -D warnings
 
 measure:
 	$(if $(filter $(WHAT),$(MEASUREMENTS)),,$(error set WHAT to one of: $(MEASUREMENTS)))
 	$(MAKE) --no-print-directory $(WHAT)-test
 
-# These need more CPU time than the gate has. Each has the machine to itself.
-load-test: setup-test setup-long
-	scripts/test.sh --ignored a_hundred_thousand_lines_are_imported
-	scripts/test.sh --ignored ten_thousand_allowlist_entries
-	scripts/test.sh --ignored fifty_rotations
-	scripts/test.sh --ignored the_engine_allocates_nothing
-	scripts/test.sh --ignored the_judge_keeps_to_its_allocations
-	scripts/test.sh --ignored a_thousand_hosts
-	scripts/test.sh --ignored fifty_simulated_clusters
-	scripts/test.sh --ignored the_first_four_questions
+load-test: setup-test setup-long go-tools
+	NEXTEST_PROFILE=load scripts/test-system.sh
 
-peers-test:
+peers-test: setup-test
 	scripts/install-traefik.sh
-	scripts/test.sh --ignored traefik
+	scripts/test-system.sh traefik
 
 logs-test:
 	$(BUILD_LAB)
 	scripts/install-tools.sh
-	scripts/install-crowdsec.sh
+	scripts/unpack.sh crowdsec
 	scripts/install-shop.sh
 	@failed=; for command in "logs rotate" "logs fleet" "logs latency" "logs hub --data $(NETGUARD_DATA)" "logs compare" \
 		"bench capture --logs --rounds 9 --lasting 2s" "shop --without-attackers --quiet-seconds 600"; do \
@@ -117,7 +120,7 @@ relay-test:
 	$(BUILD_LAB) --features netguard-relay/kafka
 	scripts/install-tools.sh
 	scripts/peers/relay.sh
-	[ ! -d target/tools/relay/ntfy ] || scripts/test.sh --ignored real_ntfy
+	[ ! -d target/tools/relay/ntfy ] || $(CARGO) test --locked -p netguard-relay --lib real_ntfy -- --ignored
 	@failed=; for command in "outputs --to all" "outputs --to all --faults --seeds 50" "outputs" "alerts"; do \
 		echo "netguard-lab $$command"; \
 		scripts/as-root.sh target/release/netguard-lab $$command --json || failed="$$failed, $$command"; \
@@ -170,6 +173,7 @@ access-test:
 	$(BUILD_LAB)
 	scripts/install-tools.sh
 	scripts/install-traefik.sh
+	scripts/unpack.sh locations
 	scripts/install-packages.sh chromium firefox-esr lynx python3-scrapy pebble certbot dnsmasq-base libnss-wrapper
 	scripts/as-root.sh target/release/netguard-lab access --json
 	target/release/netguard-lab bench gate --entries 100000 --json
@@ -177,7 +181,7 @@ access-test:
 host-test:
 	$(BUILD_LAB)
 	scripts/install-tools.sh
-	scripts/install-crowdsec.sh
+	scripts/unpack.sh crowdsec
 	scripts/as-root.sh target/release/netguard-lab bench drop --json
 	scripts/as-root.sh target/release/netguard-lab bench host --json
 
@@ -188,7 +192,7 @@ upgrade-test:
 	released=$$(scripts/released.sh $(FROM)) && scripts/as-root.sh target/debug/netguard-lab upgrade --from "$$released"
 
 package:
-	$(BUILD) --release --features netguard-relay/kafka
+	$(BUILD) --release --bin netguard --features netguard-relay/kafka
 	scripts/package.sh release
 
 package-test:
@@ -231,12 +235,12 @@ monitoring-test:
 	scripts/as-root.sh scripts/monitoring-test.sh target/debug/netguard
 
 setup-test:
-	$(TIMED) "Debian's packages" sh -c 'scripts/install-tools.sh && scripts/install-persistent.sh && \
-		scripts/install-log-senders.sh && scripts/peers/relay.sh debian && scripts/install-crowdsec.sh'
+	$(TIMED) "tools of the system tests" sh -c 'scripts/install-tools.sh && scripts/install-clients.sh && \
+		scripts/unpack.sh persistent log-senders crowdsec locations && scripts/peers/relay.sh debian && \
+		scripts/peers/browser.sh && scripts/install-helm.sh'
 
 setup-long:
-	$(TIMED) "tools of the long tests" sh -c 'scripts/install-shop.sh && scripts/install-clients.sh && scripts/peers/browser.sh && \
-		scripts/peers/intel.sh'
+	$(TIMED) "tools of the load tests" sh -c 'scripts/install-shop.sh && scripts/peers/intel.sh'
 
 go-tools:
 	$(TIMED) "Helm and Jaeger" sh -c 'scripts/install-helm.sh && scripts/install-jaeger.sh'

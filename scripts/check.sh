@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the format, and runs the lints and the tests without root for the crates that changed: scripts/check.sh [CRATE…].
+# Checks the format, and runs the lints and the unit tests for the crates that changed: scripts/check.sh [CRATE…].
 # Changes are those that are not committed, and those since the commit BASE, by default where this branch left `main`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -23,8 +23,4 @@ fi
 echo "checking ${crates[*]}"
 selected=("${crates[@]/#/--package=}")
 scripts/timed.sh clippy cargo clippy --locked "${selected[@]}" --all-targets -- -D warnings
-# The lab's tests start the other programs.
-[[ " ${crates[*]} " != *" netguard-lab "* ]] || cargo build --locked --workspace --bins
-: >target/not-checked
-NETGUARD_WITHOUT_ROOT=1 scripts/timed.sh tests env -u CI cargo test --locked --quiet "${selected[@]}" -- --skip long::
-[ ! -s target/not-checked ] || echo "$(wc -l <target/not-checked) tests were not run: see target/not-checked"
+scripts/test.sh "${crates[@]}"

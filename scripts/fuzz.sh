@@ -4,7 +4,7 @@
 #
 # Findings are in fuzz/artifacts/TARGET. `cargo run -p netguard-fuzz --features targets --bin TARGET FILE` repeats one
 # without libFuzzer. The corpora grow in FUZZ_CORPUS/TARGET (by default fuzz/corpus) and stay on this machine. A few inputs
-# that cover the most features are also in fuzz/seeds/TARGET, which is part of the repository: `make test` replays them.
+# that cover the most features are also in fuzz/seeds/TARGET, which is part of the repository: `make test-system` replays them.
 # fuzz/dictionaries/TARGET.dict contains words that random changes do not produce.
 #
 # Needs rustup, which installs a nightly toolchain, and a C++ compiler. No sanitizer is used: no target runs unsafe

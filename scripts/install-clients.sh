@@ -15,5 +15,5 @@ need ssh-audit ssh-audit
 [[ $(busybox --list 2>/dev/null) == *telnetd* ]] || missing+=(busybox-static)
 compgen -G "/usr/lib/postgresql/*/bin/pgbench" >/dev/null || missing+=(postgresql)
 [ "${#missing[@]}" -eq 0 ] || "$(dirname "$0")/install-packages.sh" "${missing[@]}"
-"$(dirname "$0")/install-mail-servers.sh"
+"$(dirname "$0")/unpack.sh" mail-servers
 "$(dirname "$0")/install-wordpress.sh"

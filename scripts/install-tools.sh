@@ -24,7 +24,6 @@ if [ $# -eq 0 ]; then
     # The Lua module of nginx has no command to look for, nor has the JSON library that bouncers use there.
     [ -e /usr/lib/nginx/modules/ngx_http_lua_module.so ] || missing+=(libnginx-mod-http-lua)
     [ -e /usr/share/lua/5.1/cjson ] || missing+=(lua-cjson)
-    [ -e /usr/share/libloc-location/location.db ] || missing+=(libloc-database)
 fi
 for tool in "$@"; do
     PATH="$PATH:/usr/sbin:/sbin" command -v "$tool" >/dev/null || missing+=("${package_of[$tool]}")

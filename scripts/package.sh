@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Creates packages from programs that are already built: scripts/package.sh [release|debug|static] [VERSION]. A Debian
-# package and a tarball are written to target/package or NETGUARD_PACKAGE_DIR. With `static` there is also an rpm, and the other
+# package and a tarball are written to target/package or NETGUARD_PACKAGE_DIR. With `static` there is also an rpm. The other
 # programs are links to `netguard`. All formats are made of one tree of files, and the same sources and programs always
 # result in the same packages. NETGUARD_LAB_BIN names another directory with the programs. NETGUARD_QUICK_PACKAGES is for
 # tests: it compresses little, and makes no rpm.
@@ -8,16 +8,13 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 profile=${1:-release}
 version=${2:-$(sed -n '/^\[workspace.package\]/,/^\[/s/^version = "\(.*\)"/\1/p' Cargo.toml)}
-binaries=(netguard netguard-admin netguard-console netguard-coordinator netguard-decoy netguard-relay netguard-responder netguard-sensor)
-name=netguard links=()
-if [ "$profile" = static ]; then name=netguard-static links=("${binaries[@]:1}") binaries=(netguard); fi
+name=netguard
+[ "$profile" != static ] || name=netguard-static
 built=${NETGUARD_LAB_BIN:-target/$profile}
-for binary in "${binaries[@]}"; do
-    if [ ! -x "$built/$binary" ]; then
-        echo "scripts/package.sh: $built/$binary is missing: build it first, or use make package" >&2
-        exit 1
-    fi
-done
+if [ ! -x "$built/netguard" ]; then
+    echo "scripts/package.sh: $built/netguard is missing: build it first, or use make package" >&2
+    exit 1
+fi
 architecture=$(dpkg --print-architecture)
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 export SOURCE_DATE_EPOCH
@@ -31,11 +28,9 @@ doc=$share/doc/netguard
 
 umask 022
 mkdir -p "$tree" && chmod 755 "$tree"
-for binary in "${binaries[@]}"; do
-    install -D -m 755 "$built/$binary" "$tree/usr/bin/$binary"
-    strip --strip-unneeded "$tree/usr/bin/$binary"
-done
-for link in "${links[@]}"; do ln -s netguard "$tree/usr/bin/$link"; done
+install -D -m 755 "$built/netguard" "$tree/usr/bin/netguard"
+strip --strip-unneeded "$tree/usr/bin/netguard"
+for role in admin console coordinator decoy relay responder sensor; do ln -s netguard "$tree/usr/bin/netguard-$role"; done
 install -D -m 644 -t "$tree/usr/lib/systemd/system" packaging/systemd/*.{service,timer}
 install -D -m 644 -t "$share/netguard" packaging/tmpfiles.d/log-access.conf
 # This unit always starts at boot, because saved rules are loaded after it.
@@ -69,7 +64,7 @@ tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owne
 [ "$profile" != static ] || [ -n "${NETGUARD_QUICK_PACKAGES:-}" ] || scripts/rpm.sh "$tree" "$version" "$out"
 
 # The oldest C library with all symbols that the programs need. Static programs need none.
-libc=$(objdump -T "${binaries[@]/#/$tree/usr/bin/}" 2>/dev/null | grep -o 'GLIBC_2[0-9.]*' | sort -uV | tail -n 1 || true)
+libc=$(objdump -T "$tree/usr/bin/netguard" 2>/dev/null | grep -o 'GLIBC_2[0-9.]*' | sort -uV | tail -n 1 || true)
 mkdir "$tree/DEBIAN"
 sed -e "s/@VERSION@/$version/" -e "s/@ARCHITECTURE@/$architecture/" \
     -e "s/@SIZE@/$(find "$tree" -type f -printf '%s\n' | awk '{ sum += $1 } END { print int(sum / 1024) + 1 }')/" \

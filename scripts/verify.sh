@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Checks format, lints and dependencies, and changes nothing. It lints both sets of features that commands build: that of
-# the tests, the lab and the demo, and that of releases.
+# Checks format, lints and dependencies, and changes nothing. It lints the features of the tests, the lab and the demo.
+# `make lint-release` lints those of releases.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ -n "${NETGUARD_SUMMARY:-}" ] || exec scripts/summary.sh scripts/verify.sh "$@"
@@ -17,9 +17,5 @@ if [ "${RUSTC_WORKSPACE_WRAPPER:-}" = clippy-driver ]; then
 else
     scripts/timed.sh "lints of the tests' features" cargo clippy --locked --workspace --all-targets -- -D warnings
 fi
-# This profile has no debug assertions, like releases, and a directory of its own, so that tests can start meanwhile.
-scripts/timed.sh "lints of the releases' features" cargo clippy --locked --profile demo --workspace \
-    --exclude netguard-lab --exclude netguard-features --exclude netguard-testkit --exclude netguard-world \
-    --features netguard-relay/kafka,netguard-fuzz/targets -- -D warnings
 scripts/timed.sh "installing cargo-deny" scripts/install-rust-tool.sh cargo-deny 0.19 0.20.2
 PATH=$PATH:$PWD/target/tools/cargo-deny/bin scripts/timed.sh "dependency policy" scripts/deny.sh

@@ -17,10 +17,10 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { command: make verify rustdoc docs, cache: lints }
+          - { command: make verify lint-release rustdoc docs, cache: lints }
           - { command: make test, cache: tests }
-          - { command: make test-long, cache: long-tests }
-          - { command: make load-test, cache: long-tests }
+          - { command: make test-system, cache: system-tests }
+          - { command: make load-test, cache: system-tests }
     runs-on: ubuntu-24.04
     container:
       # The oldest supported Rust and Debian.

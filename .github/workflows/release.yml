@@ -56,7 +56,7 @@ jobs:
       - name: Test this architecture, and check the advisories
         run: |
           rustup component add clippy rustfmt
-          make verify test ADVISORIES=required
+          make verify test test-system ADVISORIES=required
       - uses: actions/upload-artifact@v6
         with:
           name: dist-${{ matrix.architecture }}

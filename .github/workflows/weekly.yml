@@ -22,6 +22,7 @@ jobs:
         command:
           - make verify ADVISORIES=required
           - rustup default stable && cargo check --locked --features netguard-relay/kafka
+          - make test-full
           - make demo shop screenshots
           - make upgrade-test
           - make package-test
@@ -32,14 +33,15 @@ jobs:
           - make fuzz
           - scripts/miri.sh
           - make measure WHAT=access
-          - make measure WHAT=logs
           - make measure WHAT=relay
           - make measure WHAT=console
-          - make measure WHAT=intel
-          - make measure WHAT=decoys
-          - make measure WHAT=learn
           - make measure WHAT=simulate
           - make measure WHAT=fleet
+        include:
+          - { command: make measure WHAT=logs, needs-samples: true }
+          - { command: make measure WHAT=intel, needs-samples: true }
+          - { command: make measure WHAT=decoys, needs-samples: true }
+          - { command: make measure WHAT=learn, needs-samples: true }
     runs-on: ubuntu-24.04
     container:
       # The oldest supported Rust and Debian.
@@ -57,4 +59,7 @@ jobs:
       - if: env.NETGUARD_DATA_URL != ''
         shell: bash
         run: mkdir -p ../shared/data && curl -fsSL "$NETGUARD_DATA_URL" | tar -xz -C ../shared/data
-      - run: ${{ matrix.command }}
+      - if: env.NETGUARD_DATA_URL != '' || !matrix.needs-samples
+        run: ${{ matrix.command }}
+      - if: env.NETGUARD_DATA_URL == '' && matrix.needs-samples
+        run: echo "::notice::Not run, since NETGUARD_DATA_URL names no samples"

@@ -124,10 +124,8 @@ async fn a_flood_of_contacts_takes_a_tenth_of_the_cap_and_keeps_no_attacker_free
         let block = decision(&cluster, Verb::Block, source).await;
         assert_eq!((block.origin, block.proof, block.simulated_because), (Origin::Decoy, Proof::Decoy, None));
     }
-    assert_eq!(
-        alerts(&cluster, |all| all.iter().any(|it| it.kind == "decoy" && it.sources == 2)).await.len(),
-        1
-    );
+    let opened = alerts(&cluster, |all| all.iter().any(|it| it.kind == "decoy" && it.sources == 2)).await;
+    assert_eq!(opened.len(), 1, "{opened:?}");
     assert_eq!(
         cluster.running.consensus.ledger().decisions().filter(|it| it.rests_on_contacts()).count(),
         60

@@ -1,4 +1,4 @@
-//! The tests of `make test-long` and `make load-test`, each of which takes about a minute or more.
+//! Tests that take long.
 
 mod long_allowlist;
 mod many_hosts;

@@ -34,25 +34,30 @@ fn list_as_not_run(missing: impl Display) {
     let _ = list.and_then(|mut list| list.write_all(line.as_bytes()));
 }
 
-/// Returns whether a test can use network namespaces, firewalls or packet sockets, which need root. `make check` sets
-/// `NETGUARD_WITHOUT_ROOT`, so that it is as quick for root as for others.
+/// Returns whether a test can use network namespaces, firewalls or packet sockets, which need root.
 #[must_use]
 pub fn has_root() -> bool {
-    if env::var_os("NETGUARD_WITHOUT_ROOT").is_some() {
-        list_as_not_run("this needs root");
-        return false;
-    }
+    check_is_system_test();
     can_run(geteuid().is_root(), "this needs root")
 }
 
 /// Returns whether these programs are installed.
 #[must_use]
 pub fn has_programs(programs: &[&str]) -> bool {
+    check_is_system_test();
     let missing: Vec<_> = programs.iter().filter(|program| !is_installed(program)).collect();
     can_run(
         missing.is_empty(),
         format!("{missing:?} not found (scripts/install-tools.sh installs all tools)"),
     )
+}
+
+/// `make test` has to pass without root and further programs, also where its developer has both.
+fn check_is_system_test() {
+    assert!(
+        env::var_os("NETGUARD_UNIT_TESTS").is_none(),
+        "this test needs root or a program: add its name to .config/system-tests"
+    );
 }
 
 fn is_installed(program: &str) -> bool {

@@ -7,15 +7,24 @@ use std::{
 
 /// Longest time to wait for any condition, much longer than needed: other tests run at the same time.
 pub const TIMEOUT: Duration = Duration::from_secs(180);
-/// Pause between two attempts.
-const INTERVAL: Duration = Duration::from_millis(2);
+/// The pause after the first attempts.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(2);
+/// The shortest pause after a costly attempt. Starting an unoptimised program takes half as long.
+const COSTLY_PAUSE: Duration = Duration::from_millis(100);
+/// The pause after ten seconds of waiting.
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+
+/// Returns the pause before the next attempt. It grows, so that a long wait leaves the processor to what it waits for.
+fn pause(waited: Duration) -> Duration {
+    (waited / 10).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)
+}
 
 /// Waits until a condition is true, and returns how long that took. `condition` completes the sentence "waiting until …".
 pub fn wait_until(condition: &str, mut is_true: impl FnMut() -> bool) -> Duration {
     let began = Instant::now();
     while !is_true() {
         assert!(began.elapsed() < TIMEOUT, "timed out waiting until {condition}");
-        thread::park_timeout(INTERVAL);
+        thread::park_timeout(pause(began.elapsed()));
     }
     began.elapsed()
 }
@@ -27,12 +36,13 @@ pub async fn eventually(condition: &str, mut is_true: impl FnMut() -> bool) {
 
 /// Waits until `attempt` returns a value. `condition` completes the sentence "waiting until …".
 pub async fn until<T>(condition: &str, mut attempt: impl AsyncFnMut() -> Option<T>) -> T {
+    let began = Instant::now();
     let attempts = async {
         loop {
             if let Some(value) = attempt().await {
                 return value;
             }
-            tokio::time::sleep(INTERVAL).await;
+            tokio::time::sleep(pause(began.elapsed())).await;
         }
     };
     let value = tokio::time::timeout(TIMEOUT, attempts).await;
@@ -48,6 +58,6 @@ pub async fn poll<T>(limit: Duration, mut attempt: impl AsyncFnMut() -> Option<T
         if value.is_some() || began.elapsed() >= limit {
             return value;
         }
-        tokio::time::sleep((began.elapsed() / 10).clamp(10 * INTERVAL, 100 * INTERVAL)).await;
+        tokio::time::sleep(pause(began.elapsed()).max(COSTLY_PAUSE)).await;
     }
 }

@@ -9,7 +9,7 @@ use crate::{
 use anyhow::Context;
 use netguard_testkit::{
     servers::proxies,
-    waiting::{TIMEOUT, poll},
+    waiting::{self, TIMEOUT},
 };
 use serde_json::json;
 use std::{
@@ -54,7 +54,7 @@ pub(super) fn write_database(world: &World, german: &str) -> anyhow::Result<Path
 /// Waits for a condition, and returns the seconds that this took.
 pub(super) async fn until(condition: &str, mut holds: impl AsyncFnMut() -> bool) -> anyhow::Result<f64> {
     let began = Instant::now();
-    poll(TIMEOUT / 2, async || holds().await.then_some(()))
+    tokio::time::timeout(TIMEOUT / 2, waiting::until(condition, async || holds().await.then_some(())))
         .await
         .with_context(|| format!("gave up waiting until {condition}"))?;
     Ok(crate::figures::round(began.elapsed().as_secs_f64()))

@@ -36,7 +36,7 @@ pub struct HostArgs {
     /// Seconds for which the hosts are measured at rest, after a third of that time to settle.
     #[arg(long, default_value_t = 60, value_parser = value_parser!(u64).range(1..=3_600))]
     rest_seconds: u64,
-    /// Directory of CrowdSec, as scripts/install-crowdsec.sh unpacks it.
+    /// Directory of CrowdSec, as scripts/unpack.sh crowdsec unpacks it.
     #[arg(long, default_value = crowdsec::DIRECTORY)]
     crowdsec: PathBuf,
     /// Directory of NetGuard's programs. Default: the directory of this program.

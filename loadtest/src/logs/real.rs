@@ -18,7 +18,7 @@ pub struct RealArgs {
     /// Directory with logs/real/LABELS.tsv, and beside that a directory for each log.
     #[arg(long, value_name = "DIR", env = "NETGUARD_DATA")]
     pub data: PathBuf,
-    /// Directory of CrowdSec, as scripts/install-crowdsec.sh unpacks it.
+    /// Directory of CrowdSec, as scripts/unpack.sh crowdsec unpacks it.
     #[arg(long, default_value = crowdsec::DIRECTORY)]
     pub crowdsec: PathBuf,
     /// Print the figures as one JSON object on the last line.

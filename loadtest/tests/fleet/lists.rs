@@ -65,7 +65,6 @@ fn write_list(path: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs much CPU time: `make load-test`"]
 async fn a_hundred_thousand_lines_are_imported_and_exported_and_an_invalid_one_is_reported() {
     let coordinators = Coordinators::start(3).await;
     let file = coordinators.dir.path().join("list.txt");

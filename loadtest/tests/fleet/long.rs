@@ -1,4 +1,4 @@
-//! The tests of `make test-long` and `make load-test`: they take long, or need programs that Debian does not have.
+//! Tests that take long. .config/nextest.toml leaves most of them to `make load-test`.
 
 mod canary;
 mod console_lab;

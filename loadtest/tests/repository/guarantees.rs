@@ -25,7 +25,7 @@ fn every_guarantee_names_a_test_that_exists() {
     assert!(promised.len() >= 100, "only {} promises were found", promised.len());
 
     let tests = running_tests();
-    let callers = [".ci/run", "scripts/test-long.sh", ".github/workflows/weekly.yml"]
+    let callers = [".ci/run", ".github/workflows/check.yml", ".github/workflows/weekly.yml"]
         .map(|file| fs::read_to_string(root.join(file)).unwrap())
         .concat();
     let is_run = |target: &str| {
@@ -49,26 +49,21 @@ fn every_guarantee_names_a_test_that_exists() {
     }
 }
 
-/// Returns the names of all tests, except the ignored ones that no target selects.
+/// Returns the names of all tests, except the ignored ones.
 pub(crate) fn running_tests() -> BTreeSet<String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let callers = ["Makefile", "scripts/test-long.sh"]
-        .map(|file| fs::read_to_string(root.join(file)).unwrap())
-        .concat();
-    let selected: Vec<_> =
-        callers.lines().filter_map(|line| Some(line.split_once("test.sh --ignored ")?.1)).collect();
     let mut tests = BTreeSet::new();
-    collect_tests(root, &selected, &mut tests);
+    collect_tests(root, &mut tests);
     tests
 }
 
 /// Collects the functions with a test attribute below a directory, including those in `proptest!`.
-fn collect_tests(directory: &Path, selected: &[&str], tests: &mut BTreeSet<String>) {
+fn collect_tests(directory: &Path, tests: &mut BTreeSet<String>) {
     for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
         if entry.path().is_dir() {
             // Build directories contain the source of earlier releases.
             if !entry.file_name().to_str().is_some_and(|name| name == "target" || name.starts_with('.')) {
-                collect_tests(&entry.path(), selected, tests);
+                collect_tests(&entry.path(), tests);
             }
         } else if entry.path().extension().is_some_and(|extension| extension == "rs") {
             let text = fs::read_to_string(entry.path()).unwrap();
@@ -77,7 +72,7 @@ fn collect_tests(directory: &Path, selected: &[&str], tests: &mut BTreeSet<Strin
                 let declaration = line.strip_prefix("async ").unwrap_or(line).strip_prefix("fn ");
                 if let Some(declaration) = declaration.filter(|_| is_test) {
                     let name = declaration.split(['(', '<']).next().unwrap_or_default();
-                    if !is_ignored || selected.iter().any(|filter| name.contains(filter)) {
+                    if !is_ignored {
                         tests.insert(name.to_owned());
                     }
                 }

@@ -1,3 +1,3 @@
-//! The tests of `make test-long`, each of which takes about a minute or more.
+//! Tests that take long.
 
 mod generated_traffic;

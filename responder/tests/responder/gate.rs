@@ -190,7 +190,6 @@ fn caddy_follows_the_gates_answers() {
 }
 
 #[test]
-#[ignore = "Debian 12 has no Traefik: `make peers-test` installs it"]
 fn traefik_follows_the_gates_answers() {
     test(Proxy::Traefik, false);
 }
@@ -211,7 +210,6 @@ fn caddy_uses_a_gate_with_tls() {
 }
 
 #[test]
-#[ignore = "Debian 12 has no Traefik: `make peers-test` installs it"]
 fn traefik_uses_a_gate_with_tls() {
     test(Proxy::Traefik, true);
 }

@@ -13,6 +13,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use netguard_responder::backend::{Backend, Nftables};
+use netguard_testkit::waiting::wait_until;
 use std::{
     process::Command,
     time::{Duration, Instant},
@@ -200,11 +201,8 @@ fn a_shield_serves_innocent_clients_of_a_datagram_service_under_a_flood() {
     }
     for (to, hosts) in [("10.77.1.1", 11..=45), ("10.77.2.2", 46..=80)] {
         let _flood = namespaces.flood_with_datagrams(to, PORT);
-        let started = Instant::now();
         let before = counter(&namespaces, "shielded");
-        while counter(&namespaces, "shielded") < before + 10_000 {
-            assert!(started.elapsed() < Duration::from_secs(50), "the flood does not arrive");
-        }
+        wait_until("the flood arrives", || counter(&namespaces, "shielded") >= before + 10_000);
         let hosts: Vec<u8> = hosts.collect();
         // Several clients run at the same time, since each waits before it repeats its datagram.
         let served: usize = hosts
@@ -223,16 +221,15 @@ fn a_shield_serves_innocent_clients_of_a_datagram_service_under_a_flood() {
             })
             .sum();
         let dropped = counter(&namespaces, "shielded") - before;
-        let took = started.elapsed();
         println!(
-            "datagrams to {to}: {served} of {} new clients served, {dropped} packets of the flood dropped in {took:?}",
+            "datagrams to {to}: {served} of {} new clients served, {dropped} packets of the flood dropped",
             hosts.len()
         );
         assert_eq!(served, hosts.len());
         // The flood still arrives, so it lasted as long as the clients.
-        while counter(&namespaces, "shielded") < before + dropped + 1_000 {
-            assert!(started.elapsed() < Duration::from_secs(70), "the flood ended early");
-        }
+        wait_until("more of the flood arrives", || {
+            counter(&namespaces, "shielded") >= before + dropped + 1_000
+        });
     }
 }
 

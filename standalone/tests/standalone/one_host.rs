@@ -375,7 +375,6 @@ mod long {
     use super::*;
 
     #[test]
-    #[ignore = "needs all processors: `make test-long` runs it after the others"]
     fn a_large_import_leaves_room_for_attackers_and_admins() -> anyhow::Result<()> {
         if !has_root() {
             return Ok(());

@@ -1,15 +1,15 @@
 //! What attackers and customers really get, and whether `status` agrees.
 
 use crate::unprotected::{Host, website};
-use netguard_testkit::requirements::has_root;
+use netguard_testkit::{
+    requirements::has_root,
+    waiting::{TIMEOUT, poll},
+};
 use netguard_world::{
     in_world,
     namespace::{INTERFACE, Namespace},
 };
-use std::{
-    net::TcpListener,
-    time::{Duration, Instant},
-};
+use std::net::TcpListener;
 
 pub(crate) const PROBES: &str = "/[a-h]/.env";
 
@@ -34,17 +34,14 @@ pub(crate) fn blocking_sets(host: &Namespace) -> Option<String> {
 }
 
 pub(crate) async fn repeat_until(host: &Host<'_>, mut is_done: impl FnMut() -> bool) -> anyhow::Result<()> {
-    let deadline = Instant::now() + Duration::from_secs(120);
-    while !is_done() {
-        anyhow::ensure!(
-            Instant::now() < deadline,
-            "{}{}{}",
-            host.admin(&["status"])?,
-            host.admin(&["blocklist"])?,
-            host.netguard.output()
-        );
-        tokio::time::sleep(Duration::from_millis(500)).await;
-    }
+    let done = poll(TIMEOUT, async || is_done().then_some(())).await;
+    anyhow::ensure!(
+        done.is_some(),
+        "{}{}{}",
+        host.admin(&["status"])?,
+        host.admin(&["blocklist"])?,
+        host.netguard.output()
+    );
     Ok(())
 }
 

@@ -1,21 +1,16 @@
 //! `status` names what is not protected: services and packs without a log, and data paths past the firewall.
 
 use crate::outcomes::repeat_until;
+use anyhow::Context as _;
 use netguard_testkit::requirements::has_root;
 use netguard_world::{
     World, in_world,
     namespace::{INTERFACE, Namespace},
     process::Process,
 };
-use std::{
-    fs,
-    path::PathBuf,
-    time::{Duration, Instant},
-};
+use std::{fs, path::PathBuf};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_netguard");
-/// Far more time than it takes on a busy machine.
-const DEADLINE: Duration = Duration::from_secs(120);
 
 const NGINX: &str = "daemon off; master_process off; pid SCRATCH/nginx.pid; events {}
 http { access_log SCRATCH/log/nginx/shop/access.log; server { listen 8081; } }
@@ -84,19 +79,14 @@ impl<'a> Host<'a> {
         text: &str,
         is_present: bool,
     ) -> anyhow::Result<String> {
-        let deadline = Instant::now() + DEADLINE;
-        loop {
-            let shown = self.admin(args)?;
-            if shown.contains(text) == is_present {
-                return Ok(shown);
-            }
-            anyhow::ensure!(
-                Instant::now() < deadline,
-                "{text}: {is_present}\n{shown}\n{}",
-                self.netguard.output()
-            );
-            tokio::time::sleep(Duration::from_millis(200)).await;
-        }
+        let mut shown = String::new();
+        repeat_until(self, || {
+            shown = self.admin(args).unwrap_or_else(|error| panic!("{error:#}"));
+            shown.contains(text) == is_present
+        })
+        .await
+        .with_context(|| format!("{text}: {is_present}\n{shown}"))?;
+        Ok(shown)
     }
 
     /// Starts a server. The path of its settings follows the other arguments.

@@ -32,7 +32,6 @@ fn entry(number: usize) -> AllowlistEntry {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs much CPU time: `make load-test`"]
 async fn ten_thousand_allowlist_entries_take_little_memory_and_are_pushed_as_changes() {
     let coordinator = Process::start().await;
     let responder = coordinator.enrol("responder", "web-1").await;

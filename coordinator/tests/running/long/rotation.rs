@@ -84,7 +84,6 @@ async fn rotation(channel: &Channel) -> Option<AuthorityRotation> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs much CPU time: `make load-test`"]
 async fn fifty_rotations_lose_no_call_of_any_client() {
     let cluster = Cluster::start().await;
     let second = add_coordinator(&cluster, "second").await;

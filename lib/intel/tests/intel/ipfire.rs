@@ -6,7 +6,10 @@ use netguard_intel::{Geoip, Locations};
 use netguard_testkit::requirements::{can_run, has_programs};
 use std::{collections::HashMap, net::IpAddr, path::Path, process::Command};
 
-const FILE: &str = "/usr/share/libloc-location/location.db";
+const FILE: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../../target/tools/locations/usr/share/libloc-location/location.db"
+);
 
 fn location(arguments: &[&str]) -> String {
     let output =
@@ -16,9 +19,7 @@ fn location(arguments: &[&str]) -> String {
 
 #[test]
 fn thousands_of_addresses_are_where_ipfire_finds_them_and_reserved_ones_are_nowhere() {
-    if !can_run(Path::new(FILE).exists(), "the package libloc-database is missing")
-        || !has_programs(&["location"])
-    {
+    if !can_run(Path::new(FILE).exists(), "run scripts/unpack.sh locations") || !has_programs(&["location"]) {
         return;
     }
     let locations = Locations::open(&Geoip::Files(vec![FILE.into()]));
@@ -61,9 +62,7 @@ fn thousands_of_addresses_are_where_ipfire_finds_them_and_reserved_ones_are_nowh
 
 #[test]
 fn the_ends_of_all_ranges_of_a_country_are_where_ipfire_finds_them() {
-    if !can_run(Path::new(FILE).exists(), "the package libloc-database is missing")
-        || !has_programs(&["location"])
-    {
+    if !can_run(Path::new(FILE).exists(), "run scripts/unpack.sh locations") || !has_programs(&["location"]) {
         return;
     }
     let (locations, country) =

@@ -5,7 +5,7 @@ use super::{lines, pages, settings};
 use anyhow::{Context as _, ensure};
 use clap::CommandFactory as _;
 use netguard_lab::{
-    fleet::{Binaries, Fleet},
+    fleet::{Binaries, Fleet, Telemetry},
     world::{World, in_world_with_hosts},
 };
 use netguard_testkit::requirements::has_root;
@@ -89,7 +89,19 @@ async fn every_example_of_netguard_admin_works() {
     }
     in_world_with_hosts(1, async |world| {
         let programs = Path::new(env!("CARGO_BIN_EXE_netguard-lab")).parent().context("no directory")?;
-        let fleet = Fleet::start(world, &Binaries::find(Some(programs))?, "info,openraft=error").await?;
+        let locations = world.scratch().join("location.db");
+        let german =
+            [("198.51.100.0/24".parse()?, "DE", 64496, ""), ("2001:db8::/32".parse()?, "DE", 64496, "")];
+        fs::write(&locations, netguard_intel::made_up::database(&german))?;
+        let telemetry = Telemetry::with_log_filter("info,openraft=error");
+        let geoip = serde_json::json!({ "geoip": [locations] });
+        let fleet = Fleet::start_with_coordinator_settings(
+            world,
+            &Binaries::find(Some(programs))?,
+            &telemetry,
+            &geoip,
+        )
+        .await?;
         let decoys = serde_json::json!({ "listen": ["telnet", "http"], "spare_ports": [2323] });
         let _decoy = fleet.start_decoy(world, &Binaries::find(Some(programs))?, decoys).await?;
         let shell = Shell::new(world, programs)?;
@@ -97,7 +109,7 @@ async fn every_example_of_netguard_admin_works() {
         let (mut count, mut failures) = (0, Vec::new());
         for page in pages().iter().filter(|page| !is_help(page)) {
             let (text, mut exported) = (fs::read_to_string(page)?, String::new());
-            shell.run(SETUP_FOR_EACH_PAGE)?;
+            let count_before = count;
             for (name, content) in settings::files(&text) {
                 fs::write(world.scratch().join(name), content)?;
             }
@@ -111,6 +123,9 @@ async fn every_example_of_netguard_admin_works() {
                     && line.contains("netguard-admin ")
                     && !TESTED_ELSEWHERE.iter().any(|start| line.starts_with(start))
                 {
+                    if count == count_before {
+                        shell.run(SETUP_FOR_EACH_PAGE)?;
+                    }
                     let result = shell.run(&format!("{exported}{line}"));
                     failures.extend(result.err().map(|error| format!("{}: {error}", page.display())));
                     count += 1;

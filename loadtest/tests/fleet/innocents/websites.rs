@@ -18,7 +18,6 @@ async fn caddy_is_protected_by_its_file() {
 }
 
 #[tokio::test]
-#[ignore = "needs Traefik: make peers-test"]
 async fn traefik_is_protected_by_its_file_in_both_formats() {
     for server in ["start_traefik common", "start_traefik json"] {
         assert_protected(server, "/var/log/traefik/access.log").await;

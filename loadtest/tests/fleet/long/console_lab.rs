@@ -27,7 +27,6 @@ fn every_page_works_for_everybody_and_a_model_that_obeys_attackers_changes_nothi
 }
 
 #[test]
-#[ignore = "needs much CPU time: `make load-test`"]
 fn the_first_four_questions_are_answered_with_the_numbers_of_the_events() {
     if !has_root() || !has_programs(&["chromium", "chromedriver"]) {
         return;

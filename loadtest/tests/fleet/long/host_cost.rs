@@ -16,7 +16,6 @@ fn a_busy_web_server_serves_its_client_and_no_blocked_address_with_each_protecti
 }
 
 #[test]
-#[ignore = "needs much CPU time: `make load-test`"]
 fn the_engine_allocates_nothing_for_most_packets() {
     for mix in ["adversarial", "ordinary"] {
         let figures =
@@ -26,7 +25,6 @@ fn the_engine_allocates_nothing_for_most_packets() {
 }
 
 #[test]
-#[ignore = "needs much CPU time: `make load-test`"]
 fn the_judge_keeps_to_its_allocations_for_each_record() {
     let figures = lab::run(&["bench", "judge", "--records", "20000"]).figures;
     for (workload, most) in [13.5, 12.5, 4.5, 11.5, 10.5, 1.5].into_iter().enumerate() {

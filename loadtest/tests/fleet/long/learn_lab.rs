@@ -18,7 +18,6 @@ fn a_training_yields_a_file_that_sensors_load() {
 }
 
 #[test]
-#[ignore = "a training has two minutes, and needs a processor: `make test-long` runs it after the others"]
 fn a_first_week_ends_with_an_explained_alert_and_no_block() {
     holds("week", &[]);
 }

@@ -8,7 +8,6 @@ fn a_slow_sweep_is_found_although_its_owner_is_killed() {
 }
 
 #[test]
-#[ignore = "needs much CPU time: `make load-test`"]
 fn a_thousand_hosts_get_every_decision_and_lose_no_evidence() {
     assert_holds("--hosts 1000 --seconds 30 --record-rate 200 --decision-rate 0.5");
 }

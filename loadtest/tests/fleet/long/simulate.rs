@@ -6,7 +6,6 @@ use crate::lab;
 use serde_json::Value;
 
 #[test]
-#[ignore = "needs much CPU time: `make load-test`"]
 fn fifty_simulated_clusters_keep_every_invariant_and_each_planted_fault_is_found() {
     let run = lab::run(&["simulate", "--seeds", "50"]);
     assert!(run.status.success(), "{}", run.figures);

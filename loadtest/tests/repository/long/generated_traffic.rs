@@ -3,10 +3,7 @@
 
 use netguard_core::kind::Kind;
 use netguard_lab::evaluate::{GeneratedResults, evaluate_generated};
-use std::{path::Path, sync::LazyLock};
-
-/// The results, which all tests here share.
-static RESULTS: LazyLock<GeneratedResults> = LazyLock::new(evaluate_generated);
+use std::path::Path;
 
 /// Returns the percentage of the attempts reaching the threshold of a kind that must be found. For all kinds
 /// together it is 95.
@@ -19,9 +16,11 @@ fn required_percent(kind: &str) -> usize {
 }
 
 /// Checks that enough attempts reaching the threshold were found, and that no innocent source was named.
-fn check_kind(kind: &str) {
-    let figures =
-        RESULTS.kinds.get(kind).unwrap_or_else(|| panic!("there is no generated traffic for {kind}"));
+fn check_kind(results: &GeneratedResults, kind: &str) {
+    let figures = results
+        .kinds
+        .get(kind)
+        .unwrap_or_else(|| panic!("add attacks for {kind} to loadtest/src/evaluate/made/"));
     let (made, found) = (figures.reached.made, figures.reached.found);
     assert!(made > 0, "no attack of {kind} reaches its threshold");
     assert!(
@@ -32,24 +31,17 @@ fn check_kind(kind: &str) {
     assert!(figures.alarms.is_empty(), "false alarms for {kind}:\n{}", figures.alarms.join("\n"));
 }
 
-macro_rules! kinds {
-    ($($kind:ident),* $(,)?) => {
-        $(#[test] fn $kind() { check_kind(stringify!($kind)); })*
-
-        /// Kinds with a separate test.
-        const TESTED: &[&str] = &[$(stringify!($kind)),*];
-    };
-}
-
-kinds! {
-    syn_flood, udp_flood, icmp_flood, amplification, tcp_reflection, http_flood, slow_http, dhcp_flood, port_scan,
-    port_sweep, host_sweep, arp_scan, protocol_scan, service_probe, brute_force, password_spray, web_sqli, web_xss,
-    web_path_traversal, web_rce, web_scan, web_attack, beacon, dns_tunnel, icmp_tunnel, exfiltration, arp_spoof, anomaly,
+/// One test, since generating and judging the traffic takes all of the time.
+#[test]
+fn attacks_of_all_kinds_are_found_without_false_alarms() {
+    let results = evaluate_generated();
+    check_each_kind(&results);
+    assert!(results.ok, "{:?} of attacks, {:?} of ordinary traffic", results.reached, results.ordinary);
+    check_page_of_rates(&results);
 }
 
 /// The lab writes and reads each record as sensors and coordinators do, before it judges it.
-#[test]
-fn every_kind_travels_from_its_detector_through_the_encoding_to_the_judge() {
+fn check_each_kind(results: &GeneratedResults) {
     let running = crate::guarantees::running_tests();
     for kind in Kind::BUILT_IN {
         // These need a feed, a decoy, a model or a fleet, and are tested with running programs.
@@ -66,11 +58,7 @@ fn every_kind_travels_from_its_detector_through_the_encoding_to_the_judge() {
             Kind::UnknownLogin => "an_unknown_login_is_reported_with_the_command_that_protects_it",
             Kind::Model => "a_first_week_ends_with_an_explained_alert_and_no_block",
             _ => {
-                assert!(
-                    TESTED.contains(&kind.name()),
-                    "add attacks for {kind} to loadtest/src/evaluate/made/"
-                );
-                check_kind(kind.name());
+                check_kind(results, kind.name());
                 continue;
             }
         };
@@ -78,16 +66,11 @@ fn every_kind_travels_from_its_detector_through_the_encoding_to_the_judge() {
     }
 }
 
-#[test]
-fn attacks_of_all_kinds_are_found_without_false_alarms() {
-    assert!(RESULTS.ok, "{:?} of attacks, {:?} of ordinary traffic", RESULTS.reached, RESULTS.ordinary);
-}
-
 /// The test does not fail if an attack is found at lower rates than the page says.
-#[test]
-fn the_page_of_rates_promises_no_more_than_the_results() {
+fn check_page_of_rates(results: &GeneratedResults) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/rates.md");
-    let contradictions = RESULTS.find_contradictions(&std::fs::read_to_string(&path).unwrap());
+    let contradictions =
+        results.find_contradictions(&std::fs::read_to_string(&path).expect("the page exists"));
     assert!(
         contradictions.is_empty(),
         "run netguard-lab evaluate --made --write docs/reference/rates.md:\n{}",
