@@ -74,7 +74,7 @@ decoy_greets 23
 say "purge leaves only the backups, and the sensor's account, for which logs have ACLs"
 install -D /etc/hostname /var/lib/netguard/standalone/coordinator/backups/daily.backup
 dpkg -P netguard
-cmp /etc/hostname /var/backups/netguard/backups/daily.backup || fail "the purge has deleted a backup"
+cmp /etc/hostname /var/backups/netguard/standalone/coordinator/backups/daily.backup || fail "the purge has deleted a backup"
 rm -r /var/backups/netguard
 # The admin has created this directory, and its files are the admin's data.
 compgen -G '/srv/netguard/events/*/*.parquet' >/dev/null || fail "the purge has removed the Parquet files"
