@@ -5,7 +5,8 @@
 # separate network namespaces, once with each store. The cluster decides about real attacks, and the script uses every
 # command that stores something, except those that need a wrong clock or an OpenID Connect provider. Afterwards, the
 # fixtures have the files without keys and certificates, and the output of this version's `netguard-admin` as JSON.
-# Needs root, and lz4, nginx, nmap and hping3. Takes five minutes.
+# Needs root, and lz4, nginx, nmap and hping3. Takes five minutes. Run nothing beside it: on a busy machine, an
+# alert can end between the listing and the stop.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 here=$PWD/scripts
