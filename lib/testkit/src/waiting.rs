@@ -11,8 +11,10 @@ pub const TIMEOUT: Duration = Duration::from_secs(180);
 const SHORTEST_PAUSE: Duration = Duration::from_millis(2);
 /// The shortest pause after a costly attempt. Starting an unoptimised program takes half as long.
 const COSTLY_PAUSE: Duration = Duration::from_millis(100);
-/// The pause after ten seconds of waiting.
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+/// The pause after two seconds of waiting. It stays short, since some conditions advance only with each attempt.
+const LONGEST_PAUSE: Duration = Duration::from_millis(200);
+/// The longest pause after a costly attempt.
+const LONGEST_COSTLY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Returns the pause before the next attempt. It grows, so that a long wait leaves the processor to what it waits for.
 fn pause(waited: Duration) -> Duration {
@@ -58,6 +60,6 @@ pub async fn poll<T>(limit: Duration, mut attempt: impl AsyncFnMut() -> Option<T
         if value.is_some() || began.elapsed() >= limit {
             return value;
         }
-        tokio::time::sleep(pause(began.elapsed()).max(COSTLY_PAUSE)).await;
+        tokio::time::sleep((began.elapsed() / 10).clamp(COSTLY_PAUSE, LONGEST_COSTLY_PAUSE)).await;
     }
 }
