@@ -1,24 +1,22 @@
 //! The command line of `netguard-console`.
 
 use crate::{app, config::ConsoleConfig, self_test, server::until_enrolled};
-use anyhow::Context as _;
 use clap::{Args, Parser, Subcommand};
 use listenfd::ListenFd;
-use netguard_client::{enrolment::enrol_client, known_coordinators};
+use netguard_client::known_coordinators;
 use netguard_core::identity::Role;
 use netguard_daemon::{
     config,
-    drain::Drain,
-    joining::{JoinOptions, PodOptions},
+    joining::{EnrolOptions, PodOptions},
     privileges::{Needs, Restrictions, restrict},
-    program, remark,
+    program,
     self_test::SelfTestOptions,
-    service_manager, telemetry,
+    telemetry,
 };
 use std::ffi::OsString;
 use std::{
     net::{SocketAddr, TcpListener},
-    path::{Path, PathBuf},
+    path::PathBuf,
     process::ExitCode,
     time::Duration,
 };
@@ -48,10 +46,7 @@ enum Command {
 #[derive(Debug, Args)]
 struct Enroll {
     #[command(flatten)]
-    joining: JoinOptions,
-    /// The id to request for this host; the token may prescribe another [default: the host name]
-    #[arg(long)]
-    id: Option<String>,
+    options: EnrolOptions,
     /// Directory for the console's identity
     #[arg(long, env = "NETGUARD_CONSOLE_DATA_DIR", default_value = "/var/lib/netguard/console")]
     data_dir: PathBuf,
@@ -103,15 +98,7 @@ impl Cli {
     /// Runs the command. `socket` is a port that another program has opened for this one.
     pub async fn run(self, socket: Option<TcpListener>) -> anyhow::Result<()> {
         match self.command {
-            Command::Enroll(args) => {
-                let (id, directory) = (args.id.as_deref(), args.data_dir.join("identity"));
-                let request = async |server: &str, credential| {
-                    enrol_client(server, credential, Role::Console, id, &directory).await
-                };
-                let identity = args.joining.enrol(&directory, request).await?;
-                remark!("enrolled as {} in {}", identity.spiffe.uri, args.data_dir.display());
-                Ok(())
-            }
+            Command::Enroll(args) => args.options.run(Role::Console, &args.data_dir).await,
             Command::Run(args) => args.run(socket).await,
         }
     }
@@ -148,26 +135,16 @@ impl Run {
         }
         let (config, _telemetry) = prepared?;
         restrictions.log();
-        let drain = Drain::new();
-        drain.on_signals().context("cannot listen for signals")?;
-        tokio::select! {
-            enrolled = until_enrolled(&config, &pod, &drain) => enrolled?,
-            () = drain.started() => return Ok(()),
-        }
-        let Some(running) =
-            drain.unless_draining(app::run(config, socket, drain.clone())).await.transpose()?
-        else {
-            return Ok(());
-        };
-        service_manager::report_state(&running.ready, &drain);
-        drain.started().await;
-        drain.finish(DRAIN).await.map_err(|left| anyhow::anyhow!("{left} tasks did not stop in time"))
+        program::serve(DRAIN, async |drain| {
+            until_enrolled(&config, &pod, &drain).await?;
+            Ok(app::run(config, socket, drain).await?.ready)
+        })
+        .await
     }
 
     /// Returns the configuration file's settings, overridden by the flags.
     fn merged_config(self) -> anyhow::Result<ConsoleConfig> {
-        let default = Path::new(CONFIG);
-        let mut merged = match self.config.as_deref().or_else(|| default.exists().then_some(default)) {
+        let mut merged = match config::chosen_file(self.config.as_deref(), CONFIG) {
             Some(path) => config::load(path)?,
             None => ConsoleConfig::default(),
         };

@@ -236,8 +236,7 @@ async fn run(args: RunArgs) -> anyhow::Result<()> {
     }
     let (config, _telemetry) = prepared?;
     restrictions.log();
-    let drain = Drain::new();
-    drain.on_signals().context("cannot receive signals")?;
+    let drain = Drain::on_signals()?;
     netguard_cluster::recover::finish(&config.data_dir)?;
     recover_at_start(Recovery::from_own_data(&config.data_dir, &config.advertise, config.store)).await;
     if let Some(kubernetes) = &config.kubernetes {

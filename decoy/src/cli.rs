@@ -5,19 +5,17 @@ use crate::{
     config::{CAPABILITIES, DATA_DIR, DecoyConfig, Decoys, KeepFiles, Listener},
     learning, self_test, worker,
 };
-use anyhow::Context as _;
 use clap::{Args, Parser, Subcommand};
-use netguard_client::{enrolment::enrol_client, known_coordinators};
+use netguard_client::known_coordinators;
 use netguard_core::identity::Role;
 use netguard_daemon::{
     config,
     drain::Drain,
-    joining::{JoinOptions, PodOptions, Waiting},
+    joining::{EnrolOptions, PodOptions},
     metrics::{self, Metrics},
     privileges::{Needs, Programs, Restrictions, Sandbox, restrict},
     program, remark,
     self_test::SelfTestOptions,
-    service_manager,
     telemetry::{self, TelemetryConfig},
 };
 use std::{
@@ -27,7 +25,7 @@ use std::{
     process::ExitCode,
     time::Duration,
 };
-use tokio::{runtime::Builder, sync::watch};
+use tokio::runtime::Builder;
 
 const PROGRAM: &str = "netguard-decoy";
 /// The configuration file if none is given.
@@ -50,10 +48,7 @@ enum Command {
     /// Join a cluster with a token from `netguard-admin token create --role decoy`
     Enroll {
         #[command(flatten)]
-        joining: JoinOptions,
-        /// The id to request for this host; the token may prescribe another [default: the host name]
-        #[arg(long)]
-        id: Option<String>,
+        options: EnrolOptions,
         /// Directory for the decoy's identity
         #[arg(long, env = "NETGUARD_DECOY_DATA_DIR", default_value = DATA_DIR)]
         data_dir: PathBuf,
@@ -135,15 +130,9 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
             let default = if Path::new(STANDALONE_DIR).is_dir() { STANDALONE_DIR } else { DATA_DIR };
             learning::learn(&logs, data_dir.as_deref().unwrap_or(Path::new(default)))
         }),
-        Command::Enroll { joining, id, data_dir } => program::run(PROGRAM, runtime, async {
-            let directory = data_dir.join("identity");
-            let request = async |server: &str, credential| {
-                enrol_client(server, credential, Role::Decoy, id.as_deref(), &directory).await
-            };
-            let identity = joining.enrol(&directory, request).await?;
-            remark!("enrolled as {} in {}", identity.spiffe.uri, data_dir.display());
-            Ok(())
-        }),
+        Command::Enroll { options, data_dir } => {
+            program::run(PROGRAM, runtime, options.run(Role::Decoy, &data_dir))
+        }
     }
 }
 
@@ -159,30 +148,18 @@ impl Run {
         let restrictions = give_up_rights(config.sandbox, &config.data_dir, &config.decoys);
         let _telemetry = telemetry::init(PROGRAM, &config.telemetry)?;
         restrictions.log();
-        let drain = drain_on_signals()?;
-        let (directory, waiting) =
-            (config.data_dir.join("identity"), watch::Sender::new(Waiting::Coordinator));
-        let request = async |server: &str, credential| {
-            enrol_client(server, credential, Role::Decoy, None, &directory).await
-        };
-        let health = (config.metrics, Metrics::new(PROGRAM, env!("CARGO_PKG_VERSION")));
-        tokio::select! {
-            enrolled = self.pod.enrol(&directory, &config.coordinators, health, &waiting, request) => {
-                enrolled.with_context(|| format!("metrics on {}", config.metrics))?;
-            }
-            () = drain.started() => return Ok(()),
-        }
-        metrics::wait_for_ports();
-        let Some(running) = drain.unless_draining(app::run(config, drain.clone())).await.transpose()? else {
-            return Ok(());
-        };
-        service_manager::report_state(&running.ready, &drain);
-        finish(&drain).await
+        program::serve(DRAIN, async |drain| {
+            let health = (config.metrics, Metrics::new(PROGRAM, env!("CARGO_PKG_VERSION")));
+            self.pod.enrol(Role::Decoy, &config.data_dir, &config.coordinators, health, |_| ()).await?;
+            metrics::wait_for_ports();
+            Ok(app::run(config, drain).await?.ready)
+        })
+        .await
     }
 
     /// Returns the configuration file's settings, overridden by the flags.
     fn merged_config(&self) -> anyhow::Result<DecoyConfig> {
-        let file = self.config.as_deref().or(Some(Path::new(CONFIG)).filter(|default| default.exists()));
+        let file = config::chosen_file(self.config.as_deref(), CONFIG);
         let mut merged: DecoyConfig = file.map(config::load).transpose()?.unwrap_or_default();
         if !self.coordinators.is_empty() {
             merged.coordinators.clone_from(&self.coordinators);
@@ -209,10 +186,10 @@ impl Try {
             &TelemetryConfig { log: Some("warn".to_owned()), ..TelemetryConfig::default() },
         )?;
         restrictions.log();
-        let drain = drain_on_signals()?;
+        let drain = Drain::on_signals()?;
         let listeners = app::run_alone(decoys, self.data_dir, self.is_static, &drain)?;
         remark!("listening on {}", app::names(&listeners));
-        finish(&drain).await
+        program::finish(&drain, DRAIN).await
     }
 }
 
@@ -223,14 +200,4 @@ fn give_up_rights(sandbox: Sandbox, directory: &Path, decoys: &Decoys) -> Restri
         ..Needs::of(Vec::new(), vec![directory.to_owned()])
     };
     restrict(sandbox, &needs, || decoys.read_certificate().is_ok())
-}
-
-fn drain_on_signals() -> anyhow::Result<Drain> {
-    let drain = Drain::new();
-    drain.on_signals().context("cannot listen for signals")?;
-    Ok(drain)
-}
-
-async fn finish(drain: &Drain) -> anyhow::Result<()> {
-    drain.finish(DRAIN).await.map_err(|left| anyhow::anyhow!("{left} tasks did not stop in time"))
 }

@@ -1,29 +1,21 @@
 //! The command line of `netguard-relay`.
 
 use crate::{app, config::RelayConfig, self_test};
-use anyhow::Context as _;
 use clap::{Args, Parser, Subcommand};
-use netguard_client::{enrolment::enrol_client, known_coordinators};
+use netguard_client::known_coordinators;
 use netguard_core::identity::Role;
 use netguard_daemon::{
     config,
-    drain::Drain,
-    joining::{JoinOptions, PodOptions, Waiting},
+    joining::{EnrolOptions, PodOptions},
     metrics::{self, Metrics},
     privileges::{Needs, Restrictions, restrict},
-    program, remark,
+    program,
     self_test::SelfTestOptions,
-    service_manager, telemetry,
+    telemetry,
 };
 use std::ffi::OsString;
-use std::{
-    net::SocketAddr,
-    path::{Path, PathBuf},
-    process::ExitCode,
-    time::Duration,
-};
+use std::{net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
 use tokio::runtime::Builder;
-use tokio::sync::watch;
 
 /// The configuration file if none is given.
 const CONFIG: &str = "/etc/netguard/relay.yaml";
@@ -49,10 +41,7 @@ enum Command {
 #[derive(Debug, Args)]
 struct Enroll {
     #[command(flatten)]
-    joining: JoinOptions,
-    /// The id to request for this host; the token may prescribe another [default: the host name]
-    #[arg(long)]
-    id: Option<String>,
+    options: EnrolOptions,
     /// Directory for the relay's identity
     #[arg(long, env = "NETGUARD_RELAY_DATA_DIR", default_value = "/var/lib/netguard/relay")]
     data_dir: PathBuf,
@@ -96,15 +85,7 @@ impl Cli {
     /// Runs the command.
     pub async fn run(self) -> anyhow::Result<()> {
         match self.command {
-            Command::Enroll(args) => {
-                let (id, directory) = (args.id.as_deref(), args.data_dir.join("identity"));
-                let request = async |server: &str, credential| {
-                    enrol_client(server, credential, Role::Relay, id, &directory).await
-                };
-                let identity = args.joining.enrol(&directory, request).await?;
-                remark!("enrolled as {} in {}", identity.spiffe.uri, args.data_dir.display());
-                Ok(())
-            }
+            Command::Enroll(args) => args.options.run(Role::Relay, &args.data_dir).await,
             Command::Run(args) => args.run().await,
         }
     }
@@ -139,25 +120,18 @@ impl Run {
         }
         let (config, _telemetry) = prepared?;
         restrictions.log();
-        let drain = Drain::new();
-        drain.on_signals().context("cannot listen for signals")?;
-        tokio::select! {
-            enrolled = until_enrolled(&config, &pod) => enrolled?,
-            () = drain.started() => return Ok(()),
-        }
-        metrics::wait_for_ports();
-        let Some(running) = drain.unless_draining(app::run(config, drain.clone())).await.transpose()? else {
-            return Ok(());
-        };
-        service_manager::report_state(&running.ready, &drain);
-        drain.started().await;
-        drain.finish(DRAIN).await.map_err(|left| anyhow::anyhow!("{left} tasks did not stop in time"))
+        program::serve(DRAIN, async |drain| {
+            let health = (config.metrics, Metrics::new("netguard-relay", env!("CARGO_PKG_VERSION")));
+            pod.enrol(Role::Relay, &config.data_dir, &config.coordinators, health, |_| ()).await?;
+            metrics::wait_for_ports();
+            Ok(app::run(config, drain).await?.ready)
+        })
+        .await
     }
 
     /// Returns the configuration file's settings, overridden by the flags.
     fn merged_config(self) -> anyhow::Result<RelayConfig> {
-        let default = Path::new(CONFIG);
-        let mut merged = match self.config.as_deref().or_else(|| default.exists().then_some(default)) {
+        let mut merged = match config::chosen_file(self.config.as_deref(), CONFIG) {
             Some(path) => RelayConfig { file: Some(path.to_owned()), ..config::load(path)? },
             None => RelayConfig::default(),
         };
@@ -169,17 +143,4 @@ impl Run {
         merged.metrics = self.listen_metrics.unwrap_or(merged.metrics);
         Ok(merged)
     }
-}
-
-/// Enrols a relay that runs in a pod and is not enrolled yet, however long that takes.
-///
-/// Errors: the port for health checks is in use.
-async fn until_enrolled(config: &RelayConfig, pod: &PodOptions) -> anyhow::Result<()> {
-    let (directory, waiting) = (config.data_dir.join("identity"), watch::Sender::new(Waiting::Coordinator));
-    let enrol_at = async |server: &str, credential| {
-        enrol_client(server, credential, Role::Relay, None, &directory).await
-    };
-    let health = (config.metrics, Metrics::new("netguard-relay", env!("CARGO_PKG_VERSION")));
-    let enrolled = pod.enrol(&directory, &config.coordinators, health, &waiting, enrol_at).await;
-    enrolled.with_context(|| format!("metrics on {}", config.metrics))
 }

@@ -15,11 +15,11 @@ use crate::{
 use anyhow::Context as _;
 use clap::{Args, Parser, Subcommand};
 use emergency_stop::{Directories, Uninstall};
-use netguard_client::{enrolment::enrol_client, known_coordinators};
+use netguard_client::known_coordinators;
 use netguard_core::{identity::Role, net::Prefix};
 use netguard_daemon::{
-    config, drain::Drain, joining::JoinOptions, privileges::Restrictions, program, remark, say,
-    self_test::SelfTestOptions, service_manager, telemetry,
+    config, joining::EnrolOptions, privileges::Restrictions, program, say, self_test::SelfTestOptions,
+    telemetry,
 };
 use preflight::PreflightArgs;
 use std::ffi::OsString;
@@ -101,10 +101,7 @@ struct Restore {
 #[derive(Debug, Args)]
 struct Enroll {
     #[command(flatten)]
-    joining: JoinOptions,
-    /// The id to request for this host; the token may prescribe another [default: the host name]
-    #[arg(long)]
-    id: Option<String>,
+    options: EnrolOptions,
     /// Directory for the responder's identity and state
     #[arg(long, env = "NETGUARD_RESPONDER_DATA_DIR", default_value = "/var/lib/netguard/responder")]
     data_dir: PathBuf,
@@ -159,15 +156,7 @@ impl Cli {
     /// Runs the command.
     pub async fn run(self) -> anyhow::Result<()> {
         match self.command {
-            Command::Enroll(args) => {
-                let (id, directory) = (args.id.as_deref(), args.data_dir.join("identity"));
-                let request = async |server: &str, credential| {
-                    enrol_client(server, credential, Role::Responder, id, &directory).await
-                };
-                let identity = args.joining.enrol(&directory, request).await?;
-                remark!("enrolled as {} in {}", identity.spiffe.uri, args.data_dir.display());
-                Ok(())
-            }
+            Command::Enroll(args) => args.options.run(Role::Responder, &args.data_dir).await,
             Command::Run(args) => args.run().await,
             Command::Panic(places) | Command::Flush(places) => places.stop().await,
             Command::Resume(places) => places.resume().await,
@@ -207,8 +196,7 @@ impl Restore {
 
 /// Loads the given configuration file, or the default one if it exists.
 fn load_config(named: Option<&Path>) -> anyhow::Result<ResponderConfig> {
-    let default = Path::new(CONFIG);
-    let Some(path) = named.or_else(|| default.exists().then_some(default)) else {
+    let Some(path) = config::chosen_file(named, CONFIG) else {
         return Ok(ResponderConfig::default());
     };
     let loaded: ResponderConfig = config::load(path)?;
@@ -241,14 +229,7 @@ impl Run {
         }
         let (config, _telemetry) = prepared?;
         restrictions.log();
-        let drain = Drain::new();
-        drain.on_signals().context("cannot listen for signals")?;
-        let Some(running) = drain.unless_draining(app::run(config, drain.clone())).await.transpose()? else {
-            return Ok(());
-        };
-        service_manager::report_state(&running.ready, &drain);
-        drain.started().await;
-        drain.finish(DRAIN).await.map_err(|left| anyhow::anyhow!("{left} tasks did not stop in time"))
+        program::serve(DRAIN, async |drain| Ok(app::run(config, drain).await?.ready)).await
     }
 
     /// Returns the configuration file's settings, overridden by the flags.

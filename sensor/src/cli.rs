@@ -12,12 +12,11 @@ use crate::{
     records::{RecordFormat, RecordType},
     self_test,
 };
-use anyhow::Context as _;
 use clap::{Args, Parser, Subcommand};
-use netguard_client::{enrolment::enrol_client, known_coordinators};
+use netguard_client::known_coordinators;
 use netguard_core::identity::Role;
 use netguard_daemon::{
-    drain::Drain, joining::JoinOptions, privileges::Restrictions, program, remark,
+    drain::Drain, joining::EnrolOptions, privileges::Restrictions, program, remark,
     self_test::SelfTestOptions, service_manager, telemetry, terminal::ignore_closed_pipe,
 };
 use std::ffi::OsString;
@@ -85,10 +84,7 @@ enum Command {
 #[derive(Debug, Args)]
 struct Enroll {
     #[command(flatten)]
-    joining: JoinOptions,
-    /// Preferred id of this host; the token may set another [default: the host name]
-    #[arg(long)]
-    id: Option<String>,
+    options: EnrolOptions,
     /// Directory of the sensor's identity and state
     #[arg(long, env = "NETGUARD_SENSOR_DATA_DIR", default_value = "/var/lib/netguard/sensor")]
     data_dir: PathBuf,
@@ -156,15 +152,7 @@ impl Cli {
                     remarks.iter().for_each(|remark| remark!("{remark}"));
                 }))
             }
-            (None, Some(Command::Enroll(args))) => {
-                let (id, directory) = (args.id.as_deref(), args.data_dir.join("identity"));
-                let request = async |server: &str, credential| {
-                    enrol_client(server, credential, Role::Sensor, id, &directory).await
-                };
-                let identity = args.joining.enrol(&directory, request).await?;
-                remark!("enrolled as {} in {}", identity.spiffe.uri, args.data_dir.display());
-                Ok(())
-            }
+            (None, Some(Command::Enroll(args))) => args.options.run(Role::Sensor, &args.data_dir).await,
             (None, Some(Command::Run(args))) => args.run().await,
             (None, Some(Command::Logs(command))) => ignore_closed_pipe(command.run(&mut io::stdout()).await),
             (None, Some(Command::Interfaces { output })) => {
@@ -198,14 +186,13 @@ impl Run {
         }
         let (config, _telemetry) = prepared?;
         restrictions.log();
-        let drain = Drain::new();
-        drain.on_signals().context("cannot listen for signals")?;
+        let drain = Drain::on_signals()?;
         let Some(running) = drain.unless_draining(app::run(config, drain.clone())).await.transpose()? else {
             return Ok(());
         };
         service_manager::report_state(&running.ready, &drain);
         running.finished().await;
-        drain.finish(STOP_TIMEOUT).await.map_err(|left| anyhow::anyhow!("{left} tasks did not stop in time"))
+        program::finish(&drain, STOP_TIMEOUT).await
     }
 
     /// Loads the configuration file and overrides it with the flags.

@@ -238,8 +238,7 @@ impl SensorConfig {
     ///
     /// Errors: the file cannot be read, or has an invalid value.
     pub fn load_or_default(path: Option<&Path>) -> anyhow::Result<Self> {
-        let default = || Some(Path::new(DEFAULT_FILE)).filter(|default| default.exists());
-        match path.or_else(default) {
+        match config::chosen_file(path, DEFAULT_FILE) {
             Some(path) => Ok(config::load(path)?),
             None => Ok(Self::default()),
         }

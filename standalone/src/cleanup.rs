@@ -38,8 +38,7 @@ impl Cleanup {
             Self::Replace { with, agents } => replace(&agents, &with).await,
             Self::Data { directories } => directories.iter().try_for_each(|directory| delete_data(directory)),
             Self::Idle => {
-                let drain = Drain::new();
-                drain.on_signals().context("cannot listen for signals")?;
+                let drain = Drain::on_signals()?;
                 drain.started().await;
                 Ok(())
             }

@@ -115,8 +115,7 @@ impl Run {
         }
         let (options, _telemetry) = prepared?;
         restrictions.log();
-        let drain = Drain::new();
-        drain.on_signals().context("cannot listen for signals")?;
+        let drain = Drain::on_signals()?;
         let names = |entry: &String| match entry.as_str() {
             InterfaceSelection::AUTO => default_selection(),
             _ => vec![entry.clone()],

@@ -2,7 +2,6 @@
 
 use super::{STAGE, headers};
 use crate::{assets::asset, config::ConsoleConfig, operations::Failure, rest, shell::shell, tls};
-use anyhow::Context as _;
 use axum::{
     Router,
     body::Body as RoutedBody,
@@ -12,7 +11,6 @@ use axum::{
 use http::{Request, StatusCode, Uri, header::RETRY_AFTER};
 use hyper::body::Incoming;
 use maud::{Markup, html};
-use netguard_client::enrolment::enrol_client;
 use netguard_core::identity::Role;
 use netguard_daemon::{
     drain::Drain,
@@ -47,13 +45,8 @@ pub(crate) async fn until_enrolled(
     let (waiting, shown) = watch::channel(Waiting::Coordinator);
     let answering = drain.spawn(serve(port, shown, drain.clone()));
 
-    let directory = config.data_dir.join("identity");
-    let enrol_at = async |server: &str, credential| {
-        enrol_client(server, credential, Role::Console, None, &directory).await
-    };
-    let health = (config.metrics, metrics);
-    let enrolled = pod.enrol(&directory, &config.coordinators, health, &waiting, enrol_at).await;
-    enrolled.with_context(|| format!("metrics on {}", config.metrics))?;
+    let show = |reason| _ = waiting.send_replace(reason);
+    pod.enrol(Role::Console, &config.data_dir, &config.coordinators, (config.metrics, metrics), show).await?;
     drain.start();
     // The port is free again after this. An error means that the task has panicked, which closes the port too.
     let _ = answering.await;

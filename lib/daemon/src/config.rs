@@ -45,6 +45,13 @@ impl ConfigError {
     }
 }
 
+/// Returns the file that a flag names, or else the default file if it exists.
+#[must_use]
+pub fn chosen_file<'a>(named: Option<&'a Path>, default: &'a str) -> Option<&'a Path> {
+    let default = Path::new(default);
+    named.or_else(|| default.exists().then_some(default))
+}
+
 /// Reads a file into `T`. `T` and every type in it need `#[serde(deny_unknown_fields)]`.
 pub fn load<T: DeserializeOwned>(path: &Path) -> Result<T, ConfigError> {
     let text = file::read(path, file::Secrecy::Public)?;

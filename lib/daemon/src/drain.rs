@@ -1,5 +1,6 @@
 //! Orderly shutdown: one signal reaches all tasks, each finishes what it is doing, and the wait for them is limited.
 
+use anyhow::Context as _;
 use std::{
     fmt,
     future::Future,
@@ -38,8 +39,15 @@ impl Drain {
         Self::default()
     }
 
-    /// Starts draining on SIGTERM or SIGINT, or when its terminal is closed. A second signal ends the process immediately.
-    pub fn on_signals(&self) -> io::Result<()> {
+    /// Returns a drain that starts on SIGTERM or SIGINT, or when the terminal is closed. A second signal ends the process
+    /// immediately.
+    pub fn on_signals() -> anyhow::Result<Self> {
+        let drain = Self::new();
+        drain.listen_for_signals().context("cannot listen for signals")?;
+        Ok(drain)
+    }
+
+    fn listen_for_signals(&self) -> io::Result<()> {
         let (mut terminate, mut interrupt) =
             (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
         let closed = terminal_closed(signal(SignalKind::hangup())?, io::stdout().is_terminal());

@@ -1,7 +1,9 @@
 //! Command-line options with which agents of every role join a cluster.
 
+mod agent;
 mod pod;
 
+pub use agent::EnrolOptions;
 pub use pod::{PodOptions, Waiting};
 
 use crate::remark;

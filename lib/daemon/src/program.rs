@@ -1,7 +1,7 @@
 //! Runs the command of a program on its runtime, and turns the result into its exit code.
 
-use crate::remark;
-use std::process::ExitCode;
+use crate::{drain::Drain, readiness::Readiness, remark, service_manager};
+use std::{process::ExitCode, time::Duration};
 use tokio::runtime::Builder;
 
 /// Runs `command` to its end, and prints its error after the program's name. Rights have to be given up before, since
@@ -19,6 +19,28 @@ pub fn run(name: &str, runtime: &mut Builder, command: impl Future<Output = anyh
         Err(error) => Err(anyhow::anyhow!("cannot start: {error}; check this process's limits (ulimit -a)")),
     };
     report(name, result)
+}
+
+/// Starts a daemon, and reports its state to the service manager until a signal stops it. A signal also ends the start.
+///
+/// Errors: those of `start` and of [`finish`].
+pub async fn serve(
+    stop_timeout: Duration,
+    start: impl AsyncFnOnce(Drain) -> anyhow::Result<Readiness>,
+) -> anyhow::Result<()> {
+    let drain = Drain::on_signals()?;
+    let Some(ready) = drain.unless_draining(start(drain.clone())).await.transpose()? else {
+        return Ok(());
+    };
+    service_manager::report_state(&ready, &drain);
+    finish(&drain, stop_timeout).await
+}
+
+/// Waits until the drain has started and its tasks have ended.
+///
+/// Errors: tasks still run `stop_timeout` after it started.
+pub async fn finish(drain: &Drain, stop_timeout: Duration) -> anyhow::Result<()> {
+    drain.finish(stop_timeout).await.map_err(|left| anyhow::anyhow!("{left} tasks did not stop in time"))
 }
 
 /// Prints the error of a command after the program's name, and returns the exit code.

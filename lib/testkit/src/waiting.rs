@@ -54,12 +54,38 @@ pub async fn until<T>(condition: &str, mut attempt: impl AsyncFnMut() -> Option<
 /// Repeats a costly attempt, such as a call or a program, until it returns a value. The pauses grow with the time that has
 /// passed. Returns `None` after `limit`, so that the caller can report what it knows.
 pub async fn poll<T>(limit: Duration, mut attempt: impl AsyncFnMut() -> Option<T>) -> Option<T> {
-    let began = Instant::now();
+    let wait = Wait::at_most(limit);
     loop {
         let value = attempt().await;
-        if value.is_some() || began.elapsed() >= limit {
+        if value.is_some() || !wait.pause().await {
             return value;
         }
-        tokio::time::sleep((began.elapsed() / 10).clamp(COSTLY_PAUSE, LONGEST_COSTLY_PAUSE)).await;
+    }
+}
+
+/// The pauses and the time limit of a loop with costly attempts that reports its own failure.
+///
+/// The pauses are too long for a loop that measures when its condition begins to hold.
+#[derive(Debug)]
+pub struct Wait {
+    began: Instant,
+    limit: Duration,
+}
+
+impl Wait {
+    #[must_use]
+    pub fn at_most(limit: Duration) -> Self {
+        Self { began: Instant::now(), limit }
+    }
+
+    /// Pauses before the next attempt. Returns `false` instead if the time is over.
+    #[must_use]
+    pub async fn pause(&self) -> bool {
+        let waited = self.began.elapsed();
+        if waited >= self.limit {
+            return false;
+        }
+        tokio::time::sleep((waited / 10).clamp(COSTLY_PAUSE, LONGEST_COSTLY_PAUSE)).await;
+        true
     }
 }

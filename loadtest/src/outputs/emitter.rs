@@ -2,15 +2,16 @@
 //! of events on request.
 
 use crate::fleet::{coordinators::Coordinators, path_to_string};
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use clap::Args;
 use netguard_coordinator::{app, config::Config, events::EventHub};
 use netguard_daemon::{drain::Drain, telemetry};
+use netguard_testkit::waiting::Wait;
 use std::{
     collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
-    time::{Duration, Instant},
+    time::Duration,
 };
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
@@ -46,8 +47,7 @@ pub fn run(args: &EmitterArgs) -> anyhow::Result<()> {
 async fn serve(args: &EmitterArgs) -> anyhow::Result<()> {
     let config = Config::load(Some(&args.config))?;
     let _telemetry = telemetry::init("netguard-coordinator", &config.telemetry)?;
-    let drain = Drain::new();
-    drain.on_signals().context("cannot receive signals")?;
+    let drain = Drain::on_signals()?;
     let running = app::run(config, drain.clone()).await?;
     let listener = UnixListener::bind(&args.socket)?;
     tokio::select! {
@@ -94,11 +94,10 @@ impl Emitter {
         coordinators
             .replace_program(0, &lab, &["emit-events", "--socket", &path_to_string(&socket)?])
             .await?;
-        let deadline = Instant::now() + START_DEADLINE;
+        let wait = Wait::at_most(START_DEADLINE);
         while !fs::exists(&socket)? {
             coordinators.check()?;
-            ensure!(Instant::now() < deadline, "the emitting coordinator does not start");
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            ensure!(wait.pause().await, "the emitting coordinator does not start");
         }
         Ok(Self { socket })
     }

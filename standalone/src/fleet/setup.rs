@@ -198,8 +198,7 @@ impl<'a> Setup<'a> {
         let Self { host, name, has_changed, options, warnings, lock } = self;
         drop(lock);
         host.check_enforcement()?;
-        let drain = Drain::new();
-        drain.on_signals()?;
+        let drain = Drain::on_signals()?;
         let cluster = host.identity(Role::Sensor)?.context("the sensor has no identity")?.spiffe.cluster;
         if let Service::Process { log, .. } = host.service(Role::Sensor)
             && !options.foreground

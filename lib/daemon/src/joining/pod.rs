@@ -3,18 +3,18 @@
 use super::{JoinOptions, RETRY_DELAYS};
 use crate::{
     backoff::Backoff,
-    identity::{EnrolmentCredential, Identity},
     metrics::{Metrics, serve_during},
     readiness::Readiness,
 };
-use netguard_client::enrolment::EnrollError;
+use anyhow::Context as _;
+use netguard_client::enrolment::{EnrollError, enrol_client};
+use netguard_core::identity::Role;
 use std::{
-    io,
     net::SocketAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
-use tokio::{sync::watch, time::sleep};
+use tokio::time::sleep;
 
 /// Pause between two attempts while the cluster does not know the role of the program, which may last for an hour.
 const UPGRADE_RETRY: Duration = Duration::from_secs(10);
@@ -46,30 +46,33 @@ impl PodOptions {
         self.service_account_token.is_some()
     }
 
-    /// Enrols a pod into `directory`, however long that takes, unless the options were not given or it has a valid identity. Calls
-    /// `enrol_at` with one of the `coordinators` and the credential.
+    /// Enrols a pod as `role` at one of the `coordinators`, however long that takes, unless the options were not given or
+    /// `data_dir` has a valid identity.
     ///
-    /// Until then, `waiting` has what the pod waits for, and `health` answers health checks. The pod counts as ready while it waits for
+    /// Until then, `show` receives what the pod waits for, and `health` answers health checks. The pod counts as ready while it waits for
     /// [`Waiting::Upgrade`], since `helm upgrade --wait` would fail otherwise.
     ///
     /// Errors: the process cannot listen on the address `health`.
     pub async fn enrol(
         &self,
-        directory: &Path,
+        role: Role,
+        data_dir: &Path,
         coordinators: &[String],
         (health, metrics): (SocketAddr, Metrics),
-        waiting: &watch::Sender<Waiting>,
-        enrol_at: impl AsyncFn(&str, EnrolmentCredential) -> anyhow::Result<Identity>,
-    ) -> io::Result<()> {
+        show: impl Fn(Waiting),
+    ) -> anyhow::Result<()> {
         if !self.are_given() {
             return Ok(());
         }
+        let directory = data_dir.join("identity");
+        let enrol_at =
+            async |server: &str, credential| enrol_client(server, credential, role, None, &directory).await;
         let ready = Readiness::new();
         let mut starting = Some(ready.block("enrolment"));
         let enrolled = async {
             let mut backoff = Backoff::between(RETRY_DELAYS.0, RETRY_DELAYS.1);
             for server in coordinators.iter().cycle() {
-                let error = match self.joining(server).try_enrol(directory, &enrol_at).await {
+                let error = match self.joining(server).try_enrol(&directory, &enrol_at).await {
                     Ok(identity) => {
                         tracing::info!(identity = %identity.spiffe, "this pod is enrolled");
                         return;
@@ -78,16 +81,18 @@ impl PodOptions {
                 };
                 tracing::warn!(why = format!("{error:#}"), "this pod is not enrolled yet; trying again");
                 if error.downcast_ref::<EnrollError>().is_some_and(EnrollError::needs_upgrade) {
-                    waiting.send_replace(Waiting::Upgrade);
+                    show(Waiting::Upgrade);
                     drop(starting.take());
                     sleep(UPGRADE_RETRY).await;
                 } else {
-                    waiting.send_replace(Waiting::Coordinator);
+                    show(Waiting::Coordinator);
                     backoff.wait().await;
                 }
             }
         };
-        serve_during(health, metrics.into_shared(), ready, enrolled).await
+        serve_during(health, metrics.into_shared(), ready, enrolled)
+            .await
+            .with_context(|| format!("metrics on {health}"))
     }
 
     fn joining(&self, server: &str) -> JoinOptions {
