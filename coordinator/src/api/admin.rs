@@ -116,11 +116,50 @@ fn written<T>(result: Result<impl Into<T>, ServiceError>) -> RpcResult<T> {
     Ok(Response::new(result?.into()))
 }
 
+/// Defines the handler of a change that needs no conversion. It calls the method of [`Service`] with the same name, with
+/// the caller and either the listed fields or the whole request.
+macro_rules! forward {
+    ($name:ident($request:ident { $($field:ident),* }) -> $response:ty) => {
+        async fn $name(&self, request: Request<$request>) -> RpcResult<$response> {
+            let (by, $request { $($field),* }) = split(request)?;
+            written(self.service.$name(by, $($field),*).await)
+        }
+    };
+    ($name:ident($request:ident) -> $response:ty) => {
+        async fn $name(&self, request: Request<$request>) -> RpcResult<$response> {
+            let (by, request) = split(request)?;
+            written(self.service.$name(by, request).await)
+        }
+    };
+}
+
 impl admin_service_server::AdminService for Admin {
     type WatchStream = Pin<Box<dyn Stream<Item = Result<Event, GrpcStatus>> + Send>>;
     type SavePacketsStream = Packets;
     type ExportContentStream = crate::content::Parts;
     type SaveSnapshotStream = Pin<Box<dyn Stream<Item = Result<BackupPart, GrpcStatus>> + Send>>;
+
+    forward!(remove_host(RemoveHostRequest { name }) -> WriteResponse);
+    forward!(rename_host(RenameHostRequest { name, to }) -> WriteResponse);
+    forward!(replace_host(ReplaceHostRequest) -> CreateTokenResponse);
+    forward!(label_host(LabelHostRequest) -> WriteResponse);
+    forward!(remove_coordinator(RemoveCoordinatorRequest { id }) -> WriteResponse);
+    forward!(upgrade_cluster(UpgradeClusterRequest {}) -> WriteResponse);
+    forward!(expect_peer(ExpectPeerRequest) -> WriteResponse);
+    forward!(remove_bouncer(RemoveBouncerRequest { name }) -> WriteResponse);
+    forward!(reset_breaker(ResetBreakerRequest { reason }) -> WriteResponse);
+    forward!(prune_agents(PruneAgentsRequest { dry_run }) -> PruneAgentsResponse);
+    forward!(test_channel(TestChannelRequest { name }) -> WriteResponse);
+    forward!(promote_content(ChangeContentRequest { name, reason }) -> WriteResponse);
+    forward!(roll_back_content(ChangeContentRequest { name, reason }) -> WriteResponse);
+    forward!(set_feed(SetFeedRequest) -> WriteResponse);
+    forward!(change_feed(ChangeFeedRequest) -> WriteResponse);
+    forward!(train_model(TrainModelRequest { seed }) -> WriteResponse);
+    forward!(activate_model(ActivateModelRequest { version }) -> WriteResponse);
+    forward!(switch_models(SwitchModelsRequest { on }) -> WriteResponse);
+    forward!(import_quality(ImportQualityRequest { figures }) -> WriteResponse);
+    forward!(set_capture(SetCaptureRequest) -> WriteResponse);
+    forward!(create_honeytoken(CreateHoneytokenRequest) -> CreateHoneytokenResponse);
 
     async fn get_status(&self, request: Request<GetStatusRequest>) -> RpcResult<Status> {
         let freshness = self.freshness(&request).await;
@@ -274,26 +313,6 @@ impl admin_service_server::AdminService for Admin {
         written(self.service.create_token(by, order).await)
     }
 
-    async fn remove_host(&self, request: Request<RemoveHostRequest>) -> RpcResult<WriteResponse> {
-        let (by, RemoveHostRequest { name }) = split(request)?;
-        written(self.service.remove_host(by, name).await)
-    }
-
-    async fn rename_host(&self, request: Request<RenameHostRequest>) -> RpcResult<WriteResponse> {
-        let (by, RenameHostRequest { name, to }) = split(request)?;
-        written(self.service.rename_host(by, name, to).await)
-    }
-
-    async fn replace_host(&self, request: Request<ReplaceHostRequest>) -> RpcResult<CreateTokenResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.replace_host(by, request).await)
-    }
-
-    async fn label_host(&self, request: Request<LabelHostRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.label_host(by, request).await)
-    }
-
     async fn list_labels(&self, request: Request<ListLabelsRequest>) -> RpcResult<ListLabelsResponse> {
         read(self.freshness(&request).await, self.service.labels())
     }
@@ -315,14 +334,6 @@ impl admin_service_server::AdminService for Admin {
         written(self.service.add_coordinator(by, new).await)
     }
 
-    async fn remove_coordinator(
-        &self,
-        request: Request<RemoveCoordinatorRequest>,
-    ) -> RpcResult<WriteResponse> {
-        let (by, RemoveCoordinatorRequest { id }) = split(request)?;
-        written(self.service.remove_coordinator(by, id).await)
-    }
-
     async fn replace_coordinator(
         &self,
         request: Request<ReplaceCoordinatorRequest>,
@@ -330,11 +341,6 @@ impl admin_service_server::AdminService for Admin {
         let (by, request) = split(request)?;
         let new = NewMember::parse(request.id, &request.peer_address, &request.agent_address)?;
         written(self.service.replace_coordinator(by, request.replaced, new, request.force).await)
-    }
-
-    async fn upgrade_cluster(&self, request: Request<UpgradeClusterRequest>) -> RpcResult<WriteResponse> {
-        let (by, UpgradeClusterRequest {}) = split(request)?;
-        written(self.service.upgrade_cluster(by).await)
     }
 
     async fn import(&self, request: Request<ImportRequest>) -> RpcResult<ImportResponse> {
@@ -357,11 +363,6 @@ impl admin_service_server::AdminService for Admin {
         read(freshness, self.service.suspects(request.into_inner().host).await?)
     }
 
-    async fn expect_peer(&self, request: Request<ExpectPeerRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.expect_peer(by, request).await)
-    }
-
     async fn forget(&self, request: Request<ForgetRequest>) -> RpcResult<WriteResponse> {
         let (by, ForgetRequest { address }) = split(request)?;
         written(self.service.forget(by, &address).await)
@@ -380,11 +381,6 @@ impl admin_service_server::AdminService for Admin {
         let freshness = self.freshness(&request).await;
         let bouncers = self.service.bouncers().await.into_iter().map(Into::into).collect();
         read(freshness, ListBouncersResponse { bouncers })
-    }
-
-    async fn remove_bouncer(&self, request: Request<RemoveBouncerRequest>) -> RpcResult<WriteResponse> {
-        let (by, RemoveBouncerRequest { name }) = split(request)?;
-        written(self.service.remove_bouncer(by, name).await)
     }
 
     async fn list_flows(&self, request: Request<ListFlowsRequest>) -> RpcResult<ListFlowsResponse> {
@@ -414,11 +410,6 @@ impl admin_service_server::AdminService for Admin {
     async fn revert_rollout(&self, request: Request<EndRolloutRequest>) -> RpcResult<WriteResponse> {
         let (by, EndRolloutRequest { id, reason }) = split(request)?;
         written(self.service.revert_rollout(by, RolloutId(id), reason).await)
-    }
-
-    async fn reset_breaker(&self, request: Request<ResetBreakerRequest>) -> RpcResult<WriteResponse> {
-        let (by, ResetBreakerRequest { reason }) = split(request)?;
-        written(self.service.reset_breaker(by, reason).await)
     }
 
     async fn list_audit(&self, request: Request<ListAuditRequest>) -> RpcResult<ListAuditResponse> {
@@ -477,11 +468,6 @@ impl admin_service_server::AdminService for Admin {
         read(freshness, ListDetectionsResponse { detections })
     }
 
-    async fn prune_agents(&self, request: Request<PruneAgentsRequest>) -> RpcResult<PruneAgentsResponse> {
-        let (by, PruneAgentsRequest { dry_run }) = split(request)?;
-        written(self.service.prune_agents(by, dry_run).await)
-    }
-
     async fn accept_networks(&self, request: Request<AcceptNetworksRequest>) -> RpcResult<WriteResponse> {
         let (by, AcceptNetworksRequest { id, networks }) = split(request)?;
         let networks = networks.iter().map(|network| text::parse_prefix(network));
@@ -535,11 +521,6 @@ impl admin_service_server::AdminService for Admin {
         read(freshness, ListChannelsResponse { channels })
     }
 
-    async fn test_channel(&self, request: Request<TestChannelRequest>) -> RpcResult<WriteResponse> {
-        let (by, TestChannelRequest { name }) = split(request)?;
-        written(self.service.test_channel(by, name).await)
-    }
-
     async fn add_content(&self, request: Request<Streaming<AddContentRequest>>) -> RpcResult<WriteResponse> {
         let (by, parts) = split(request)?;
         let (new, data) = split_upload(parts).await?;
@@ -567,16 +548,6 @@ impl admin_service_server::AdminService for Admin {
         read(freshness, self.service.contents(name, request.get_ref().limit as usize).await?)
     }
 
-    async fn promote_content(&self, request: Request<ChangeContentRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeContentRequest { name, reason }) = split(request)?;
-        written(self.service.promote_content(by, name, reason).await)
-    }
-
-    async fn roll_back_content(&self, request: Request<ChangeContentRequest>) -> RpcResult<WriteResponse> {
-        let (by, ChangeContentRequest { name, reason }) = split(request)?;
-        written(self.service.roll_back_content(by, name, reason).await)
-    }
-
     async fn remove_content(&self, request: Request<ChangeContentRequest>) -> RpcResult<WriteResponse> {
         let (by, ChangeContentRequest { name, .. }) = split(request)?;
         written(self.service.remove_content(by, name).await)
@@ -591,19 +562,9 @@ impl admin_service_server::AdminService for Admin {
         read(freshness, listed)
     }
 
-    async fn set_feed(&self, request: Request<SetFeedRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.set_feed(by, request).await)
-    }
-
     async fn upload_feed(&self, request: Request<Streaming<UploadFeedRequest>>) -> RpcResult<WriteResponse> {
         let (by, messages) = split(request)?;
         written(self.service.set_feed(by, requests::uploaded_feed(messages).await?).await)
-    }
-
-    async fn change_feed(&self, request: Request<ChangeFeedRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.change_feed(by, request).await)
     }
 
     async fn list_indicators(
@@ -627,39 +588,14 @@ impl admin_service_server::AdminService for Admin {
         read(freshness, self.service.models().await?)
     }
 
-    async fn train_model(&self, request: Request<TrainModelRequest>) -> RpcResult<WriteResponse> {
-        let (by, TrainModelRequest { seed }) = split(request)?;
-        written(self.service.train_model(by, seed).await)
-    }
-
-    async fn activate_model(&self, request: Request<ActivateModelRequest>) -> RpcResult<WriteResponse> {
-        let (by, ActivateModelRequest { version }) = split(request)?;
-        written(self.service.activate_model(by, version).await)
-    }
-
-    async fn switch_models(&self, request: Request<SwitchModelsRequest>) -> RpcResult<WriteResponse> {
-        let (by, SwitchModelsRequest { on }) = split(request)?;
-        written(self.service.switch_models(by, on).await)
-    }
-
     async fn get_quality(&self, request: Request<GetQualityRequest>) -> RpcResult<Quality> {
         let freshness = self.freshness(&request).await;
         read(freshness, self.service.quality(request.into_inner().days).await?)
     }
 
-    async fn import_quality(&self, request: Request<ImportQualityRequest>) -> RpcResult<WriteResponse> {
-        let (by, ImportQualityRequest { figures }) = split(request)?;
-        written(self.service.import_quality(by, figures).await)
-    }
-
     async fn list_pauses(&self, request: Request<ListPausesRequest>) -> RpcResult<ListPausesResponse> {
         let freshness = self.freshness(&request).await;
         read(freshness, ListPausesResponse { pauses: self.service.pauses().await })
-    }
-
-    async fn set_capture(&self, request: Request<SetCaptureRequest>) -> RpcResult<WriteResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.set_capture(by, request).await)
     }
 
     async fn save_packets(&self, request: Request<SavePacketsRequest>) -> RpcResult<Packets> {
@@ -683,14 +619,6 @@ impl admin_service_server::AdminService for Admin {
     ) -> RpcResult<ListDecoySessionsResponse> {
         let freshness = self.freshness(&request).await;
         read(freshness, self.service.decoy_sessions(self.redaction(&request), request.into_inner()).await?)
-    }
-
-    async fn create_honeytoken(
-        &self,
-        request: Request<CreateHoneytokenRequest>,
-    ) -> RpcResult<CreateHoneytokenResponse> {
-        let (by, request) = split(request)?;
-        written(self.service.create_honeytoken(by, request).await)
     }
 
     async fn list_honeytokens(
