@@ -330,11 +330,12 @@ async fn a_refused_proposal_is_a_held_back_event() {
     let prefix = netguard_core::net::Prefix::host(source);
     let allow = Command::AllowlistAdd { prefix, reason: "a friend".into(), expires_at: None };
     cluster.commit(1, allow).await.outcome.unwrap();
+    // The refusal is a local event, which can overtake those of the ledger.
+    let (_, allowed) = next_of(&mut stream, "allowlist").await;
+    assert_eq!(allowed["netguard"]["prefix"], source.to_string());
     let mut sensor = Sensor::connect(&cluster, 2, "s1").await;
     let sent = sensor.send(vec![scan(source, 1..30)]).await;
     sensor.until_acknowledged(sent).await;
-    let (_, allowed) = next_of(&mut stream, "allowlist").await;
-    assert_eq!(allowed["netguard"]["prefix"], source.to_string());
     let (_, event) = next_of(&mut stream, "held_back").await;
     assert_eq!(event["src_ip"], source.to_string());
     assert!(event["netguard"]["held_back_by"].as_str().unwrap().contains("allowlist"), "{event}");
