@@ -26,7 +26,7 @@ build_for() {
 case ${1:-} in
 '')
     stages=(images install consoles health upgrade scan pod-logs bypass flood rollback scaling lost-volumes reinstall
-        from-0.1.0 from-0.2.0 from-0.3.0 deleted-node documentation compose)
+        from-0.1.0 from-0.2.0 from-0.3.0 from-0.4.0 deleted-node documentation compose)
     for stage in ${KUBE_TEST_SKIP:-}; do mapfile -t stages < <(printf '%s\n' "${stages[@]}" | grep -vxF "$stage"); done
     scripts/install-kube.sh
     build_for "${stages[@]}"

@@ -20,10 +20,11 @@ uninstall() {
 
 # install_release VERSION OPTION…: replaces what is installed, also its volumes, with the chart and programs of a release.
 install_release() {
-    local release=target/released/$1
+    local release=target/released/$1 repository=netguard.invalid/netguard
+    case $1 in 0.[123].0) repository=docker.io/netguard/netguard ;; esac
     if helm status netguard --namespace $system &>/dev/null; then uninstall; fi
     quietly kubectl delete namespace $system --ignore-not-found
-    load_netguard "docker.io/netguard/netguard:$1" "$release"/build/debug/netguard-{admin,coordinator,responder,sensor}
+    load_netguard "$repository:$1" "$release"/build/debug/netguard-{admin,coordinator,responder,sensor}
     quietly helm install netguard "$release/source/helm/netguard" --namespace $system --create-namespace "${until_ready[@]}" "${@:2}"
     wait_for_fleet
     check "the release $1 runs" query ".version == \"$1\"" status
