@@ -117,49 +117,22 @@ pub enum Command {
 /// Runs a command and returns the exit code of the program.
 pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
-        Command::Demo(args) => {
-            become_root()?;
-            runtime()?.block_on(demo::run(&args))
-        }
-        Command::Access(args) => {
-            become_root()?;
-            runtime()?.block_on(access::run(&args))
-        }
-        Command::Alerts(args) => {
-            become_root()?;
-            runtime()?.block_on(alerts::run(&args))
-        }
+        Command::Demo(args) => as_root(demo::run(&args)),
+        Command::Access(args) => as_root(access::run(&args)),
+        Command::Alerts(args) => as_root(alerts::run(&args)),
         Command::Bench(args) => bench::run(&args),
         Command::Console(args) if args.routes => {
             console::print_routes();
             Ok(ExitCode::SUCCESS)
         }
-        Command::Console(args) => {
-            become_root()?;
-            runtime()?.block_on(console::run(&args))
-        }
+        Command::Console(args) => as_root(console::run(&args)),
         Command::Evaluate(args) => evaluate::run(&args),
-        Command::Fleet(args) => {
-            become_root()?;
-            runtime()?.block_on(scale::run(&args))
-        }
+        Command::Fleet(args) => as_root(scale::run(&args)),
         Command::SimulateHosts(args) => exit_code(runtime()?.block_on(simulator::run(args))),
-        Command::Latency(args) => {
-            become_root()?;
-            runtime()?.block_on(latency::run(&args))
-        }
-        Command::Logs(args) => {
-            become_root()?;
-            runtime()?.block_on(logs::run(&args))
-        }
-        Command::Memory(args) => {
-            become_root()?;
-            runtime()?.block_on(memory::run(&args))
-        }
-        Command::Outputs(args) => {
-            become_root()?;
-            runtime()?.block_on(outputs::run(&args))
-        }
+        Command::Latency(args) => as_root(latency::run(&args)),
+        Command::Logs(args) => as_root(logs::run(&args)),
+        Command::Memory(args) => as_root(memory::run(&args)),
+        Command::Outputs(args) => as_root(outputs::run(&args)),
         Command::Pages(args) => exit_code(pages::run(&args)),
         Command::Decoys(args) => {
             become_root()?;
@@ -170,33 +143,24 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
             become_root()?;
             intel::run(&args)
         }
-        Command::Report(args) => {
-            become_root()?;
-            runtime()?.block_on(report::run(&args))
-        }
-        Command::Responders(args) => {
-            become_root()?;
-            runtime()?.block_on(responders::run(&args))
-        }
+        Command::Report(args) => as_root(report::run(&args)),
+        Command::Responders(args) => as_root(responders::run(&args)),
         Command::ResponderPart(args) => exit_code(runtime()?.block_on(measurement_process::run(&args))),
-        Command::Schedules(args) => {
-            become_root()?;
-            runtime()?.block_on(schedules::run(&args))
-        }
-        Command::Shop(args) => {
-            become_root()?;
-            runtime()?.block_on(shop::run(&args))
-        }
+        Command::Schedules(args) => as_root(schedules::run(&args)),
+        Command::Shop(args) => as_root(shop::run(&args)),
         Command::Simulate(args) => simulate::run(&args),
-        Command::Upgrade(args) => {
-            become_root()?;
-            runtime()?.block_on(upgrade::run(&args))
-        }
+        Command::Upgrade(args) => as_root(upgrade::run(&args)),
         Command::EmitEvents(args) => exit_code(emitter::run(&args)),
         Command::Hold(args) => exit_code(idle_connections::run(&args)),
         Command::ServeHttp(args) => exit_code(runtime()?.block_on(server::run(&args))),
         Command::Client(args) => exit_code(runtime()?.block_on(client::run(&args))),
     }
+}
+
+/// Runs a command that creates namespaces.
+fn as_root(command: impl Future<Output = anyhow::Result<ExitCode>>) -> anyhow::Result<ExitCode> {
+    become_root()?;
+    runtime()?.block_on(command)
 }
 
 fn exit_code(result: anyhow::Result<()>) -> anyhow::Result<ExitCode> {

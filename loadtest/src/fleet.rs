@@ -12,16 +12,17 @@ pub mod relays;
 
 use crate::world::{World, host_files::HostFiles, process};
 use admin_client::AdminClient;
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use clap::Args;
 use coordinators::Coordinators;
 use hosts::Host;
 use netguard_proto::v1;
+use netguard_testkit::waiting::Wait;
 use serde::Serialize;
 use serde_json::Value;
 use std::{
     path::{Path, PathBuf},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 /// Time limit until all agents are connected and all responders are up to date.
@@ -136,7 +137,7 @@ impl Fleet {
 
     /// Waits until all coordinators are live, all agents are connected and all responders are up to date.
     pub async fn wait_until_ready(&mut self) -> anyhow::Result<v1::Status> {
-        let deadline = Instant::now() + READY_DEADLINE;
+        let wait = Wait::at_most(READY_DEADLINE);
         let expected_agents = u32::try_from(self.hosts.len())?;
         loop {
             self.check()?;
@@ -150,10 +151,10 @@ impl Fleet {
             {
                 return Ok(status.clone());
             }
-            if Instant::now() >= deadline {
-                bail!("the fleet is not ready after {READY_DEADLINE:?}; the last status was {status:?}");
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
+            ensure!(
+                wait.pause().await,
+                "the fleet is not ready after {READY_DEADLINE:?}; the last status was {status:?}"
+            );
         }
     }
 }

@@ -9,6 +9,7 @@ mod upgrade_steps;
 mod writer;
 
 use crate::{
+    figures::finish,
     fleet::Binaries,
     world::{in_world_with_hosts, tools},
 };
@@ -48,9 +49,5 @@ pub async fn run(args: &UpgradeArgs) -> anyhow::Result<ExitCode> {
         Ok(report)
     })
     .await?;
-    for failure in &report.failures {
-        println!("FAILED: {failure}");
-    }
-    println!("{}", serde_json::to_string(&report)?);
-    Ok(if report.ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    finish(&report, &report.failures, true)
 }

@@ -13,13 +13,13 @@ use hyper_util::{
     rt::TokioExecutor,
 };
 use netguard_proto::v1::CreateApiTokenRequest;
-use std::time::{Duration, Instant};
+use netguard_testkit::waiting::Wait;
+use std::time::Duration;
 
 /// The password that each person chooses after opening a sign-in link.
 pub(super) const PASSWORD: &str = "correct horse battery";
-/// Time limit until the overview counts what has happened, on a busy machine, and the pause between two visits.
+/// Time limit until the overview counts what has happened, on a busy machine.
 const DEADLINE: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const SESSION: &str = "__Host-netguard";
 
 /// An answer of the console.
@@ -100,18 +100,14 @@ impl Visitor {
 
     /// Waits until the overview of a range such as `1h` counts this number of attackers, and returns the page.
     pub(crate) async fn wait_for_overview(&self, range: &str, attackers: u64) -> anyhow::Result<String> {
-        let deadline = Instant::now() + DEADLINE;
+        let wait = Wait::at_most(DEADLINE);
         loop {
             let page = self.get(&format!("/ui/?range={range}")).await?.text();
             let counted = tile(&page, "Attackers");
             if counted == Some(attackers) {
                 return Ok(page);
             }
-            ensure!(
-                Instant::now() < deadline,
-                "the overview counts {counted:?} attackers instead of {attackers}"
-            );
-            tokio::time::sleep(POLL_INTERVAL).await;
+            ensure!(wait.pause().await, "the overview counts {counted:?} attackers instead of {attackers}");
         }
     }
 

@@ -1,7 +1,6 @@
 //! A client of the admin service over mTLS. It tries all coordinators until one answers.
 
-use super::POLL_INTERVAL;
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use netguard_client::{connection::connect_lazy_within, identity::Identity};
 use netguard_core::{
     policy::{Mode, Policy},
@@ -10,6 +9,7 @@ use netguard_core::{
 use netguard_proto::{
     COORDINATOR_SERVER_NAME, MAX_MESSAGE_BYTES, v1, v1::admin_service_client::AdminServiceClient,
 };
+use netguard_testkit::waiting::Wait;
 use std::{
     future::Future,
     path::Path,
@@ -151,7 +151,7 @@ impl AdminClient {
         hosts: usize,
         limit: Duration,
     ) -> anyhow::Result<(v1::Decision, Timestamp)> {
-        let deadline = Instant::now() + limit;
+        let wait = Wait::at_most(limit);
         loop {
             let explained = self.explain(subject).await?;
             for found in &explained.decisions {
@@ -163,10 +163,10 @@ impl AdminClient {
                     return Ok((decision.clone(), Timestamp::from_micros(last)));
                 }
             }
-            if Instant::now() >= deadline {
-                bail!("{subject} is not in force on {hosts} hosts after {limit:?}: {explained:?}");
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
+            ensure!(
+                wait.pause().await,
+                "{subject} is not in force on {hosts} hosts after {limit:?}: {explained:?}"
+            );
         }
     }
 

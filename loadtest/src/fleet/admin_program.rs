@@ -1,13 +1,11 @@
 //! The program `netguard-admin`, as an operator uses it.
 
-use super::{Binaries, POLL_INTERVAL, coordinators::agents_address, path_to_string};
+use super::{Binaries, coordinators::agents_address, path_to_string};
 use crate::world::{World, namespace::Namespace};
-use anyhow::{Context, bail};
+use anyhow::{Context, ensure};
+use netguard_testkit::waiting::Wait;
 use serde_json::Value;
-use std::{
-    path::Path,
-    time::{Duration, Instant},
-};
+use std::{path::Path, time::Duration};
 
 /// Time limit for a condition, such as that sensors use new rules.
 const DEADLINE: Duration = Duration::from_secs(300);
@@ -54,16 +52,18 @@ impl AdminProgram {
         command: &[&str],
         find: impl Fn(&Value) -> Option<T>,
     ) -> anyhow::Result<T> {
-        let deadline = Instant::now() + DEADLINE;
+        let wait = Wait::at_most(DEADLINE);
         loop {
             let shown = self.run(command);
             if let Some(found) = shown.as_ref().ok().and_then(&find) {
                 return Ok(found);
             }
-            if Instant::now() >= deadline {
-                bail!("after {DEADLINE:?}, `{}` still prints {}", command.join(" "), shown?);
-            }
-            tokio::time::sleep(POLL_INTERVAL * 10).await;
+            ensure!(
+                wait.pause().await,
+                "after {DEADLINE:?}, `{}` still prints {}",
+                command.join(" "),
+                shown?
+            );
         }
     }
 
@@ -94,7 +94,7 @@ impl AdminProgram {
     /// Gives a directory of log rules to this number of sensors, which are all, and waits until they use it.
     pub async fn add_rules(&self, name: &str, directory: &Path, sensors: usize) -> anyhow::Result<()> {
         self.run(&["content", "add", &path_to_string(directory)?, "--name", name, "--type", "log-rules"])?;
-        let deadline = Instant::now() + DEADLINE;
+        let wait = Wait::at_most(DEADLINE);
         loop {
             // Some sensors try new rules first. Nobody has to wait for that here.
             let promoted = self.run(&["content", "promote", name]);
@@ -105,10 +105,10 @@ impl AdminProgram {
             if listed.iter().filter(version).count() >= sensors {
                 return Ok(());
             }
-            if Instant::now() >= deadline {
-                bail!("not all sensors use the rules {name} after {DEADLINE:?}: {shown}, {promoted:?}");
-            }
-            tokio::time::sleep(POLL_INTERVAL * 10).await;
+            ensure!(
+                wait.pause().await,
+                "not all sensors use the rules {name} after {DEADLINE:?}: {shown}, {promoted:?}"
+            );
         }
     }
 }

@@ -4,8 +4,9 @@
 
 use super::{Binaries, POLL_INTERVAL, Telemetry, admin_client::AdminClient, path_to_string};
 use crate::world::{World, namespace::Namespace, process::Process};
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use netguard_proto::v1;
+use netguard_testkit::waiting::Wait;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use std::{
@@ -192,7 +193,7 @@ impl Coordinators {
 
     /// Kills the leader with SIGKILL.
     pub async fn kill_leader(&mut self) -> anyhow::Result<Killed> {
-        let deadline = Instant::now() + START_DEADLINE;
+        let wait = Wait::at_most(START_DEADLINE);
         loop {
             let leader = self.admin.status().await?.leader;
             if let Some(node) = self.nodes.iter_mut().find(|node| node.id == leader)
@@ -202,10 +203,7 @@ impl Coordinators {
                 process.kill();
                 return Ok(Killed { node: leader, signalled, exited: Instant::now() });
             }
-            if Instant::now() >= deadline {
-                bail!("the cluster had no leader for {START_DEADLINE:?}");
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
+            ensure!(wait.pause().await, "the cluster had no leader for {START_DEADLINE:?}");
         }
     }
 

@@ -1,7 +1,7 @@
 //! A decoy on the first host, which is enrolled with a token as an operator does.
 
 use super::{
-    Binaries, Fleet, POLL_INTERVAL, READY_DEADLINE,
+    Binaries, Fleet, READY_DEADLINE,
     admin_program::AdminProgram,
     coordinators::{agents_address, write_config},
     path_to_string,
@@ -10,12 +10,12 @@ use super::{
 use crate::world::{World, namespace::Namespace, process::Process};
 use anyhow::{Context as _, ensure};
 use netguard_proto::v1;
+use netguard_testkit::waiting::Wait;
 use serde_json::{Value, json};
 use socket2::{Domain, Socket, Type};
 use std::{
     io,
     net::{Ipv4Addr, SocketAddr, TcpStream},
-    time::Instant,
 };
 
 pub const NAME: &str = "decoy-1";
@@ -76,7 +76,7 @@ impl Fleet {
         &self,
         source: Ipv4Addr,
     ) -> anyhow::Result<(v1::Decision, Vec<v1::HostEffect>)> {
-        let deadline = Instant::now() + READY_DEADLINE;
+        let wait = Wait::at_most(READY_DEADLINE);
         loop {
             let explained = self.admin.explain(&source.to_string()).await?;
             for v1::ExplainedDecision { decision, hosts, .. } in &explained.decisions {
@@ -89,8 +89,7 @@ impl Fleet {
                     return Ok((decision.clone(), effective));
                 }
             }
-            ensure!(Instant::now() < deadline, "{source} is not blocked: {explained:?}");
-            tokio::time::sleep(POLL_INTERVAL).await;
+            ensure!(wait.pause().await, "{source} is not blocked: {explained:?}");
         }
     }
 }

@@ -4,7 +4,7 @@ use super::{
     attacks::Attack,
     decoys,
     places::{BASTION, DATABASES, DNS, HOSTS, WEB, conversation, host_address, host_name, traffic},
-    site::{DEADLINE, POLL_INTERVAL},
+    site::DEADLINE,
 };
 use crate::{
     bench::sensor::now,
@@ -28,10 +28,8 @@ use netguard_proto::{
     COORDINATOR_SERVER_NAME,
     v1::{self, responder_service_client::ResponderServiceClient},
 };
-use std::{
-    net::IpAddr,
-    time::{Duration, Instant},
-};
+use netguard_testkit::waiting::Wait;
+use std::{net::IpAddr, time::Duration};
 use tokio::{
     sync::{mpsc, oneshot, watch},
     time::timeout,
@@ -171,7 +169,7 @@ impl Agents {
             top: 100,
             ..v1::ListFlowsRequest::default()
         };
-        let deadline = Instant::now() + DEADLINE;
+        let wait = Wait::at_most(DEADLINE);
         loop {
             let flows = admin.call("flows", |mut client| {
                 let request = request.clone();
@@ -181,22 +179,16 @@ impl Agents {
             if hosts >= self.sensors.len() {
                 return Ok(());
             }
-            ensure!(Instant::now() < deadline, "the coordinator has the traffic of only {hosts} hosts");
-            tokio::time::sleep(POLL_INTERVAL).await;
+            ensure!(wait.pause().await, "the coordinator has the traffic of only {hosts} hosts");
         }
     }
 
     /// Disconnects one sensor, and waits until the coordinator misses it.
     pub(super) async fn silence_one(&self, admin: &AdminClient) -> anyhow::Result<()> {
         self.silent.start();
-        let deadline = Instant::now() + DEADLINE;
+        let wait = Wait::at_most(DEADLINE);
         while admin.status().await?.sensors_connected as usize >= HOSTS {
-            ensure!(
-                Instant::now() < deadline,
-                "the coordinator does not miss the sensor of {}",
-                host_name(SILENT)
-            );
-            tokio::time::sleep(POLL_INTERVAL).await;
+            ensure!(wait.pause().await, "the coordinator does not miss the sensor of {}", host_name(SILENT));
         }
         Ok(())
     }

@@ -16,6 +16,7 @@ use crate::{
 };
 use anyhow::{Context, ensure};
 use netguard_proto::v1;
+use netguard_testkit::waiting::Wait;
 use std::{
     collections::BTreeSet,
     time::{Duration, Instant},
@@ -193,10 +194,9 @@ impl Upgrade<'_> {
         let owner = self.world.scratch().join("owner");
         for coordinator in &self.world.coordinators {
             let admin = AdminClient::new(&owner, &[agents_address(coordinator)])?;
-            let deadline = Instant::now() + START_DEADLINE;
+            let wait = Wait::at_most(START_DEADLINE);
             while !admin.status().await.is_ok_and(|status| status.leader != 0) {
-                ensure!(Instant::now() < deadline, "{} has no leader", coordinator.name());
-                tokio::time::sleep(POLL_INTERVAL).await;
+                ensure!(wait.pause().await, "{} has no leader", coordinator.name());
             }
         }
         Ok(())

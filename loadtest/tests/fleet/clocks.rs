@@ -4,15 +4,15 @@ use crate::lab;
 use anyhow::Context as _;
 use netguard_lab::{
     fleet::{
-        Binaries, Fleet, POLL_INTERVAL,
+        Binaries, Fleet,
         hosts::{Host, Role},
     },
     world::{World, clock::FakeClock, in_world},
 };
 use netguard_proto::v1::{BlockRequest, HostCondition};
-use netguard_testkit::requirements::has_root;
+use netguard_testkit::{requirements::has_root, waiting::Wait};
 use serde_json::Value;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// Offsets in seconds.
 const HOUR: i32 = 3_600;
@@ -34,7 +34,7 @@ async fn a_host_with_a_wrong_clock_keeps_each_block_until_its_end_and_reports_th
 
 async fn wrong_clocks(world: &World) -> anyhow::Result<()> {
     let binaries = lab::binaries()?;
-    let mut fleet = Fleet::start(world, &binaries, "info,openraft=error").await?;
+    let mut fleet = lab::steady_fleet(world, &binaries, "info,openraft=error").await?;
     let before = block_address(&fleet, "198.51.100.1", 600).await?;
     wait_until_blocked(&mut fleet, "198.51.100.1", before).await?;
 
@@ -58,10 +58,9 @@ async fn wrong_clocks(world: &World) -> anyhow::Result<()> {
     // may be wrong.
     restart(&mut fleet, world, &binaries, 3, YEAR).await?;
     let host = fleet.hosts.get(3).context("no such host")?;
-    let deadline = Instant::now() + TIMEOUT;
+    let wait = Wait::at_most(TIMEOUT);
     while !host.responder.output().contains("by this host's clock, which may be wrong") {
-        anyhow::ensure!(Instant::now() < deadline, "{}", host.responder.output());
-        tokio::time::sleep(POLL_INTERVAL).await;
+        anyhow::ensure!(wait.pause().await, "{}", host.responder.output());
     }
     wait_until_blocked(&mut fleet, "198.51.100.1", before).await
 }
@@ -90,7 +89,7 @@ async fn block_address(fleet: &Fleet, address: &str, ttl_seconds: u64) -> anyhow
 
 /// Waits until every host's firewall blocks the address until this time.
 async fn wait_until_blocked(fleet: &mut Fleet, address: &str, end: u64) -> anyhow::Result<()> {
-    let deadline = Instant::now() + TIMEOUT;
+    let wait = Wait::at_most(TIMEOUT);
     loop {
         let ends_at_hosts =
             fleet.hosts.iter().map(|host| end_of_block(host, address)).collect::<anyhow::Result<Vec<_>>>()?;
@@ -102,10 +101,9 @@ async fn wait_until_blocked(fleet: &mut Fleet, address: &str, end: u64) -> anyho
         }
         fleet.check()?;
         anyhow::ensure!(
-            Instant::now() < deadline,
+            wait.pause().await,
             "{address} must be blocked until {end}, but the hosts block it until {ends_at_hosts:?}"
         );
-        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -130,7 +128,7 @@ fn remaining_seconds(listed: &Value, address: &str) -> Option<u64> {
 
 /// Waits until `status` reports exactly these clock conditions.
 async fn wait_for_conditions(fleet: &mut Fleet, expected: &[(&str, &str)]) -> anyhow::Result<()> {
-    let deadline = Instant::now() + TIMEOUT;
+    let wait = Wait::at_most(TIMEOUT);
     loop {
         let mut conditions = fleet.admin.status().await?.conditions;
         conditions
@@ -143,11 +141,7 @@ async fn wait_for_conditions(fleet: &mut Fleet, expected: &[(&str, &str)]) -> an
             return Ok(());
         }
         fleet.check()?;
-        anyhow::ensure!(
-            Instant::now() < deadline,
-            "expected {expected:?}, but the status has {conditions:?}"
-        );
-        tokio::time::sleep(POLL_INTERVAL).await;
+        anyhow::ensure!(wait.pause().await, "expected {expected:?}, but the status has {conditions:?}");
     }
 }
 

@@ -1,17 +1,18 @@
 //! Opens thousands of idle connections to the ports that need no certificate. Each program must continue to
 //! serve, and must not use more memory than the Kubernetes chart permits.
 
+use crate::lab;
 use anyhow::{Context, ensure};
 use netguard_lab::{
     fleet::{
-        Binaries, Fleet,
+        Binaries,
         consoles::{Console, open_port},
         relays::Relay,
     },
     idle_connections::{ALL_OPEN, connect_from},
     world::{World, in_world_with_hosts, memory_limit::MemoryLimit, namespace::Namespace, process::Process},
 };
-use netguard_testkit::requirements::has_root;
+use netguard_testkit::{requirements::has_root, waiting::Wait};
 use serde_json::json;
 use std::{
     io::{Read, Write},
@@ -52,7 +53,7 @@ async fn idle_connections_block_no_probe_and_fit_into_the_memory_limit_of_the_ch
         let binaries = Binaries::find(Some(binaries.as_ref().map_or(directory, Path::new)))?;
         // The limits must be dropped after the processes that they apply to.
         let mut limits = Vec::new();
-        let mut fleet = Fleet::start(world, &binaries, LOG).await?;
+        let mut fleet = lab::steady_fleet(world, &binaries, LOG).await?;
         let host = &fleet.hosts[0];
         let local = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let settings = |port| json!({ "metrics": local(port) });
@@ -103,15 +104,14 @@ async fn idle_connections_block_no_probe_and_fit_into_the_memory_limit_of_the_ch
 
 impl Program {
     async fn wait_until_ready(&self) -> anyhow::Result<()> {
-        let deadline = Instant::now() + CONNECT_TIMEOUT;
+        let wait = Wait::at_most(CONNECT_TIMEOUT);
         loop {
             let response =
                 self.namespace.within(|| get_page(ADDRESS_WITHOUT_CONNECTIONS, self.metrics, "/readyz"))?;
             if response.is_ok_and(|response| response.starts_with("HTTP/1.1 200 ")) {
                 return Ok(());
             }
-            ensure!(Instant::now() < deadline, "the {} is not ready", self.role);
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            ensure!(wait.pause().await, "the {} is not ready", self.role);
         }
     }
 

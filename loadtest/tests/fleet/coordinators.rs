@@ -121,7 +121,9 @@ pub fn admin_program() -> PathBuf {
 /// Starts a coordinator as its program does. On the few threads of a test, Raft would wait for the work of all of them.
 async fn run(data_dir: &Path) -> (Running, Drain) {
     let drain = Drain::new();
-    let running = app::run_with_raft_threads(local_config(data_dir), drain.clone()).await.unwrap();
+    let mut config = local_config(data_dir);
+    config.raft = serde_json::from_value(crate::lab::steady_raft()).unwrap();
+    let running = app::run_with_raft_threads(config, drain.clone()).await.unwrap();
     (running, drain)
 }
 

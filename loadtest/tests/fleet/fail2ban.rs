@@ -5,7 +5,7 @@
 use crate::coordinators::{Coordinators, TIMEOUT, admin_program};
 use netguard_lab::fleet::admin_client::AdminClient;
 use netguard_proto::v1;
-use netguard_testkit::requirements::has_root;
+use netguard_testkit::{requirements::has_root, waiting::Wait};
 use std::{
     fmt::Write as _,
     fs,
@@ -122,15 +122,14 @@ impl Drop for Fail2ban {
 }
 
 async fn wait_for_decisions(admin: &AdminClient, fail2ban: &Fail2ban, count: usize) -> Vec<v1::Decision> {
-    let deadline = Instant::now() + TIMEOUT;
+    let wait = Wait::at_most(TIMEOUT);
     loop {
         let decisions = admin.decisions().await.unwrap();
         if decisions.len() == count {
             return decisions;
         }
         let log = fs::read_to_string(fail2ban.dir.join("f2b.log")).unwrap_or_default();
-        assert!(Instant::now() < deadline, "not {count} but {decisions:?}\n{log}");
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        assert!(wait.pause().await, "not {count} but {decisions:?}\n{log}");
     }
 }
 
@@ -258,15 +257,14 @@ async fn an_unban_keeps_the_bans_of_other_hosts_and_a_permanent_ban_lasts_for_th
 /// Waits until the only decision has this number of claims, and returns it. A decision with a single reason
 /// has none.
 async fn wait_for_claims(admin_client: &AdminClient, fail2ban: &Fail2ban, count: usize) -> v1::Decision {
-    let deadline = Instant::now() + TIMEOUT;
+    let wait = Wait::at_most(TIMEOUT);
     loop {
         let decisions = wait_for_decisions(admin_client, fail2ban, 1).await;
         if decisions[0].claims.len() == count {
             return decisions[0].clone();
         }
         let log = fs::read_to_string(fail2ban.dir.join("f2b.log")).unwrap_or_default();
-        assert!(Instant::now() < deadline, "not {count} but {decisions:?}\n{log}");
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        assert!(wait.pause().await, "not {count} but {decisions:?}\n{log}");
     }
 }
 

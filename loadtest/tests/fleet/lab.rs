@@ -9,9 +9,12 @@
     reason = "shared by several tests"
 )]
 
-use netguard_lab::fleet::Binaries;
+use netguard_lab::{
+    fleet::{Binaries, Fleet, Telemetry},
+    world::World,
+};
 use netguard_testkit::waiting;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::{
     path::Path,
     process::{Command, ExitStatus, Stdio},
@@ -25,6 +28,17 @@ const TIMEOUT: Duration = Duration::from_secs(240);
 /// Returns the programs in the directory of the lab.
 pub fn binaries() -> anyhow::Result<Binaries> {
     Binaries::find(Path::new(PROGRAM).parent())
+}
+
+/// Returns the setting `raft` with which a leader stays on a busy machine. Tests of fail-over keep the default.
+pub fn steady_raft() -> Value {
+    json!({ "heartbeat": "1s", "election": "5s" })
+}
+
+/// Starts a fleet with [`steady_raft`].
+pub async fn steady_fleet(world: &World, binaries: &Binaries, log: &str) -> anyhow::Result<Fleet> {
+    let settings = json!({ "raft": steady_raft() });
+    Fleet::start_with_coordinator_settings(world, binaries, &Telemetry::with_log_filter(log), &settings).await
 }
 
 /// A command of the lab that has ended.

@@ -5,6 +5,7 @@
 use crate::coordinators::{Coordinators, TIMEOUT};
 use netguard_admin::lists::{self, ListFormat, Row};
 use netguard_core::net::Prefix;
+use netguard_testkit::waiting::Wait;
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
@@ -13,7 +14,7 @@ use std::{
     net::{IpAddr, Ipv4Addr},
     path::Path,
     process::{Command, Output},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 const LINES: u32 = 100_000;
@@ -40,15 +41,14 @@ fn json(output: &Output) -> Value {
 
 /// Waits until every coordinator has this number of decisions.
 async fn wait_for_decisions(coordinators: &Coordinators, count: u64) {
-    let deadline = Instant::now() + TIMEOUT;
+    let wait = Wait::at_most(TIMEOUT);
     for admin_client in coordinators.clients_of_each() {
         loop {
             let status = admin_client.status().await.unwrap();
             if status.decisions == count {
                 break;
             }
-            assert!(Instant::now() < deadline, "{} at coordinator {}", status.decisions, status.answered_by);
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            assert!(wait.pause().await, "{} at coordinator {}", status.decisions, status.answered_by);
         }
     }
 }

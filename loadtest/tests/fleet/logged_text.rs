@@ -189,7 +189,9 @@ async fn texts_of_others_block_nobody_and_no_secret_leaves_a_host() {
             sample: Some(1.0),
             ..Telemetry::with_log_filter("info,openraft=error")
         };
-        let mut fleet = Fleet::start_with_telemetry(world, &binaries, &telemetry).await?;
+        let settings = serde_json::json!({ "raft": lab::steady_raft() });
+        let mut fleet =
+            Fleet::start_with_coordinator_settings(world, &binaries, &telemetry, &settings).await?;
         fleet.admin.change_policy(|policy| policy.mode = Mode::Enforce).await?;
         let mut websites = Vec::new();
         for host in &mut fleet.hosts {

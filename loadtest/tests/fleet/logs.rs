@@ -4,15 +4,15 @@ use crate::lab;
 use anyhow::{Context as _, ensure};
 use netguard_core::{decision::Decision, policy::Mode, time::eve_time};
 use netguard_lab::{
-    fleet::{Fleet, POLL_INTERVAL, admin_program::AdminProgram},
+    fleet::admin_program::AdminProgram,
     world::{in_world, namespace::Namespace, tap},
 };
-use netguard_testkit::requirements::has_root;
+use netguard_testkit::{requirements::has_root, waiting::Wait};
 use std::{
     fs::File,
     io::{self, Write as _},
     net::{SocketAddr, TcpListener, TcpStream},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 const LOG: &str = "/var/log/auth.log";
@@ -38,7 +38,7 @@ async fn refused_logins_in_a_file_block_their_source_on_all_hosts_and_no_other_n
     }
     in_world(async |world| {
         let binaries = lab::binaries()?;
-        let mut fleet = Fleet::start(world, &binaries, "info,openraft=error").await?;
+        let mut fleet = lab::steady_fleet(world, &binaries, "info,openraft=error").await?;
         fleet.admin.change_policy(|policy| policy.mode = Mode::Enforce).await?;
         let (host, attacker) =
             (fleet.hosts.first().context("no host")?, world.attackers.first().context("no attacker")?);
@@ -68,14 +68,13 @@ async fn refused_logins_in_a_file_block_their_source_on_all_hosts_and_no_other_n
             decision.reason
         );
         let expected = format!("{GUESSES} lines of {LOG} on host-1");
-        let deadline = Instant::now() + DEADLINE;
+        let wait = Wait::at_most(DEADLINE);
         loop {
             let notes = fleet.admin.explain(&source).await?.notes;
             if notes.iter().any(|note| note.contains(&expected)) {
                 break;
             }
-            ensure!(Instant::now() < deadline, "{notes:?} do not contain {expected:?}");
-            tokio::time::sleep(POLL_INTERVAL).await;
+            ensure!(wait.pause().await, "{notes:?} do not contain {expected:?}");
         }
 
         let id = Decision::try_from(decision)?.id.to_string();
@@ -100,7 +99,7 @@ async fn a_host_that_guesses_a_password_of_another_loses_only_ssh_and_raises_two
     }
     in_world(async |world| {
         let binaries = lab::binaries()?;
-        let mut fleet = Fleet::start(world, &binaries, "info,openraft=error").await?;
+        let mut fleet = lab::steady_fleet(world, &binaries, "info,openraft=error").await?;
         fleet.admin.change_policy(|policy| policy.mode = Mode::Enforce).await?;
         let [host, member, ..] = fleet.hosts.as_slice() else { anyhow::bail!("too few hosts") };
         let [login, website] = [22, 80].map(|port| SocketAddr::from((host.namespace.address(), port)));
@@ -121,14 +120,13 @@ async fn a_host_that_guesses_a_password_of_another_loses_only_ssh_and_raises_two
         connect(&member.namespace, website)?;
         let hit = refused("root", guesses[0].local_addr()?).replace("Failed", "Accepted");
         File::options().append(true).open(host.files.path(LOG))?.write_all(hit.as_bytes())?;
-        let deadline = Instant::now() + DEADLINE;
+        let wait = Wait::at_most(DEADLINE);
         loop {
             let alerts = admin.run(&["alerts"])?.to_string();
             if ["after guessing passwords", "member_attack"].iter().all(|kind| alerts.contains(kind)) {
                 break;
             }
-            ensure!(Instant::now() < deadline, "{alerts}");
-            tokio::time::sleep(POLL_INTERVAL).await;
+            ensure!(wait.pause().await, "{alerts}");
         }
         fleet.check()
     })

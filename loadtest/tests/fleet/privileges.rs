@@ -4,10 +4,7 @@
 
 use crate::lab;
 use anyhow::Context as _;
-use netguard_lab::{
-    fleet::{Fleet, relays::Relay},
-    world::in_world,
-};
+use netguard_lab::{fleet::relays::Relay, world::in_world};
 use netguard_testkit::requirements::has_root;
 use serde_json::json;
 use std::{collections::BTreeSet, fs};
@@ -52,7 +49,7 @@ async fn running_daemons_have_only_the_rights_that_they_need() {
     }
     in_world(async |world| {
         let binaries = lab::binaries()?;
-        let mut fleet = Fleet::start(world, &binaries, "info,openraft=error").await?;
+        let mut fleet = lab::steady_fleet(world, &binaries, "info,openraft=error").await?;
         let only = |capabilities, has_filter| BTreeSet::from([Rights { capabilities, has_filter }]);
         for coordinator in fleet.coordinators.pids() {
             assert_eq!(rights(coordinator)?, only(0, true), "coordinator");

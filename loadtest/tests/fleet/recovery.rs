@@ -6,17 +6,13 @@
 use crate::lab;
 use anyhow::Context as _;
 use netguard_lab::{
-    fleet::{Fleet, POLL_INTERVAL, admin_client::AdminClient},
+    fleet::{Fleet, admin_client::AdminClient},
     world::{World, in_world},
 };
 use netguard_proto::v1::{BlockRequest, Status};
-use netguard_testkit::requirements::has_root;
+use netguard_testkit::{requirements::has_root, waiting::Wait};
 use std::{
-    collections::BTreeSet,
-    os::unix::fs::PermissionsExt as _,
-    path::Path,
-    process::Command,
-    time::{Duration, Instant},
+    collections::BTreeSet, os::unix::fs::PermissionsExt as _, path::Path, process::Command, time::Duration,
 };
 
 /// Much longer than a recovery takes on a loaded machine.
@@ -144,10 +140,9 @@ async fn block_addresses(
 /// Waits until the coordinator at this address has a block itself. For an acknowledgement, two of three are enough.
 async fn wait_until_stored(world: &World, address: &str, prefix: &str) -> anyhow::Result<()> {
     let client = AdminClient::new(&world.scratch().join("owner"), &[address.to_owned()])?;
-    let deadline = Instant::now() + TIMEOUT;
+    let wait = Wait::at_most(TIMEOUT);
     while !client.explain(prefix).await?.decisions.iter().any(|decision| decision.active) {
-        anyhow::ensure!(Instant::now() < deadline, "{address} has no block of {prefix}");
-        tokio::time::sleep(POLL_INTERVAL).await;
+        anyhow::ensure!(wait.pause().await, "{address} has no block of {prefix}");
     }
     Ok(())
 }
@@ -166,7 +161,7 @@ async fn check_decisions(fleet: &Fleet, acknowledged: &BTreeSet<String>) -> anyh
 /// Waits until this number of coordinators is live, and every agent is connected and effective.
 async fn wait_until_recovered(fleet: &mut Fleet, coordinators: usize) -> anyhow::Result<Status> {
     let hosts = u32::try_from(fleet.hosts.len())?;
-    let deadline = Instant::now() + TIMEOUT;
+    let wait = Wait::at_most(TIMEOUT);
     loop {
         fleet.check()?;
         let status = fleet.admin.status().await;
@@ -178,7 +173,6 @@ async fn wait_until_recovered(fleet: &mut Fleet, coordinators: usize) -> anyhow:
         {
             return Ok(status.clone());
         }
-        anyhow::ensure!(Instant::now() < deadline, "not all coordinators and agents are back: {status:?}");
-        tokio::time::sleep(POLL_INTERVAL).await;
+        anyhow::ensure!(wait.pause().await, "not all coordinators and agents are back: {status:?}");
     }
 }

@@ -4,7 +4,7 @@
 use crate::lab::{self, wait_until};
 use anyhow::{Context, ensure};
 use netguard_lab::{
-    fleet::{Binaries, Fleet},
+    fleet::Binaries,
     world::{World, in_world_with_hosts, namespace::Namespace, process::Process},
 };
 use netguard_testkit::requirements::has_root;
@@ -35,7 +35,7 @@ async fn connections_are_listed_and_recorded_across_a_log_rotation() {
     }
     in_world_with_hosts(1, async |world| {
         let binaries = lab::binaries()?;
-        let mut fleet = Fleet::start(world, &binaries, "info,openraft=error").await?;
+        let mut fleet = lab::steady_fleet(world, &binaries, "info,openraft=error").await?;
         let host = world.hosts.first().context("no host")?;
         fleet.hosts.first_mut().context("no host")?.sensor.stop();
         let mut sensor = start_recording_sensor(world, host, &binaries)?;

@@ -17,6 +17,7 @@ use netguard_responder::{
     enforcer::Enforcer,
     metrics::ResponderMetrics,
 };
+use netguard_testkit::waiting::wait_until;
 use std::{
     collections::BTreeSet,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket},
@@ -69,7 +70,7 @@ impl Stream {
                     let socket = UdpSocket::bind((address, 0)).unwrap();
                     let host = if address.is_ipv4() { "10.77.1.1" } else { "fd77:1::1" };
                     socket.connect((host, 9)).unwrap();
-                    socket.set_read_timeout(Some(Duration::from_millis(1))).unwrap();
+                    socket.set_nonblocking(true).unwrap();
                     socket
                 })
                 .collect();
@@ -78,6 +79,8 @@ impl Stream {
                     // An ICMP error from the host makes `send` fail, but the datagram was sent.
                     let _ = socket.send(b"ping");
                     let _ = socket.recv(&mut [0]);
+                    // The timeout of a socket would be rounded up to ticks of the kernel.
+                    std::thread::park_timeout(Duration::from_millis(1));
                 }
             }
         });
@@ -100,20 +103,18 @@ const WATCH: &str = "add table inet watch; add counter inet watch came; add coun
     add rule inet watch behind udp dport 9 counter name passed";
 
 fn count(name: &str) -> u64 {
-    let shown = run(&["nft", "list", "counter", "inet", "watch", name]);
+    let shown = run(&["nft", "--terse", "list", "counter", "inet", "watch", name]);
     let after = shown.split("packets ").nth(1).unwrap();
     after.split_whitespace().next().unwrap().parse().unwrap()
 }
 
 fn wait_for_packets(name: &str, more: u64) {
-    let (before, deadline) = (count(name), Instant::now() + Duration::from_secs(180));
-    while count(name) < before + more {
-        assert!(Instant::now() < deadline, "no more datagrams were counted: {name}");
-    }
+    let before = count(name);
+    wait_until(&format!("the counter {name} grows by {more}"), || count(name) >= before + more);
 }
 
 fn has_set(set: &str) -> bool {
-    run(&["nft", "list", "sets", "table", "inet", "netguard"]).contains(&format!("set {set} {{"))
+    run(&["nft", "--terse", "list", "sets", "table", "inet", "netguard"]).contains(&format!("set {set} {{"))
 }
 
 /// Returns the kernel's elements, as read by a new backend.

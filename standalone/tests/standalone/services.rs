@@ -2,7 +2,10 @@
 
 mod long {
     use crate::unprotected::Host;
-    use netguard_testkit::requirements::{can_run, has_root};
+    use netguard_testkit::{
+        requirements::{can_run, has_root},
+        waiting::Wait,
+    };
     use netguard_world::{World, attacker_address, in_world, namespace::INTERFACE, process::Process};
     use std::{
         fs,
@@ -52,13 +55,12 @@ mod long {
         command.args(["dovecot", "postfix", "exim", "vsftpd", "mariadb", "postgresql"]);
         command.envs(is_hardened.then_some(("HARDENED", "1")));
         let mut servers = Process::spawn(command, world.scratch(), "servers")?;
-        let deadline = Instant::now() + DEADLINE;
+        let wait = Wait::at_most(DEADLINE);
         while ![21, 25, 587, 993, 3306].iter().all(|port| world.hosts[0].listens(*port))
             || !servers.output().contains("all servers run")
         {
             servers.check()?;
-            anyhow::ensure!(Instant::now() < deadline, "{}", servers.output());
-            tokio::time::sleep(Duration::from_millis(100)).await;
+            anyhow::ensure!(wait.pause().await, "{}", servers.output());
         }
         Ok(servers)
     }
@@ -160,10 +162,9 @@ mod long {
         earlier_blocks: usize,
     ) -> anyhow::Result<()> {
         let mut guesser = client(world, source, &[service, "guess", user])?;
-        let deadline = Instant::now() + DEADLINE;
+        let wait = Wait::at_most(DEADLINE);
         while blocks(host)?.len() <= earlier_blocks {
-            anyhow::ensure!(Instant::now() < deadline, "{service}: {}", host.admin(&["status"])?);
-            tokio::time::sleep(Duration::from_millis(100)).await;
+            anyhow::ensure!(wait.pause().await, "{service}: {}", host.admin(&["status"])?);
         }
         guesser.kill();
         Ok(())

@@ -1,7 +1,7 @@
 //! A trace reaches from the packets that crossed the threshold to the rule in the kernel, as an OTLP collector
 //! receives it.
 
-use netguard_testkit::requirements::has_root;
+use netguard_testkit::{requirements::has_root, waiting::Wait};
 use netguard_world::{
     collector::Collector,
     {
@@ -14,7 +14,7 @@ use opentelemetry_proto::tonic::trace::v1::Span;
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::TcpListener,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 /// Far more time than it takes on a busy machine.
@@ -73,21 +73,19 @@ fn a_block_is_one_trace_from_the_evidence_to_the_kernel() -> anyhow::Result<()> 
                 let target = host.address().to_string();
                 attacker.run("nmap", &["-sT", "-Pn", "-n", "--max-retries", "0", "-p", "1-100", &target])?;
             }
-            let deadline = Instant::now() + DEADLINE;
+            let wait = Wait::at_most(DEADLINE);
             while !netguard.output().contains(text) {
-                anyhow::ensure!(Instant::now() < deadline, "was not printed: {text}\n{}", netguard.output());
-                tokio::time::sleep(Duration::from_millis(20)).await;
+                anyhow::ensure!(wait.pause().await, "was not printed: {text}\n{}", netguard.output());
             }
         }
         // Some spans are only sent when the process ends. The collector keeps running until then.
-        let deadline = Instant::now() + DEADLINE;
+        let wait = Wait::at_most(DEADLINE);
         loop {
             let spans = collector.spans();
             if has_complete_trace(&spans) {
                 break;
             }
-            anyhow::ensure!(Instant::now() < deadline, "no trace is complete: {:?}", names(&spans));
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            anyhow::ensure!(wait.pause().await, "no trace is complete: {:?}", names(&spans));
         }
         netguard.stop();
         Ok(())

@@ -8,11 +8,9 @@ use crate::{
     world::World,
 };
 use anyhow::{Context, ensure};
+use netguard_testkit::waiting::Wait;
 use serde_json::{Value, json};
-use std::{
-    slice::from_ref,
-    time::{Duration, Instant},
-};
+use std::{slice::from_ref, time::Duration};
 
 /// Number of decisions in a round, and of rounds with a relay. Those without one are in between, because the speed of
 /// disks varies over minutes.
@@ -68,7 +66,7 @@ pub(super) async fn measure(
 /// Waits until a relay is running, and each coordinator has at least this number of events for its output. Coordinators
 /// copy events from each other, which must not happen during the measurement.
 async fn wait_until_events_wait(world: &World, binaries: &Binaries, events: u64) -> anyhow::Result<()> {
-    let deadline = Instant::now() + COPY_DEADLINE;
+    let wait = Wait::at_most(COPY_DEADLINE);
     for coordinator in &world.coordinators {
         let program = AdminProgram::at(from_ref(coordinator), world, binaries)?;
         loop {
@@ -78,8 +76,7 @@ async fn wait_until_events_wait(world: &World, binaries: &Binaries, events: u64)
             if is_running && waiting.is_some_and(|waiting| waiting >= events) {
                 break;
             }
-            ensure!(Instant::now() < deadline, "only {waiting:?} of {events} events wait: {listed}");
-            tokio::time::sleep(Duration::from_millis(500)).await;
+            ensure!(wait.pause().await, "only {waiting:?} of {events} events wait: {listed}");
         }
     }
     Ok(())

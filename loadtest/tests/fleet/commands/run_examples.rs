@@ -94,12 +94,12 @@ async fn every_example_of_netguard_admin_works() {
             [("198.51.100.0/24".parse()?, "DE", 64496, ""), ("2001:db8::/32".parse()?, "DE", 64496, "")];
         fs::write(&locations, netguard_intel::made_up::database(&german))?;
         let telemetry = Telemetry::with_log_filter("info,openraft=error");
-        let geoip = serde_json::json!({ "geoip": [locations] });
+        let settings = serde_json::json!({ "geoip": [locations], "raft": crate::lab::steady_raft() });
         let fleet = Fleet::start_with_coordinator_settings(
             world,
             &Binaries::find(Some(programs))?,
             &telemetry,
-            &geoip,
+            &settings,
         )
         .await?;
         let decoys = serde_json::json!({ "listen": ["telnet", "http"], "spare_ports": [2323] });

@@ -50,7 +50,7 @@ pub(super) async fn assert_no_decision(family: Family, watch: Watch, clients: &[
     }
     in_world_with_hosts(1, async |world| {
         let binaries = lab::binaries()?;
-        let mut fleet = Fleet::start(world, &binaries, "info,openraft=error").await?;
+        let mut fleet = lab::steady_fleet(world, &binaries, "info,openraft=error").await?;
         fleet.admin.change_policy(|policy| policy.mode = Mode::Enforce).await?;
         let host = world.hosts.first().context("no host")?;
         host.run("ip", &["route", "add", CLIENTS, "via", &world.innocent.address().to_string()])?;

@@ -265,7 +265,7 @@ async fn a_large_block_is_tried_by_canaries_and_reverted_if_known_peers_fall_sil
     }
     in_world(async |world| {
         let binaries = lab::binaries()?;
-        let mut fleet = Fleet::start(world, &binaries, "info,openraft=error").await?;
+        let mut fleet = lab::steady_fleet(world, &binaries, "info,openraft=error").await?;
         create_overlay(world)?;
         shorten_learning_time(world, &mut fleet, &binaries)?;
         fleet.wait_until_ready().await?;
