@@ -56,7 +56,7 @@ pub struct ConsoleArgs {
     /// Number of conversations with a model that follows every instruction in its input
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u16).range(1..=1_000))]
     pub conversations: u16,
-    /// Visit each page for one role in each theme instead of for all, and use the browser and the model alone
+    /// Visit each page as an owner and a few as a viewer, each in one theme, and use the browser and the model alone
     #[arg(long)]
     pub short: bool,
     /// Check only what the console shows of the past: a made-up week of 40 hosts, and unusual histories. --short alone leaves that out

@@ -48,9 +48,11 @@ pub(super) async fn check(
             (true, _) => continue,
         };
         let browser = stage.open_browser(&format!("visiting-{role}"), role, true).await?;
+        // The pages of an owner contain those of a viewer, so the short form only samples the latter.
+        let step = if args.short && role == "viewer" { 4 } else { 1 };
         for theme in themes {
             browser.set_theme(*theme).await?;
-            for page in pages::all(stage.attacker, pages::HOST) {
+            for page in pages::all(stage.attacker, pages::HOST).into_iter().step_by(step) {
                 let place = format!("{} as {role}, {}", page.name, theme.name());
                 visit(&browser, &script, &stage.address(&page.path), &place, figures).await?;
             }
