@@ -135,11 +135,10 @@ impl Program {
             open_connections("greedy", GREEDY_ADDRESS, "1")?,
             open_connections("others", FIRST_OTHER_ADDRESS, "100")?,
         ];
-        let deadline = Instant::now() + CONNECT_TIMEOUT;
+        let wait = Wait::at_most(CONNECT_TIMEOUT);
         while !clients.iter().all(|process| process.output().contains(ALL_OPEN)) {
-            ensure!(Instant::now() < deadline, "not all connections were open after {CONNECT_TIMEOUT:?}");
+            ensure!(wait.pause().await, "not all connections were open after {CONNECT_TIMEOUT:?}");
             clients.iter_mut().try_for_each(Process::check)?;
-            tokio::time::sleep(Duration::from_millis(20)).await;
         }
         for (origin, from) in
             [("the greediest address", GREEDY_ADDRESS), ("another address", ADDRESS_WITHOUT_CONNECTIONS)]
