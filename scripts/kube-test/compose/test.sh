@@ -59,6 +59,9 @@ eventually "doctor checks the firewall, and finds no fault" prints "this host's 
 check "the container stops without an error" stop
 check "the block outlasts it" is_blocked
 printf '%s\n' 'ebpf: "on"' 'decoys: [ftp]' >"$host/etc/netguard/standalone.yaml"
+# The reference says to add this capability for the eBPF program.
+service=$(jq '.cap_add += ["BPF"]' <<<"$service")
+capabilities+=(--cap-add=CAP_BPF)
 up
 check "the next container has the decision" prints "$attacker" admin blocklist
 eventually "it reads the host's settings, and may load the eBPF program" prints 'nftables\+ebpf' admin responders
