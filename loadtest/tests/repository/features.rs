@@ -5,6 +5,9 @@
 use super::crate_dependencies::metadata;
 use std::{collections::BTreeSet, process::Command};
 
+/// Leaves out the libraries that only macros and build scripts use.
+const LINKED: &str = "--edges=normal,dev,no-proc-macro";
+
 /// Returns each library that the tests of these crates need, with its features.
 fn libraries(selection: &str) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
@@ -26,9 +29,15 @@ fn libraries(selection: &str) -> BTreeSet<String> {
 #[test]
 fn each_crate_is_tested_with_the_features_of_the_workspace() {
     let workspace = libraries("--workspace");
+    let linked = libraries(&format!("--workspace {LINKED}"));
     let mut missing = BTreeSet::new();
     for package in metadata().workspace_packages() {
-        for other in libraries(&format!("--package={}", package.name)).difference(&workspace) {
+        let selection = format!("--package={}", package.name);
+        let needed = libraries(&selection);
+        // `lto = "off"` applies to a library only if it is linked. Otherwise Cargo compiles it again, with its users.
+        let unlinked = &needed - &libraries(&format!("{selection} {LINKED}"));
+        missing.extend(linked.iter().filter(|library| unlinked.contains(*library)));
+        for other in needed.difference(&workspace) {
             let (library, _) = other.split_once(" with").unwrap();
             missing.extend(workspace.iter().filter(|line| line.starts_with(&format!("{library} with"))));
         }
