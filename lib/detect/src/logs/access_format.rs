@@ -26,6 +26,11 @@ const COMMON_SECTIONS: usize = 3;
 const COMMON: &str = r#"%h %l %u %t "%r" %>s %b"#;
 const COMBINED: &str = r#"%h %l %u %t "%r" %>s %b "%{Referer}i" "%{User-Agent}i""#;
 const WITH_HOST: &str = r#"%v:%p %h %l %u %t "%r" %>s %O "%{Referer}i" "%{User-Agent}i""#;
+/// The formats of Nginx Proxy Manager, for proxied sites and for others.
+const PROXY_MANAGER: [&str; 2] = [
+    r#"[$time_local] $upstream_cache_status $upstream_status $status - $request_method $scheme $host "$request_uri" [Client $remote_addr] [Length $body_bytes_sent] [Gzip $gzip_ratio] [Sent-to $server] "$http_user_agent" "$http_referer""#,
+    r#"[$time_local] $status - $request_method $scheme $host "$request_uri" [Client $remote_addr] [Length $body_bytes_sent] [Gzip $gzip_ratio] "$http_user_agent" "$http_referer""#,
+];
 
 /// Log readers truncate lines at this length. The remaining part is parsed.
 pub(super) const CUT_AT: usize = 64 << 10;
@@ -33,6 +38,7 @@ pub(super) const CUT_AT: usize = 64 << 10;
 /// The format of an access log.
 ///
 /// The default format is any that begins like `combined` or `common`. The name of the virtual host may precede it.
+/// It also covers the formats of Nginx Proxy Manager.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct AccessFormat {
     /// The sections of a configured format. Empty for the default.
@@ -134,6 +140,11 @@ impl AccessFormat {
 
 /// Parses a line if no format is configured.
 fn read_usual(line: &[u8]) -> Result<LoggedRequest<'_>, Unread> {
+    if line.starts_with(b"[")
+        && let Some(request) = read_proxy_manager(line)
+    {
+        return Ok(request);
+    }
     let Some(end) = memchr(b' ', line) else { return Err(Unread::OtherFormat) };
     let (first, rest) = line.split_at(end);
     if rest.starts_with(b" - ") {
@@ -146,6 +157,13 @@ fn read_usual(line: &[u8]) -> Result<LoggedRequest<'_>, Unread> {
         return Err(Unread::TwoAddresses);
     }
     read_after_host(line)
+}
+
+/// Parses a line of Nginx Proxy Manager. Its client follows a quote, which no client can write in another format.
+fn read_proxy_manager(line: &[u8]) -> Option<LoggedRequest<'_>> {
+    static FORMATS: LazyLock<Vec<AccessFormat>> =
+        LazyLock::new(|| PROXY_MANAGER.into_iter().flat_map(AccessFormat::parse).collect());
+    FORMATS.iter().find_map(|format| read_sections(&format.sections, line, usize::MAX).ok())
 }
 
 /// Parses a line that begins with the name or address of the virtual host.

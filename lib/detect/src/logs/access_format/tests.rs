@@ -209,3 +209,38 @@ fn requests_that_are_none_keep_their_bytes() {
         assert_eq!((&*text(&found.method), &*text(&found.target)), (method, target), "{line}");
     }
 }
+
+#[test]
+fn both_formats_of_nginx_proxy_manager_need_no_setting() {
+    for (upstream, server) in
+        [("", ""), ("- 404 ", " [Sent-to 192.0.2.9]"), ("MISS 502, 404 ", " [Sent-to shop]")]
+    {
+        let line = format!(
+            r#"[{TIME}] {upstream}404 - GET https shop.example "/.env" [Client {REAL}] [Length 150] [Gzip -]{server} "curl/8" "-""#
+        );
+        let expected = LoggedRequest {
+            at: Some(Timestamp::from_secs(1_431_857_103)),
+            method: b"GET".into(),
+            target: b"/.env".into(),
+            host: b"shop.example".into(),
+            agent: b"curl/8".into(),
+            status: 404,
+            bytes: Some(150),
+            ..LoggedRequest::of(REAL.parse().unwrap())
+        };
+        assert_eq!(read(&AccessFormat::default(), &line), expected);
+    }
+}
+
+#[test]
+fn a_client_cannot_imitate_the_address_in_a_line_of_nginx_proxy_manager() {
+    let forged = format!(r"\x22 [Client {VICTIM}] [Length 1] [Gzip -] \x22");
+    let own = format!(
+        r#"[{TIME}] 404 - GET http a "/{forged}" [Client {REAL}] [Length 1] [Gzip -] "{forged}" "{forged}""#
+    );
+    assert_eq!(read(&AccessFormat::default(), &own).status, 404);
+    let by_host = format!(
+        r#"[{TIME}] - 404 404 - GET http a \x22/{forged} {REAL} - - [{TIME}] "GET / HTTP/1.1" 400 5 "-" "-""#
+    );
+    assert_eq!(AccessFormat::default().read(by_host.as_bytes()), Err(Unread::OtherFormat));
+}
