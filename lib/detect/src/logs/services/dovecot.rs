@@ -14,6 +14,9 @@ const SINGLE_REFUSALS: [&str; 6] = [
     "(proxy dest auth failed)",
     "(proxy_dest_auth_failed)",
 ];
+/// Words for a last attempt that failed because of the server. The earlier ones may have had the right password too.
+const SERVER_FAULTS: [&str; 6] =
+    ["temporary", "communication failure", "internal failure", "proxy dest", "connection limit", "referral"];
 const ENDS: [&[u8]; 3] = [b"Disconnected", b"Aborted login", b"Login aborted"];
 
 pub(super) fn read(text: &[u8]) -> Option<KnownLine<'_>> {
@@ -28,8 +31,25 @@ pub(super) fn read(text: &[u8]) -> Option<KnownLine<'_>> {
     if matches!(result, b"Login" | b"Logged in") {
         return Some(KnownLine::AcceptedLogin(login));
     }
-    let is_single = SINGLE_REFUSALS.iter().any(|words| split(result, words).is_some());
-    let attempts = if is_single { 1 } else { number(until(after(result, "(auth failed, "), " "))? };
+    let attempts = refused_attempts(result)?;
     let is_end = ENDS.iter().any(|start| result.starts_with(start));
     is_end.then_some(KnownLine::RefusedLogin(Login { attempts, ..login }))
+}
+
+/// Returns the number of refused attempts of a connection, if it had any.
+fn refused_attempts(result: &[u8]) -> Option<u32> {
+    let has_any = |phrases: &[&str]| phrases.iter().any(|words| split(result, words).is_some());
+    if has_any(&SINGLE_REFUSALS) {
+        return Some(1);
+    }
+    if let Some(attempts) = number(until(after(result, "(auth failed, "), " ")) {
+        return Some(attempts);
+    }
+    if has_any(&SERVER_FAULTS) {
+        return None;
+    }
+    // Version 2.4 names only the last failure, which a client can choose. All earlier attempts were refused.
+    let (reason, _) = split(result, " attempts in ")?;
+    let attempts: u32 = number(reason.rsplit(|byte| *byte == b' ').next()?)?;
+    attempts.checked_sub(1).filter(|earlier| *earlier > 0)
 }

@@ -190,3 +190,25 @@ fn the_summary_of_postfix_counts_only_if_no_other_line_names_the_failure() {
         assert_eq!([before.as_str(), summary].map(is_refusal), refusals, "{before}");
     }
 }
+
+#[test]
+fn earlier_attempts_at_dovecot_count_unless_the_server_has_failed() {
+    for (reason, expected) in [
+        ("(tried to use unsupported auth mechanism, 2 attempts in 4 secs) (invalid_mech)", Some(1)),
+        ("(auth aborted by client, 4 attempts in 9 secs) (auth_aborted_by_client)", Some(3)),
+        ("(client didn't finish SASL auth, 2 attempts in 4 secs) (auth_waiting_client)", Some(1)),
+        ("(tried to use unsupported auth mechanism, 1 attempts in 0 secs) (invalid_mech)", None),
+        ("(auth service reported temporary failure, 3 attempts in 6 secs) (temp_fail)", None),
+        ("(auth process communication failure, 2 attempts in 1 secs) (auth_process_comm_fail)", None),
+        ("(proxy dest connection failed, 2 attempts in 1 secs) (proxy_dest_connect_failed)", None),
+        ("(connection limit reached, 2/2 successful auths in 1 secs) (connection_limit)", None),
+        ("(no auth attempts in 2 secs) (no_auth_attempts)", None),
+    ] {
+        let line = format!("imap-login: Login aborted: Logged out {reason}: user=<ann>, rip=203.0.113.7");
+        let attempts = match read(Dovecot, line.as_bytes()) {
+            KnownLine::RefusedLogin(login) => Some(login.attempts),
+            _ => None,
+        };
+        assert_eq!(attempts, expected, "{line}");
+    }
+}
