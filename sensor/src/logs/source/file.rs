@@ -3,7 +3,7 @@
 //! Invariant: while the engine is busy nothing is read, but rotated files are still opened, so that none is missed.
 
 mod access;
-mod directories;
+pub(in crate::logs) mod directories;
 mod found_file;
 mod lines;
 mod log_reader;

@@ -3,7 +3,10 @@
 use super::{LineJudge, logins::service_of};
 use crate::{
     capture::file::input::unpacked,
-    logs::{Line, Log, Witness, commands::explain::read_limited_line, local_clock, proxies::sample_file},
+    logs::{
+        Line, Log, Witness, commands::explain::read_limited_line, local_clock, proxies::sample_file,
+        rotated_name::is_compressed, source::file::directories::rotated_paths,
+    },
 };
 use netguard_core::{
     logs::{KnownLine, Login, Program},
@@ -20,13 +23,16 @@ use std::{
     process::{Command, Stdio},
     sync::Arc,
     thread,
+    time::Duration,
 };
 
 /// Most bytes of the journal or of one rotated file.
 const MAX_BYTES: u64 = 256 << 20;
 
-/// Logs that are rotated weekly cover a user's 30 days with these.
-const ROTATED: [&str; 7] = ["1.gz", "2", "2.gz", "3", "3.gz", "4", "4.gz"];
+/// How long a login makes its source a user.
+const PERIOD: Duration = Duration::from_secs(30 * 86_400);
+/// Most rotated files that are read: one for each day of that period.
+const MAX_FILES: usize = 30;
 /// The kernel confirms these fields.
 const JOURNAL_MATCHES: &str = "_UID=0 _COMM=sshd _COMM=sshd-session + _SYSTEMD_UNIT=dovecot.service \
                                _SYSTEMD_UNIT=postfix.service _SYSTEMD_UNIT=postfix@-.service";
@@ -52,8 +58,12 @@ impl LineJudge {
         let program = Program::from_name(line.program.as_bytes()).filter(|_| is_file);
         let learner =
             Learner { witness: self.witness.clone(), program, clock: local_clock(), before: line.at };
-        for file in [&format!("{name}.1"), &*name].into_iter().filter(|_| is_file) {
-            note_failure(file, sample_file(Path::new(file), &mut |text| learner.add(text)));
+        let path = Path::new(&*name);
+        let mut rotated =
+            if is_file { rotated_paths(path, line.at.saturating_sub(PERIOD)) } else { Vec::new() };
+        let previous = rotated.pop_if(|file| !is_compressed(file));
+        for file in previous.as_deref().into_iter().chain(is_file.then_some(path)) {
+            note_failure(&file.to_string_lossy(), sample_file(file, &mut |text| learner.add(text)));
         }
         if !self.witness.logins.lock().standings.is_new(self.now()) {
             return;
@@ -62,9 +72,8 @@ impl LineJudge {
             if !is_file {
                 return note_failure(&name, learner.read_journal());
             }
-            for file in ROTATED.map(|end| format!("{name}.{end}")).iter().filter(|it| Path::new(it).is_file())
-            {
-                note_failure(file, learner.read_file(Path::new(file)));
+            for file in rotated.iter().rev().filter(|file| file.is_file()).take(MAX_FILES) {
+                note_failure(&file.to_string_lossy(), learner.read_file(file));
             }
         };
         note_failure(

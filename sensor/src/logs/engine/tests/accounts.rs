@@ -59,13 +59,15 @@ fn an_old_password_is_spared_for_a_month_and_other_accounts_are_not() {
 
 #[test]
 fn a_success_from_before_the_installation_is_found_in_the_rotated_file() {
-    let (mut scene, directory) = (Scene::new(), tempfile::tempdir().unwrap());
-    let time = humantime::format_rfc3339(std::time::SystemTime::now() - Duration::from_secs(3_600));
-    let line = format!("{time} mail dovecot: {}\n", success("ann", CUSTOMER).1);
-    std::fs::write(directory.path().join("mail.log.1"), line).unwrap();
-    let log = scene.log(directory.path().join("mail.log").to_str().unwrap(), "dovecot");
-    fail(&mut scene, &log, "ann", CUSTOMER);
-    assert_eq!(scene.records(), []);
+    for rotated in ["mail.log.1", "mail.log-20261227"] {
+        let (mut scene, directory) = (Scene::new(), tempfile::tempdir().unwrap());
+        let time = humantime::format_rfc3339(std::time::SystemTime::now() - Duration::from_secs(3_600));
+        let line = format!("{time} mail dovecot: {}\n", success("ann", CUSTOMER).1);
+        std::fs::write(directory.path().join(rotated), line).unwrap();
+        let log = scene.log(directory.path().join("mail.log").to_str().unwrap(), "dovecot");
+        fail(&mut scene, &log, "ann", CUSTOMER);
+        assert_eq!(scene.records(), [], "{rotated}");
+    }
 }
 
 #[test]

@@ -65,6 +65,11 @@ impl DirectoryStamp {
     }
 }
 
+/// Returns the older files of a log that were changed at `since` or later, the oldest first.
+pub(in crate::logs) fn rotated_paths(log: &Path, since: Timestamp) -> Vec<PathBuf> {
+    Directories::default().rotated_files(log, since).into_iter().map(|file| file.path).collect()
+}
+
 impl Directories {
     /// Removes all listings, at the beginning of a round.
     pub(super) fn clear(&mut self) {
