@@ -163,7 +163,7 @@ fn read_usual(line: &[u8]) -> Result<LoggedRequest<'_>, Unread> {
 fn read_proxy_manager(line: &[u8]) -> Option<LoggedRequest<'_>> {
     static FORMATS: LazyLock<Vec<AccessFormat>> =
         LazyLock::new(|| PROXY_MANAGER.into_iter().flat_map(AccessFormat::parse).collect());
-    FORMATS.iter().find_map(|format| read_sections(&format.sections, line, usize::MAX).ok())
+    FORMATS.iter().find_map(|format| read_sections(&format.sections, line, format.sections.len()).ok())
 }
 
 /// Parses a line that begins with the name or address of the virtual host.

@@ -229,6 +229,7 @@ fn both_formats_of_nginx_proxy_manager_need_no_setting() {
             ..LoggedRequest::of(REAL.parse().unwrap())
         };
         assert_eq!(read(&AccessFormat::default(), &line), expected);
+        assert_eq!(read(&AccessFormat::default(), &format!("{line}  ")), expected);
     }
 }
 
