@@ -216,7 +216,8 @@ async fn guessing_tokens_is_limited_and_others_can_still_enrol() {
         codes.push(client.enroll(request).await.unwrap_err().code());
     }
     assert_eq!(codes[0], Code::Unauthenticated);
-    assert_eq!(codes.last(), Some(&Code::ResourceExhausted));
+    // The limit admits two more attempts each second, and the last one may be among them.
+    assert!(codes.contains(&Code::ResourceExhausted), "{codes:?}");
     eventually("the audit trail contains both reasons", || async {
         let audited = refused_enrolments(&cluster).await;
         ["unknown token", "too many attempts"]
