@@ -16,9 +16,9 @@ Release: 1
 Summary: $(sed -n 's/^Description: //p' packaging/debian/control.in)
 License: Apache-2.0
 AutoReqProv: no
-Requires: ca-certificates, systemd
+Requires: ca-certificates, nftables, systemd
 Requires(post): systemd
-Recommends: nftables, iproute
+Recommends: iproute
 
 %description
 $(sed -n 's/^ \.\?//p' packaging/debian/control.in)
@@ -31,6 +31,8 @@ $(script postinst)
 [ "\$1" -eq 0 ] || exit 0
 set -- remove
 $(script prerm)
+# rpm has no purge, at which the Debian package disables its units.
+rm -f /etc/systemd/system/*.wants/netguard.service /etc/systemd/system/*.wants/netguard-*.service
 
 %postun
 set -- remove

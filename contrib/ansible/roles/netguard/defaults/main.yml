@@ -1,4 +1,4 @@
-# The Debian package on the control machine. If it is empty, NetGuard has to be installed already.
+# The Debian package or the rpm on the control machine. If it is empty, NetGuard has to be installed already.
 netguard_package: ""
 # The hosts of the inventory that are coordinators. The first one creates the fleet.
 netguard_coordinators: "{{ groups['netguard_coordinators'] }}"

@@ -1,21 +1,21 @@
 - name: Install the package
   when: netguard_package | length > 0
+  vars:
+    netguard_copy: "/var/cache/netguard{{ netguard_package | splitext | last }}"
   block:
     - name: Copy the package
       ansible.builtin.copy:
         src: "{{ netguard_package }}"
-        dest: /var/cache/netguard.deb
+        dest: "{{ netguard_copy }}"
         mode: "0644"
 
     - name: Install it on one coordinator at a time
-      ansible.builtin.apt:
-        deb: /var/cache/netguard.deb
+      ansible.builtin.import_tasks: install.yml
       throttle: 1
       when: inventory_hostname in netguard_coordinators
 
     - name: Install it on the other hosts
-      ansible.builtin.apt:
-        deb: /var/cache/netguard.deb
+      ansible.builtin.import_tasks: install.yml
       when: inventory_hostname not in netguard_coordinators
 
 - name: Read the state of this host
