@@ -18,7 +18,8 @@ pub struct Summary {
     /// Refused logins, requests with evidence, and all requests of a source from its first block on.
     pub attempts: u64,
     pub stopped: u64,
-    skipped: Vec<String>,
+    /// The files that were skipped, by their reason.
+    skipped: BTreeMap<String, Vec<String>>,
     /// The place of a line that could not be read.
     example: String,
     sources: BTreeMap<Prefix, Blocked>,
@@ -87,7 +88,7 @@ struct Blocked {
 
 impl Summary {
     pub(crate) fn skip(&mut self, path: &Path, error: &anyhow::Error) {
-        self.skipped.push(one_line(&format!("Skipped {}: {error:#}.", path.display())).into_owned());
+        self.skipped.entry(format!("{error:#}")).or_default().push(path.display().to_string());
     }
 
     pub(crate) fn add_file(&mut self, name: &str, log: &SavedLog) {
@@ -131,7 +132,7 @@ impl Summary {
 
     /// Returns a line for each thing that could not be read.
     pub(crate) fn omissions(&self) -> String {
-        let more = self.skipped.len().saturating_sub(MAX_ROWS);
+        let more = self.skipped.values().skip(MAX_ROWS).flatten().count();
         let more = (more > 0).then(|| format!("Skipped {}.", count(more as u64, "more file")));
         let unreadable = (self.unreadable > 0).then(|| {
             format!("{} could not be read, such as {}.", count(self.unreadable, "line"), self.example)
@@ -139,12 +140,21 @@ impl Summary {
         self.skipped
             .iter()
             .take(MAX_ROWS)
-            .cloned()
+            .map(|(reason, files)| describe_skipped(reason, files))
             .chain(more)
             .chain(unreadable)
             .map(|line| line + "\n")
             .collect()
     }
+}
+
+fn describe_skipped(reason: &str, files: &[String]) -> String {
+    let (named, others) = files.split_at(files.len().min(MAX_ROWS));
+    let mut names = named.join(", ");
+    if !others.is_empty() {
+        names += &format!(" and {}", count(others.len() as u64, "more file"));
+    }
+    one_line(&format!("Skipped {names}: {reason}.")).into_owned()
 }
 
 fn count(number: u64, unit: &str) -> String {
