@@ -35,6 +35,8 @@ services:
       - data:/var/lib/netguard
       - /etc/netguard:/etc/netguard:ro
       - /var/lib/docker/containers:/var/lib/docker/containers:ro
+      # For logs in named volumes. `services` names each other directory that has to be added.
+      - /var/lib/docker/volumes:/var/lib/docker/volumes:ro
       - /var/log:/var/log:ro
       # The addresses of users who are logged in by SSH are never blocked.
       - /run/systemd/sessions:/run/systemd/sessions:ro

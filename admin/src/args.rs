@@ -190,6 +190,14 @@ pub enum Command {
         #[command(flatten)]
         list: HostArgs,
     },
+    /// List the open ports of hosts and containers, and whether each is protected
+    #[command(
+        after_help = "The filters select hosts.\n\nExamples:\n  netguard-admin services\n  netguard-admin services --search web-1\n  netguard-admin services --state unprotected    # the hosts with such a service"
+    )]
+    Services {
+        #[command(flatten)]
+        list: HostArgs,
+    },
     /// List the sensors with what they lost, or revoke one
     Sensors {
         #[command(subcommand)]

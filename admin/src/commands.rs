@@ -43,6 +43,7 @@ mod relays;
 mod report;
 mod request;
 mod rollouts;
+pub(crate) mod services;
 mod snapshot;
 mod status;
 mod support;
@@ -97,8 +98,9 @@ pub(crate) async fn execute(
         Command::Hosts { command: Some(command), .. } => hosts::execute(command, cluster, output).await,
         Command::Hosts { command: None, name, mut list } => {
             list.search = list.search.or(unless_list(name));
-            agents::list(None, list, cluster, output).await
+            agents::list(agents::Listing::Hosts, list, cluster, output).await
         }
+        Command::Services { list } => agents::list(agents::Listing::Services, list, cluster, output).await,
         Command::Sensors { command, list } => {
             agents::execute(agents::Role::Sensor, command, list, cluster, output).await
         }

@@ -13,7 +13,9 @@ mod target;
 mod trace_url;
 
 pub use args::{Cli, EVERYDAY_COMMANDS, with_groups};
+pub use commands::services::describe_services;
 pub use netguard_client::failure::{Failure, failure_from_status as refused_by};
+pub use output::table;
 
 use clap::Parser as _;
 use netguard_client::{

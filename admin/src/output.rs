@@ -162,10 +162,7 @@ fn escape_texts(value: &mut serde_norway::Value) {
 }
 
 /// Formats rows as columns without borders, so that `awk` and `cut` work on them. Every cell is escaped.
-pub(crate) fn table<const N: usize>(
-    header: [&str; N],
-    rows: impl IntoIterator<Item = [String; N]>,
-) -> String {
+pub fn table<const N: usize>(header: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
     let mut table = Table::new();
     table.load_style(comfy_table::presets::NOTHING).set_header(header);
     let mut has_rows = false;

@@ -86,7 +86,7 @@ pub use preview::{AffectedPeers, Preview, PreviewedDecisions};
 pub use quality::{Quality, QualityMeasure, QualityRecord};
 pub use report::{ImportedList, Location, LocationSource, Ranked, Report, Step, Tally};
 pub use rollouts::{CanaryReport, Rollout, Rollouts};
-pub use services::{HostService, ListeningService};
+pub use services::{HostService, ListeningService, ServiceOnHost, Services};
 pub use status::{Coordinator, Coordinators, HostLog, Status};
 pub use tokens::{NewToken, Token, Tokens};
 

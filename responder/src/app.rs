@@ -2,7 +2,9 @@
 
 use crate::{
     access::{Access, Kernel, LockOuts},
-    backend::{AccessFirewall, Backend, Ebpf, Firewall, Firewalld, Iptables, Nftables, Treatment, Ufw},
+    backend::{
+        AccessFirewall, Backend, Ebpf, Firewall, Firewalld, Iptables, Nftables, Persistent, Treatment, Ufw,
+    },
     choice::{self, Choice},
     clock::now,
     config::{BackendKind, ResponderConfig},
@@ -60,7 +62,15 @@ pub fn run(mut config: ResponderConfig, drain: Drain) -> BoxFuture<'static, anyh
             config.decoys.remove_real_services(&Files::with_root("/"));
         }
         let firewall = create_backend(&config);
-        run_with(firewall, config, drain).await
+        let clean_up = crate::former_backend::remove_rules(config.backend, config.data_dir.clone());
+        let running = run_with(firewall, config, drain.clone()).await?;
+        let ready = running.ready.clone();
+        // The former rules keep blocking until this backend has the decisions.
+        drain.spawn_until_drain(async move {
+            ready.ready().await;
+            clean_up.await;
+        });
+        Ok(running)
     })
 }
 
@@ -75,7 +85,9 @@ pub(crate) fn create_backend(config: &ResponderConfig) -> Firewall {
     let treatment = treatment(config);
     let state_dir = &config.data_dir;
     match config.backend {
-        BackendKind::Auto | BackendKind::Nftables => Firewall::Nftables(Box::new(Nftables::new(treatment))),
+        BackendKind::Auto | BackendKind::Nftables => {
+            Firewall::StoredNftables(Box::new(Persistent::new(Nftables::new(treatment), state_dir)))
+        }
         BackendKind::Iptables => Firewall::Iptables(Box::new(Iptables::new(treatment))),
         BackendKind::Firewalld => Firewall::Firewalld(Box::new(Firewalld::new(treatment, state_dir))),
         BackendKind::Ufw => Firewall::Ufw(Box::new(Ufw::new(treatment, state_dir))),
@@ -89,7 +101,7 @@ pub(crate) async fn select_backend(configured: BackendKind) -> BackendKind {
         return configured;
     }
     let Choice { kind, why } = choice::choose(&choice::detect().await);
-    tracing::info!(backend = kind.name(), why, "selected the firewall that this host uses");
+    tracing::info!(backend = kind.name(), why, "selected the firewall");
     kind
 }
 

@@ -27,6 +27,7 @@ pub use iptables::Iptables;
 pub(crate) use layer::Layer;
 pub use memory::Memory;
 pub use nftables::Nftables;
+pub use persistent::Persistent;
 pub use treatment::{Log, Refusal, Treatment};
 pub use ufw::Ufw;
 

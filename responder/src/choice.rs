@@ -1,15 +1,13 @@
-//! Chooses the firewall if the configuration does not: the one that this host uses.
+//! Chooses the firewall if the configuration does not: nftables, wherever it works.
 //!
 //! Our own nftables table works beside every other firewall in the kernel, since another table cannot accept
-//! a packet that ours drops. But administrators who manage one firewall expect to find all rules in it, and a
-//! host without nf_tables has no choice. A firewall that is in use is therefore preferred, and nftables is
-//! the default.
+//! a packet that ours drops. Neither ufw nor firewalld would show our blocks anyway.
 
 use crate::{
     backend::{BackendError, Nftables, program, ufw},
     config::BackendKind,
 };
-use std::{fs, path::Path};
+use std::path::Path;
 
 /// The firewalls found on a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -24,8 +22,6 @@ pub struct DetectedFirewalls {
     pub firewalld: bool,
     /// ufw is enabled.
     pub ufw: bool,
-    /// Rules in the tables of iptables-legacy.
-    pub legacy_rules: usize,
 }
 
 /// A backend and the reason for choosing it.
@@ -39,27 +35,14 @@ pub struct Choice {
 #[must_use]
 pub fn choose(facts: &DetectedFirewalls) -> Choice {
     let choice = |kind, why: &str| Choice { kind, why: why.to_owned() };
-    if facts.firewalld {
-        return choice(BackendKind::Firewalld, "firewalld runs here");
+    if !facts.iptables || facts.nf_tables && facts.nft {
+        return choice(BackendKind::Nftables, "it works beside every other firewall");
     }
-    // ufw does not bring ipset, which its backend needs.
-    if facts.ufw && facts.iptables {
-        return choice(BackendKind::Ufw, "ufw is enabled here (/etc/ufw/ufw.conf)");
+    let kind = if facts.ufw { BackendKind::Ufw } else { BackendKind::Iptables };
+    if facts.nf_tables {
+        return choice(kind, "`nft` is not installed, iptables and ipset are");
     }
-    if facts.legacy_rules > 0 && facts.iptables {
-        let why = format!("this host has {} rules in iptables-legacy", facts.legacy_rules);
-        return Choice { kind: BackendKind::Iptables, why };
-    }
-    if !facts.nf_tables && facts.iptables {
-        return choice(BackendKind::Iptables, "this kernel has no nf_tables");
-    }
-    if !facts.nft && facts.iptables {
-        return choice(BackendKind::Iptables, "`nft` is not installed, iptables and ipset are");
-    }
-    if facts.ufw {
-        return choice(BackendKind::Nftables, "it works beside ufw, and needs no ipset");
-    }
-    choice(BackendKind::Nftables, "no other firewall is in use here")
+    choice(kind, "this kernel has no nf_tables")
 }
 
 /// Detects the firewalls on this host. A failed check counts as not found.
@@ -75,31 +58,7 @@ pub async fn detect() -> DetectedFirewalls {
         iptables: runs("iptables", &["--version"]).await && runs("ipset", &["--version"]).await,
         firewalld: runs("firewall-cmd", &["--state"]).await,
         ufw: ufw::is_enabled(Path::new("/")).unwrap_or(false),
-        legacy_rules: count_legacy_rules().await,
     }
-}
-
-/// Counts the rules of other programs in iptables-legacy. Only queries loaded tables, since a query would
-/// load the others.
-async fn count_legacy_rules() -> usize {
-    let mut rules = 0;
-    for (names, save) in
-        [("ip_tables_names", "iptables-legacy-save"), ("ip6_tables_names", "ip6tables-legacy-save")]
-    {
-        let loaded = fs::read_to_string(format!("/proc/thread-self/net/{names}")).unwrap_or_default();
-        if loaded.trim().is_empty() {
-            continue;
-        }
-        if let Ok(saved) = program(save).run(&[], "").await {
-            rules += count_foreign_rules(&String::from_utf8_lossy(&saved));
-        }
-    }
-    rules
-}
-
-/// Counts the rules that are not ours.
-fn count_foreign_rules(saved: &str) -> usize {
-    saved.lines().filter(|line| line.starts_with("-A ") && !line.to_lowercase().contains("netguard")).count()
 }
 
 #[cfg(test)]
@@ -107,19 +66,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_firewall_in_use_is_preferred_and_nftables_is_the_default() {
+    fn nftables_is_chosen_wherever_it_works() {
         let all =
             DetectedFirewalls { nf_tables: true, nft: true, iptables: true, ..DetectedFirewalls::default() };
         for (facts, kind) in [
             (all.clone(), BackendKind::Nftables),
-            (
-                DetectedFirewalls { firewalld: true, ufw: true, legacy_rules: 3, ..all.clone() },
-                BackendKind::Firewalld,
-            ),
-            (DetectedFirewalls { ufw: true, legacy_rules: 3, ..all.clone() }, BackendKind::Ufw),
-            (DetectedFirewalls { ufw: true, iptables: false, ..all.clone() }, BackendKind::Nftables),
-            (DetectedFirewalls { legacy_rules: 3, ..all.clone() }, BackendKind::Iptables),
-            (DetectedFirewalls { legacy_rules: 3, iptables: false, ..all.clone() }, BackendKind::Nftables),
+            (DetectedFirewalls { firewalld: true, ufw: true, ..all.clone() }, BackendKind::Nftables),
+            (DetectedFirewalls { ufw: true, nft: false, ..all.clone() }, BackendKind::Ufw),
             (DetectedFirewalls { nf_tables: false, ..all.clone() }, BackendKind::Iptables),
             (DetectedFirewalls { nft: false, ..all.clone() }, BackendKind::Iptables),
             // If no backend works, the default's error message says what to install.
@@ -127,12 +80,5 @@ mod tests {
         ] {
             assert_eq!(choose(&facts).kind, kind, "{facts:?}");
         }
-    }
-
-    #[test]
-    fn our_own_rules_are_not_counted() {
-        let saved =
-            "*filter\n:INPUT ACCEPT [0:0]\n-A INPUT -j NETGUARD-INPUT\n-A INPUT -p tcp -j ACCEPT\nCOMMIT\n";
-        assert_eq!(count_foreign_rules(saved), 1);
     }
 }

@@ -48,7 +48,7 @@ pub enum EbpfMode {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum BackendKind {
-    /// The firewall that this host already uses.
+    /// nftables wherever it works, else iptables.
     #[default]
     Auto,
     /// The kernel's nftables.

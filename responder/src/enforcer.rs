@@ -71,6 +71,8 @@ pub struct Enforcer<B> {
     max_apply_time: Duration,
     /// Whether the next plan covers all elements.
     plans_all: bool,
+    /// Number of dropped packets that were sent by `netguard services --test`.
+    test_packets: u64,
     not_effective: BTreeMap<Element, NotEffective>,
     /// The last revision that was applied and read back completely, and when.
     effective: Option<(u64, Timestamp)>,
@@ -94,6 +96,7 @@ impl<B: Backend> Enforcer<B> {
             changed: BTreeSet::new(),
             max_apply_time: Duration::ZERO,
             plans_all: true,
+            test_packets: 0,
             not_effective: BTreeMap::new(),
             effective: None,
             rolled_back: rollback::RolledBack::default(),
@@ -118,7 +121,11 @@ impl<B: Backend> Enforcer<B> {
     pub async fn survey(&mut self, now: Timestamp) -> Result<Vec<String>, BackendError> {
         let survey = self.backend.survey(now).await?;
         self.actual = survey.actual;
-        self.metrics.packets(self.backend.counters());
+        let mut counters = self.backend.counters();
+        // The kernel's counter begins again with a new table.
+        self.test_packets = self.test_packets.min(counters.blocked);
+        counters.blocked -= self.test_packets;
+        self.metrics.packets(counters);
         Ok(survey.repaired)
     }
 

@@ -23,6 +23,7 @@ mod connections;
 pub mod decoys;
 pub mod emergency_stop;
 pub mod enforcer;
+mod former_backend;
 pub mod forward_auth;
 pub mod host;
 #[doc(hidden)]

@@ -35,6 +35,32 @@ pub enum Request {
     Restore(IpAddr),
 }
 
+/// What is sent over the socket.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) enum Message {
+    /// Blocks the clients of `netguard services --test` for [`TEST_BLOCK_TIME`].
+    BlockTestClients,
+    #[serde(untagged)]
+    About(Request),
+}
+
+/// How long the clients of a test are blocked. New decisions wait meanwhile.
+pub const TEST_BLOCK_TIME: Duration = Duration::from_millis(1_500);
+
+/// Runs a check while the responder with this data directory blocks the clients of a test. Returns after the block.
+///
+/// Errors: the responder does not run, or cannot change the firewall.
+pub async fn while_test_clients_are_blocked<T>(
+    data_dir: &Path,
+    check: impl FnOnce() -> T,
+) -> anyhow::Result<T> {
+    exchange(Message::BlockTestClients, data_dir).await?;
+    let result = check();
+    let [client, _] = netguard_core::net::test_clients::numbered(0);
+    exchange(Message::About(Request::Explain(client)), data_dir).await?;
+    Ok(result)
+}
+
 #[derive(Debug, clap::Args)]
 pub struct Address {
     /// IP address
@@ -76,7 +102,7 @@ pub(crate) struct Found {
 }
 
 pub(crate) type Answer = Result<Vec<Found>, String>;
-pub(crate) type Call = (Request, oneshot::Sender<Answer>);
+pub(crate) type Call = (Message, oneshot::Sender<Answer>);
 
 /// Deletes the socket when the responder stops.
 struct SocketFile(PathBuf);
@@ -114,6 +140,15 @@ async fn answer(mut stream: UnixStream, calls: &mpsc::Sender<Call>) -> anyhow::R
     Ok(stream.write_all(&serde_json::to_vec(&answer.await?)?).await?)
 }
 
+async fn exchange(message: Message, data_dir: &Path) -> anyhow::Result<Vec<Found>> {
+    let mut stream = UnixStream::connect(data_dir.join(SOCKET_FILE)).await.context("nothing was done, since NetGuard does not run on this host or you are not root: start it and repeat this, or remove all blocks with `netguard-responder panic`")?;
+    stream.write_all(&serde_json::to_vec(&message)?).await?;
+    stream.shutdown().await?;
+    let mut answer = Vec::new();
+    timeout(TIMEOUT, stream.read_to_end(&mut answer)).await.context("the responder does not answer")??;
+    serde_json::from_slice::<Answer>(&answer)?.map_err(anyhow::Error::msg)
+}
+
 impl Request {
     pub(crate) const fn address(self) -> IpAddr {
         let (Self::Explain(address) | Self::Lift(address) | Self::Restore(address)) = self;
@@ -124,15 +159,8 @@ impl Request {
     ///
     /// Errors: it does not run, or cannot change the firewall.
     pub async fn send(self, data_dir: &Path) -> anyhow::Result<()> {
-        let mut stream = UnixStream::connect(data_dir.join(SOCKET_FILE)).await.context("nothing was done, since NetGuard does not run on this host or you are not root: start it and repeat this, or remove all blocks with `netguard-responder panic`")?;
-        stream.write_all(&serde_json::to_vec(&self)?).await?;
-        stream.shutdown().await?;
-        let mut answer = Vec::new();
-        timeout(TIMEOUT, stream.read_to_end(&mut answer))
-            .await
-            .context("the responder does not answer")??;
-        let (found, address) =
-            (serde_json::from_slice::<Answer>(&answer)?.map_err(anyhow::Error::msg)?, self.address());
+        let found = exchange(Message::About(self), data_dir).await?;
+        let address = self.address();
         if found.is_empty() {
             say!("{address} is not blocked on this host");
         } else if matches!(self, Self::Lift(_)) {

@@ -58,14 +58,19 @@ fn capabilities(backend: BackendKind) -> CapabilitySet {
     needed
 }
 
-/// Returns the firewall that `auto` stands for.
+/// Returns the firewall whose rights are needed: the one in use, or iptables while its former rules have to be removed.
 fn backend(configured: BackendKind) -> BackendKind {
-    if configured != BackendKind::Auto {
-        return configured;
-    }
+    let find = async {
+        match configured {
+            BackendKind::Memory => configured,
+            _ if crate::former_backend::has_ipsets().await => BackendKind::Iptables,
+            BackendKind::Auto => choose(&detect().await).kind,
+            _ => configured,
+        }
+    };
     // This runtime ends before the daemon's own begins, and its threads with it.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_or(configured, |runtime| choose(&runtime.block_on(detect())).kind)
+    runtime.map_or(configured, |runtime| runtime.block_on(find))
 }
 
 #[cfg(test)]

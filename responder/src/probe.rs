@@ -12,7 +12,7 @@
 
 use netguard_core::{
     decision::Target,
-    net::Prefix,
+    net::{Prefix, test_clients},
     plan::{Action, Element},
 };
 use rustix::net::{AddressFamily, SocketFlags, SocketType, sockopt::set_ipv6_freebind};
@@ -60,7 +60,7 @@ pub(crate) fn is_probe_action(action: &Action) -> bool {
 
 pub(crate) fn is_probe(element: &Element) -> bool {
     matches!(element.target, Target::Source(prefix)
-        if prefix.is_host() && SOURCES.contains(&prefix.address()))
+        if prefix.is_host() && (SOURCES.contains(&prefix.address()) || test_clients::contains(prefix.address())))
 }
 
 /// Sends a probe and its control.

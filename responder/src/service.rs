@@ -244,7 +244,7 @@ impl<B: Backend> Service<B> {
                     self.update_conditions();
                     self.report_as_canary();
                 }
-                Some((request, answer)) = self.local.next_call() => drop(answer.send(self.answer(request).await)),
+                Some(call) = self.local.next_call() => self.take_call(call).await,
                 Some(sample) = self.samples.recv() => self.enforcer.learn_peers(sample),
                 count = self.from_cluster.recv_many(&mut received, PUSH_QUEUE) => {
                     if count == 0 {

@@ -26,17 +26,18 @@ mod rotated_name;
 mod running;
 mod saved;
 mod self_test;
-mod services;
 mod source;
 mod standing_file;
 mod statuses;
 mod understanding;
-mod unlogged;
 mod witness;
 
+use netguard_core::logs::services;
+
 pub use config::{LogFileConfig, LogTlsConfig, LogsConfig};
-pub use coverage::ListeningSocket;
+pub use containers::is_port_of_container;
 pub(crate) use coverage::owner::attribute;
+pub use coverage::{ListeningSocket, ServicesFile, TestTarget};
 pub use discovery::{LogSettings, NamedFiles};
 pub use engine::{EngineSettings, LogEngine, ReplaySensor, ZeekSettings, addresses_in};
 pub(crate) use geoip::check_database;

@@ -91,6 +91,7 @@ pub(crate) fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyh
         let identity = coordinator.local_identity(Role::Sensor, AGENT_ID).await?;
         identity.store(&options.sensor.data_dir.join("identity"))?;
         options.sensor.logs.is_only_sensor = !options.is_in_fleet;
+        options.sensor.logs.decoy_ports = decoys.iter().map(|listener| listener.address.port()).collect();
         let sensor = sensor::run(options.sensor, drain.clone()).await?;
         Ok(Running {
             coordinator,

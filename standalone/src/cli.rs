@@ -2,7 +2,7 @@
 
 use crate::{
     cleanup::Cleanup,
-    fleet::{Init, Join, Leave, Migrate, Place, Restore, Status},
+    fleet::{Init, Join, Leave, Migrate, Place, Restore, Services, Status},
     forwarding,
     pages::{self, PagesArgs},
     run::Run,
@@ -54,6 +54,11 @@ enum Command {
         after_help = "Examples:\n  netguard status\n  netguard status --check    # exit code 1 if the fleet has a problem, for monitoring"
     )]
     Status(Status),
+    /// List the open ports of this host and its containers, and whether each is protected; on a coordinator those of the fleet
+    #[command(
+        after_help = "Examples:\n  netguard services\n  netguard services --test\n  netguard services --test --site shop.example"
+    )]
+    Services(Services),
     /// Stop NetGuard on this host; its blocks stay until they end
     #[command(after_help = "Example:\n  netguard stop")]
     Stop(Place),
@@ -81,6 +86,7 @@ enum Command {
 pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
     netguard_daemon::crypto::install();
     let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default();
+    let is_own = word == "services" && arguments.iter().any(|it| it == "--test" || it == "--allow-reading");
     let command = match Cli::try_parse_from(&arguments).map(|cli| cli.command) {
         // A workstation has an identity, but no role whose state could be shown.
         Ok(Command::Status(status))
@@ -88,8 +94,13 @@ pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
         {
             return forward(arguments);
         }
+        Ok(Command::Services(services)) if services.is_list() && forwarding::has_identity(&arguments) => {
+            return forward(arguments);
+        }
         Ok(command) => command,
-        Err(error) if error.use_stderr() && forwarding::is_for_admin(word) => return forward(arguments),
+        Err(error) if error.use_stderr() && !is_own && forwarding::is_for_admin(word) => {
+            return forward(arguments);
+        }
         Err(error) => {
             forwarding::whole_command().try_get_matches_from(&arguments).err().unwrap_or(error).exit()
         }
@@ -104,6 +115,7 @@ pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
         Command::Init(init) => on_one_thread(init.run()),
         Command::Join(join) => on_one_thread(join.run()),
         Command::Status(status) => on_one_thread(status.run()),
+        Command::Services(services) => on_one_thread(services.run()),
         Command::Stop(place) => on_one_thread(place.stop()),
         Command::Leave(leave) => on_one_thread(leave.run()),
         Command::Restore(restore) => on_one_thread(restore.run()),

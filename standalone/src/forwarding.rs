@@ -51,9 +51,13 @@ pub(crate) fn whole_command() -> Command {
         ("Every day", EVERYDAY_COMMANDS),
         ("When something is wrong", "panic resume doctor restore stop leave"),
     ];
-    // With this option, `status` is passed on too.
-    let check = admin.find_subcommand("status").into_iter().flat_map(Command::get_arguments).cloned();
-    with_groups(own.clone().subcommands(others).mut_subcommand("status", |it| it.args(check)), &groups)
+    let mut whole = own.clone().subcommands(others);
+    // With the options of `netguard-admin`, these commands are passed on too.
+    for name in ["status", "services"] {
+        let options = admin.find_subcommand(name).into_iter().flat_map(Command::get_arguments).cloned();
+        whole = whole.mut_subcommand(name, |command| command.args(options));
+    }
+    with_groups(whole, &groups)
 }
 
 /// Returns whether `netguard-admin` has the command that follows the program's name, or an option that may precede one.

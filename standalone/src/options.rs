@@ -124,11 +124,21 @@ pub(crate) fn from_this_host(listener: SocketAddr) -> SocketAddr {
     if listener.ip().is_unspecified() { (Ipv4Addr::LOCALHOST, listener.port()).into() } else { listener }
 }
 
+/// Leaves the default port to a container that publishes it, as Portainer does. That container could not start otherwise.
+fn health_listener(configured: SocketAddr) -> SocketAddr {
+    const OTHER_PORT: u16 = 19_443;
+    let is_default = configured == crate::config::Listeners::default().health;
+    if is_default && netguard_sensor::logs::is_port_of_container(configured.port()) {
+        return SocketAddr::new(configured.ip(), OTHER_PORT);
+    }
+    configured
+}
+
 fn coordinator(settings: StandaloneConfig, data_dir: PathBuf) -> Config {
     let (listen, defaults) = (settings.listen, Config::default());
     Config {
         data_dir,
-        listen: Listen { agents: listen.agents, peers: listen.peers, health: listen.health },
+        listen: Listen { agents: listen.agents, peers: listen.peers, health: health_listener(listen.health) },
         store: settings.store,
         raft: settings.raft,
         per_address: settings.per_address,

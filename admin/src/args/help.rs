@@ -4,7 +4,7 @@ use clap::{Arg, Command};
 
 /// The commands that people need most, which `netguard` lists in its own help too.
 pub const EVERYDAY_COMMANDS: &str =
-    "status blocklist explain block unblock allowlist alerts hosts report top";
+    "status services blocklist explain block unblock allowlist alerts hosts report top";
 /// The widest help, in columns. Longer lines are hard to read.
 const MAX_HELP_WIDTH: usize = 100;
 

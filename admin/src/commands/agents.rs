@@ -10,7 +10,7 @@ use crate::{
 };
 use netguard_core::alert::FIREWALL_BYPASSED;
 use netguard_proto::{
-    json::{Agent, Hosts, Responder, Responders, Sensor, Sensors},
+    json::{Agent, Hosts, Responder, Responders, Sensor, Sensors, Services},
     v1::{
         HostPage, HostQuery, ListAgentsRequest, ListAgentsResponse, RevokeAgentRequest,
         preview_request::Change,
@@ -192,7 +192,7 @@ pub(super) async fn execute(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     match command.unwrap_or(AgentCommand::List) {
-        AgentCommand::List => list(Some(role), args, cluster, output).await,
+        AgentCommand::List => list(Listing::Agents(role), args, cluster, output).await,
         AgentCommand::Revoke { id, reason } => revoke(role.name(), id, reason, cluster, output).await,
     }
 }
@@ -244,13 +244,21 @@ pub(super) fn describe_exceptions(page: &HostPage) -> String {
     if counts.is_empty() { "all reporting".to_owned() } else { counts.join(", ") }
 }
 
-/// Lists the agents with a role, or hosts.
+/// What a list shows of the selected hosts.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Listing {
+    Hosts,
+    Agents(Role),
+    Services,
+}
+
 pub(super) async fn list(
-    role: Option<Role>,
+    listing: Listing,
     args: HostArgs,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
+    let role = if let Listing::Agents(role) = listing { Some(role) } else { None };
     let limit = output.host_limit(args.limit);
     let query = HostQuery {
         search: args.search.unwrap_or_default(),
@@ -270,10 +278,13 @@ pub(super) async fn list(
     let listed = fetch(role, query, cluster).await?;
     let page = listed.page.clone().unwrap_or_default();
     let HostPage { next_page, total, hosts, .. } = &page;
-    match role {
-        None => output.show(&Paged { list: Hosts::from(listed), next_page })?,
-        Some(Role::Sensor) => output.show(&Paged { list: Sensors::from(listed), next_page })?,
-        Some(Role::Responder) => output.show(&Paged { list: Responders::from(listed), next_page })?,
+    match listing {
+        Listing::Services => output.show(&Paged { list: Services::from(Hosts::from(listed)), next_page })?,
+        Listing::Hosts => output.show(&Paged { list: Hosts::from(listed), next_page })?,
+        Listing::Agents(Role::Sensor) => output.show(&Paged { list: Sensors::from(listed), next_page })?,
+        Listing::Agents(Role::Responder) => {
+            output.show(&Paged { list: Responders::from(listed), next_page })?
+        }
     }
     if *total == 0 && needs_exact_name {
         output.remark("no host matches. A misspelt value matches none either: compare it with `netguard-admin status` and `hosts`");

@@ -6,9 +6,9 @@ use crate::{
     cluster::{Cluster, Retry},
     output::{Output, View, pairs},
 };
-use netguard_core::logs::LogState;
+use netguard_core::logs::{LogState, Protection};
 use netguard_proto::{
-    json::{HostLog, HostService, Status},
+    json::{HostLog, HostService, ListeningService, Status},
     v1::GetStatusRequest,
 };
 
@@ -54,12 +54,12 @@ fn describe_logs(logs: &[HostLog]) -> String {
     names.join(", ")
 }
 
-/// Names the services that are protected by exactly these sources, with the number of hosts if there are several.
-fn name_services(services: &[HostService], sources: &[&str]) -> String {
-    let chosen = services.iter().filter(|group| group.service.protected_by == sources);
+/// Names some of the services, with the number of hosts if there are several.
+fn name_services(services: &[HostService], is_chosen: impl Fn(&ListeningService) -> bool) -> String {
+    let chosen = services.iter().filter(|group| is_chosen(&group.service));
     let names = chosen.map(|group| match group.hosts {
-        1 => group.service.name.clone(),
-        hosts => format!("{} on {hosts} hosts", group.service.name),
+        1 => group.service.title(),
+        hosts => format!("{} on {hosts} hosts", group.service.title()),
     });
     names.collect::<Vec<_>>().join(", ")
 }
@@ -67,7 +67,8 @@ fn name_services(services: &[HostService], sources: &[&str]) -> String {
 fn describe_protected(services: &[HostService]) -> String {
     let mut groups = Vec::new();
     for sources in [&["log", "packets"][..], &["log"], &["packets"]] {
-        let names = name_services(services, sources);
+        let names =
+            name_services(services, |it| it.state == Protection::Protected && it.protected_by == sources);
         if !names.is_empty() {
             groups.push(format!("by {}: {names}", sources.join(" and ")));
         }
@@ -140,7 +141,12 @@ impl View for Status {
             ("evidence", evidence.map(ToString::to_string).unwrap_or_default()),
             ("limits", self.describe_limits().unwrap_or_default()),
             ("protected", describe_protected(&self.services)),
-            ("unprotected", name_services(&self.services, &[])),
+            ("not yet seen", name_services(&self.services, |it| it.state == Protection::NotYetSeen)),
+            (
+                "unprotected",
+                name_services(&self.services, |it| it.state == Protection::Unprotected && !it.accepted),
+            ),
+            ("accepted", name_services(&self.services, |it| it.accepted)),
             ("logs", describe_logs(&self.logs)),
             ("locations", locations::database(&self.locations, now)),
             ("decisions", format!("{} enforced, {} simulated", self.decisions, self.simulated)),

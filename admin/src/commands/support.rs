@@ -141,7 +141,9 @@ async fn query_output(query: Query, cluster: &mut Cluster) -> String {
     let mut output = Output::new(Format::Json, &mut out, &mut remarks);
     let result = match query {
         Query::Status => status::show(cluster, &mut output).await,
-        Query::Agents(role) => agents::list(Some(role), HostArgs::default(), cluster, &mut output).await,
+        Query::Agents(role) => {
+            agents::list(agents::Listing::Agents(role), HostArgs::default(), cluster, &mut output).await
+        }
         Query::Policy => policy::execute(PolicyCommand::Show { version: 0 }, cluster, &mut output).await,
         Query::Audit => audit::show(0, MAX_RECORDS, cluster, &mut output).await,
     };

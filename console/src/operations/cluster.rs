@@ -9,7 +9,7 @@ use http::StatusCode;
 use netguard_core::net::Prefix;
 use netguard_proto::{
     hosts::{InvalidQuery, select},
-    json::{AuditEntry, Flows, Host, Hosts, Rollouts, Session, Status},
+    json::{AuditEntry, Flows, Host, Hosts, Rollouts, Services, Session, Status},
     v1::{
         AuditFilter, EndRolloutRequest, ForgetRequest, GetSessionRequest, GetStatusRequest, HostQuery,
         ListAgentsRequest, ListAuditRequest, ListFlowsRequest, ListRolloutsRequest, ResetBreakerRequest,
@@ -83,6 +83,11 @@ pub(super) async fn list_hosts(context: Context, query: HostList) -> Result<Page
         },
     )
     .await
+}
+
+pub(super) async fn list_services(context: Context, query: HostList) -> Result<Page<Services>, Failure> {
+    let Page { list, next } = list_hosts(context, query).await?;
+    Ok(Page { list: list.into(), next })
 }
 
 async fn read_hosts(context: &Context, query: HostQuery) -> Result<Page<Hosts>, Failure> {

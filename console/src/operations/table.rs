@@ -167,6 +167,8 @@ operations! {
 
     read GET "/hosts" list_hosts = cluster::list_hosts; ListAgents [for_assistant]
         "Lists hosts with their sensors and responders."
+    read GET "/services" list_services = cluster::list_services; ListAgents []
+        "Lists the open ports of hosts and their containers, and whether each is protected. Filters and pages select hosts."
     read GET "/hosts/{name}" get_host = cluster::get_host; ListAgents []
         "Returns a host with its sensor and responder."
     change DELETE "/hosts/{name}" remove_host = hosts::remove; RemoveHost []

@@ -1,8 +1,8 @@
 //! The logs and services of all hosts, grouped for the status of the cluster.
 
-use netguard_core::logs::LogStatus;
+use netguard_core::logs::{LogStatus, Protection};
 use netguard_proto::{convert::AgentStatus, v1::HostService};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most groups in one response. Fleets have the same few logs on all hosts.
 pub(super) const MAX_GROUPS: usize = 64;
@@ -38,8 +38,21 @@ pub(super) fn host_logs<'a>(sensors: impl Iterator<Item = &'a AgentStatus>) -> V
 pub(super) fn host_services<'a>(sensors: impl Iterator<Item = &'a AgentStatus>) -> Vec<HostService> {
     let mut groups = BTreeMap::<_, HostService>::new();
     for sensor in sensors {
+        let mut counted = BTreeSet::new();
         for service in &sensor.services {
-            let group = groups.entry((service.by_log, service.by_packets, &service.name)).or_default();
+            let state = service.protection();
+            let key = (
+                state,
+                service.accepted,
+                service.by_log,
+                service.by_packets,
+                &service.name,
+                &service.container,
+            );
+            if state == Protection::ScansAndFloodsOnly || !counted.insert(key) {
+                continue;
+            }
+            let group = groups.entry(key).or_default();
             group.status.get_or_insert_with(|| service.clone());
             group.hosts = group.hosts.saturating_add(1);
             if group.named.len() < MAX_NAMED_HOSTS {

@@ -12,6 +12,7 @@ mod protocol;
 mod public;
 mod published;
 mod service_names;
+pub mod test_clients;
 
 pub use address_set::AddressSet;
 pub use dns_name::dns_name;

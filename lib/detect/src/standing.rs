@@ -10,6 +10,7 @@ mod successes;
 
 pub(crate) use requests::VISITOR_FROM;
 pub use requests::is_page_part;
+pub use successes::RETENTION_DAYS as USER_DAYS;
 pub use successes::{Exemption, Realm};
 
 use crate::{lanes::LaneTable, logins::GUESSING_FROM};

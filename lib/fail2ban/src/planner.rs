@@ -13,26 +13,13 @@ use crate::{
 };
 use anyhow::{Result, ensure};
 use netguard_core::{
-    logs::{KnownLine, Program},
+    logs::{KnownLine, Program, services::SERVICES},
     net::dns_name,
 };
 use netguard_detect::logs::{AccessFormat, LogReader};
 use std::path::Path;
 
 const GUESSING: &str = "brute_force";
-/// The filters for logins that sensors read by themselves.
-const BUILT_IN: [&str; 10] = [
-    "apache-auth",
-    "dovecot",
-    "exim",
-    "haproxy-http-auth",
-    "mysqld-auth",
-    "nginx-http-auth",
-    "postfix-sasl",
-    "sshd",
-    "traefik-auth",
-    "vsftpd",
-];
 /// The jail of contrib/fail2ban, whose bans are copies of NetGuard's blocks.
 const MIRROR: &str = "netguard";
 /// Options without a counterpart: the key, the beginnings of values that lose nothing, and what applies instead.
@@ -156,8 +143,9 @@ impl Planner<'_> {
             self.plan.built_in.insert(jail.name.to_owned(), "ttl_ladder_seconds");
             return Ok(());
         }
-        let is_built_in = BUILT_IN.contains(&filter.name.as_str())
-            || filter.name == "postfix" && filter.get("mode")? == "auth";
+        let is_built_in =
+            SERVICES.iter().any(|it| !filter.name.is_empty() && it.fail2ban_filter == filter.name)
+                || filter.name == "postfix" && filter.get("mode")? == "auth";
         let shipped = is_built_in.then(|| filter.as_shipped(self.from)).transpose()?;
         jail.adjust(&mut filter)?;
         let sources = Sources::read(self.from, jail, &filter, &mut self.notes)?;

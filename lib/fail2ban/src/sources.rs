@@ -2,17 +2,18 @@
 
 use crate::{filter::Filter, installation::Installation, jail::Jail, settings::lines};
 use anyhow::Result;
+use netguard_core::logs::services::SERVICES;
 use serde_json::json;
 
 /// The `program` of an application's own log. No header has this name, so sensors leave its lines whole.
 pub(crate) const OWN_LOG: &str = "jail-log";
 pub(crate) const PROGRAM: &str = "evt.Line.Labels.type";
 
-/// The beginnings of the programs that sensors know.
-const KNOWN: [&str; 15] = [
-    "sshd", "postfix", "haproxy", "dovecot", "exim", "vsftpd", "proftpd", "mysql", "mariadb", "postgres",
-    "caddy", "traefik", "nginx", "apache", "httpd",
-];
+/// Returns the beginnings of the programs that sensors know.
+fn known_programs() -> Vec<&'static str> {
+    let names = || SERVICES.iter().flat_map(|service| service.names).copied();
+    names().filter(|name| !names().any(|other| other != *name && name.starts_with(other))).collect()
+}
 
 /// Files of syslog, with the programs in them whose lines sensors take from the journal instead, if there is one.
 const SYSLOG_FILES: [(&[&str], &str); 5] = [
@@ -86,7 +87,7 @@ impl Sources {
         let begins_with = |names: String| format!("{PROGRAM} matches {}", json!(format!("^(?:{names})")));
         let mut in_journal = begins_with(names.join("|"));
         if self.has_unknown_program() {
-            in_journal += &format!(" || !({})", begins_with(KNOWN.join("|")));
+            in_journal += &format!(" || !({})", begins_with(known_programs().join("|")));
         }
         format!("{in_files} || evt.Line.Src == 'journal' && ({in_journal})")
     }
@@ -94,7 +95,7 @@ impl Sources {
     /// Whether only a unit is named, whose program may have any name. Parsers do not see the unit of a line.
     pub(crate) fn has_unknown_program(&self) -> bool {
         self.programs.is_empty()
-            && self.units.iter().any(|unit| !KNOWN.iter().any(|name| unit.starts_with(name)))
+            && self.units.iter().any(|unit| !known_programs().iter().any(|name| unit.starts_with(name)))
     }
 }
 
@@ -116,8 +117,8 @@ pub(crate) fn program_of(path: &str, filter: &str, first_line: &str) -> &'static
     const HEADER: &str = r"^(?:<\d+>1 |[A-Z][a-z]{2} [ 0-9]{2} [0-9:]{8} [^ :]+ [A-Za-z/][^ :]*: |[-0-9]{10}T[0-9:]{8}\.[0-9]{6}[-+][0-9:]{5} [a-z][^ ]* [^ :]+: )";
     const REQUEST: &str = r#"^(?:[^ ]+ ){3,4}\[[0-9]{2}/[^\]]+\] ""#;
     let is_like = |pattern| regex::Regex::new(pattern).is_ok_and(|pattern| pattern.is_match(first_line));
-    let by_path = KNOWN.into_iter().find(|name| path.contains(&format!("/{name}")));
-    match by_path.or_else(|| KNOWN.into_iter().find(|name| filter.starts_with(name))) {
+    let by_path = known_programs().into_iter().find(|name| path.contains(&format!("/{name}")));
+    match by_path.or_else(|| known_programs().into_iter().find(|name| filter.starts_with(name))) {
         _ if syslog_programs(path).is_some() || is_like(HEADER) => "syslog",
         Some("sshd" | "postfix" | "haproxy") => "syslog",
         Some("apache" | "httpd") => "apache2",

@@ -227,7 +227,7 @@ async fn start_sensor(
         ports: vec![port],
         by_log: true,
         by_packets: port == 22,
-        remedy: String::new(),
+        ..Default::default()
     };
     let services =
         std::iter::once(service("sshd", 22)).chain(WEB.contains(&host).then(|| service("nginx", 443)));

@@ -2,10 +2,12 @@
 
 use super::{ConvertError, at_most, text};
 use crate::v1;
-use netguard_core::logs::{LogState, LogStatus, MAX_LOG_STATUSES};
+use netguard_core::logs::{LogState, LogStatus, MAX_LOG_STATUSES, Protection};
 
 /// Most services in a report.
-pub const MAX_SERVICES: usize = 32;
+pub const MAX_SERVICES: usize = 256;
+/// Most services that coordinators before 0.5.0 accept.
+const MAX_FIRST_SERVICES: usize = 32;
 /// Most ports that are reported for a service.
 pub const MAX_SERVICE_PORTS: usize = 16;
 
@@ -19,7 +21,8 @@ pub struct LogReport {
 impl TryFrom<v1::LogReport> for LogReport {
     type Error = ConvertError;
 
-    fn try_from(wire: v1::LogReport) -> Result<Self, ConvertError> {
+    fn try_from(mut wire: v1::LogReport) -> Result<Self, ConvertError> {
+        wire.services.append(&mut wire.more_services);
         at_most("log_report.logs", wire.logs.len(), MAX_LOG_STATUSES)?;
         at_most("log_report.services", wire.services.len(), MAX_SERVICES)?;
         Ok(Self {
@@ -34,13 +37,44 @@ fn checked_service(wire: v1::ServiceStatus) -> Result<v1::ServiceStatus, Convert
     Ok(v1::ServiceStatus {
         name: text("service_status.name", wire.name)?,
         remedy: text("service_status.remedy", wire.remedy)?,
+        why: text("service_status.why", wire.why)?,
+        container: text("service_status.container", wire.container)?,
         ..wire
     })
 }
 
 impl From<LogReport> for v1::LogReport {
     fn from(report: LogReport) -> Self {
-        Self { logs: report.logs.into_iter().map(Into::into).collect(), services: report.services }
+        let mut services = report.services;
+        let first =
+            services.iter().take_while(|it| it.protection() != Protection::ScansAndFloodsOnly).count();
+        let more_services = services.split_off(first.min(MAX_FIRST_SERVICES));
+        Self { logs: report.logs.into_iter().map(Into::into).collect(), services, more_services }
+    }
+}
+
+impl v1::ServiceStatus {
+    /// Returns the state, also for a sensor before 0.5.0.
+    #[must_use]
+    pub fn protection(&self) -> Protection {
+        match self.state() {
+            v1::ServiceState::Unspecified if self.by_log || self.by_packets => Protection::Protected,
+            v1::ServiceState::Unspecified | v1::ServiceState::Unprotected => Protection::Unprotected,
+            v1::ServiceState::NotYetSeen => Protection::NotYetSeen,
+            v1::ServiceState::Protected => Protection::Protected,
+            v1::ServiceState::ScansAndFloodsOnly => Protection::ScansAndFloodsOnly,
+        }
+    }
+}
+
+impl From<Protection> for v1::ServiceState {
+    fn from(state: Protection) -> Self {
+        match state {
+            Protection::Unprotected => Self::Unprotected,
+            Protection::NotYetSeen => Self::NotYetSeen,
+            Protection::Protected => Self::Protected,
+            Protection::ScansAndFloodsOnly => Self::ScansAndFloodsOnly,
+        }
     }
 }
 
@@ -91,6 +125,14 @@ mod tests {
     use super::*;
 
     #[test]
+    fn older_coordinators_get_no_more_services_than_they_accept() {
+        let report = LogReport { logs: vec![], services: vec![v1::ServiceStatus::default(); 40] };
+        let wire = v1::LogReport::from(report.clone());
+        assert_eq!(wire.services.len(), 32);
+        assert_eq!(LogReport::try_from(wire), Ok(report));
+    }
+
+    #[test]
     fn a_log_that_is_not_read_has_a_state_that_older_coordinators_know() {
         let (why, remedy) = (String::new(), String::new());
         let status = LogStatus { state: LogState::NotRead, log: "for dovecot".into(), why, remedy };
@@ -107,7 +149,8 @@ mod tests {
             ..v1::LogStatus::default()
         };
         let service = v1::ServiceStatus { name: "a\u{1b}[2J".into(), ..v1::ServiceStatus::default() };
-        let read = |logs, services| LogReport::try_from(v1::LogReport { logs, services });
+        let read =
+            |logs, services| LogReport::try_from(v1::LogReport { logs, services, more_services: vec![] });
         let report = read(vec![status("/a\u{1b}[2J.log")], vec![service.clone()]).unwrap();
         assert!(!report.logs[0].log.contains('\u{1b}'), "{report:?}");
         assert!(!report.services[0].name.contains('\u{1b}'), "{report:?}");

@@ -2,6 +2,7 @@
 
 use super::Row;
 use crate::v1::{HostQuery, ServiceStatus};
+use netguard_core::logs::Protection;
 use netguard_core::net::{Prefix, canonical};
 use std::{
     collections::HashSet,
@@ -104,8 +105,9 @@ impl<'a> Filter<'a> {
 
     fn has_state(&self, host: &[Row<'_>]) -> bool {
         let (mut rows, name) = (host.iter(), &self.query.service);
-        let is_open =
-            |it: &ServiceStatus| !it.by_log && !it.by_packets && (name.is_empty() || it.name == *name);
+        let is_open = |it: &ServiceStatus| {
+            it.protection() == Protection::Unprotected && (name.is_empty() || it.name == *name)
+        };
         match self.query.state.as_str() {
             "" => true,
             "attention" => rows.any(|row| row.gap().is_some()),

@@ -1,6 +1,10 @@
 //! The services that listen on hosts, and what protects them.
 
 use crate::v1;
+use netguard_core::{
+    alert::{ENFORCEMENT_STOPPED, Problem},
+    logs::Protection,
+};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -9,6 +13,7 @@ shown! {
     #[derive(Debug, Clone, Serialize, JsonSchema)]
     pub struct ListeningService from status: v1::ServiceStatus where {
         let sources = [status.by_log.then_some("log"), status.by_packets.then_some("packets")];
+        let protection = status.protection();
     } {
         /// The program, or the protocol if only the port is known.
         pub name: String,
@@ -17,6 +22,17 @@ shown! {
         pub protected_by: Vec<&'static str> = sources.into_iter().flatten().collect(),
         /// What to do so that its log protects it; empty if it does, or if packets are enough.
         pub remedy: String,
+        /// `protected`, `unprotected`, `not_yet_seen` or `scans_and_floods_only`.
+        #[schemars(with = "String")]
+        pub state: Protection = protection,
+        /// The reason for the state.
+        pub why: String,
+        /// The container that publishes the ports; empty for a service of the host.
+        pub container: String,
+        /// `tcp` or `udp`.
+        pub protocol: &'static str = if status.udp { "udp" } else { "tcp" },
+        /// Whether `logs.accept_unprotected` names it.
+        pub accepted: bool,
     }
 }
 
@@ -29,5 +45,72 @@ shown! {
         pub hosts: u32,
         /// The names of the first few hosts.
         pub named: Vec<String>,
+    }
+}
+
+impl ListeningService {
+    /// Records that its host blocks nobody.
+    pub fn set_unenforced(&mut self, remedy: &str) {
+        self.state = Protection::Unprotected;
+        "its host enforces no blocks".clone_into(&mut self.why);
+        remedy.clone_into(&mut self.remedy);
+    }
+
+    /// Returns the program, with its container if it has one.
+    #[must_use]
+    pub fn title(&self) -> String {
+        match self.container.as_str() {
+            "" => self.name.clone(),
+            container => format!("{} in {container}", self.name),
+        }
+    }
+
+    /// Returns the ports as in `80,443/tcp`.
+    #[must_use]
+    pub fn port_list(&self) -> String {
+        let ports: Vec<String> = self.ports.iter().map(ToString::to_string).collect();
+        format!("{}/{}", ports.join(","), self.protocol)
+    }
+}
+
+/// A service of one host.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct ServiceOnHost {
+    pub host: String,
+    /// Whether the host's sensor is connected. If not, this is the last state that it reported.
+    pub connected: bool,
+    #[serde(flatten)]
+    pub service: ListeningService,
+}
+
+/// The open ports of hosts and of their containers.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct Services {
+    pub services: Vec<ServiceOnHost>,
+}
+
+impl From<super::Hosts> for Services {
+    fn from(list: super::Hosts) -> Self {
+        let mut services = Vec::new();
+        for host in list.hosts {
+            let Some(mut sensor) = host.sensor else { continue };
+            let remedy = match host.responder {
+                None => Some("enrol a responder on it".to_owned()),
+                Some(responder) if !responder.agent.connected => Some("start its responder".to_owned()),
+                Some(responder) => responder
+                    .conditions
+                    .iter()
+                    .any(|it| it.name == ENFORCEMENT_STOPPED)
+                    .then(|| Problem::describe(ENFORCEMENT_STOPPED)),
+            };
+            if let Some(remedy) = remedy.filter(|_| sensor.agent.connected) {
+                sensor.services.iter_mut().for_each(|service| service.set_unenforced(&remedy));
+            }
+            let agent = sensor.agent;
+            let on_host =
+                |service| ServiceOnHost { host: agent.id.clone(), connected: agent.connected, service };
+            services.extend(sensor.services.into_iter().map(on_host));
+        }
+        Self { services }
     }
 }

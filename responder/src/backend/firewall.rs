@@ -1,6 +1,8 @@
 //! The backend in use, as one type: an enum that forwards every call to the chosen backend.
 
-use super::{Backend, BackendError, Counters, Firewalld, Iptables, Memory, Nftables, Stopped, Survey, Ufw};
+use super::{
+    Backend, BackendError, Counters, Firewalld, Iptables, Memory, Nftables, Persistent, Stopped, Survey, Ufw,
+};
 use netguard_core::{
     plan::{Action, Element},
     time::Timestamp,
@@ -14,6 +16,8 @@ use std::{
 #[derive(Debug)]
 pub enum Firewall {
     Nftables(Box<Nftables>),
+    /// nftables, whose elements return after a reboot.
+    StoredNftables(Box<Persistent<Nftables>>),
     Iptables(Box<Iptables>),
     Firewalld(Box<Firewalld>),
     Ufw(Box<Ufw>),
@@ -36,6 +40,7 @@ macro_rules! delegate {
     ($self:expr, $backend:ident => $call:expr) => {
         match $self {
             Firewall::Nftables($backend) => $call,
+            Firewall::StoredNftables($backend) => $call,
             Firewall::Iptables($backend) => $call,
             Firewall::Firewalld($backend) => $call,
             Firewall::Ufw($backend) => $call,

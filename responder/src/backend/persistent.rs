@@ -10,7 +10,7 @@ use std::path::Path;
 
 /// Backend `B`, which gets missing elements back from the schedule.
 #[derive(Debug)]
-pub(crate) struct Persistent<B> {
+pub struct Persistent<B> {
     firewall: B,
     schedule: Schedule,
     /// Whether the firewall was compared with the schedule since this process started.

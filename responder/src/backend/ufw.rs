@@ -57,6 +57,11 @@ impl Ufw {
         self
     }
 
+    /// Removes our lines from ufw's files, and keeps the schedule for another backend.
+    pub(crate) fn remove_hook(state_dir: &Path) -> Result<(), BackendError> {
+        Hook::new(state_dir).remove()
+    }
+
     fn check_enabled(&mut self) -> Result<(), BackendError> {
         let enabled = self.hook.ufw_is_enabled()?;
         match (self.was_enabled, enabled) {

@@ -6,7 +6,11 @@ use crate::{
     backend::{Backend, BackendError, PathCheck},
     probe::{self, Arrived, SOURCES},
 };
-use netguard_core::{plan::Action, time::Timestamp};
+use netguard_core::{
+    net::test_clients,
+    plan::{Action, Element},
+    time::Timestamp,
+};
 use std::{io, net::IpAddr, time::Duration};
 
 /// How long the probe's source stays blocked if this process ends during a probe.
@@ -54,6 +58,28 @@ impl<B: Backend> Enforcer<B> {
         }
         self.metrics.probed(probed.name());
         probed
+    }
+
+    fn test_elements(&self) -> impl Iterator<Item = Element> {
+        let elements = (0..test_clients::COUNT).flat_map(test_clients::numbered).map(probe::element_for);
+        elements.filter(|element| self.backend.unsupported_reason(element).is_none())
+    }
+
+    /// Blocks the clients of `netguard services --test`, in the sets that also hold decisions.
+    pub(crate) async fn block_test_clients(&mut self, now: Timestamp) -> Result<(), BackendError> {
+        let expires_at = now.saturating_add(BLOCK_TIME);
+        let adds: Vec<_> = self.test_elements().map(|element| Action::Add { element, expires_at }).collect();
+        self.backend.apply(&adds, now).await
+    }
+
+    pub(crate) async fn release_test_clients(&mut self, now: Timestamp) {
+        let counted = self.backend.top_stopped(crate::stopped_totals::MAX_READ).await.unwrap_or_default();
+        let of_test = counted.iter().filter(|(element, _)| probe::is_probe(element));
+        self.test_packets += of_test.map(|(_, stopped)| stopped.packets).sum::<u64>();
+        let removals: Vec<_> = self.test_elements().map(|element| Action::Remove { element }).collect();
+        if let Err(error) = self.backend.apply(&removals, now).await {
+            tracing::debug!(%error, "the clients of the test stay blocked for a few seconds");
+        }
     }
 }
 

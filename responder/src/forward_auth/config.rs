@@ -17,9 +17,9 @@ const PORT: u16 = 9446;
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct ForwardAuthConfig {
-    /// Address of the listener, for HTTP/1.1 and, for gRPC, HTTP/2. Without TLS only on loopback.
+    /// Address of the listener, for HTTP/1.1 and, for gRPC, HTTP/2. Without TLS only on loopback, or on a bridge of Docker or Podman.
     pub listen: SocketAddr,
-    /// The listener's certificate, required for every address except loopback.
+    /// The listener's certificate, required for every other address.
     pub tls: Option<Tls>,
     /// The reverse proxies whose information about the client is trusted.
     #[serde(deserialize_with = "prefixes")]
@@ -85,8 +85,8 @@ impl ForwardAuthConfig {
     /// Errors: an invalid setting, and how to correct it.
     pub fn check(&self) -> anyhow::Result<()> {
         anyhow::ensure!(
-            self.tls.is_some() || self.listen.ip().is_loopback(),
-            "forward_auth.listen is {}: anywhere but on loopback give it a certificate, `tls: {{certificate: …, key: …}}`",
+            self.tls.is_some() || self.listen.ip().is_loopback() || is_on_container_bridge(self.listen.ip()),
+            "forward_auth.listen is {}: anywhere but on loopback or an existing bridge of Docker or Podman give it a certificate, `tls: {{certificate: …, key: …}}`",
             self.listen
         );
         anyhow::ensure!(
@@ -108,6 +108,18 @@ impl ForwardAuthConfig {
     pub(super) fn trusts(&self, peer: IpAddr) -> bool {
         is_trusted(peer, &self.trusted_proxies)
     }
+}
+
+/// Whether this host has the address on a bridge to its own containers, whose packets do not leave the host.
+fn is_on_container_bridge(address: IpAddr) -> bool {
+    // Docker names a bridge after the ID of its network. Admins choose names such as `br-lan`.
+    let is_id = |id: &str| id.len() == 12 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    pnet_datalink::interfaces().iter().any(|interface| {
+        let name = &interface.name;
+        let is_bridge =
+            name == "docker0" || name.starts_with("podman") || name.strip_prefix("br-").is_some_and(is_id);
+        is_bridge && interface.ips.iter().any(|network| network.ip() == address)
+    })
 }
 
 fn prefixes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Prefix>, D::Error> {

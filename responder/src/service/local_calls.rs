@@ -6,7 +6,7 @@ use crate::{
     clock::now,
     emergency_stop::EmergencyStop,
     enforcer::lifts::{LIFTED, Lifts, concerns},
-    local::{Answer, Call, Found, Request},
+    local::{Answer, Call, Found, Message, Request, TEST_BLOCK_TIME},
 };
 use netguard_core::plan::Element;
 use netguard_daemon::{identity::Identity, replace};
@@ -69,6 +69,19 @@ impl<B: Backend> Service<B> {
     pub(super) fn follow_name(&mut self) {
         if let Some(identity) = &self.local.identity {
             self.enforcer.mirror.set_own_name(&identity.borrow().spiffe.id);
+        }
+    }
+
+    pub(super) async fn take_call(&mut self, (message, caller): Call) {
+        match message {
+            Message::About(request) => drop(caller.send(self.answer(request).await)),
+            // No verification may run in between, since it would report these elements as another program's.
+            Message::BlockTestClients => {
+                let blocked = self.enforcer.block_test_clients(now()).await;
+                drop(caller.send(blocked.map(|()| Vec::new()).map_err(|error| error.to_string())));
+                tokio::time::sleep(TEST_BLOCK_TIME).await;
+                self.enforcer.release_test_clients(now()).await;
+            }
         }
     }
 

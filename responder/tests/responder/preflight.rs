@@ -113,25 +113,17 @@ fn other_programs_hooks_and_possible_bypasses_are_reported() {
 }
 
 #[test]
-fn a_host_with_rules_in_iptables_legacy_gets_the_iptables_backend() {
+fn a_host_with_rules_in_iptables_legacy_gets_nftables_too() {
     if !has_tools_and(&["iptables-legacy", "ipset"]) {
         return;
     }
     let namespaces = Namespaces::new();
     async_inside(&namespaces.host, || async {
-        let before = preflight(&[]).1;
         run(&["iptables-legacy", "-A", "INPUT", "-p", "tcp", "--dport", "22", "-j", "ACCEPT"]);
         let (can_enforce, found, _) = preflight(&[]);
-        if ["firewalld", "ufw"].iter().any(|manager| before["backend"] == *manager) {
-            // The machine's own firewall manager is visible here too, and has precedence.
-            assert_eq!(found["backend"], before["backend"]);
-        } else {
-            assert_eq!(before["backend"], "nftables", "{before:#}");
-            assert!(can_enforce && found["backend"] == "iptables", "{found:#}");
-            assert!(found["why"].as_str().unwrap().contains("iptables-legacy"), "{found:#}");
-        }
+        assert!(can_enforce && found["backend"] == "nftables", "{found:#}");
         // A backend that is given explicitly is checked anyway.
-        assert_eq!(preflight(&["--backend", "nftables"]).1["backend"], "nftables");
+        assert_eq!(preflight(&["--backend", "iptables"]).1["backend"], "iptables");
         let table = Command::new("setpriv")
             .args(["--bounding-set=-net_admin", PROGRAM, "preflight", "--backend", "iptables"])
             .output()

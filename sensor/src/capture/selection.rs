@@ -95,7 +95,8 @@ impl InterfaceSelection {
     }
 
     fn excludes(&self, name: &str) -> bool {
-        self.excluded.iter().any(|pattern| matches(pattern, name))
+        name == netguard_core::net::test_clients::INTERFACE
+            || self.excluded.iter().any(|pattern| matches(pattern, name))
     }
 }
 

@@ -59,11 +59,14 @@ pub struct LogsConfig {
     /// Certificate for the listeners with `tls://`.
     pub tls: Option<LogTlsConfig>,
     /// Services and packs that are not reported if their logs are not read, by the names that `netguard-admin status` gives,
-    /// such as `dovecot`, `https` or a workload. `proxies` accepts that blocks do not stop the clients of listed proxies.
+    /// such as `dovecot`, `https`, a workload, or one port as in `npm:81`. `proxies` accepts that blocks do not stop the clients of listed proxies.
     pub accept_unprotected: Vec<String>,
     /// Whether the installation has no other sensor, so that a pack which gets no lines here gets none at all.
     #[serde(skip)]
     pub is_only_sensor: bool,
+    /// The ports of decoys in the same program, which are no services to protect.
+    #[serde(skip)]
+    pub decoy_ports: Vec<u16>,
     /// Whether the sensor has `application: on`, so that packets protect more services.
     #[serde(skip)]
     pub payloads: crate::payloads::Payloads,
@@ -112,6 +115,7 @@ impl Default for LogsConfig {
             tls: None,
             accept_unprotected: Vec::new(),
             is_only_sensor: false,
+            decoy_ports: Vec::new(),
             payloads: Default::default(),
         }
     }

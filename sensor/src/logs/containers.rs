@@ -1,4 +1,4 @@
-//! Keeps a log for each running container whose program is known.
+//! Keeps the logs of running containers, in their output and their volumes, as far as their programs are known.
 //!
 //! Invariants: only files that no container can write to describe a container; the log of one that has ended leaves
 //! nothing behind.
@@ -9,18 +9,22 @@ mod engines;
 mod files;
 mod pods;
 mod programs;
+mod recognition;
 #[cfg(test)]
 mod tests;
 mod unwrapping;
+mod volumes;
 
 pub(super) use connections::capture_connections;
 pub(super) use container::{Container, FORMAT_KEY, PROGRAM_KEY, is_same_network};
+pub use engines::is_port_of_container;
 pub(super) use programs::program_of_image;
 pub(super) use unwrapping::Unwrapper;
 
 use super::{LineSink, Log, LogFault, LogFileConfig, LogsConfig, NewLog, discovery::matching_paths};
 use container::Output;
-use netguard_detect::logs::{AccessFormat, MAX_RECORD_BYTES};
+use netguard_detect::logs::AccessFormat;
+use recognition::Recognition;
 use std::{
     collections::BTreeMap,
     io::ErrorKind,
@@ -28,23 +32,38 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
+use volumes::VolumeLogs;
 
-/// Each runtime with its name in `logs.accept_unprotected`, and a directory that shows that it is used.
-const RUNTIMES: [(&str, &str); 3] =
-    [("pods", pods::LOGS), ("docker", engines::DOCKER), ("podman", engines::PODMAN_STATE)];
 /// The kubelet's links to the logs of pods.
 const POD_LINKS: &str = "var/log/containers";
 /// Shortest time between searches for a container that the journal names.
 const SEARCH_PAUSE: Duration = Duration::from_millis(100);
-/// What lets the packaged sensor read root's files and the addresses of root's processes.
-const RIGHTS: &str = "`systemctl edit netguard-sensor`, and add to [Service]: AmbientCapabilities=CAP_DAC_READ_SEARCH, \
-    CapabilityBoundingSet=CAP_DAC_READ_SEARCH, SystemCallFilter=capset and ProtectProc=default";
+/// A search of volumes is followed by a pause of this many times its duration, up to a limit.
+const PAUSE_FACTOR: u32 = 1_000;
+const MAX_PAUSE: Duration = Duration::from_secs(10);
+/// What lets the packaged sensor read root's files, home directories, and the addresses of root's processes.
+pub(super) const GRANT: &str = "run `sudo netguard services --allow-reading`";
+
+/// Whether this is NetGuard's own image, which sees only the directories that are mounted into it.
+pub(super) fn is_in_image() -> bool {
+    !Path::new("/bin/sh").exists()
+}
+
+/// A container that publishes ports.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Publisher {
+    pub(super) container: Container,
+    /// The mounts that the sensor cannot read.
+    pub(super) hidden: Vec<PathBuf>,
+    pub(super) is_output_unread: bool,
+}
 
 /// The containers of this host.
 #[derive(Debug)]
 pub(super) struct Containers {
     /// The directory that stands for `/` in tests.
     root: PathBuf,
+    docker: PathBuf,
     config: LogsConfig,
     state: Mutex<State>,
 }
@@ -53,8 +72,10 @@ pub(super) struct Containers {
 struct State {
     pods: pods::Pods,
     engines: engines::Engines,
-    /// The program that the first line of each file shows.
-    recognised: BTreeMap<PathBuf, Option<&'static str>>,
+    recognised: BTreeMap<PathBuf, Recognition>,
+    /// By the ID of their container, each with the time of the next search.
+    volumes: BTreeMap<Box<str>, (VolumeLogs, Instant)>,
+    publishers: Vec<Publisher>,
     logs: BTreeMap<Output, ContainerLog>,
     searched_at: Option<Instant>,
 }
@@ -67,21 +88,40 @@ struct ContainerLog {
 
 impl Containers {
     pub(super) fn below(root: &Path, config: &LogsConfig) -> Self {
-        Self { root: root.to_owned(), config: config.clone(), state: Mutex::default() }
+        Self {
+            root: root.to_owned(),
+            docker: engines::docker_directory(root),
+            config: config.clone(),
+            state: Mutex::default(),
+        }
+    }
+
+    /// Returns each runtime with its name in `logs.accept_unprotected`, and a directory that shows that it is used.
+    fn runtimes(&self) -> [(&'static str, PathBuf); 3] {
+        [
+            ("pods", self.root.join(pods::LOGS)),
+            ("docker", self.docker.clone()),
+            ("podman", self.root.join(engines::PODMAN_STATE)),
+        ]
+    }
+
+    pub(super) fn publishers(&self) -> Vec<Publisher> {
+        self.lock().publishers.clone()
     }
 
     pub(super) fn has_runtime(&self) -> bool {
-        RUNTIMES.iter().any(|(_, directory)| self.root.join(directory).read_dir().is_ok())
+        self.runtimes().iter().any(|(_, directory)| directory.read_dir().is_ok())
     }
 
     pub(super) fn knows_docker(&self) -> bool {
-        self.root.join(engines::DOCKER).read_dir().is_ok()
+        self.docker.read_dir().is_ok()
     }
 
     /// Whether a path or pattern names the output of containers, and not a file in one of their volumes.
     pub(super) fn owns(&self, path: &Path) -> bool {
         let is_below = |directory: &str| path.starts_with(self.root.join(directory));
-        [pods::LOGS, POD_LINKS, engines::DOCKER].into_iter().any(is_below)
+        [pods::LOGS, POD_LINKS].into_iter().any(is_below)
+            || path.starts_with(&self.docker)
             || (is_below(engines::PODMAN) && path.ends_with("ctr.log"))
     }
 
@@ -109,25 +149,29 @@ impl Containers {
     }
 
     fn search(&self, state: &mut State, sink: &LineSink) {
-        let (listed, recognised) = (self.listed_files(), std::mem::take(&mut state.recognised));
+        let listed = self.listed_files();
+        let mut recognised = std::mem::take(&mut state.recognised);
+        let mut running = state.pods.find(&self.root);
+        running.extend(state.engines.find(&self.root, &self.docker));
+        for (_, container) in &mut running {
+            container.is_trusted |= container.is_among(&self.config.trusted_workloads);
+            container.is_accepted = container.is_among(&self.config.accept_unprotected);
+        }
+        let in_volumes = state.search_volumes(&running);
         let mut found = BTreeMap::new();
-        for (output, mut container) in
-            state.pods.find(&self.root).into_iter().chain(state.engines.find(&self.root))
-        {
+        for (output, mut container) in running.into_iter().chain(in_volumes) {
             if let Output::File(path) = &output {
                 if let Some(file) = listed.get(path) {
+                    container.is_labelled |= file.program.is_some();
                     container.program = file.program.clone().or(container.program);
                     container.format = file.format.clone().or(container.format);
                 }
-                if container.program.is_none()
-                    && let Some(program) = recognised.get(path).copied().or_else(|| recognise(path))
-                {
-                    state.recognised.insert(path.clone(), program);
-                    container.program = program.map(Into::into);
+                if !container.is_labelled {
+                    let mut recognition = recognised.remove(path).unwrap_or_default();
+                    container.program = recognition.program(path, &container);
+                    state.recognised.insert(path.clone(), recognition);
                 }
             }
-            container.is_trusted |= container.is_among(&self.config.trusted_workloads);
-            container.is_accepted = container.is_among(&self.config.accept_unprotected);
             if container.program.is_some() {
                 found.insert(output, container);
             }
@@ -157,8 +201,7 @@ impl Containers {
     }
 
     fn report_permissions(&self, sink: &LineSink) {
-        for (runtime, directory) in RUNTIMES {
-            let path = self.root.join(directory);
+        for (runtime, path) in self.runtimes() {
             let log = sink.register(NewLog {
                 name: &path.to_string_lossy(),
                 program: "any",
@@ -168,7 +211,7 @@ impl Containers {
             if is_denied && !self.config.accept_unprotected.iter().any(|accepted| accepted == runtime) {
                 log.set_fault(LogFault {
                     why: "permission denied, so attacks inside TLS on containers are not seen".to_owned(),
-                    remedy: format!("{RIGHTS}; or accept this with `logs.accept_unprotected: [{runtime}]`"),
+                    remedy: format!("{GRANT}; or accept this with `logs.accept_unprotected: [{runtime}]`"),
                 });
             } else {
                 log.set_gone();
@@ -181,16 +224,47 @@ impl Containers {
     }
 }
 
-/// Returns the program that the first line of a file shows, or `None` while it has no line.
-fn recognise(path: &Path) -> Option<Option<&'static str>> {
-    let start = files::read_start(path, MAX_RECORD_BYTES as u64)?;
-    let end = memchr::memchr(b'\n', &start).or((start.len() == MAX_RECORD_BYTES).then_some(0))?;
-    Some(programs::program_of_record(start.get(..end)?))
+impl State {
+    /// Returns the files in volumes that may be logs, and lists the containers that publish ports.
+    fn search_volumes(&mut self, running: &[(Output, Container)]) -> BTreeMap<Output, Container> {
+        let mut before = std::mem::take(&mut self.volumes);
+        let mut files = BTreeMap::new();
+        let mut open: Vec<_> = running.iter().filter(|(_, container)| container.is_open()).collect();
+        // A viewer of logs may share the volume of a server, which has the lower port.
+        open.sort_by_key(|(_, container)| container.ports.first().map_or(u16::MAX, |port| port.number));
+        self.publishers.clear();
+        for (output, container) in open {
+            let began = Instant::now();
+            let known = before.remove(&container.id).filter(|(_, due)| began < *due);
+            let (volumes, due) = known.unwrap_or_else(|| {
+                (VolumeLogs::find(&container.mounts), began + (began.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE))
+            });
+            for path in volumes.files.iter().filter(|_| container.program.as_deref() != Some("none")) {
+                // Labels describe the access logs among the files.
+                let is_labelled = container.is_labelled && files::name_of(path).contains("access");
+                let in_volume = || Container { is_in_volume: true, is_labelled, ..container.clone() };
+                files.entry(Output::File(path.clone())).or_insert_with(in_volume);
+            }
+            let is_output_unread = match output {
+                Output::File(_) => false,
+                Output::Journal(_) => is_in_image(),
+                Output::Elsewhere(_) => true,
+            };
+            self.publishers.push(Publisher {
+                container: container.clone(),
+                hidden: volumes.hidden.clone(),
+                is_output_unread,
+            });
+            self.volumes.insert(container.id.clone(), (volumes, due));
+        }
+        files
+    }
 }
 
 fn register(output: &Output, container: Container, sink: &LineSink) -> ContainerLog {
     let name = match output {
-        Output::File(path) | Output::Binary(path) => path.display().to_string(),
+        Output::File(path) => path.display().to_string(),
+        Output::Elsewhere(_) => format!("output of {}", container.workload),
         Output::Journal(_) => format!("journal of {}", container.workload),
     };
     let file = LogFileConfig {
@@ -198,17 +272,10 @@ fn register(output: &Output, container: Container, sink: &LineSink) -> Container
         program: container.program.clone(),
         format: container.format.clone(),
     };
-    let fault = match (output, file.check()) {
-        (Output::Binary(_), _) => Some(LogFault {
-            why: format!("{} uses Docker's log driver `local`", container.workload),
-            remedy: "start it with `--log-driver json-file` or `journald`".to_owned(),
-        }),
-        (_, Err(error)) => Some(LogFault {
-            why: netguard_core::escape::into_one_line(format!("{error:#}")),
-            remedy: format!("correct `{PROGRAM_KEY}` or `{FORMAT_KEY}` of {}", container.workload),
-        }),
-        (_, Ok(())) => None,
-    };
+    let fault = file.check().err().map(|error| LogFault {
+        why: netguard_core::escape::into_one_line(format!("{error:#}")),
+        remedy: format!("correct `{PROGRAM_KEY}` or `{FORMAT_KEY}` of {}", container.workload),
+    });
     let is_wanted = file.program.as_deref() != Some("none");
     let is_readable = is_wanted && fault.is_none();
     // Packs know these programs by one name.

@@ -1,17 +1,27 @@
-//! Finds what protects the services of this host, and the gaps: listening services whose logs are not read, packs
+//! Starts from the open ports of this host and its containers, and finds out whether each is protected. Also finds packs
 //! that get no lines, and matches without an address.
+//!
+//! Invariant: a port counts as protected only after a log or packets have shown one of its program's clients.
 
 mod gaps;
+mod history;
 mod host;
+mod observation;
+mod open_ports;
 pub(super) mod owner;
+mod port_states;
 mod protection;
+mod services_file;
+mod socket_units;
 mod sockets;
 #[cfg(test)]
 mod tests;
 
+pub use services_file::{ServicesFile, TestTarget};
 pub use sockets::ListeningSocket;
 
 use super::{
+    Witness,
     config::LogsConfig,
     discovery::{Discovery, WantedLogs},
     registry::Logs,
@@ -21,9 +31,20 @@ use super::{
 use crate::content::LoadedContent;
 use gaps::Comparison;
 use host::HostView;
-use netguard_core::logs::LogStatus;
-use netguard_proto::{convert::LogReport, v1::ServiceStatus};
-use std::time::{Duration, Instant};
+use netguard_core::{
+    logs::LogStatus,
+    net::{is_public, test_clients},
+};
+use netguard_evidence::{WatchedInterfaces, now};
+use netguard_proto::convert::LogReport;
+use observation::Observation;
+use open_ports::{OpenPort, Owner};
+use port_states::PortStates;
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::{Duration, Instant},
+};
 use tokio::sync::watch;
 
 /// Shortest interval between two checks.
@@ -35,8 +56,16 @@ const PAUSE_FACTOR: u32 = 200;
 /// How long a program may be silent at a source that has lines of any program. Scanners reach a port on the internet
 /// several times a day.
 const SILENCE: Duration = Duration::from_secs(86_400);
-/// Time for which a web server may keep its lines in a buffer.
-const BUFFERED_FOR: Duration = Duration::from_secs(30);
+/// Longest interval between two checks. `netguard services --test` waits for one.
+const MAX_PAUSE: Duration = Duration::from_secs(8);
+
+/// What packets show of this host, and where the results are stored.
+#[derive(Debug, Clone)]
+pub(super) struct Sensing {
+    pub(super) witness: Arc<Witness>,
+    pub(super) watched: watch::Receiver<WatchedInterfaces>,
+    pub(super) data_dir: PathBuf,
+}
 
 /// Checks regularly what is not protected.
 #[derive(Debug)]
@@ -49,13 +78,13 @@ pub(super) struct Coverage {
     check_at: Instant,
     host: HostView,
     host_read_at: Instant,
-    /// When the access logs last seemed to have the requests of all clients.
-    logged_at: Instant,
+    sensing: Sensing,
     /// The gaps of the last check.
     found: Vec<LogStatus>,
     /// Those of them that the check before had too. The log of a service that has just started is found in between.
     confirmed: Vec<LogStatus>,
-    services: Vec<ServiceStatus>,
+    ports: PortStates,
+    stored: Vec<u8>,
 }
 
 impl Coverage {
@@ -64,22 +93,28 @@ impl Coverage {
         logs: Logs,
         discovery: Discovery,
         content: watch::Receiver<LoadedContent>,
+        sensing: Sensing,
     ) -> Self {
+        let mut ports = PortStates::default();
+        ports.file = ServicesFile::load(&sensing.data_dir).unwrap_or_default();
         let now = Instant::now();
-        let (found, confirmed) = (Vec::new(), Vec::new());
+        // The known problems hold until the first check, which waits until the logs are found.
+        let found = ports.file.problems(&config);
+        let confirmed = found.clone();
         Self {
             config,
             logs,
             discovery,
             content,
             started_at: now,
-            check_at: now,
+            check_at: now + CHECK_EVERY / 2,
             host: HostView::default(),
             host_read_at: now,
-            logged_at: now,
+            sensing,
             found,
             confirmed,
-            services: Vec::new(),
+            ports,
+            stored: Vec::new(),
         }
     }
 
@@ -87,11 +122,21 @@ impl Coverage {
     pub(super) fn report(&mut self) -> LogReport {
         let began = Instant::now();
         if began >= self.check_at {
+            if Path::new("/proc/sys/net/ipv4/conf").join(test_clients::INTERFACE).exists() {
+                self.ports.file.checked_at = now();
+            }
             self.check();
-            self.check_at = began + CHECK_EVERY.max(began.elapsed() * PAUSE_FACTOR);
+            self.store();
+            self.check_at = began + (began.elapsed() * PAUSE_FACTOR).clamp(CHECK_EVERY, MAX_PAUSE);
         }
         let logs = with_gaps(describe(self.logs.reports()), &self.confirmed);
-        LogReport { logs, services: self.services.clone() }
+        LogReport { logs, services: self.ports.file.services() }
+    }
+
+    fn store(&mut self) {
+        let file = &mut self.ports.file;
+        file.addresses = self.sensing.watched.borrow().monitored.addresses.iter().copied().collect();
+        file.store(&self.sensing.data_dir, &mut self.stored);
     }
 
     /// Whether a service is expected to log its clients to the journal. Reverse proxies log none by default.
@@ -111,7 +156,15 @@ impl Coverage {
         if is_stale {
             self.host_read_at = Instant::now();
         }
-        let host = std::mem::take(&mut self.host).refresh(is_stale).unwrap_or_else(|error| {
+        // It is taken first, so that all logs that it names are among those below.
+        let activity = self.sensing.witness.services.take_activity();
+        let publishers = self.discovery.containers.publishers();
+        let is_of_host = |socket: &ListeningSocket| {
+            let mut published = publishers.iter().flat_map(|it| &it.container.ports);
+            !published.any(|port| port.number == socket.port && port.is_udp == socket.is_udp)
+                && !self.config.decoy_ports.contains(&socket.port)
+        };
+        let host = std::mem::take(&mut self.host).refresh(is_stale, is_of_host).unwrap_or_else(|error| {
             tracing::debug!(%error, "the listening sockets could not be read");
             HostView::default()
         });
@@ -129,17 +182,6 @@ impl Coverage {
         in_journal
             .extend(SERVICES.iter().filter(|service| self.logs.clients.in_journal_at(service).is_some()));
         let (logs, is_early) = (self.logs.contents(), self.started_at.elapsed() < SILENCE);
-        let is_forwarded = !host.ports().any(|(port, _)| super::unlogged::TLS_PORTS.contains(&port));
-        // Health checks are left out of some logs, which cannot be the reason if no web server's log is read.
-        let has_web_log = logs
-            .iter()
-            .flat_map(|log| log.programs())
-            .any(|program| SERVICES.iter().any(|it| it.is_web() && it.writes(program)));
-        let is_forwarded = is_forwarded && !has_web_log;
-        if self.logs.unlogged.is_empty() || !(is_forwarded || self.logs.unlogged.are_many()) {
-            self.logged_at = Instant::now();
-        }
-        let are_requests_missing = self.logged_at.elapsed() >= BUFFERED_FOR;
         let comparison = Comparison {
             in_journal: &in_journal,
             config: &self.config,
@@ -147,13 +189,30 @@ impl Coverage {
             listeners: &listeners,
             rules,
             is_early,
-            are_requests_missing,
-            is_forwarded,
         };
-        let found = if self.config.reads_logs() { comparison.gaps() } else { Vec::new() };
-        let states: Vec<LogStatus> =
-            self.logs.reports().into_iter().map(status).chain(found.clone()).collect();
-        self.services = comparison.services(&host, &states, &self.logs.clients);
+        let mut ports = comparison.host_ports(&host);
+        ports.extend(publishers.iter().flat_map(|publisher| comparison.container_ports(publisher)));
+        for number in self.ports.forwarded(&ports, &activity, now()) {
+            ports.push(OpenPort { owner: Owner::Forwarded, ..comparison.unknown_port(number, false, "") });
+        }
+        for port in &mut ports {
+            let has_named = |log| {
+                port.kind.and_then(|kind| self.sensing.witness.services.named_at(log, kind, None)).is_some()
+            };
+            port.has_named_clients = port.logs.iter().any(|log| has_named(log.id));
+        }
+        let has_ipv6 = self.ports.file.addresses.iter().any(|it| it.is_ipv6() && is_public(*it));
+        let seen = Observation {
+            witness: &self.sensing.witness,
+            activity: &activity,
+            ports: &ports,
+            has_ipv6,
+            now: now(),
+        };
+        let states: Vec<LogStatus> = self.logs.reports().into_iter().map(status).collect();
+        self.ports.update(&comparison, &seen, &states);
+        let problems = self.ports.file.problems(&self.config);
+        let found = if self.config.reads_logs() { comparison.gaps(problems) } else { Vec::new() };
         let was_found = |gap: &&LogStatus| self.found.iter().any(|before| before.log == gap.log);
         self.confirmed = found.iter().filter(was_found).cloned().collect();
         self.found = found;

@@ -206,6 +206,10 @@ impl Discovery {
 
     /// Returns the files of this host's journal, from which the lines of sshd are read.
     pub(super) fn journal_files(&self) -> Vec<PathBuf> {
+        // NetGuard's image has no journalctl, so the files of syslog are read there.
+        if self.root == Path::new("/") && super::containers::is_in_image() {
+            return Vec::new();
+        }
         JOURNALS.iter().flat_map(|files| matching_paths(&self.below_root(files))).collect()
     }
 
@@ -270,7 +274,7 @@ pub(super) fn program_of(path: &Path) -> &'static str {
 }
 
 /// Removes rotated files if their log is among the paths too, in the same directory or, with logrotate's `olddir`, above.
-fn without_rotated(paths: Vec<PathBuf>) -> Vec<PathBuf> {
+pub(super) fn without_rotated(paths: Vec<PathBuf>) -> Vec<PathBuf> {
     let is_earlier = |path: &PathBuf| {
         let has_digit = path.file_name().is_some_and(|name| name.as_bytes().iter().any(u8::is_ascii_digit));
         let is_its_log = |log: &PathBuf| {

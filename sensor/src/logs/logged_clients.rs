@@ -1,4 +1,4 @@
-//! Remembers which services have logged a client, and removes the copies that syslog makes of the journal.
+//! Remembers which services have logged a client in the journal, and removes the copies that syslog makes of the journal.
 //!
 //! Both are read, because a service may write to either. The journal is preferred, since it knows the writer.
 
@@ -16,16 +16,18 @@ pub(super) const JOURNAL: &str = "journal";
 /// Time without clients in the journal after which a service may have begun to write to syslog directly.
 const PREFERRED_FOR: Duration = Duration::from_secs(3_600);
 
-/// The services that have logged a request or a login, each with the last time at which it did so in the journal.
+/// The services that have logged a request or a login in the journal, each with the last time.
 #[derive(Debug, Default)]
-pub(super) struct LoggedClients(Mutex<BTreeMap<&'static str, Option<Instant>>>);
+pub(super) struct LoggedClients(Mutex<BTreeMap<&'static str, Instant>>);
 
 impl LoggedClients {
     /// Records the lines that services wrote themselves, and removes other lines of those that use the journal.
     pub(super) fn sift(&self, log: &Log, lines: &mut Vec<Line>) {
         for run in lines.chunk_by(|one, next| one.program == next.program) {
             let service = run.first().and_then(|line| Service::in_journal(&line.program));
-            let Some((service, program)) = service.zip(service.and_then(Service::reader)) else { continue };
+            let Some((service, program)) = service.zip(service.and_then(|service| service.reader)) else {
+                continue;
+            };
             let has_client = |line: &Line| {
                 line.author == Author::Service
                     && !matches!(
@@ -33,12 +35,8 @@ impl LoggedClients {
                         KnownLine::Other | KnownLine::NotUnderstood
                     )
             };
-            if run.iter().any(has_client) {
-                let mut services = self.lock();
-                let in_journal_at = services.entry(service.name).or_default();
-                if &**log.name() == JOURNAL {
-                    *in_journal_at = Some(Instant::now());
-                }
+            if &**log.name() == JOURNAL && run.iter().any(has_client) {
+                self.lock().insert(service.name, Instant::now());
             }
         }
         let is_copy = |line: &Line| {
@@ -48,15 +46,11 @@ impl LoggedClients {
         lines.retain(|line| line.author != Author::Anybody || !is_copy(line));
     }
 
-    pub(super) fn has(&self, service: &Service) -> bool {
-        self.lock().contains_key(service.name)
-    }
-
     pub(super) fn in_journal_at(&self, service: &Service) -> Option<Instant> {
-        *self.lock().get(service.name)?
+        self.lock().get(service.name).copied()
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<&'static str, Option<Instant>>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<&'static str, Instant>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

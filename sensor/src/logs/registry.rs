@@ -6,7 +6,6 @@ use super::{
     logged_clients::LoggedClients,
     metrics::{LogMetrics, ProgramCounters},
     understanding::{NotUnderstood, Understanding},
-    unlogged::UnloggedClients,
 };
 use netguard_core::logs::{LogState, Program};
 use netguard_detect::logs::{AccessFormat, format_remedy};
@@ -67,7 +66,6 @@ pub enum HiddenClients {
 pub struct Logs {
     all: Arc<RwLock<BTreeMap<LogId, Arc<Log>>>>,
     next_id: Arc<AtomicUsize>,
-    pub(super) unlogged: Arc<UnloggedClients>,
     pub(super) clients: Arc<LoggedClients>,
 }
 
@@ -121,6 +119,9 @@ pub struct LogReport {
 /// Whose lines a log has.
 #[derive(Debug, Clone)]
 pub(super) struct LogContents {
+    pub(super) id: LogId,
+    /// The container that writes it, if that publishes ports.
+    pub(super) publisher: Option<Box<str>>,
     pub(super) name: Symbol,
     /// The program that writes all lines, or an empty text.
     pub(super) program: Symbol,
@@ -325,6 +326,8 @@ impl Log {
     fn contents(&self) -> Option<LogContents> {
         let state = self.lock();
         (state.is_open || state.fault.is_some()).then(|| LogContents {
+            id: self.id,
+            publisher: self.container().filter(|it| !it.ports.is_empty()).map(|it| it.workload.clone()),
             name: self.name.clone(),
             program: self.program.clone(),
             seen_programs: state.seen_programs.iter().cloned().collect(),

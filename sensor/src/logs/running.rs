@@ -4,7 +4,7 @@ use super::{
     Witness,
     config::LogsConfig,
     containers::capture_connections,
-    coverage::Coverage,
+    coverage::{Coverage, Sensing},
     discovery::Discovery,
     line::LineBatch,
     metrics::LogMetrics,
@@ -47,6 +47,8 @@ impl LogSources {
         let statuses = watch::Sender::new(LogReport::default());
         let mut sources = Self { logs, positions, sink, statuses, stop, threads: Vec::new() };
         sources.start_accounts(witness.clone(), data_dir, metrics)?;
+        let sensing =
+            Sensing { witness: witness.clone(), watched: watched.clone(), data_dir: data_dir.to_owned() };
         let discovery = Discovery::new(config);
         if discovery.is_on() {
             let (containers, sink, stop) =
@@ -60,7 +62,7 @@ impl LogSources {
         if discovery.is_on() || !config.units.is_empty() {
             sources.start_journal(discovery.clone(), config.units.clone(), metrics)?;
         }
-        sources.start_upkeep(config.clone(), discovery, content, metrics)?;
+        sources.start_upkeep(config.clone(), discovery, content, sensing, metrics)?;
         Ok((sources, lines))
     }
 
@@ -117,22 +119,28 @@ impl LogSources {
         config: LogsConfig,
         discovery: Discovery,
         content: watch::Receiver<LoadedContent>,
+        sensing: Sensing,
         metrics: &LogMetrics,
     ) -> io::Result<()> {
         let (positions, logs) = (self.positions.clone(), self.logs.clone());
         let (statuses, stop) = (self.statuses.clone(), self.stop.clone());
         let run = move || {
-            let mut coverage =
-                Coverage::new(config.clone(), logs.clone(), discovery.clone(), content.clone());
+            let mut coverage = Coverage::new(
+                config.clone(),
+                logs.clone(),
+                discovery.clone(),
+                content.clone(),
+                sensing.clone(),
+            );
             while !stop.is_stopped() {
-                stop.wait(STORE_EVERY, &[]);
-                positions.store();
                 let current = coverage.report();
                 statuses.send_if_modified(|known| {
                     let has_changed = *known != current;
                     *known = current;
                     has_changed
                 });
+                stop.wait(STORE_EVERY, &[]);
+                positions.store();
             }
         };
         self.threads.push(spawn("upkeep", self.stop.clone(), metrics.clone(), run)?);

@@ -6,6 +6,7 @@ use super::{
     line::line_text,
     local_clock,
     readers::LogReaders,
+    services::SERVICES,
 };
 use crate::capture::file::input::unpacked;
 use anyhow::{Context as _, bail};
@@ -19,7 +20,7 @@ use netguard_detect::{
     lanes::LaneTable,
     logs::{
         AccessFormat, ContainerLines, LocalClock, SyslogMessage, Unwrapped, error_log_time, is_wrapped,
-        read_line, service_log_time,
+        service_log_time, writers_of,
     },
     standing::is_page_part,
 };
@@ -33,11 +34,6 @@ use std::{
     time::Duration,
 };
 
-/// The programs that write files of their own, in the order in which a line is tried.
-const PROGRAMS: [&str; 11] = [
-    "nginx", "apache2", "caddy", "traefik", "haproxy", "envoy", "exim", "dovecot", "vsftpd", "postfix",
-    "sshd",
-];
 /// A date without a year is the nearest one to this time before the file's last change, and so within the year before it.
 const HALF_YEAR: Duration = Duration::from_secs(181 * 86_400);
 /// Lines are written a little out of order. A longer step back is a clock that was set, or an older file that was appended.
@@ -130,7 +126,8 @@ impl SavedLog {
     /// Errors: it cannot be read, or the program is unknown.
     pub fn open(path: &Path, program: Option<&str>, format: AccessFormat) -> anyhow::Result<Self> {
         if let Some(name) = program.filter(|name| Program::from_name(name.as_bytes()).is_none()) {
-            bail!("the program {name} is unknown: choose one of {}", PROGRAMS.join(", "));
+            let known: Vec<_> = SERVICES.iter().filter(|it| it.reader.is_some()).map(|it| it.name).collect();
+            bail!("the program {name} is unknown: choose one of {}", known.join(", "));
         }
         let mut clock = local_clock();
         let source: Box<dyn Read + Send> = if path == Path::new("-") {
@@ -274,13 +271,8 @@ impl Parser {
 
     /// Returns the program of the file: the first one that finds a request or a login in a line.
     fn recognise(&mut self, line: &[u8]) -> Option<Symbol> {
-        let reads = |name: &&str| {
-            Program::from_name(name.as_bytes()).is_some_and(|it| {
-                !matches!(read_line(it, &self.format, line), KnownLine::Other | KnownLine::NotUnderstood)
-            })
-        };
         if self.program.is_none() {
-            self.program = PROGRAMS.into_iter().find(reads).map(Into::into);
+            self.program = writers_of(line, &self.format).next().map(|service| service.name.into());
         }
         self.program.clone()
     }

@@ -9,17 +9,16 @@
 
 mod container_clients;
 mod open_connections;
+mod service_clients;
 mod ssh_ports;
 mod table;
 #[cfg(test)]
 mod tests;
 
 pub(super) use container_clients::Peer;
+pub(super) use service_clients::{Activity, Naming, Served};
 
-use super::{
-    KnownProxies,
-    unlogged::{TLS_PORTS, UnloggedClients},
-};
+use super::KnownProxies;
 use crate::{capture::PacketSockets, standing::BlockedSources};
 use container_clients::ContainerClients;
 use foldhash::quality::RandomState;
@@ -33,6 +32,7 @@ use netguard_detect::{
     logins::{Observer, SharedLogins},
     packet::FiveTuple,
 };
+use service_clients::ServiceClients;
 use std::{
     hash::BuildHasher as _,
     net::IpAddr,
@@ -58,6 +58,8 @@ const GROUPS_OF_SOURCE: u16 = 16;
 const MAX_ADDRESSES: usize = 7;
 /// Ports whose connections are displaced first. Access logs do not contain the client's port.
 const WEB_PORTS: [u16; 4] = [80, 443, 8080, 8443];
+/// Usual ports of websites with TLS, whose requests packets do not show.
+pub(super) const TLS_PORTS: [u16; 2] = [443, 8443];
 /// A QUIC server sends at most this many times as many bytes as it got until its client has proven its address (RFC
 /// 9000, section 8.1).
 const UNPROVEN_FACTOR: u64 = 3;
@@ -81,7 +83,7 @@ pub struct Witness {
     /// Keyed, so that an attacker cannot choose sources that share places.
     hasher: RandomState,
     proxies: Arc<KnownProxies>,
-    unlogged: OnceLock<Arc<UnloggedClients>>,
+    pub(crate) services: ServiceClients,
     pub(super) containers: ContainerClients,
     /// Unlike the tables, these have locks.
     pub(crate) logins: SharedLogins,
@@ -192,7 +194,7 @@ impl Witness {
             ssh_ports: Table::new(ssh_ports::PLACES),
             addresses: Default::default(),
             hasher: RandomState::default(),
-            unlogged: OnceLock::new(),
+            services: ServiceClients::new(),
             proxies,
         }
     }
@@ -200,17 +202,6 @@ impl Witness {
     #[must_use]
     pub fn proxies(&self) -> &Arc<KnownProxies> {
         &self.proxies
-    }
-
-    pub(super) fn report_clients_to(&self, unlogged: Arc<UnloggedClients>) {
-        self.unlogged.get_or_init(|| unlogged);
-    }
-
-    /// Records a connection to this host that carried a request, if it was TLS.
-    pub fn on_request(&self, flow: &FiveTuple) {
-        if let Some(unlogged) = self.unlogged.get().filter(|_| TLS_PORTS.contains(&flow.destination_port)) {
-            unlogged.add(self.hasher.hash_one(flow.source));
-        }
     }
 
     /// Whether sources have connected to this address.
@@ -253,6 +244,9 @@ impl Witness {
     /// Records the client of a flow of datagrams if a web server sent it more over QUIC than an unproven address gets.
     /// `received` and `sent` are the payload bytes of the server.
     pub fn on_datagrams(&self, flow: &FiveTuple, received: u64, sent: u64, at: Timestamp) {
+        if sent > 0 {
+            self.services.add_answered(flow, at);
+        }
         if WEB_PORTS.contains(&flow.destination_port) && sent > received.saturating_mul(UNPROVEN_FACTOR) {
             self.remember_source(flow.source, at);
         }

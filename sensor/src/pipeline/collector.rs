@@ -125,10 +125,11 @@ impl Sink for Collector {
             witness.on_handshake(&observation.flow, observation.at);
         }
         if let (Some(witness), FlowEvent::Ended(session)) = (&self.witness, &observation.event)
-            && session.opening.has_request_inside_tls()
+            && session.source_bytes > 0
+            && session.service_bytes > 0
             && self.evidence.is_monitored(observation.flow.destination)
         {
-            witness.on_request(&observation.flow);
+            witness.services.add_served(&observation.flow, session, observation.at);
         }
         // A proxy passes on the slow requests of its clients.
         if let (Some(witness), FlowEvent::Ongoing(pattern, _)) = (&self.witness, &observation.event)

@@ -161,7 +161,7 @@ impl Host {
         let roles = self.roles()?;
         anyhow::ensure!(
             !roles.is_empty(),
-            "NetGuard is not set up in {}: run `netguard init` or `netguard join TOKEN`, or name its directory with --data-dir",
+            "NetGuard is not set up in {}: run `netguard init` or `netguard join TOKEN`, or name its directory with --data-dir. A single host starts with `systemctl enable --now netguard`",
             self.data_dir.display()
         );
         Ok(roles)

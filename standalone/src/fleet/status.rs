@@ -66,6 +66,10 @@ impl Status {
             queried.unwrap_or_else(|error| {
                 remark!("{error:#}\n`netguard admin status` also tries the other coordinators")
             });
+        } else {
+            let unprotected = super::services::unprotected(&host);
+            table.extend(unprotected.iter().map(|line| format!("  ! {line}\n")));
+            report["unprotected"] = json!(unprotected);
         }
         match self.output {
             Format::Table => say!("{}", for_reader(table.trim_end())),

@@ -145,7 +145,7 @@ async fn services_and_packs_are_named_while_their_logs_are_not_read() -> anyhow:
         host.add_pack("caddy")?;
         fs::create_dir_all(host.scratch.join("log/caddy"))?;
         fs::File::options().create(true).append(true).open(host.scratch.join("log/caddy/access.log"))?;
-        host.wait_for(&["status"], ": caddy, nginx", true).await?;
+        host.wait_for(&["status"], "not yet seen  caddy, nginx", true).await?;
         let pages = format!("http://{}:8080/[1-12]", host.namespace.address());
         // The requests go on, since the sensor may still be loading the pack.
         let args = ["-c", "while sleep 0.2; do curl -s -m 5 --noproxy '*' \"$0\"; done", pages.as_str()];
@@ -214,6 +214,72 @@ pub(crate) async fn website(host: &Host<'_>, settings: &str) -> anyhow::Result<P
     let nginx = host.serve("nginx", &["-e", "stderr", "-c"], &settings)?;
     host.wait_for(&["status"], "/var/log/nginx/shop/access.log", true).await?;
     Ok(nginx)
+}
+
+#[tokio::test]
+async fn the_test_of_services_finds_a_silent_port_and_leaves_nothing_behind() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    in_world(async |world| {
+        let host = Host::start(world, "{}").await?;
+        let _nginx = website(&host, "listen [::]:8081; } server { listen 8080; access_log off;").await?;
+        host.wait_for(&["status"], "not yet seen  nginx", true).await?;
+        let network = "ip -o link; ip route; nft list set inet netguard block4 | grep -c 192.0.0. || true";
+        let before = host.shell(network)?;
+        let test = format!("{PROGRAM} services --test --data-dir {}/data", host.scratch.display());
+
+        let shown = host.shell(&format!("! {test} -o json"))?;
+        let report: serde_json::Value = serde_json::from_str(&shown)?;
+        let results: Vec<_> = report["tests"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|it| format!("{} {} {}", it["port"], it["seen"], it["blocked"]))
+            .collect();
+        assert_eq!(
+            results,
+            ["8080 false true", "8080 null null", "8081 true true", "8081 true true"],
+            "{shown}"
+        );
+        assert_eq!(host.shell(network)?, before);
+        let status = host.wait_for(&["status"], "by log: nginx", true).await?;
+        assert!(status.contains("no problems"), "{status}");
+
+        host.shell(&format!(
+            "{test} >/dev/null & until ip link show veth-netguard; do kill -0 $!; done; kill -KILL $!"
+        ))?;
+        repeat_until(&host, || host.shell(network).unwrap() == before).await?;
+        assert!(!host.admin(&["events"])?.contains("192.0.0."));
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_change_of_backend_keeps_the_blocks_and_leaves_no_old_rule() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    in_world(async |world| {
+        let ipsets = "ipset list; iptables-save";
+        let table = "nft list table inet netguard || true";
+        let changes = [("iptables", ipsets, table), ("auto", table, ipsets), ("iptables", ipsets, table)];
+        for (number, (backend, current, former)) in changes.into_iter().enumerate() {
+            let mut host = Host::start(world, &format!("backend: {backend}")).await?;
+            if number == 0 {
+                host.admin(&["block", "203.0.113.7"])?;
+            }
+            let has = |listing, text| host.shell(listing).map(|it| it.to_lowercase().contains(text)).ok();
+            repeat_until(&host, || {
+                has(current, "203.0.113.7") == Some(true) && has(former, "netguard") == Some(false)
+            })
+            .await?;
+            host.netguard.terminate(std::time::Duration::from_secs(300)).await?;
+        }
+        Ok(())
+    })
+    .await
 }
 
 /// Sends a request in the name of a client, and returns the status of its answer.
@@ -320,7 +386,7 @@ http {
                 visitors.run("curl", &["-sk", "--noproxy", "*", "--interface", &source, &url]).map(drop)
             };
             (1..=20).try_for_each(|number| visit(number, "/"))?;
-            host.wait_for(&["status"], "no access log gets a line", true).await?;
+            host.wait_for(&["status"], "it answers clients that no log names", true).await?;
             host.wait_for(&["alerts"], "log.not_read", true).await?;
             visit(1, "/logged")?;
             host.wait_for(&["status"], "no problems", true).await.map(drop)

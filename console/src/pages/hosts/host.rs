@@ -12,6 +12,7 @@ use crate::{
     untrusted::text,
 };
 use maud::{Markup, html};
+use netguard_core::logs::Protection;
 use netguard_core::{logs::LogState, net::Prefix};
 use netguard_proto::{
     json::{Blocklist, ListeningService, Status},
@@ -214,14 +215,17 @@ fn services(services: &[ServiceStatus]) -> Markup {
         h2 { "Listening services" }
         ul.lines {
             @for service in services.iter().cloned().map(ListeningService::from) {
-                @let ports: Vec<String> = service.ports.iter().map(ToString::to_string).collect();
+                @let tone = match service.state {
+                    Protection::Protected => Tone::Good,
+                    Protection::Unprotected if !service.accepted => Tone::Bad,
+                    _ => Tone::Neutral,
+                };
                 li {
-                    code { (text(&service.name)) } " on port " (ports.join(", ")) " "
-                    @if service.protected_by.is_empty() {
-                        (badge(Tone::Bad, "not protected"))
-                    } @else {
-                        (badge(Tone::Good, "protected")) " by " (service.protected_by.join(" and "))
-                    }
+                    code { (text(&service.title())) } " on port " (service.port_list()) " "
+                    (badge(tone, service.state.words()))
+                    @if service.accepted { " (accepted)" }
+                    @if service.state == Protection::Protected { " by " (service.protected_by.join(" and ")) }
+                    @if !service.why.is_empty() { ": " (prose(&service.why)) }
                     @if !service.remedy.is_empty() { " (" (prose(&service.remedy)) ")" }
                 }
             }

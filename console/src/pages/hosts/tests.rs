@@ -98,7 +98,7 @@ async fn hosts_with_problems_come_first() {
 #[tokio::test]
 async fn a_host_has_its_details_and_an_unknown_one_does_not_exist() {
     let page = get("/ui/hosts?name=db-1").await;
-    for text in ["Rules that are not effective", "not protected", "by log and packets"] {
+    for text in ["Rules that are not effective", "unprotected", "by log and packets"] {
         assert!(page.text().contains(text), "{}", page.text());
     }
     assert!(!page.body.contains("<script>alert"), "{}", page.body);

@@ -56,7 +56,7 @@ pub enum LoginMessage {
 }
 
 /// A service whose clients store their password, and keep sending it after it has changed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum AccountService {
     Smtp,
     /// IMAP, POP3, and the other protocols of a server for mailboxes.

@@ -4,11 +4,12 @@ use super::{
     AccessFormat, KnownLine, Program,
     access_format::{Unread, read_after_host},
     chatter::is_chatter,
-    errors,
+    errors, forego,
     forgery::Forgery,
     proxies::{caddy, envoy, haproxy, traefik},
     services, sshd,
 };
+use netguard_core::logs::services::{SERVICES, Service};
 
 /// Parses the lines of one log, without the header of syslog, and remembers whether the addresses in it are
 /// reliable.
@@ -72,6 +73,21 @@ impl LogReader {
     }
 
     pub fn read<'a>(&mut self, text: &'a [u8]) -> KnownLine<'a> {
+        let Some(text) = forego::nginx_text(text).filter(|_| self.program == Program::Nginx) else {
+            return self.read_plain(text);
+        };
+        self.has_hosts = true;
+        let mut known = self.read_plain(text);
+        if let KnownLine::Request(request) = &mut known
+            && !self.format.is_configured()
+        {
+            // nginx-proxy logs the upstream server where others log `X-Forwarded-For`.
+            request.forwarded_for = Default::default();
+        }
+        known
+    }
+
+    fn read_plain<'a>(&mut self, text: &'a [u8]) -> KnownLine<'a> {
         let line = text.strip_suffix(b"\r").unwrap_or(text);
         let parsed = match self.program {
             Program::Sshd => return sshd::read(text),
@@ -128,6 +144,14 @@ impl LogReader {
 #[must_use]
 pub fn read_line<'a>(program: Program, format: &AccessFormat, text: &'a [u8]) -> KnownLine<'a> {
     LogReader::new(program, format.clone()).read(text)
+}
+
+/// Returns the services whose readers find a request or a login in a line.
+pub fn writers_of(text: &[u8], format: &AccessFormat) -> impl Iterator<Item = &'static Service> {
+    SERVICES.iter().filter(move |service| {
+        let known = service.reader.map(|program| read_line(program, format, text));
+        !matches!(known, None | Some(KnownLine::Other | KnownLine::NotUnderstood))
+    })
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
 /// A tablet in a drawer sends its old password for weeks.
-const RETENTION_DAYS: u64 = 30;
+pub const RETENTION_DAYS: u64 = 30;
 /// Most sources, at 150 to 400 bytes each.
 const MAX_SOURCES: usize = 32_768;
 /// Most accounts of one source.

@@ -111,7 +111,8 @@ fn render(mut program: Command) -> String {
     if name == "netguard" {
         let admin = netguard_admin::Cli::command();
         let is_own = |word: &str| {
-            ["status", "explain", "unblock"].contains(&word) || admin.find_subcommand(word).is_none()
+            ["status", "services", "explain", "unblock"].contains(&word)
+                || admin.find_subcommand(word).is_none()
         };
         commands.retain(|(path, _)| path.split(' ').nth(1).is_some_and(is_own));
         page.push_str("\nIt also takes all commands of [`netguard-admin`](netguard-admin.md).\n");

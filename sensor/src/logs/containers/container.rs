@@ -1,6 +1,6 @@
 //! A running container, as its runtime describes it.
 
-use netguard_core::{evidence::LogSummary, net::Prefix, time::Timestamp};
+use netguard_core::{evidence::LogSummary, logs::ServiceKind, net::Prefix, time::Timestamp};
 use serde_json::Value;
 use std::{net::IpAddr, path::PathBuf};
 
@@ -14,8 +14,25 @@ pub(in crate::logs) enum Output {
     File(PathBuf),
     /// The journal, with this ID of the container.
     Journal(String),
-    /// The binary files of Docker's driver `local`, in this directory.
-    Binary(PathBuf),
+    /// A log driver whose lines the sensor cannot read, with this ID of the container.
+    Elsewhere(String),
+}
+
+/// A port of the host that leads to a container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::logs) struct PublishedPort {
+    pub(in crate::logs) number: u16,
+    /// The port inside the container.
+    pub(in crate::logs) inner: u16,
+    pub(in crate::logs) is_udp: bool,
+    pub(in crate::logs) takes_ipv6: bool,
+}
+
+/// A file or directory of the host to which a container can write.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(in crate::logs) struct Mount {
+    pub(in crate::logs) source: PathBuf,
+    pub(in crate::logs) destination: PathBuf,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -34,6 +51,14 @@ pub(in crate::logs) struct Container {
     pub(in crate::logs) is_trusted: bool,
     /// Whether the operator accepts that it is not protected.
     pub(in crate::logs) is_accepted: bool,
+    /// Docker's ID, ports and mounts. They are empty with other runtimes.
+    pub(in crate::logs) id: Box<str>,
+    pub(in crate::logs) ports: Vec<PublishedPort>,
+    pub(in crate::logs) mounts: Vec<Mount>,
+    /// Whether an admin has named the program.
+    pub(in crate::logs) is_labelled: bool,
+    /// Whether the log is a file that the program writes itself.
+    pub(in crate::logs) is_in_volume: bool,
 }
 
 impl Container {
@@ -49,10 +74,27 @@ impl Container {
                 .filter(char::is_ascii_graphic)
                 .take(LogSummary::MAX_WORKLOAD_BYTES)
                 .collect(),
+            is_labelled: setting(PROGRAM_KEY).is_some(),
             program: setting(PROGRAM_KEY),
             format: setting(FORMAT_KEY),
             ..Self::default()
         }
+    }
+
+    /// Whether it may get clients from outside: through a port of its own, or in the host's network.
+    pub(super) fn is_open(&self) -> bool {
+        !self.ports.is_empty() || !self.id.is_empty() && self.is_trusted
+    }
+
+    /// Whether lines in another format are a fault. The output of many images mixes several programs.
+    pub(in crate::logs) fn has_one_format(&self) -> bool {
+        self.id.is_empty() || self.is_labelled || self.is_in_volume
+    }
+
+    /// Whether it has a usual port of SSH, which is not this one.
+    pub(in crate::logs) fn has_other_port_for_ssh(&self, port: &PublishedPort) -> bool {
+        let is_ssh = |port: &PublishedPort| ServiceKind::at_port(port.inner) == Some(ServiceKind::Ssh);
+        !is_ssh(port) && self.ports.iter().any(is_ssh)
     }
 
     /// Whether a list has its workload, or its namespace as `NAMESPACE/*`.

@@ -1,9 +1,9 @@
 //! Finds the running containers of Docker, and those that root runs with Podman.
 
 use super::{
-    container::{Container, Output},
+    container::{Container, Mount, Output, PublishedPort},
     files::{Parsed, entries, items, name_of, read_json},
-    programs::{program_of_image, program_of_name},
+    programs::{program_of_image, program_of_name, program_of_ports},
 };
 use netguard_core::time::{Timestamp, parse_iso_time};
 use rustix::{
@@ -14,10 +14,11 @@ use serde_json::Value;
 use std::{
     fs,
     net::{IpAddr, Ipv6Addr},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
-pub(super) const DOCKER: &str = "var/lib/docker/containers";
+/// Most ports of a container that are listed. Servers for calls publish ranges of thousands.
+const MAX_PORTS: usize = 64;
 /// Both have `DRIVER-containers/ID/userdata`.
 pub(super) const PODMAN: &str = "var/lib/containers/storage";
 pub(super) const PODMAN_STATE: &str = "run/containers/storage";
@@ -29,8 +30,8 @@ pub(super) struct Engines {
 }
 
 impl Engines {
-    pub(super) fn find(&mut self, root: &Path) -> Vec<(Output, Container)> {
-        let configs = entries(&root.join(DOCKER)).map(|directory| directory.join("config.v2.json"));
+    pub(super) fn find(&mut self, root: &Path, docker: &Path) -> Vec<(Output, Container)> {
+        let configs = entries(docker).map(|directory| directory.join("config.v2.json"));
         self.docker.update(configs, |config, _| of_docker(config));
         let drivers = entries(&root.join(PODMAN_STATE)).filter(|path| name_of(path).ends_with("-containers"));
         let pid_files = drivers.flat_map(|driver| entries(&driver)).map(|path| path.join("userdata/pidfile"));
@@ -41,6 +42,65 @@ impl Engines {
     }
 }
 
+/// Returns the directory in which Docker describes its containers.
+pub(super) fn docker_directory(root: &Path) -> PathBuf {
+    const SNAP: &str = "var/snap/docker/common/var-lib-docker";
+    let settings = read_json(&root.join("etc/docker/daemon.json")).unwrap_or_default();
+    let usual = if root.join(SNAP).exists() { SNAP } else { "var/lib/docker" };
+    root.join(settings["data-root"].as_str().unwrap_or(usual).trim_start_matches('/')).join("containers")
+}
+
+/// Whether a container of Docker needs this port of the host, even if it is stopped at the moment.
+#[must_use]
+pub fn is_port_of_container(port: u16) -> bool {
+    let needs_port = |settings: Value| {
+        let lists = settings["PortBindings"].as_object().into_iter().flatten();
+        lists
+            .flat_map(|(_, list)| items(list))
+            .any(|binding| binding["HostPort"] == port.to_string().as_str())
+    };
+    let containers = entries(&docker_directory(Path::new("/")));
+    containers.filter_map(|directory| read_json(&directory.join("hostconfig.json"))).any(needs_port)
+}
+
+/// Parses `{"443/tcp": [{"HostIp": "0.0.0.0", "HostPort": "8443"}]}`, without the ports on loopback.
+fn published_ports(bindings: &Value) -> Vec<PublishedPort> {
+    let port = |inner: &str, binding: &Value| {
+        let (inner, protocol) = inner.split_once('/')?;
+        let is_local =
+            binding["HostIp"].as_str()?.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
+        let number = binding["HostPort"].as_str()?.parse().ok().filter(|_| !is_local)?;
+        Some(PublishedPort {
+            number,
+            inner: inner.parse().ok()?,
+            is_udp: protocol != "tcp",
+            takes_ipv6: binding["HostIp"].as_str()?.contains(':'),
+        })
+    };
+    let mut ports = Vec::new();
+    for (inner, list) in bindings.as_object().into_iter().flatten() {
+        ports.extend(items(list).filter_map(|binding| port(inner, binding)));
+    }
+    ports.sort_by_key(|port| (port.is_udp, port.number, !port.takes_ipv6));
+    ports.dedup_by_key(|port| (port.is_udp, port.number));
+    ports.truncate(MAX_PORTS);
+    ports
+}
+
+fn writable_mounts(mounts: &Value, data_root: &Path) -> Vec<Mount> {
+    let mount = |(destination, mount): (&String, &Value)| {
+        let source = match mount["Type"].as_str().filter(|_| mount["RW"] == true)? {
+            "bind" => mount["Source"].as_str()?.into(),
+            "volume" => data_root.join("volumes").join(mount["Name"].as_str()?).join("_data"),
+            _ => return None,
+        };
+        // The logs of the host are not those of a container that mounts them all.
+        (!Path::new("/var/log").starts_with(&source))
+            .then(|| Mount { source, destination: destination.into() })
+    };
+    mounts.as_object().into_iter().flatten().filter_map(mount).collect()
+}
+
 fn of_docker(path: &Path) -> Option<(Output, Container)> {
     let config = read_json(path).filter(|config| config["State"]["Running"] == true)?;
     let (directory, settings) = (path.parent()?, &config["Config"]);
@@ -48,16 +108,20 @@ fn of_docker(path: &Path) -> Option<(Output, Container)> {
     let output = match host["LogConfig"]["Type"].as_str()? {
         "json-file" => Output::File(directory.join(format!("{id}-json.log"))),
         "journald" => Output::Journal(id.to_owned()),
-        "local" => Output::Binary(directory.join("local-logs")),
-        _ => return None,
+        "local" => Output::File(directory.join("local-logs/container.log")),
+        _ => Output::Elsewhere(id.to_owned()),
     };
     let networks = config["NetworkSettings"]["Networks"].as_object().into_iter().flatten();
     let addresses = networks.flat_map(|(_, network)| [&network["IPAddress"], &network["GlobalIPv6Address"]]);
     let name = config["Name"].as_str()?.trim_start_matches('/');
     let container = Container::annotated(name, name, &settings["Labels"]);
     let command = [&config["Path"], &config["Args"][0]];
+    let ports = published_ports(&config["NetworkSettings"]["Ports"]);
     let container = Container {
-        program: container.program.or_else(|| program_of(&settings["Image"], command, &output)),
+        program: container.program.or_else(|| program_of(&settings["Image"], command, &ports, &output)),
+        id: id.into(),
+        ports,
+        mounts: writable_mounts(&config["MountPoints"], directory.ancestors().nth(2)?),
         addresses: addresses.filter_map(|address| address.as_str()?.parse().ok()).collect(),
         started: parse_iso_time(config["State"]["StartedAt"].as_str()?.as_bytes())?,
         is_trusted: host["NetworkMode"] == "host",
@@ -85,7 +149,7 @@ fn of_podman(root: &Path, pid_file: &Path, started: Timestamp) -> Option<(Pid, (
     let container = Container {
         program: container
             .program
-            .or_else(|| program_of(&names["image-name"], [&command[0], &command[1]], &output)),
+            .or_else(|| program_of(&names["image-name"], [&command[0], &command[1]], &[], &output)),
         // The only plain file with its address is its own `/etc/hosts`, to which it can write.
         addresses: if has_network {
             addresses_of(&root.join(format!("proc/{process}/net")))
@@ -99,12 +163,17 @@ fn of_podman(root: &Path, pid_file: &Path, started: Timestamp) -> Option<(Pid, (
     Some((Pid::from_raw(process.try_into().ok()?)?, (output, container)))
 }
 
-/// Returns the web server that an image or command names. In the journal, packs get other lines by their image.
-fn program_of(image: &Value, command: [&Value; 2], output: &Output) -> Option<String> {
+/// Returns the server that image, command or ports suggest. In the journal, packs get other lines by their image.
+fn program_of(
+    image: &Value,
+    command: [&Value; 2],
+    ports: &[PublishedPort],
+    output: &Output,
+) -> Option<String> {
     let names =
         [image, command[0], command[1]].map(|name| program_of_image(name.as_str().unwrap_or_default()));
     let other = matches!(output, Output::Journal(_)).then_some(names[0]);
-    names.into_iter().find_map(program_of_name).or(other).map(Into::into)
+    names.into_iter().find_map(program_of_name).or(program_of_ports(ports)).or(other).map(Into::into)
 }
 
 /// Returns the addresses in the network namespace of a process (proc_pid_net(5)).

@@ -1,24 +1,12 @@
 //! Recognises the server in a container that has no annotation.
 
-use netguard_core::logs::{KnownLine, Program};
-use netguard_detect::logs::{AccessFormat, ContainerLines, Unwrapped, read_line};
+use super::container::PublishedPort;
+use netguard_core::logs::{
+    KnownLine, Program, ServiceKind,
+    services::{SERVICES, Service},
+};
+use netguard_detect::logs::{AccessFormat, ContainerLines, SyslogMessage, Unwrapped, read_line, writers_of};
 
-/// Words in names, and the programs that they stand for. Many other products have `apache` in theirs.
-const NAMES: [(&str, &str); 13] = [
-    ("nginx", "nginx"),
-    ("openresty", "nginx"),
-    ("httpd", "apache2"),
-    ("apache2", "apache2"),
-    ("traefik", "traefik"),
-    ("haproxy", "haproxy"),
-    ("caddy", "caddy"),
-    ("envoy", "envoy"),
-    ("postfix", "postfix"),
-    ("mailserver", "postfix"),
-    ("dovecot", "dovecot"),
-    ("exim", "exim"),
-    ("vsftpd", "vsftpd"),
-];
 /// How the output of the official images begins.
 const FIRST_WORDS: [(&str, &str); 3] = [
     ("/docker-entrypoint.sh: /docker-entrypoint.d/", "nginx"),
@@ -29,8 +17,34 @@ const FIRST_WORDS: [(&str, &str); 3] = [
 /// Returns the server in the name of a container, image or command, such as `shop-nginx`.
 pub(super) fn program_of_name(name: &str) -> Option<&'static str> {
     let has = |word: &str| name.split(['-', '_', '.']).any(|found| found == word);
-    let found = NAMES.iter().find(|(word, _)| has(word) && !has("exporter"));
-    found.map(|(_, program)| *program).or((name == "apache").then_some("apache2"))
+    let found = SERVICES.iter().find(|it| it.image_words.iter().any(|word| has(word)) && !has("exporter"));
+    found.map(|service| service.name).or((name == "apache").then_some("apache2"))
+}
+
+/// Returns `sshd` for a container with its usual port, as in the images of Gitea and Forgejo.
+pub(super) fn program_of_ports(ports: &[PublishedPort]) -> Option<&'static str> {
+    ports.iter().any(|port| ServiceKind::at_port(port.inner) == Some(ServiceKind::Ssh)).then_some("sshd")
+}
+
+/// Returns the server that has written a line, judging by its header, or by the request or login in it. Of several
+/// with the same format, `hint` is preferred.
+pub(super) fn program_of_line(text: &[u8], hint: Option<&str>) -> Option<&'static Service> {
+    let header = SyslogMessage::read(text, crate::logs::local_clock());
+    if let Some(program) = Program::from_name(header.program).filter(|it| header.at.is_some() && !it.is_web())
+    {
+        return SERVICES.iter().find(|service| service.reader == Some(program));
+    }
+    let format = AccessFormat::default();
+    let is_evident = |service: &&Service| match service.reader {
+        // Clients can write whole lines into the error log of a web server, and into the log of a database.
+        Some(program) if service.is_web() => {
+            matches!(read_line(program, &format, text), KnownLine::Request(_))
+        }
+        _ => !service.kind.is_database(),
+    };
+    // Traefik's lines begin like those of nginx, and end with a duration.
+    let hint = if text.ends_with(b"ms") { Some("traefik") } else { hint };
+    writers_of(text, &format).filter(is_evident).min_by_key(|service| Some(service.name) != hint)
 }
 
 /// Returns the server in a container of a pod.
@@ -53,14 +67,7 @@ pub(in crate::logs) fn program_of_image(image: &str) -> &str {
 /// program may be able to add lines.
 pub(in crate::logs) fn program_of_record(record: &[u8]) -> Option<&'static str> {
     let Unwrapped::Line { text, .. } = ContainerLines::new(None).read(record) else { return None };
-    let is_request = |name: &&str| {
-        let known = Program::from_name(name.as_bytes())
-            .map(|program| read_line(program, &AccessFormat::default(), &text));
-        matches!(known, Some(KnownLine::Request(_)))
-    };
-    // Traefik's lines begin like those of nginx, and end with a duration.
-    let like_nginx = if text.ends_with(b"ms") { "traefik" } else { "nginx" };
-    let by_request = [like_nginx, "caddy", "traefik", "haproxy", "envoy"].into_iter().find(is_request);
+    let by_request = program_of_line(&text, None).filter(|it| it.is_web()).map(|service| service.name);
     by_request.or_else(|| program_of_message(&String::from_utf8_lossy(&text)))
 }
 

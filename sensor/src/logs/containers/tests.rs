@@ -82,6 +82,16 @@ impl Node {
         );
     }
 
+    /// Adds a container with an unknown image, which publishes a port and has a named volume at `/data`.
+    fn add_publisher(&self, name: &str, address: &str) {
+        self.add_docker(name, "acme/app", "json-file", true);
+        let path = self.root.path().join(format!("var/lib/docker/containers/{name}/config.v2.json"));
+        let mut config: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+        config["NetworkSettings"]["Ports"] = json!({"443/tcp": [{"HostIp": address, "HostPort": "443"}]});
+        config["MountPoints"] = json!({"/data": {"Type": "volume", "Name": name, "RW": true}});
+        fs::write(path, config.to_string()).unwrap();
+    }
+
     fn found(&self) -> Vec<String> {
         let logs = self.discovery.containers.files(&self.sink).into_values();
         logs.map(|log| {
@@ -180,8 +190,10 @@ fn running_web_servers_of_docker_and_podman_are_found() {
         &format!("proc/{process}/net/fib_trie"),
         "|-- 10.88.0.0\n /16 link UNICAST\n|-- 10.88.0.2\n /32 host LOCAL",
     );
-    assert_eq!(node.found(), ["blog caddy [10.88.0.2]", "shop nginx [172.17.0.3]"]);
-    assert_eq!(node.remedies(), ["start it with `--log-driver json-file` or `journald`"]);
+    assert_eq!(
+        node.found(),
+        ["blog caddy [10.88.0.2]", "binary caddy [172.17.0.3]", "shop nginx [172.17.0.3]"]
+    );
     assert_eq!(
         &**node.discovery.containers.in_journal("wiki", &node.sink).unwrap().name(),
         "journal of wiki"
@@ -254,4 +266,34 @@ fn entries_of_the_journal_are_joined_for_their_container() {
     thread::spawn(move || source.run());
     assert_eq!(node.next_lines(), ["one line"]);
     assert_eq!(node.lines.blocking_recv().unwrap().lines, [], "nothing counts as a line of the host");
+}
+
+#[test]
+fn access_logs_in_volumes_are_found_but_no_uploads_links_or_injected_lines() {
+    let node = Node::new(&[]);
+    node.add_publisher("proxy", "0.0.0.0");
+    node.add_publisher("local", "127.0.0.1");
+    let write = |file: &str, text: &str| node.append(&format!("var/lib/docker/volumes/{file}"), text);
+    let access = write("proxy/_data/logs/site/access.log", REQUEST);
+    let upload = write("proxy/_data/files/logs/access.log", REQUEST);
+    std::os::unix::fs::symlink(upload, access.with_file_name("link.log")).unwrap();
+    write("proxy/_data/logs/app.log", &format!("no such user:\n{REQUEST}"));
+    write("local/_data/logs/access.log", REQUEST);
+    assert_eq!(Vec::from_iter(node.discovery.containers.files(&node.sink).into_keys()), [access]);
+}
+
+#[test]
+fn a_request_shows_the_program_unless_it_is_part_of_another_message() {
+    let node = Node::new(&[]);
+    node.add_publisher("app", "::");
+    let print = |second: u8, text: &str| {
+        node.append(
+            "var/lib/docker/containers/app/app-json.log",
+            format!("2090-01-01T00:00:0{second}Z stdout F {text}"),
+        );
+        node.found()
+    };
+    print(1, "no such user:");
+    assert_eq!(print(1, REQUEST), [""; 0]);
+    assert_eq!(print(2, REQUEST), ["app nginx [172.17.0.3]"]);
 }

@@ -5,10 +5,9 @@ use crate::{
     logs::{
         config::LogsConfig,
         logged_clients::JOURNAL,
-        registry::LogContents,
+        registry::{LogContents, LogFault},
         services::{COMPLETE_LOGS, SERVICES, Service, unit_name},
         statuses::shortened,
-        unlogged::TLS_PORTS,
     },
     switch::Switch,
 };
@@ -35,55 +34,25 @@ pub(super) struct Comparison<'a> {
     pub(super) rules: Option<&'a LogRules>,
     /// Whether it is too early to conclude that a program does not write to a source that has lines of any program.
     pub(super) is_early: bool,
-    /// Whether many clients have sent requests over TLS since the last line of an access log.
-    pub(super) are_requests_missing: bool,
-    /// Whether such requests can only go to a guest or a container whose log is not read.
-    pub(super) is_forwarded: bool,
 }
 
 impl Comparison<'_> {
-    /// Returns the services and packs whose logs are not read, and the logs whose matches have no address.
-    pub(super) fn gaps(&self) -> Vec<LogStatus> {
-        let mut gaps: Vec<LogStatus> = self.logs.iter().filter_map(without_addresses).collect();
-        if self.are_requests_missing && self.config.discover == Switch::On {
-            gaps.extend(self.silent_web_server().or_else(|| self.forwarded_website()));
-        }
-        if !self.may_arrive() {
-            let unread = self.unread_listeners();
-            if self.config.discover == Switch::On {
-                gaps.extend(unread.iter().map(|(name, listener)| self.of_listener(name, listener)));
-            }
-            if let Some(rules) = self.rules {
-                gaps.extend(self.of_packs(rules, &unread));
-            }
+    /// Adds to the problems of services the packs whose logs are not read, and the logs whose matches have no address.
+    pub(super) fn gaps(&self, mut gaps: Vec<LogStatus>) -> Vec<LogStatus> {
+        gaps.extend(self.logs.iter().filter_map(without_addresses));
+        if let Some(rules) = self.rules.filter(|_| !self.may_arrive()) {
+            let mut unread = self.unread_listeners();
+            unread.retain(|(name, it)| {
+                !self.is_accepted(name) && !it.services.iter().all(|service| service.kind.is_database())
+            });
+            gaps.extend(self.of_packs(rules, &unread));
         }
         gaps.truncate(MAX_GAPS);
         gaps
     }
 
-    fn forwarded_website(&self) -> Option<LogStatus> {
-        let why =
-            "port 443 or 8443 is forwarded to a guest or a container, so attacks inside TLS are not seen"
-                .to_owned();
-        let how = "list its access log under `logs.files`, or send it to `logs.syslog`";
-        (self.is_forwarded && !self.is_accepted("https"))
-            .then(|| not_read("for https".to_owned(), why, how, "https"))
-    }
-
-    /// Returns a web server that has a port with TLS and a log that is open.
-    fn silent_web_server(&self) -> Option<LogStatus> {
-        let (name, _) = self.listeners.iter().find(|(name, listener)| {
-            matches!(listener.services[..], [service] if service.is_web() && self.is_read(service))
-                && listener.ports.iter().any(|port| TLS_PORTS.contains(port))
-                && !self.is_accepted(name)
-        })?;
-        let why = "many clients send requests over TLS, and no access log gets a line".to_owned();
-        let how = "turn the access log on, check the space on its disk, and reload the web server";
-        Some(not_read(format!("for {name}"), why, how, name))
-    }
-
     /// Whether the lines of a quiet program may still arrive at a listener, or in a file with unknown programs.
-    fn may_arrive(&self) -> bool {
+    pub(super) fn may_arrive(&self) -> bool {
         let is_usual = |log: &LogContents| {
             &*log.name == JOURNAL || SERVICES.iter().any(|service| is_named(log, service.syslog_files))
         };
@@ -97,6 +66,10 @@ impl Comparison<'_> {
         self.logs.iter().any(|log| self.has_lines_of(log, service))
     }
 
+    fn is_read_on_host(&self, service: &Service) -> bool {
+        self.logs.iter().any(|log| log.publisher.is_none() && self.has_lines_of(log, service))
+    }
+
     pub(super) fn has_lines_of(&self, log: &LogContents, service: &Service) -> bool {
         let is_seen = log.programs().any(|program| service.writes(program));
         if &*log.name == JOURNAL {
@@ -105,7 +78,7 @@ impl Comparison<'_> {
             return is_seen && !is_proxy
                 || self.in_journal.contains(&service)
                 || service.name == "sshd" && self.config.discover == Switch::On
-                || self.config.units.iter().any(|unit| service.aliases.contains(&unit_name(unit)));
+                || self.config.units.iter().any(|unit| service.has_name(unit_name(unit)));
         }
         // The error log of a web server has no requests.
         if service.is_web() && log.name.rsplit('/').next().is_some_and(|name| name.contains("error")) {
@@ -116,19 +89,19 @@ impl Comparison<'_> {
         is_seen || (log.program.is_empty() && has_usual_name)
     }
 
-    fn is_accepted(&self, name: &str) -> bool {
+    pub(super) fn is_accepted(&self, name: &str) -> bool {
         self.config.accept_unprotected.iter().any(|accepted| accepted.eq_ignore_ascii_case(name))
     }
 
     /// Whether the sensor or a pack has a parser for the lines of a service.
     pub(super) fn is_parsed(&self, service: &Service) -> bool {
-        service.reader().is_some()
+        service.reader.is_some()
             || self.rules.is_some_and(|rules| rules.packs_for(service.program).next().is_some())
     }
 
-    fn unread_listeners(&self) -> Vec<(&'static str, &Listener)> {
+    pub(super) fn unread_listeners(&self) -> Vec<(&'static str, &Listener)> {
         let is_read = |listener: &Listener| {
-            listener.services.iter().any(|service| self.is_read(service) && self.is_parsed(service))
+            listener.services.iter().any(|service| self.is_read_on_host(service) && self.is_parsed(service))
         };
         // Of two web servers that run, the one whose log is read may have the only open port.
         let is_explained = |listener: &Listener| {
@@ -137,32 +110,24 @@ impl Comparison<'_> {
                 && self.listeners.values().filter(has_same_ports).count() >= listener.ports.len()
         };
         let all = self.listeners.iter().map(|(name, listener)| (*name, listener));
-        all.filter(|(name, listener)| {
-            !is_read(listener)
-                && self.needs_log(listener)
-                && !is_explained(listener)
-                && !self.is_accepted(name)
-        })
-        .collect()
+        all.filter(|(_, listener)| !is_read(listener) && !is_explained(listener)).collect()
     }
 
-    pub(super) fn of_listener(&self, name: &str, listener: &Listener) -> LogStatus {
-        let ports: Vec<String> = listener.ports.iter().map(ToString::to_string).collect();
+    pub(super) fn of_listener(&self, listener: &Listener) -> LogFault {
         let add_pack = "add a pack for it with `netguard-admin content add`";
         let how = match listener.services.as_slice() {
             [service] if self.is_parsed(service) => service.how_to_read(),
-            [service] if self.is_read(service) => format!("no parser takes its lines: {add_pack}"),
+            [service] if self.is_read_on_host(service) => format!("no parser takes its lines: {add_pack}"),
             [service] => format!("{}, and {add_pack}", service.how_to_read()),
             _ => format!(
                 "list its log with its `program` under `logs.files`, or send it to `logs.forward`; unless it has a \
                  built-in parser, {add_pack}"
             ),
         };
-        let why = format!(
-            "other hosts can connect to port {}, and refused logins or attacks inside TLS are not seen there",
-            ports.join(", ")
-        );
-        not_read(format!("for {name}"), why, &how, name)
+        LogFault {
+            why: "no log of it is read, so refused logins or attacks inside TLS are not seen".to_owned(),
+            remedy: how,
+        }
     }
 
     /// Returns the packs with a parser for a service whose log is not read. On a host without other sensors, also
@@ -207,8 +172,10 @@ fn is_named(log: &LogContents, paths: &[&str]) -> bool {
     paths.iter().any(|path| Path::new(path).file_name() == Path::new(&*log.name).file_name())
 }
 
-fn not_read(log: String, why: String, how: &str, name: &str) -> LogStatus {
-    let remedy = shortened(format!("{how}; or accept this with `logs.accept_unprotected: [{name}]`"));
+pub(super) fn not_read(log: String, why: String, how: &str, name: &str) -> LogStatus {
+    let remedy = shortened(format!(
+        "{how}; or accept this with `logs.accept_unprotected: [{name}]`, written as nested YAML"
+    ));
     LogStatus { state: LogState::NotRead, log, why: shortened(why), remedy }
 }
 

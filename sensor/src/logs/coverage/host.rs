@@ -3,7 +3,10 @@
 //! The sensor may not look at the open files of other processes. So the service behind a socket is that of its systemd
 //! unit, or else a running one whose usual port it is. Where processes are hidden, only the port is left.
 
-use super::sockets::{self, ListeningSocket};
+use super::{
+    socket_units,
+    sockets::{self, ListeningSocket},
+};
 use crate::logs::services::{PROTOCOLS, SERVICES, Service, unit_name};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,6 +26,8 @@ pub(super) struct HostView {
     pub(super) sockets: BTreeSet<ListeningSocket>,
     /// The names of the units by the inodes of their control groups.
     pub(super) units: BTreeMap<u64, String>,
+    /// The names of the socket units by their ports. systemd itself holds these sockets.
+    pub(super) activated: BTreeMap<u16, String>,
     /// The services with a process in this network namespace. `None` if the processes of others are hidden.
     pub(super) running: Option<Vec<&'static Service>>,
 }
@@ -42,23 +47,37 @@ impl HostView {
     /// have changed, or if `is_stale`.
     ///
     /// Errors: its sockets cannot be listed.
-    pub(super) fn refresh(self, is_stale: bool) -> io::Result<Self> {
-        let sockets = sockets::listening()?;
+    pub(super) fn refresh(
+        self,
+        is_stale: bool,
+        is_of_host: impl Fn(&ListeningSocket) -> bool,
+    ) -> io::Result<Self> {
+        let mut sockets = sockets::listening()?;
+        sockets.retain(is_of_host);
         if sockets.is_empty() {
             return Ok(Self::default());
         }
         if sockets == self.sockets && !is_stale {
             return Ok(self);
         }
-        Ok(Self { sockets, units: units(), running: running_services() })
+        Ok(Self {
+            sockets,
+            units: units(),
+            activated: socket_units::by_port(Path::new("/")),
+            running: running_services(),
+        })
     }
 
-    /// Returns the open ports with the names of their units, without those of NetGuard.
-    pub(super) fn ports(&self) -> impl Iterator<Item = (u16, &str)> {
-        let ports = self.sockets.iter().map(|socket| {
-            let unit = socket.cgroup.and_then(|inode| self.units.get(&inode));
-            (socket.port, unit.map_or("", |unit| unit_name(unit)))
-        });
+    /// Returns the name of a socket's unit, or an empty text.
+    pub(super) fn unit_of(&self, socket: &ListeningSocket) -> &str {
+        let unit = socket.cgroup.and_then(|inode| self.units.get(&inode));
+        unit.or(self.activated.get(&socket.port)).map_or("", |unit| unit_name(unit))
+    }
+
+    /// Returns the open ports of TCP with the names of their units, without those of NetGuard.
+    fn ports(&self) -> impl Iterator<Item = (u16, &str)> {
+        let ports =
+            self.sockets.iter().filter(|it| !it.is_udp).map(|socket| (socket.port, self.unit_of(socket)));
         ports.filter(|(_, unit)| !unit.starts_with("netguard"))
     }
 
@@ -71,12 +90,13 @@ impl HostView {
             listener.services = services;
             listener.is_certain |= is_certain;
         };
+        let with_unit: Vec<_> = self.ports().filter_map(|(_, unit)| Service::named(unit)).collect();
         for (port, unit) in self.ports() {
-            let is_usual = |service: &&'static Service| service.ports.contains(&port);
+            let is_usual = |service: &&'static Service| service.kind.ports().contains(&port);
             if let Some(service) = Service::named(unit) {
                 add(service.name, vec![service], port, true);
             } else if let Some(running) = &self.running {
-                for service in running.iter().copied().filter(is_usual) {
+                for service in running.iter().copied().filter(is_usual).filter(|it| !with_unit.contains(it)) {
                     add(service.name, vec![service], port, false);
                 }
             } else if let Some((name, _)) = PROTOCOLS.into_iter().find(|(_, ports)| ports.contains(&port)) {

@@ -1,119 +1,203 @@
-//! Describes by what each listening service is protected.
+//! Gives each open port its state, with the reason and the remedy.
 
 use super::{
-    gaps::Comparison,
-    host::{HostView, Listener},
+    gaps::{Comparison, not_read},
+    history::{Clients, History},
+    open_ports::{OpenPort, Owner},
 };
-use crate::logs::{logged_clients::LoggedClients, services::Service};
-use netguard_core::{
-    logs::{LogState, LogStatus, Program},
-    net::Protocol,
+use crate::logs::{
+    LogFault,
+    containers::{FORMAT_KEY, GRANT, PROGRAM_KEY, Publisher, is_in_image},
+    services::Service,
+    statuses::shortened,
 };
-use netguard_detect::evidence::judged_login_service;
+use netguard_core::logs::{LogState, LogStatus, Protection, ServiceKind};
 use netguard_proto::{
     convert::{MAX_SERVICE_PORTS, MAX_SERVICES},
-    v1::ServiceStatus,
+    v1::{ServiceState, ServiceStatus},
 };
-use std::collections::{BTreeMap, BTreeSet};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
-/// Usual ports of websites without TLS.
-const HTTP_PORTS: [u16; 6] = [80, 8000, 8008, 8080, 8081, 8888];
-/// The unit of an RDP server that requests passwords inside the encrypted desktop session.
-const XRDP: &str = "xrdp";
+/// The ports of a program that have the same state for the same reason.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Row {
+    pub(super) state: Protection,
+    container: String,
+    pub(super) name: String,
+    is_udp: bool,
+    why: String,
+    pub(super) remedy: String,
+    by_log: bool,
+    by_packets: bool,
+    is_accepted: bool,
+    /// Whether the problem of a log has the same cause.
+    is_reported: bool,
+    ports: Vec<u16>,
+}
 
 impl Comparison<'_> {
-    /// Returns the known services, and the protocols on other ports whose logins packets show. `states` are those of
-    /// all logs and gaps.
-    pub(super) fn services(
-        &self,
-        host: &HostView,
-        states: &[LogStatus],
-        clients: &LoggedClients,
-    ) -> Vec<ServiceStatus> {
-        let mut services = Vec::new();
-        for (name, listener) in self.listeners {
-            let remedy = self.remedy_for_log(name, listener, states, clients);
-            services.push(ServiceStatus {
-                by_log: remedy.is_none(),
-                by_packets: self.is_seen_in_packets(listener),
-                remedy: remedy.filter(|_| self.needs_log(listener)).unwrap_or_default(),
-                ..on_ports(name, &listener.ports)
-            });
-        }
-        let mut protocols = BTreeMap::<&str, BTreeSet<u16>>::new();
-        let xrdp_ports: BTreeSet<u16> =
-            host.ports().filter(|(_, unit)| *unit == XRDP).map(|(port, _)| port).collect();
-        if !xrdp_ports.is_empty() {
-            let remedy =
-                "packets do not show its logins; allow it only through a VPN or an SSH tunnel".to_owned();
-            services.push(ServiceStatus { remedy, ..on_ports(XRDP, &xrdp_ports) });
-        }
-        for (port, _) in host.ports().filter(|(_, unit)| *unit != XRDP) {
-            let is_known = self.listeners.values().any(|listener| listener.ports.contains(&port));
-            if let Some(protocol) = self.judged_protocol(port).filter(|_| !is_known) {
-                protocols.entry(protocol).or_default().insert(port);
+    pub(super) fn accepts(&self, port: &OpenPort<'_>) -> bool {
+        self.is_accepted(port.title()) || self.is_accepted(&format!("{}:{}", port.title(), port.number))
+    }
+
+    /// Describes a port. `histories` are those of IPv4 and IPv6, and `states` those of all logs.
+    pub(super) fn row(&self, port: &OpenPort<'_>, histories: &[History; 2], states: &[LogStatus]) -> Row {
+        let of_logs = problem_of_logs(port, states);
+        let is_seen = histories.iter().any(|it| it.clients == Clients::Named);
+        let is_web_in_packets = port.kind == Some(ServiceKind::Web) && port.is_seen_in_packets;
+        let by_log = port.kind.is_some() && !(is_web_in_packets && port.logs.is_empty());
+        let (state, why) = match () {
+            () if is_seen && by_log && !is_web_in_packets => {
+                (Protection::Protected, "its log names its clients")
             }
-        }
-        let protocols = protocols.iter().map(|(name, ports)| on_ports(name, ports));
-        services.extend(protocols.map(|service| ServiceStatus { by_packets: true, ..service }));
-        services.truncate(MAX_SERVICES);
-        services
-    }
-
-    /// Whether something is missed without the log of a service.
-    pub(super) fn needs_log(&self, listener: &Listener) -> bool {
-        !(listener.services.iter().all(|service| service.is_database()) && self.is_seen_in_packets(listener))
-    }
-
-    /// Returns what to do, unless a log protects the service.
-    fn remedy_for_log(
-        &self,
-        name: &str,
-        listener: &Listener,
-        states: &[LogStatus],
-        clients: &LoggedClients,
-    ) -> Option<String> {
-        // Clients that do not come through a proxy are still blocked.
-        let problem_of = |log: &str| {
-            let mut problems = states.iter().filter(|status| status.state.is_problem());
-            problems.find(|status| status.log == log && status.state != LogState::HidesClients)
+            () if is_seen => (Protection::Protected, "packets show its clients"),
+            () if by_log => (Protection::NotYetSeen, "no line has named a client yet"),
+            () if port.is_seen_in_packets => (Protection::NotYetSeen, "no client has connected yet"),
+            () => (Protection::ScansAndFloodsOnly, "no logins or requests are judged at this port"),
         };
-        let unread = self.of_listener(name, listener);
-        if let Some(gap) = problem_of(&unread.log) {
-            return Some(gap.remedy.clone());
+        let row = Row {
+            state,
+            container: port.container().to_owned(),
+            name: port.name.clone(),
+            is_udp: port.is_udp,
+            why: why.to_owned(),
+            remedy: String::new(),
+            by_log,
+            by_packets: port.is_seen_in_packets,
+            is_accepted: false,
+            is_reported: of_logs.is_some(),
+            ports: vec![port.number],
+        };
+        let Some(fault) = port.fault.clone().or(of_logs).or_else(|| unnamed_clients(port, histories)) else {
+            return row;
+        };
+        Row {
+            state: Protection::Unprotected,
+            why: shortened(fault.why),
+            remedy: shortened(fault.remedy),
+            by_log: false,
+            is_accepted: self.accepts(port),
+            ..row
         }
-        // Whether a database logs the addresses of clients depends on its settings.
-        let is_usable =
-            |service: &Service| self.is_parsed(service) && (!service.is_database() || clients.has(service));
-        let mut remedy = &unread.remedy;
-        for log in self.logs {
-            if listener.services.iter().any(|service| is_usable(service) && self.has_lines_of(log, service)) {
-                // One log without a problem is enough.
-                remedy = &problem_of(&log.name)?.remedy;
-            }
-        }
-        Some(remedy.clone())
-    }
-
-    /// Whether packets show the attacks on a service. Clients of mail and FTP can begin TLS on any port.
-    fn is_seen_in_packets(&self, listener: &Listener) -> bool {
-        let mut ports = listener.ports.iter();
-        match listener.services.first() {
-            Some(service) if service.is_web() => {
-                self.config.payloads.are_parsed() && ports.all(|port| HTTP_PORTS.contains(port))
-            }
-            Some(service) if service.is_database() => ports.any(|port| self.judged_protocol(*port).is_some()),
-            Some(service) => service.reader() == Some(Program::Sshd),
-            None => false,
-        }
-    }
-
-    fn judged_protocol(&self, port: u16) -> Option<&'static str> {
-        judged_login_service(Protocol::TCP, port, self.config.payloads.are_parsed())
     }
 }
 
-fn on_ports(name: &str, ports: &BTreeSet<u16>) -> ServiceStatus {
-    let ports = ports.iter().take(MAX_SERVICE_PORTS).map(|port| u32::from(*port)).collect();
-    ServiceStatus { name: name.to_ascii_lowercase(), ports, ..ServiceStatus::default() }
+/// Returns the problem of a port's logs. One log without a problem is enough, unless that of a website cannot be read, or hides its clients.
+pub(super) fn problem_of_logs(port: &OpenPort<'_>, states: &[LogStatus]) -> Option<LogFault> {
+    let is_web = port.kind? == ServiceKind::Web;
+    let problem_of =
+        |name: &str| states.iter().find(|status| status.state.is_problem() && status.log == name);
+    let problems: Vec<_> = port.logs.iter().filter_map(|log| problem_of(&log.name)).collect();
+    let has_all = problems.len() == port.logs.len();
+    let problem =
+        problems.into_iter().find(|status| has_all || is_web && status.state != LogState::NotUnderstood);
+    problem.map(|status| LogFault { why: format!("its log: {}", status.why), remedy: status.remedy.clone() })
+}
+
+fn unnamed_clients(port: &OpenPort<'_>, [ipv4, ipv6]: &[History; 2]) -> Option<LogFault> {
+    let history = [ipv4, ipv6].into_iter().find(|history| history.clients == Clients::Unnamed)?;
+    let why = "it answers clients that no log names".to_owned();
+    let advice = Service::named(&port.name).map(|service| service.advice).filter(|advice| !advice.is_empty());
+    let (why, remedy) = match (port.owner, history.gateway) {
+        (Owner::Container(_), Some(gateway)) if ipv4.clients != Clients::Unnamed => (
+            format!("its log names the gateway {gateway} instead of clients with IPv6"),
+            "give its network IPv6, or publish its ports only at 0.0.0.0: see docs/docker.md".to_owned(),
+        ),
+        (Owner::Container(_), _) if port.has_named_clients => {
+            (why, "let it log the clients of this port too, or publish the port only at 127.0.0.1".to_owned())
+        }
+        (Owner::Container(publisher), _) => (why, remedy_for_container(publisher, advice)),
+        (Owner::Forwarded, _) => (
+            "it is forwarded to a guest or a container, so attacks inside TLS are not seen".to_owned(),
+            "list its access log under `logs.files`, or send it to `logs.syslog`".to_owned(),
+        ),
+        (Owner::Host, _) if port.logs.is_empty() => (
+            why,
+            "list its log with its `program` under `logs.files`, or put it behind a server whose log is read"
+                .to_owned(),
+        ),
+        (Owner::Host, _) => (
+            why,
+            format!(
+                "{}, let it name the client instead of 127.0.0.1 or a proxy, check its buffer and the space on its disk, and reload it",
+                advice.unwrap_or("turn its log on")
+            ),
+        ),
+    };
+    Some(LogFault { why, remedy })
+}
+
+fn remedy_for_container(publisher: &Publisher, advice: Option<&str>) -> String {
+    let hidden: Vec<String> = publisher.hidden.iter().map(|path| path.display().to_string()).collect();
+    if publisher.is_output_unread {
+        return "start it with `--log-driver local` or `json-file`".to_owned();
+    }
+    let turn_on = advice.unwrap_or("let it log to its output or to a volume");
+    match hidden.first() {
+        None => {
+            format!("{turn_on}; name an unusual format with the labels `{PROGRAM_KEY}` and `{FORMAT_KEY}`")
+        }
+        Some(_) if is_in_image() => {
+            let mounts: Vec<String> = hidden.iter().map(|path| format!("`{path}:{path}:ro`")).collect();
+            format!(
+                "if its log is in a volume, add {} to the volumes of NetGuard; else {turn_on}",
+                mounts.join(" or ")
+            )
+        }
+        Some(path) => format!("NetGuard may not read its volume {path}: {GRANT}"),
+    }
+}
+
+/// Joins the rows that differ only in their ports. Those that need attention come first.
+pub(super) fn joined(rows: Vec<Row>) -> Vec<Row> {
+    let mut groups = BTreeMap::<Row, Vec<u16>>::new();
+    for mut row in rows {
+        let ports = std::mem::take(&mut row.ports);
+        groups.entry(row).or_default().extend(ports);
+    }
+    let rows = groups.iter().flat_map(|(row, ports)| {
+        ports.chunks(MAX_SERVICE_PORTS).map(|ports| Row { ports: ports.to_vec(), ..row.clone() })
+    });
+    rows.take(MAX_SERVICES).collect()
+}
+
+impl Row {
+    /// Returns the problem that `status` shows for it.
+    pub(super) fn problem(&self, all: &[Self]) -> Option<LogStatus> {
+        if self.state != Protection::Unprotected || self.is_accepted || self.is_reported {
+            return None;
+        }
+        let title = self.title();
+        let ports: Vec<String> = self.ports.iter().map(ToString::to_string).collect();
+        let has_others =
+            all.iter().any(|other| other.title() == title && other.state == Protection::Protected);
+        let accepted = match &ports[..] {
+            [port] if has_others => format!("'{title}:{port}'"),
+            _ => title.to_owned(),
+        };
+        let why = format!("port {} is unprotected, since {}", ports.join(", "), self.why);
+        Some(not_read(format!("for {title}"), why, &self.remedy, &accepted))
+    }
+
+    fn title(&self) -> &str {
+        if self.container.is_empty() { &self.name } else { &self.container }
+    }
+}
+
+impl From<Row> for ServiceStatus {
+    fn from(row: Row) -> Self {
+        Self {
+            name: row.name,
+            ports: row.ports.into_iter().map(u32::from).collect(),
+            by_log: row.by_log,
+            by_packets: row.by_packets,
+            remedy: row.remedy,
+            state: ServiceState::from(row.state).into(),
+            why: row.why,
+            container: row.container,
+            udp: row.is_udp,
+            accepted: row.is_accepted,
+        }
+    }
 }

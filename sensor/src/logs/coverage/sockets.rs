@@ -1,4 +1,4 @@
-//! Lists the sockets of TCP and SIP that listen for other hosts, and finds the owners of connections, by sock_diag
+//! Lists the sockets of TCP and UDP that listen for other hosts, and finds the owners of connections, by sock_diag
 //! (linux/inet_diag.h). Every user may do that.
 
 use netguard_netlink::{FLAG_DUMP, SOCK_DIAG, Socket, message::attribute};
@@ -18,8 +18,9 @@ const LISTENING: u32 = 1 << 10;
 const UDP: u8 = 17;
 /// State mask `1 << TCP_CLOSE`, which sockets for UDP have unless they are connected.
 const UNCONNECTED: u32 = 1 << 7;
-/// The only port with logins over UDP.
-const SIP_PORT: u16 = 5060;
+/// Linux gives these ports to the sockets of clients. WireGuard's usual port is among them.
+const CLIENT_PORTS: std::ops::Range<u16> = 32_768..61_000;
+const WIREGUARD_PORT: u16 = 51_820;
 const INET: u8 = 2;
 const INET6: u8 = 10;
 /// Offsets in `struct inet_diag_msg`: the socket's own port and address, and the first attribute.
@@ -39,6 +40,7 @@ const ATTRIBUTE_CGROUP: u16 = 21;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ListeningSocket {
     pub port: u16,
+    pub is_udp: bool,
     /// The inode of the control group of the process that opened it.
     pub cgroup: Option<u64>,
 }
@@ -49,7 +51,11 @@ impl ListeningSocket {
     pub fn parse(message: &[u8]) -> Option<Self> {
         let address = address_at(message, ADDRESS)?;
         let port = u16::from_be_bytes(*message.get(PORT..)?.first_chunk()?);
-        (!address.is_loopback()).then(|| Self { port, cgroup: message.get(ATTRIBUTES..).and_then(cgroup) })
+        (!address.is_loopback()).then(|| Self {
+            port,
+            is_udp: false,
+            cgroup: message.get(ATTRIBUTES..).and_then(cgroup),
+        })
     }
 }
 
@@ -71,9 +77,14 @@ fn cgroup(attributes: &[u8]) -> Option<u64> {
 /// Errors: the kernel does not answer.
 pub(super) fn listening() -> io::Result<BTreeSet<ListeningSocket>> {
     let mut found = BTreeSet::new();
-    for (protocol, states, port) in [(TCP, LISTENING, 0), (UDP, UNCONNECTED, SIP_PORT)] {
-        dump(protocol, states, [port, 0], &mut |message| {
-            found.extend(ListeningSocket::parse(message).filter(|_| found.len() < MAX_SOCKETS));
+    for (protocol, states) in [(TCP, LISTENING), (UDP, UNCONNECTED)] {
+        dump(protocol, states, [0, 0], &mut |message| {
+            let Some(socket) = ListeningSocket::parse(message) else { return };
+            let is_udp = protocol == UDP;
+            let is_client = is_udp && CLIENT_PORTS.contains(&socket.port) && socket.port != WIREGUARD_PORT;
+            if !is_client && found.len() < MAX_SOCKETS {
+                found.insert(ListeningSocket { is_udp, ..socket });
+            }
         })?;
     }
     Ok(found)

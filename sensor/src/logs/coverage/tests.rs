@@ -10,21 +10,29 @@ use std::sync::Arc;
 fn with_units(sockets: &[(&str, u16)]) -> HostView {
     let mut host = HostView::default();
     for (inode, (unit, port)) in (1_u64..).zip(sockets) {
-        host.sockets.insert(ListeningSocket { port: *port, cgroup: Some(inode) });
+        host.sockets.insert(ListeningSocket { port: *port, is_udp: false, cgroup: Some(inode) });
         host.units.insert(inode, (*unit).to_owned());
     }
     host
 }
 
 fn with_processes(names: &[&str], ports: &[u16]) -> HostView {
-    let sockets = ports.iter().map(|port| ListeningSocket { port: *port, cgroup: None }).collect();
+    let sockets =
+        ports.iter().map(|port| ListeningSocket { port: *port, is_udp: false, cgroup: None }).collect();
     let running = Some(names.iter().filter_map(|name| Service::named(name)).collect());
     HostView { sockets, running, ..HostView::default() }
 }
 
 fn log(name: &str, program: &str, seen: &[&str]) -> LogContents {
     let seen_programs = seen.iter().map(|program| (*program).into()).collect();
-    LogContents { name: name.into(), program: program.into(), seen_programs, sourceless_lines: 0 }
+    LogContents {
+        id: crate::logs::LogId(0),
+        publisher: None,
+        name: name.into(),
+        program: program.into(),
+        seen_programs,
+        sourceless_lines: 0,
+    }
 }
 
 /// Returns a pack `mail` with a parser for each program.
@@ -40,18 +48,17 @@ fn pack(programs: &[&str]) -> LogRules {
     LogRules::new([Arc::new(LogPack::parse("mail", &bundle).unwrap())]).unwrap()
 }
 
+fn rows(comparison: &Comparison<'_>, host: &HostView, states: &[LogStatus]) -> Vec<protection::Row> {
+    let ports = comparison.host_ports(host);
+    protection::joined(ports.iter().map(|port| comparison.row(port, &Default::default(), states)).collect())
+}
+
 fn gaps(config: &LogsConfig, host: &HostView, logs: &[LogContents], rules: Option<&LogRules>) -> Vec<String> {
-    let comparison = Comparison {
-        config,
-        logs,
-        listeners: &host.listeners(),
-        in_journal: &[],
-        rules,
-        is_early: true,
-        are_requests_missing: false,
-        is_forwarded: false,
-    };
-    comparison.gaps().into_iter().map(|gap| gap.log).collect()
+    let comparison =
+        Comparison { config, logs, listeners: &host.listeners(), in_journal: &[], rules, is_early: true };
+    let rows = rows(&comparison, host, &[]);
+    let problems = rows.iter().filter_map(|row| row.problem(&rows));
+    comparison.gaps(problems.collect()).into_iter().map(|gap| gap.log).collect()
 }
 
 #[test]
@@ -76,7 +83,6 @@ fn a_service_whose_log_arrives_in_any_way_or_that_is_accepted_is_not_named() {
         (LogsConfig { units: vec!["dovecot.service".into()], ..default() }, journal()),
         (LogsConfig { syslog: vec!["udp://127.0.0.1:5514".parse().unwrap()], ..default() }, vec![]),
         (LogsConfig { accept_unprotected: vec!["dovecot".into()], ..default() }, vec![]),
-        (LogsConfig::off(), vec![]),
     ] {
         let mut named = gaps(&config, &host, &logs, Some(&pack(&["dovecot"]))).into_iter();
         assert!(named.all(|log| log != "for dovecot"), "{config:?} {logs:?}");
@@ -130,7 +136,8 @@ fn each_listening_service_is_described_with_what_protects_it() {
         ("postgresql", 5432),
         ("ssh", 22),
         ("freerdp", 3389),
-        ("xrdp", 3389),
+        ("xrdp", 3390),
+        ("redis", 6379),
     ];
     let host = with_units(&units);
     let logs =
@@ -144,22 +151,21 @@ fn each_listening_service_is_described_with_what_protects_it() {
         in_journal: &[Service::named("dovecot").unwrap()],
         rules: None,
         is_early: true,
-        are_requests_missing: false,
-        is_forwarded: false,
     };
-    let services = comparison.services(&host, &[closed], &Logs::default().clients);
-    let shown: Vec<_> = services
+    let rows = rows(&comparison, &host, &[closed]);
+    let shown: Vec<_> = rows
         .iter()
-        .map(|found| (&*found.name, found.by_log, found.by_packets, found.remedy.split(';').next().unwrap()))
+        .map(|row| (&*row.name, row.state.words(), row.remedy.split(';').next().unwrap()))
         .collect();
     let expected = [
-        ("caddy", false, false, "add `log` to each site in the Caddyfile"),
-        ("dovecot", true, false, ""),
-        ("exim", false, false, "setfacl"),
-        ("postgresql", false, true, ""),
-        ("sshd", true, true, ""),
-        ("xrdp", false, false, "packets do not show its logins"),
-        ("rdp", false, true, ""),
+        ("caddy", "unprotected", "add `log` to each site in the Caddyfile"),
+        ("exim", "unprotected", "setfacl"),
+        ("xrdp", "unprotected", "allow it only through a VPN or an SSH tunnel"),
+        ("dovecot", "not yet seen", ""),
+        ("postgresql", "not yet seen", ""),
+        ("rdp", "not yet seen", ""),
+        ("sshd", "not yet seen", ""),
+        ("redis", "scans and floods only", ""),
     ];
     assert_eq!(shown, expected);
 }

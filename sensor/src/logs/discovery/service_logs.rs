@@ -22,10 +22,10 @@ impl Discovery {
         let (wanted, has_journal) = (self.wanted().logs.clone(), self.has_journal());
         let (mut of_syslog, mut own) = (Vec::new(), Vec::new());
         for service in &SERVICES {
-            if service.reader().is_none() && !wanted.parsed_by_packs.contains(&service.name) {
+            if service.reader.is_none() && !wanted.parsed_by_packs.contains(&service.name) {
                 continue;
             }
-            let is_needed = wanted.listening.contains(&service.name) && !service.is_database();
+            let is_needed = wanted.listening.contains(&service.name) && !service.kind.is_database();
             // The lines of PAM are found with those of sshd.
             let uses_pam = service.syslog_files == LOGIN_LOGS;
             if !uses_pam && !self.may_get_syslog() {

@@ -5,6 +5,7 @@ mod containers;
 mod earlier_logins;
 mod honeytokens;
 mod logins;
+mod named_clients;
 mod outcomes;
 mod proof;
 mod rows;
@@ -114,7 +115,6 @@ impl LineJudge {
         } = settings;
         // Makes the first batch load the content.
         content.mark_changed();
-        witness.report_clients_to(logs.unlogged.clone());
         Self {
             logs,
             zeek: zeek.map(|settings| ZeekJudge::new(settings, watched.clone(), dropped.clone())),
@@ -205,11 +205,16 @@ impl LineJudge {
                 Some(_) => understood += 1,
                 None => {}
             }
+            let forgeable = reader.and_then(|reader| reader.forgeable()).filter(|_| !line.has_own_source);
+            if forgeable.is_none() {
+                self.note_named_client(line, known.as_ref(), &log, untrusted);
+            }
+            if named_clients::is_of_test(known.as_ref()) {
+                continue;
+            }
             if untrusted.is_some_and(|container| !self.admits(container, line, known.as_ref(), &log)) {
                 self.report_unjudged_use(line, known.as_ref(), &log);
-            } else if let Some(remedy) = reader.and_then(|reader| reader.forgeable())
-                && !line.has_own_source
-            {
+            } else if let Some(remedy) = forgeable {
                 let why = "clients can write whole lines into it, so attacks may only be reported".to_owned();
                 log.set_notice(logs::LogState::NotUnderstood, LogFault { why, remedy: remedy.to_owned() });
                 // Such a line proves as little as one from any stranger.
@@ -227,7 +232,7 @@ impl LineJudge {
             log.count_sources(rules.take_source_counts());
         }
         let sample = not_understood.first().map(|line| &*line.text);
-        if untrusted.is_none_or(|container| self.is_exposed(container)) {
+        if untrusted.is_none_or(|container| container.has_one_format() && self.is_exposed(container)) {
             log.count_understood(understood, not_understood.len() as u64, sample);
         }
     }
@@ -256,7 +261,6 @@ impl LineJudge {
         if let Some(KnownLine::Request(request)) = &mut known {
             request.at = self.replayed_at.or(request.at);
             self.first_requests.claim(request, line, log);
-            self.logs.unlogged.on_line();
         }
         let Some(named) = NamedSource::find(line, known.as_mut(), log, &mut self.proxies, &self.witness)
         else {

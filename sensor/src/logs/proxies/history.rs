@@ -2,7 +2,7 @@
 //!
 //! Only pieces of a large log are read, since a proxy has many clients in each.
 
-use crate::logs::Log;
+use crate::logs::{Log, rotated_name::is_compressed, source::file::directories::rotated_paths};
 use netguard_core::{
     logs::{KnownLine, LoggedRequest, Program},
     time::Timestamp,
@@ -11,7 +11,7 @@ use netguard_detect::logs::{ContainerLines, LogReader, Unwrapped};
 use std::{
     fs::File,
     io::{self, Read as _, Seek as _, SeekFrom},
-    path::{Path, PathBuf},
+    path::Path,
 };
 
 /// Length of a piece in bytes: a few hundred lines.
@@ -22,10 +22,8 @@ const MAX_PIECES: u64 = 128;
 /// Passes requests of the previous log file and of the current one to `add`. Parts that cannot be read are left
 /// out.
 pub(super) fn sample_requests(path: &Path, log: &Log, mut add: impl FnMut(&LoggedRequest<'_>, Timestamp)) {
-    // The name that logrotate gives to the previous file. Older ones are compressed.
-    let mut previous = path.as_os_str().to_owned();
-    previous.push(".1");
-    for path in [PathBuf::from(previous), path.to_owned()] {
+    let previous = rotated_paths(path, Timestamp::default()).pop_if(|file| !is_compressed(file));
+    for path in previous.into_iter().chain([path.to_owned()]) {
         let program = Program::from_name(log.program().as_bytes()).unwrap_or(Program::Nginx);
         let mut reader = LogReader::new(program, log.format().clone());
         let read = sample_file(&path, &mut |line| {

@@ -5,10 +5,11 @@
 mod access;
 pub(in crate::logs) mod directories;
 mod found_file;
+mod frames;
 mod lines;
 mod log_reader;
 mod open_file;
-mod splitter;
+pub(in crate::logs) mod splitter;
 #[cfg(test)]
 mod tests;
 mod watches;
@@ -138,6 +139,13 @@ impl FileSource {
             });
         }
         for log in found {
+            // A log of the host stays one, although a container mounts its directory.
+            if let Some(reader) = self.readers.get(&log.path)
+                && reader.log().container().is_some_and(|container| container.is_in_volume)
+            {
+                reader.log().set_gone();
+                self.readers.remove(&log.path);
+            }
             if self.readers.contains_key(&log.path) {
                 continue;
             }
@@ -156,7 +164,9 @@ impl FileSource {
         let found = self.discovery.containers.files(&self.sink);
         self.readers.retain(|path, reader| {
             let is_current = self.sink.has(reader.log().id());
-            if !is_current && !found.contains_key(path) {
+            // A volume outlasts its container.
+            let is_in_volume = reader.log().container().is_some_and(|container| container.is_in_volume);
+            if !is_current && !is_in_volume && !found.contains_key(path) {
                 self.positions.forget(reader.log().name());
             }
             is_current

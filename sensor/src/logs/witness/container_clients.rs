@@ -10,7 +10,10 @@ use crate::{
     logs::containers::{Container, is_same_network},
 };
 use foldhash::quality::RandomState;
-use netguard_core::{net::canonical, time::Timestamp};
+use netguard_core::{
+    net::{canonical, test_clients},
+    time::Timestamp,
+};
 use netguard_detect::packet::{Header, TcpFlags, Transport};
 use std::{
     hash::{BuildHasher as _, Hash},
@@ -107,7 +110,7 @@ impl ContainerClients {
             return;
         }
         if !tcp.flags.has(TcpFlags::ACK) {
-            if is_watched {
+            if is_watched || test_clients::contains(header.source) {
                 let word = (now.as_micros() / 1_000) << 16 | u64::from(tcp.destination_port);
                 // With TCP Fast Open, the answer may acknowledge the payload too.
                 for length in [0, tcp.payload_length] {

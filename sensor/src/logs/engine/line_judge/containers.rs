@@ -55,13 +55,20 @@ impl LineJudge {
         {
             return is_client(login.source);
         }
+        // sshd may share its output with a web application, whose clients must not be able to accuse each other.
+        if let Some(KnownLine::RefusedLogin(login) | KnownLine::AcceptedLogin(login)) = known
+            && login.method != LoginMethod::Http
+            && let Some(port) = self.client_port(container, login.source)
+            && let Some(published) = container.ports.iter().find(|it| it.number == port)
+        {
+            return self.witness.is_ssh_port(port) || !container.has_other_port_for_ssh(published);
+        }
         let Some(KnownLine::Request(request)) = known else {
             let (clients, others): (Vec<_>, Vec<_>) =
                 addresses_in(&line.text).partition(|found| is_client(*found));
             let is_connected = |other: &IpAddr| self.witness.has_connected(*other, line.read_at);
             return others.is_empty() || (!clients.is_empty() && !others.iter().any(is_connected));
         };
-        self.logs.unlogged.on_line();
         if is_client(request.source) && request.peer.is_none_or(is_client) {
             log.end_notice(LogState::HidesClients);
             return true;
@@ -99,6 +106,9 @@ impl LineJudge {
                  protocol or `X-Forwarded-For`, list the balancer under `logs.proxies`, and {trust}"
             );
             ("they come from a node, a balancer or another private address", remedy)
+        } else if is_sibling(container, source) && !container.id.is_empty() {
+            // Docker names the ports of its containers, and each of them has a state of its own.
+            return None;
         } else if is_sibling(container, source) {
             let remedy = format!(
                 "give its network IPv6 if its port is published for that; list a proxy in front of it under `logs.proxies`, and {trust}"
@@ -130,6 +140,6 @@ impl LineJudge {
     }
 }
 
-fn is_sibling(container: &Container, address: IpAddr) -> bool {
+pub(super) fn is_sibling(container: &Container, address: IpAddr) -> bool {
     container.addresses.iter().any(|own| is_same_network(*own, address))
 }

@@ -15,6 +15,7 @@ use netguard_core::{
 use netguard_detect::{
     logins::{AccountName, Observer},
     logs::{AccessFormat, LocalClock, SyslogMessage, read_line, service_log_time},
+    standing::USER_DAYS,
 };
 use std::{
     fs::File,
@@ -30,7 +31,7 @@ use std::{
 const MAX_BYTES: u64 = 256 << 20;
 
 /// How long a login makes its source a user.
-const PERIOD: Duration = Duration::from_secs(30 * 86_400);
+const PERIOD: Duration = Duration::from_secs(USER_DAYS * 86_400);
 /// Most rotated files that are read: one for each day of that period.
 const MAX_FILES: usize = 30;
 /// The kernel confirms these fields.
@@ -123,7 +124,7 @@ impl Learner {
     fn read_journal(&self) -> io::Result<()> {
         let mut command = Command::new("journalctl");
         command
-            .args(["--since=-30d", "--output=short-iso", "--reverse", "--quiet"])
+            .args([&format!("--since=-{USER_DAYS}d"), "--output=short-iso", "--reverse", "--quiet"])
             .args(JOURNAL_MATCHES.split(' '));
         let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
         // It ends when its output is closed.

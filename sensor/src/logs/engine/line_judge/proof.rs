@@ -2,7 +2,7 @@
 
 use super::{Attribution, Finding, Found, LineJudge, LineTime, Origin, first_requests, precedes};
 use crate::logs::{
-    Author, Connection, engine::addresses::addresses_in, kept_lines::KeptLine, unlogged::TLS_PORTS,
+    Author, Connection, engine::addresses::addresses_in, kept_lines::KeptLine, witness::TLS_PORTS,
 };
 use netguard_core::{decision::Proof, evidence::LogSummary, subject::Subject, time::Timestamp};
 use netguard_detect::{
@@ -23,6 +23,9 @@ impl LineJudge {
     /// have been processed.
     pub(super) fn attribute(&mut self, finding: Finding, batch: Option<u64>) {
         let (source, now) = (finding.source(), self.now());
+        if netguard_core::net::test_clients::contains(source) {
+            return;
+        }
         if let Found::Fact(LogFact { service: Some(service), .. }) = finding.found {
             let Some(batch) = batch else { return self.attribute_refusal(finding, service, now) };
             if let Some(oldest) = self.waiting.add(finding, batch, Instant::now()) {

@@ -1,6 +1,10 @@
 //! The reasons why a log file cannot be read, and what an operator can do about each.
 
-use crate::logs::{registry::LogFault, source::user_name};
+use crate::logs::{
+    containers::{GRANT, is_in_image},
+    registry::LogFault,
+    source::user_name,
+};
 use std::{fs::Metadata, io, os::unix::fs::FileTypeExt as _, path::Path};
 
 /// Directories that `ProtectHome=yes` in the unit of the service hides.
@@ -51,9 +55,7 @@ impl FileError {
     /// Describes the error for an operator, with the command that repairs it.
     pub(super) fn fault(&self, path: &Path) -> LogFault {
         let remedy = match self {
-            Self::NotPermitted if HOMES.iter().any(|home| path.starts_with(home)) => {
-                "systemctl edit the service, and set ProtectHome=read-only in [Service]".to_owned()
-            }
+            Self::NotPermitted if HOMES.iter().any(|home| path.starts_with(home)) => GRANT.to_owned(),
             Self::NotPermitted => {
                 let directory = path.parent().unwrap_or(path).display();
                 let user = user_name();
@@ -64,6 +66,9 @@ impl FileError {
                 "set logs.files[].path to the log that is being written; `netguard-sensor logs explain {}` shows what this file contains",
                 path.display()
             ),
+            Self::Missing if is_in_image() => {
+                "mount its directory into NetGuard's container, at the same path".to_owned()
+            }
             Self::Missing | Self::Other(_) => String::new(),
         };
         LogFault { why: self.to_string(), remedy }
@@ -83,6 +88,6 @@ mod tests {
             "{fault:?}"
         );
         let hidden = FileError::NotPermitted.fault(Path::new("/home/shop/access.log"));
-        assert!(hidden.remedy.contains("ProtectHome=read-only"), "{hidden:?}");
+        assert!(hidden.remedy.contains("--allow-reading"), "{hidden:?}");
     }
 }

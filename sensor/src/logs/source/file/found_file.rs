@@ -1,6 +1,6 @@
 //! Opens a file of a log, and recognises whether it was read before.
 
-use super::access::FileError;
+use super::{access::FileError, splitter::Framing};
 use crate::logs::position::{FilePosition, digest};
 use flate2::read::MultiGzDecoder;
 use netguard_core::time::Timestamp;
@@ -25,6 +25,7 @@ pub(super) struct FoundFile {
     /// Length without compression. That of a compressed file is known modulo 4 GiB only.
     pub(super) length: u64,
     pub(super) is_compressed: bool,
+    pub(super) framing: Framing,
     /// The first bytes, uncompressed.
     pub(super) head: Vec<u8>,
     pub(super) head_digest: u64,
@@ -48,7 +49,7 @@ impl FoundFile {
             (metadata.len(), head_of(&file)?)
         };
         let head_digest = digest(&head);
-        Ok(Self { file, metadata, length, is_compressed, head, head_digest })
+        Ok(Self { file, metadata, length, is_compressed, framing: Framing::of(path), head, head_digest })
     }
 
     /// Returns device and inode.

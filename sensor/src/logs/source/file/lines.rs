@@ -36,7 +36,7 @@ impl LineFactory {
     /// Finds out from the first file that is read whether a container runtime writes the log.
     pub(super) fn begin(&mut self, file: &OpenFile) {
         let first = file.first_line();
-        if self.log.container().is_none() && !is_wrapped(line_text(&first)) {
+        if self.log.container().map_or_else(|| !is_wrapped(line_text(&first)), |it| it.is_in_volume) {
             return;
         }
         let Unwrapper { records, program } =
@@ -100,15 +100,9 @@ impl LineFactory {
         if is_named && !is_expected_header(program, line.program.as_bytes()) {
             return line;
         }
-        // Every user can write to syslog under the name of any program.
-        Line {
-            text: line.text.slice_ref(text),
-            at,
-            program: self.symbol(program),
-            process,
-            author: Author::Anybody,
-            ..line
-        }
+        // Every user can write to syslog under the name of any program. A container is judged as a whole.
+        let author = if self.log.container().is_some() { line.author.clone() } else { Author::Anybody };
+        Line { text: line.text.slice_ref(text), at, program: self.symbol(program), process, author, ..line }
     }
 
     fn symbol(&mut self, program: &[u8]) -> Symbol {

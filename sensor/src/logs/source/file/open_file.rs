@@ -2,7 +2,7 @@
 
 use super::{
     found_file::{FoundFile, HEAD_BYTES, last_bytes, modified, tail_before},
-    splitter::{LineSplitter, SplitLines},
+    splitter::{Framing, LineSplitter, SplitLines},
 };
 use crate::logs::position::{FilePosition, digest};
 use flate2::read::MultiGzDecoder;
@@ -95,6 +95,8 @@ impl OpenFile {
     }
 
     fn at(found: FoundFile, position: FilePosition, splitter: LineSplitter, now: Instant) -> Self {
+        let splitter =
+            if found.framing == Framing::Lengths { LineSplitter::new(found.framing) } else { splitter };
         let ((device, inode), is_protected) = (found.id(), found.is_protected());
         // Bytes after the position may be overwritten before they are read, so they are not compared.
         let known = usize::try_from(position.offset).unwrap_or(usize::MAX).min(found.head.len());
@@ -149,6 +151,9 @@ impl OpenFile {
 
     /// Returns the last bytes before the position at which reading began, and whether these are all.
     pub(super) fn skipped(&self) -> (Vec<u8>, bool) {
+        if self.splitter.framing == Framing::Lengths {
+            return (Vec::new(), true);
+        }
         let length = usize::try_from(self.began_at).unwrap_or(usize::MAX).min(MAX_RECORD_BYTES);
         let bytes = self.bytes_at(self.began_at - length as u64, length).unwrap_or_default();
         let is_all = bytes.len() as u64 == self.began_at;

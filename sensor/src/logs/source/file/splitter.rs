@@ -3,11 +3,31 @@
 use crate::logs::line::{length_limit, line_text, without_hole};
 use bytes::Bytes;
 use memchr::{memchr, memchr_iter, memrchr};
+use std::path::Path;
+
+/// How the lines of a file are separated.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(in crate::logs) enum Framing {
+    #[default]
+    LineFeeds,
+    /// By lengths, as Docker's driver `local` writes them.
+    Lengths,
+}
+
+impl Framing {
+    pub(in crate::logs) fn of(path: &Path) -> Self {
+        let is_in_directory = path.parent().is_some_and(|directory| directory.ends_with("local-logs"));
+        let has_name =
+            path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"container.log"));
+        if is_in_directory && has_name { Self::Lengths } else { Self::LineFeeds }
+    }
+}
 
 /// Splits consecutive pieces of a file. Only LF ends a line. NUL, a CR without LF and invalid UTF-8 are part of the
 /// line.
 #[derive(Debug, Default)]
-pub(super) struct LineSplitter {
+pub(in crate::logs) struct LineSplitter {
+    pub(super) framing: Framing,
     /// The beginning of a line whose end was not read yet.
     partial: Vec<u8>,
     /// Whether everything up to the next LF is skipped.
@@ -16,8 +36,8 @@ pub(super) struct LineSplitter {
 
 /// The lines of one piece.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct SplitLines {
-    pub(super) lines: Vec<Bytes>,
+pub(in crate::logs) struct SplitLines {
+    pub(in crate::logs) lines: Vec<Bytes>,
     /// Number of lines that were too long and are truncated.
     pub(super) cut: u64,
     /// Whether the first line is known to be the beginning of a write.
@@ -25,9 +45,13 @@ pub(super) struct SplitLines {
 }
 
 impl LineSplitter {
+    pub(in crate::logs) fn new(framing: Framing) -> Self {
+        Self { framing, ..Self::default() }
+    }
+
     /// Creates a splitter for a file that is read from the middle of a line. The rest of that line is skipped.
     pub(super) fn within_line() -> Self {
-        Self { partial: Vec::new(), skips_line: true }
+        Self { skips_line: true, ..Self::default() }
     }
 
     /// Whether everything up to the next LF is skipped.
@@ -41,8 +65,13 @@ impl LineSplitter {
     }
 
     /// Returns the lines that end in this piece.
-    pub(super) fn split(&mut self, mut piece: &[u8]) -> SplitLines {
+    pub(in crate::logs) fn split(&mut self, mut piece: &[u8]) -> SplitLines {
         let mut split = SplitLines::default();
+        if self.framing == Framing::Lengths {
+            self.partial.extend_from_slice(piece);
+            split.lines.extend(super::frames::take_records(&mut self.partial).into_iter().map(Bytes::from));
+            return split;
+        }
         if self.skips_line {
             let Some(end) = memchr(b'\n', piece) else { return split };
             self.skips_line = false;

@@ -38,8 +38,8 @@ impl Writers {
         }
         let name = self.user_names.entry(user).or_insert_with(|| name_of_user(user));
         // The units of other services also run commands of users, such as those in `.forward`.
-        let is_in_unit = service.is_web() && service.aliases.contains(&unit_name(&entry.unit));
-        entry.container.is_empty() && (user == 0 || service.aliases.contains(&name.as_str()) || is_in_unit)
+        let is_in_unit = service.is_web() && service.has_name(unit_name(&entry.unit));
+        entry.container.is_empty() && (user == 0 || service.has_name(name.as_str()) || is_in_unit)
     }
 
     /// The journal splits long lines, and a client may have chosen how the rest begins.

@@ -1,0 +1,122 @@
+//! Keeps the states of all open ports from one check to the next.
+
+use super::{
+    gaps::Comparison,
+    history::{Clients, History},
+    observation::Observation,
+    open_ports::{OpenPort, Owner},
+    protection::{joined, problem_of_logs},
+    services_file::{ServicesFile, TestTarget},
+};
+use crate::logs::witness::{Activity, TLS_PORTS};
+use netguard_core::{logs::LogStatus, net::test_clients, time::Timestamp};
+use std::{collections::BTreeMap, time::Duration};
+
+/// How long a closed port is remembered, and a forwarded one without clients.
+const RETENTION: Duration = Duration::from_secs(86_400);
+/// A port that had a socket this recently is not forwarded: its last connections are ending.
+const CLOSING: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Default)]
+pub(super) struct PortStates {
+    pub(super) file: ServicesFile,
+    /// When each port with TLS last had a socket or a container, and when it last answered without.
+    owned_at: BTreeMap<u16, Timestamp>,
+    forwarded_at: BTreeMap<u16, Timestamp>,
+}
+
+impl PortStates {
+    /// Returns the ports with TLS that answer although they are not among the known ones.
+    pub(super) fn forwarded(
+        &mut self,
+        known: &[OpenPort<'_>],
+        activity: &Activity,
+        now: Timestamp,
+    ) -> Vec<u16> {
+        for number in TLS_PORTS {
+            let mut served =
+                activity.served.range((number, false)..=(number, true)).flat_map(|(_, served)| served);
+            if known.iter().any(|port| port.number == number && !port.is_udp) {
+                self.owned_at.insert(number, now);
+                self.forwarded_at.remove(&number);
+            } else if served
+                .any(|it| self.owned_at.get(&number).is_none_or(|at| it.began.since(*at) > CLOSING))
+            {
+                self.forwarded_at.insert(number, now);
+            }
+        }
+        self.forwarded_at.retain(|_, at| now.since(*at) < RETENTION);
+        self.forwarded_at.keys().copied().collect()
+    }
+
+    /// Updates the rows and the targets of the file. `states` are those of all logs.
+    pub(super) fn update(
+        &mut self,
+        comparison: &Comparison<'_>,
+        seen: &Observation<'_>,
+        states: &[LogStatus],
+    ) {
+        let file = &mut self.file;
+        let mut rows = Vec::new();
+        // A port keeps its clients, since others may open or close during a test.
+        let assigned: BTreeMap<_, _> = file.targets.drain(..).map(|it| (it.port, it.clients)).collect();
+        let all_clients = (0..test_clients::COUNT).map(test_clients::numbered);
+        let mut free_clients = all_clients.filter(|clients| assigned.values().all(|taken| taken != clients));
+        for port in seen.ports {
+            if port.kind.is_none() && !port.is_seen_in_packets {
+                rows.push(comparison.row(port, &Default::default(), states));
+                continue;
+            }
+            let histories = file.histories.entry(key(port)).or_default();
+            let has_cause = port.fault.is_some() || problem_of_logs(port, states).is_some();
+            // A forwarded port may lead to another machine.
+            let can_test = !port.is_udp && !matches!(port.owner, Owner::Forwarded);
+            let clients = can_test
+                .then(|| assigned.get(&port.number).copied().or_else(|| free_clients.next()))
+                .flatten();
+            for (history, is_ipv6) in histories.iter_mut().zip([false, true]) {
+                // Clients that are missed for a known cause must not count once it is gone.
+                if !has_cause {
+                    seen.update(port, is_ipv6, history);
+                }
+                let client = clients.into_iter().flatten().find(|client| client.is_ipv6() == is_ipv6);
+                if let Some(client) = client.filter(|client| seen.names_test_client(port, *client)) {
+                    file.tested.insert(client, seen.now);
+                    history.confirm();
+                }
+                history.open_at = Some(seen.now);
+            }
+            rows.push(comparison.row(port, histories, states));
+            file.targets.extend(clients.map(|clients| TestTarget {
+                name: port.title().to_owned(),
+                port: port.number,
+                inner: port.inner,
+                kind: port.kind,
+                clients,
+                is_accepted: comparison.accepts(port),
+                remedies:
+                    if_missed(histories).map(|histories| comparison.row(port, &histories, states).remedy),
+            }));
+        }
+        file.rows = joined(rows);
+        file.histories
+            .retain(|_, [history, _]| seen.now.since(*history.open_at.get_or_insert(seen.now)) < RETENTION);
+    }
+}
+
+/// Returns the histories as they would be if a client with IPv4, or one with IPv6, were missed.
+fn if_missed(histories: &[History; 2]) -> [[History; 2]; 2] {
+    let mut over_ipv4 = histories.clone();
+    let mut over_ipv6 = histories.clone();
+    over_ipv4[0].clients = Clients::Unnamed;
+    over_ipv6[1].clients = Clients::Unnamed;
+    [over_ipv4, over_ipv6]
+}
+
+/// A container that is created again has another ID, and perhaps other settings.
+fn key(port: &OpenPort<'_>) -> String {
+    match port.owner {
+        Owner::Container(publisher) => format!("{} {}", publisher.container.id, port.number),
+        Owner::Host | Owner::Forwarded => format!("{} {}", port.name, port.number),
+    }
+}

@@ -1,0 +1,134 @@
+//! Collects the clients that ports have answered and the clients that logs name, so that the two can be compared.
+
+use super::table::Table;
+use crate::logs::LogId;
+use foldhash::quality::RandomState;
+use netguard_core::{logs::ServiceKind, net::Protocol, time::Timestamp};
+use netguard_detect::{evidence::judged_login_service, flow::Session, packet::FiveTuple};
+use std::{
+    collections::BTreeMap,
+    hash::BuildHasher as _,
+    net::IpAddr,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+/// Number of named clients that are remembered, 16 bytes each.
+const NAMED: usize = 1 << 13;
+/// Most ports, and clients of each port and IP version, that are sampled between two checks.
+const MAX_PORTS: usize = 512;
+const MAX_SAMPLES: usize = 16;
+
+/// A connection in which both sides have sent something.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::logs) struct Served {
+    pub(in crate::logs) client: IpAddr,
+    pub(in crate::logs) began: Timestamp,
+    pub(in crate::logs) ended: Timestamp,
+    /// Whether it had more than a handshake, if it was TLS.
+    pub(in crate::logs) has_request: bool,
+}
+
+/// What the address in a line is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::logs) enum Naming {
+    Client,
+    /// The host itself, or a neighbour of the container.
+    Gateway,
+    /// A client of `netguard services --test`.
+    Test(IpAddr),
+}
+
+/// What has happened since the last check. The Boolean in each key is set for IPv6.
+#[derive(Debug, Default)]
+pub(in crate::logs) struct Activity {
+    pub(in crate::logs) served: BTreeMap<(u16, bool), Vec<Served>>,
+    /// The latest address of each sort.
+    pub(in crate::logs) named: BTreeMap<(LogId, ServiceKind, Naming, bool), IpAddr>,
+}
+
+#[derive(Debug)]
+pub(crate) struct ServiceClients {
+    activity: Mutex<Activity>,
+    /// When each log last named a client, in microseconds.
+    named: Table,
+    hasher: RandomState,
+}
+
+impl ServiceClients {
+    pub(super) fn new() -> Self {
+        Self { activity: Mutex::default(), named: Table::new(NAMED), hasher: RandomState::default() }
+    }
+
+    /// Samples a connection that has ended. A capture thread never waits for that.
+    pub(crate) fn add_served(&self, flow: &FiveTuple, session: &Session, ended: Timestamp) {
+        if flow.protocol == Protocol::TCP {
+            let has_request = session.opening.has_request_inside_tls();
+            self.add(
+                flow,
+                Served {
+                    client: flow.source,
+                    began: ended.saturating_sub(session.duration),
+                    ended,
+                    has_request,
+                },
+            );
+        }
+    }
+
+    /// Samples datagrams that were answered, if their port has logins.
+    pub(super) fn add_answered(&self, flow: &FiveTuple, at: Timestamp) {
+        if judged_login_service(flow.protocol, flow.destination_port, false).is_some() {
+            self.add(flow, Served { client: flow.source, began: at, ended: at, has_request: false });
+        }
+    }
+
+    fn add(&self, flow: &FiveTuple, served: Served) {
+        let Some(mut activity) = self.activity.try_lock().ok().filter(|it| it.served.len() < MAX_PORTS)
+        else {
+            return;
+        };
+        let samples = activity.served.entry((flow.destination_port, served.client.is_ipv6())).or_default();
+        let is_same =
+            |known: &Served| known.client == served.client && known.has_request == served.has_request;
+        if samples.len() < MAX_SAMPLES && !samples.iter().any(is_same) {
+            samples.push(served);
+        }
+    }
+
+    pub(in crate::logs) fn add_named(
+        &self,
+        (log, kind): (LogId, ServiceKind),
+        naming: Naming,
+        address: IpAddr,
+        at: Timestamp,
+    ) {
+        if naming == Naming::Client {
+            for client in [Some(address), None] {
+                self.named.insert(self.key(log, kind, client), at.as_micros());
+            }
+        }
+        self.lock().named.insert((log, kind, naming, address.is_ipv6()), address);
+    }
+
+    /// Returns when a log last named this client, or without one any client.
+    pub(in crate::logs) fn named_at(
+        &self,
+        log: LogId,
+        kind: ServiceKind,
+        client: Option<IpAddr>,
+    ) -> Option<Timestamp> {
+        self.named.get(self.key(log, kind, client)).map(Timestamp::from_micros)
+    }
+
+    pub(in crate::logs) fn take_activity(&self) -> Activity {
+        std::mem::take(&mut self.lock())
+    }
+
+    fn key(&self, log: LogId, kind: ServiceKind, client: Option<IpAddr>) -> u64 {
+        self.hasher.hash_one((log, kind, client)).max(1)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Activity> {
+        self.activity.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

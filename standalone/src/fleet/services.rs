@@ -1,0 +1,118 @@
+//! `netguard services`: lists the open ports of this host, tests them, and lets the sensor read hidden logs.
+
+mod any_certificate;
+mod dialogue;
+mod namespace;
+mod trial;
+
+use super::{
+    host::{Host, Place},
+    service::{Service, systemctl},
+    status::Format,
+};
+use anyhow::Context as _;
+use clap::Args;
+use netguard_core::{escape::into_one_line, identity::Role, logs::Protection};
+use netguard_daemon::say;
+use netguard_proto::json::{self, ListeningService, ServiceOnHost};
+use netguard_sensor::logs::ServicesFile;
+use std::{fs, path::Path};
+
+const READING: &str =
+    "# Written by `netguard services --allow-reading`. Delete this file to take the right back.
+[Service]
+AmbientCapabilities=CAP_DAC_READ_SEARCH
+CapabilityBoundingSet=CAP_DAC_READ_SEARCH
+SystemCallFilter=capset
+ProtectHome=read-only
+ProtectProc=default
+";
+
+#[derive(Debug, Args)]
+pub(crate) struct Services {
+    #[command(flatten)]
+    place: Place,
+    /// Send one harmless request to each service of this host, and check that NetGuard sees its address and can block it
+    #[arg(long)]
+    test: bool,
+    /// The website to request in the test, for web servers that answer only to their own names; may be repeated
+    #[arg(long, value_name = "NAME", requires = "test", value_parser = dialogue::site)]
+    site: Vec<String>,
+    /// Let NetGuard read every file of this host, such as logs in home directories and in volumes, and restart it
+    #[arg(long, conflicts_with = "test")]
+    allow_reading: bool,
+    /// Output format
+    #[arg(short, long, value_enum, default_value = "table")]
+    output: Format,
+}
+
+impl Services {
+    pub(crate) const fn is_list(&self) -> bool {
+        !self.test && !self.allow_reading
+    }
+
+    /// Errors: the sensor does not run, or a test has failed.
+    pub(crate) async fn run(self) -> anyhow::Result<()> {
+        let host = Host::find(&self.place, None)?;
+        host.require_roles()?;
+        if self.allow_reading {
+            return allow_reading(&host);
+        }
+        if self.test {
+            return trial::run(&host, &self.site, self.output).await;
+        }
+        host.service(Role::Sensor)
+            .pid()
+            .context("the sensor of this host does not run, so nothing is protected")?;
+        let name = host.identity(Role::Sensor)?.map(|identity| identity.spiffe.id).unwrap_or_default();
+        let on_host = |service| ServiceOnHost { host: name.clone(), connected: true, service };
+        let services = load(&host)?.services().into_iter().map(ListeningService::from).map(on_host).collect();
+        let mut list = json::Services { services };
+        if let Err(cause) = host.check_enforcement() {
+            list.services.iter_mut().for_each(|it| it.service.set_unenforced(&cause.to_string()));
+        }
+        match self.output {
+            Format::Table => say!("{}", netguard_admin::describe_services(&list)),
+            Format::Json => say!("{}", serde_json::to_string_pretty(&list)?),
+        }
+        Ok(())
+    }
+}
+
+fn load(host: &Host) -> anyhow::Result<ServicesFile> {
+    ServicesFile::load(&host.directory(Role::Sensor)?).context(
+        "the sensor has not listed the services: it may be starting, have a full disk, or read no logs",
+    )
+}
+
+/// Describes the unprotected services of this host, unless they are accepted.
+pub(super) fn unprotected(host: &Host) -> Vec<String> {
+    let services = load(host).unwrap_or_default().services().into_iter().map(ListeningService::from);
+    services
+        .filter(|service| service.state == Protection::Unprotected && !service.accepted)
+        .map(|it| {
+            into_one_line(format!(
+                "{} at {} is unprotected: {} ({})",
+                it.title(),
+                it.port_list(),
+                it.why,
+                it.remedy
+            ))
+        })
+        .collect()
+}
+
+fn allow_reading(host: &Host) -> anyhow::Result<()> {
+    let Service::Unit(unit) = host.service(Role::Sensor) else {
+        anyhow::bail!("systemd does not run the sensor, so it has the rights of the user who starts it");
+    };
+    let directory = Path::new("/etc/systemd/system").join(format!("{unit}.service.d"));
+    let file = directory.join("allow-reading.conf");
+    fs::create_dir_all(&directory)
+        .and_then(|()| fs::write(&file, READING))
+        .with_context(|| format!("cannot write {}", file.display()))?;
+    systemctl(&["daemon-reload"])?;
+    systemctl(&["try-restart", &unit])?;
+    say!("{unit} may now read every file of this host. To take that back, delete {}.", file.display());
+    Ok(())
+}
