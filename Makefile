@@ -25,7 +25,7 @@ BUILD_LAB = $(BUILD) --release --workspace --bins
 MEASUREMENTS := access logs relay console intel decoys learn simulate fleet host
 TIMED := scripts/timed.sh
 
-.PHONY: help run demo shop check test test-system test-full lint-release test-long load-test peers-test access-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
+.PHONY: help run demo shop check test test-system test-full lint-release test-long load-test peers-test access-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test servers-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
 
 help:
 	@echo "To use NetGuard (most need root or sudo):"
@@ -48,6 +48,7 @@ help:
 	@echo "  make load-test     runs the tests with large lists and fleets, and shortened measurements"
 	@echo "  make peers-test    runs the tests with Traefik"
 	@echo "  make package-test  installs the package in a Debian of its own, and tries it there"
+	@echo "  make servers-test  attacks servers that have their own firewall, containers and logins"
 	@echo "  make kube-test     installs the chart on two Kubernetes nodes in namespaces"
 	@echo "  make monitoring-test  runs Prometheus and Jaeger as compose.yaml describes them"
 	@echo "  make upgrade-test  upgrades a fleet of the last release while it is attacked"
@@ -200,6 +201,12 @@ package-test:
 	which debootstrap systemd-nspawn ip ansible-playbook >/dev/null || \
 		scripts/as-root.sh apt-get install -y -qq debootstrap systemd-container iproute2 ansible-core
 	scripts/as-root.sh scripts/package-test.sh debug
+
+# SERVERS selects some directories of scripts/servers-test.
+servers-test:
+	$(CARGO) build --locked --workspace --bins
+	scripts/servers-test/prepare.sh $(SERVERS)
+	scripts/as-root.sh scripts/servers-test.sh $(SERVERS)
 
 verify:
 	scripts/verify.sh

@@ -13,26 +13,19 @@ profile=${1:-debug}
 out=$PWD/target/package
 base=${DEBIAN_ROOT:-$out/debian}
 shared=$out/shared
-packages=systemd,systemd-sysv,libpam-systemd,dbus,nftables,iproute2,procps,sudo,openssh-server,nginx,apache2,rsyslog,curl,openssl,ca-certificates
+packages=(nftables openssh-server nginx apache2 rsyslog)
 # The hosts reach no mirror, so they already have what the package recommends.
-packages+=,libloc-database,dovecot-imapd
+packages+=(libloc-database dovecot-imapd)
 # For Ansible.
-packages+=,python3,python3-apt,xz-utils
+packages+=(python3 python3-apt xz-utils)
 for tool in debootstrap systemd-nspawn ip ansible-playbook; do
     command -v "$tool" >/dev/null || { echo "scripts/package-test.sh: $tool is missing" >&2; exit 1; }
 done
 rm -rf "$shared"
 mkdir -p "$shared"
-if [ "$(cat "$base/made" 2>/dev/null)" != "$packages" ]; then
-    echo "== installing Debian in $base"
-    rm -rf --one-file-system "$base"
-    debootstrap --variant=minbase --include="$packages" bookworm "$base" \
-        "${DEBIAN_MIRROR:-http://deb.debian.org/debian}" >"$out/debootstrap.log" ||
-        { tail "$out/debootstrap.log" >&2; exit 1; }
-    # Only the tests that need them start these.
-    systemctl --quiet --root="$base" disable nginx apache2 apache-htcacheclean rsyslog dovecot
-    echo "$packages" >"$base/made"
-fi
+scripts/debian-root.sh "$base" bookworm "${packages[@]}"
+# Only the tests that need them start these.
+systemctl --quiet --root="$base" disable nginx apache2 apache-htcacheclean rsyslog dovecot
 # Two versions, to test an upgrade.
 scripts/package.sh "$profile" 1.0
 scripts/package.sh "$profile" 1.1
@@ -54,45 +47,12 @@ commands README.md | grep '^sudo ' >>"$shared/commands"
 # The packages above were built in the same way as by this command.
 echo 'make package' >"$shared/executed"
 
-# Each host has separate cgroups, because two systemds in one cgroup would end each other's processes.
-cgroups=()
-for tree in /sys/fs/cgroup{,/systemd,/unified}; do
-    if [ -e "$tree/cgroup.procs" ]; then cgroups+=("$tree/netguard-$$"); fi
-done
-containers=()
-stop() {
-    # On this signal the hosts power off, which ends all their processes.
-    kill -TERM "${containers[@]}" 2>/dev/null || true
-    wait
-    containers=()
-    for cgroup in "${cgroups[@]}"; do [ ! -d "$cgroup" ] || find "$cgroup" -type d -delete; done
-}
-trap stop EXIT
-# Starts a host, and sets `leader` to the id of its first process.
+# shellcheck source=scripts/package-test/hosts.sh
+. scripts/package-test/hosts.sh
 start() {
-    mkdir -p "${cgroups[@]/%//$1}"
-    (
-        for cgroup in "${cgroups[@]}"; do echo "$BASHPID" >"$cgroup/$1/cgroup.procs"; done
-        exec systemd-nspawn --directory="$base" --machine="$1-$$" --volatile=overlay --private-network --register=no \
-            --keep-unit --link-journal=no --bind-ro="$out:/checkout/target/package" \
-            --bind-ro="$PWD/scripts/package-test:/test" --bind="$shared:/shared" --console=pipe --boot
-    ) </dev/null >"$out/boot-$1.log" 2>&1 &
-    containers+=($!)
-    for _ in $(seq 300); do
-        leader=$(cat "/proc/$!/task/$!/children" 2>/dev/null | awk '{ print $1 }')
-        # The process may not have entered the container yet, but /checkout exists only there.
-        if [ -n "$leader" ] &&
-            nsenter --target "$leader" --all sh -c 'cd /checkout && systemctl is-system-running' 2>/dev/null |
-            grep -qE 'running|degraded'; then
-            nsenter --target "$leader" --uts hostname "$1"
-            return
-        fi
-        sleep 0.2
-    done
-    echo "scripts/package-test.sh: systemd did not start in the container: see $out/boot-$1.log" >&2
-    exit 1
+    boot "$1" "$out/boot-$1.log" --directory="$base" --volatile=overlay --bind-ro="$out:/checkout/target/package" \
+        --bind-ro="$PWD/scripts/package-test:/test" --bind="$shared:/shared"
 }
-on() { nsenter --target "$1" --all /usr/bin/env -i bash "/test/$2" "${@:3}"; }
 # shellcheck source=scripts/package-test/month.sh
 . scripts/package-test/month.sh
 

@@ -26,6 +26,7 @@ jobs:
           - make demo shop screenshots
           - make upgrade-test
           - make package-test
+          - make servers-test
           - make kube-test
           - make monitoring-test
           - make image

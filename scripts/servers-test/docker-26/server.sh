@@ -1,0 +1,28 @@
+# shellcheck shell=bash
+# A Docker host with the default network, and NetGuard from the package.
+# shellcheck source=scripts/servers-test/docker-26/containers.sh
+. /test/docker-26/containers.sh
+
+set_up() {
+    systemctl disable --quiet --now nginx caddy ssh dovecot postfix
+    add_user
+    make_image
+    start_containers
+}
+
+allow_reading() { netguard services --allow-reading; }
+
+remedy() {
+    case $1:$2 in
+    *'give its network IPv6'*)
+        echo '{"ipv6": true, "fixed-cidr-v6": "fd00:d0c::/64", "experimental": true, "ip6tables": true}' >/etc/docker/daemon.json
+        ;;
+    *'sudo netguard services --allow-reading'* | *'to the volumes of NetGuard'*) allow_reading "$2" ;;
+    traefik:*--accesslog.format=json*) run_traefik traefik 8009 --accesslog.format=json ;;
+    caddy:*'to each site in the Caddyfile'*) run_caddy caddy 8011 log ;;
+    journald:*'--log-driver local'*) run_nginx journald nginx 'access_log /dev/stdout;' -p 8003:443 --log-driver local ;;
+    *) fail "the remedy for $1 is unknown: $2" ;;
+    esac
+}
+
+after_remedies() { systemctl restart docker; }
