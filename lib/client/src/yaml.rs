@@ -6,6 +6,7 @@
 //! Serde's `flatten`, `tag` and `untagged` hide the types of settings, which then get neither. Where one key selects the other keys of
 //! its section, as `to` does for an output, declare it as a field whose type is a plain enum with the settings of each kind.
 
+mod dotted_keys;
 mod forms;
 mod mismatch;
 mod setting_line;

@@ -1,6 +1,7 @@
 //! Parses a strict subset of YAML: one document, without anchors, aliases, or keys that occur twice in one mapping.
 
 use super::{
+    dotted_keys,
     forms::Reader,
     setting_line::{block_text_column, key_on},
     tree,
@@ -26,8 +27,8 @@ pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Fault> {
     // Editors on Windows put a byte order mark at the start, which has no meaning in UTF-8.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let shape = parse_shape(text)?;
-    let root = tree::build(text, &shape, None).map_err(|error| to_fault(&error, text))?;
-    T::deserialize(Reader::new(&root)).map_err(|mismatch| {
+    let mut root = tree::build(text, &shape, None).map_err(|error| to_fault(&error, text))?;
+    dotted_keys::expand(&mut root).and_then(|()| T::deserialize(Reader::new(&root))).map_err(|mismatch| {
         match tree::build(text, &shape, Some((mismatch.position.unwrap_or(0), &mismatch.message))) {
             Err(error) => to_fault(&error, text),
             Ok(_) => Fault { line: None, problem: mismatch.message },

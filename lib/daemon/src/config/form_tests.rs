@@ -90,3 +90,19 @@ fn anchors_are_found_after_a_text_of_several_lines() {
     let error = read("inner:\n- user: |\n    'a\n  hosts: &a [b]\n").unwrap_err();
     assert!(error.starts_with("a.yaml:4: anchors"), "{error}");
 }
+
+#[test]
+fn a_setting_can_be_pasted_as_messages_name_it() {
+    let nested = read("headers: {a: x, b: y}").unwrap();
+    for text in [
+        "headers.a: x\nheaders.b: y",
+        "headers.b: y\nheaders:\n  a: x",
+        "headers:\nheaders.a: x\nheaders.b: y",
+    ] {
+        assert_eq!(read(text).as_ref(), Ok(&nested), "{text}");
+    }
+    for (text, why) in [("headers: {a: x}\nheaders.a: y", "duplicate"), ("port: 1\ninner.prot: 1", "prot")] {
+        let error = read(text).unwrap_err();
+        assert!(error.starts_with("a.yaml:2: ") && error.contains(why), "{error}");
+    }
+}

@@ -173,9 +173,7 @@ fn is_named(log: &LogContents, paths: &[&str]) -> bool {
 }
 
 pub(super) fn not_read(log: String, why: String, how: &str, name: &str) -> LogStatus {
-    let remedy = shortened(format!(
-        "{how}; or accept this with `logs.accept_unprotected: [{name}]`, written as nested YAML"
-    ));
+    let remedy = shortened(format!("{how}; or accept this with `logs.accept_unprotected: [{name}]`"));
     LogStatus { state: LogState::NotRead, log, why: shortened(why), remedy }
 }
 
