@@ -112,6 +112,8 @@ mod ledger_snapshot;
 mod line_addresses;
 #[path = "../fuzz_targets/lists.rs"]
 mod lists;
+#[path = "../fuzz_targets/local_driver.rs"]
+mod local_driver;
 #[path = "../fuzz_targets/locations.rs"]
 mod locations;
 #[path = "../fuzz_targets/log_expression.rs"]
@@ -243,6 +245,7 @@ const TARGETS: &[Target] = &[
     ("ledger_snapshot", ledger_snapshot::run),
     ("line_addresses", line_addresses::run),
     ("lists", lists::run),
+    ("local_driver", local_driver::run),
     ("locations", locations::run),
     ("log_expression", log_expression::run),
     ("log_pack", log_pack::run),

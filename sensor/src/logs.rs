@@ -55,7 +55,7 @@ pub use saved::{Outcome, SavedLine, SavedLog, Visit};
 pub use self_test::check_files;
 pub use source::{
     ExportParser, InvalidExport, InvalidFrame, InvalidMessage, JournalEntry, LineSink, MAX_MESSAGE_BYTES,
-    MessageEnd, Stopped, SyslogFrames, count_forward_lines,
+    MessageEnd, Stopped, SyslogFrames, count_forward_lines, take_local_records,
 };
 pub use understanding::{NotUnderstood, pattern};
 pub use witness::{Connection, Witness};

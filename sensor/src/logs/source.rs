@@ -12,6 +12,7 @@ mod senders;
 pub(super) mod syslog;
 mod user;
 
+pub use file::frames::take_records as take_local_records;
 pub use forward::{InvalidMessage, MAX_MESSAGE_BYTES, MessageEnd, count_forward_lines};
 pub use journal::{ExportParser, InvalidExport, JournalEntry};
 pub use syslog::{InvalidFrame, SyslogFrames};

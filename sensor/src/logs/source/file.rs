@@ -5,7 +5,7 @@
 mod access;
 pub(in crate::logs) mod directories;
 mod found_file;
-mod frames;
+pub(super) mod frames;
 mod lines;
 mod log_reader;
 mod open_file;

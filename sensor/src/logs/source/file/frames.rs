@@ -26,7 +26,7 @@ struct Fragment {
 const DAMAGED: &[u8] = b"damaged";
 
 /// Removes the complete entries from the bytes, and returns them as records of CRI, which have the same fields.
-pub(super) fn take_records(bytes: &mut Vec<u8>) -> Vec<Vec<u8>> {
+pub fn take_records(bytes: &mut Vec<u8>) -> Vec<Vec<u8>> {
     let mut records = Vec::new();
     let mut rest = bytes.as_slice();
     while let Some((head, body)) = rest.split_first_chunk::<4>() {
