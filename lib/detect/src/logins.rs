@@ -20,7 +20,7 @@ pub use evidence::LoginEvidence;
 pub use refusals::Refusals;
 pub use service::LoginService;
 pub use websites::WebRefusal;
-pub(crate) use websites::is_remote_call;
+pub(crate) use websites::{is_remote_call, refusing_service};
 
 use crate::{
     lanes::LaneTable,

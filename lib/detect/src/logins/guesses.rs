@@ -128,7 +128,7 @@ impl Client {
         self.guesses_in_a_row = self.guesses_in_a_row.saturating_add(guess.is_some().into());
         // Access logs do not show accepted logins, so nothing would withdraw a website.
         let is_first_refusal = !self.was_accepted
-            && event.service != LoginService::Web
+            && !matches!(event.service, LoginService::Web | LoginService::WebForm)
             && self.refusal_reported.is_none_or(|reported| event.at.since(reported) >= DAY);
         if is_first_refusal {
             (self.refusal_reported, self.is_reported) = (Some(event.at), true);

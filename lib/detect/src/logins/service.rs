@@ -12,6 +12,8 @@ pub enum LoginService {
     /// SIP and MQTT.
     Devices,
     Web,
+    /// A form of a website that programs do not use.
+    WebForm,
 }
 
 /// The usual clients of a service, which decide how it looks if they repeat a hidden password.
@@ -19,7 +21,7 @@ pub enum LoginService {
 pub(super) enum Clients {
     /// Shells and desktops: people give up, and jobs follow a timer.
     Interactive,
-    /// Mail and files: phones retry at any time, but not every minute.
+    /// Mail, files and forms: phones and monitors retry at any time, but not every minute.
     Polling,
     /// Websites: also programs on a timer of seconds.
     Web,
@@ -34,6 +36,7 @@ impl LoginService {
             Self::Account(service) if !service.is_database() => Clients::Polling,
             Self::Account(_) | Self::Devices => Clients::Programs,
             Self::Web => Clients::Web,
+            Self::WebForm => Clients::Polling,
         }
     }
 
@@ -43,13 +46,13 @@ impl LoginService {
         match self {
             Self::Ssh => Some(Realm::Ssh),
             Self::Account(service) => Some(service.into()),
-            Self::Terminal | Self::Devices | Self::Web => None,
+            Self::Terminal | Self::Devices | Self::Web | Self::WebForm => None,
         }
     }
 
     /// Whether its log makes users and counts for the strict thresholds. Clients can write into those of websites and databases.
     #[must_use]
     pub fn is_strict(self) -> bool {
-        self == Self::Ssh || self.clients() == Clients::Polling
+        self == Self::Ssh || matches!(self, Self::Account(service) if !service.is_database())
     }
 }

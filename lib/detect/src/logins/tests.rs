@@ -139,3 +139,10 @@ fn a_forgotten_user_returns_by_a_new_login_and_not_by_an_old_line() {
     });
     assert_eq!(users, [0, 0, 1]);
 }
+
+#[test]
+fn a_steady_guesser_at_a_form_counts_and_a_monitor_with_an_old_password_does_not() {
+    let found = |pause| guesses(&mut LoginHistory::new(1), LoginService::WebForm, &[pause], 1);
+    assert!(found(21) > 10, "{}", found(21));
+    assert_eq!([120, 300].map(found), [0, 0]);
+}

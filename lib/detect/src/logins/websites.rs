@@ -5,7 +5,7 @@ mod login_answers;
 mod payloads;
 mod refused_users;
 
-pub(crate) use login_answers::is_remote_call;
+pub(crate) use login_answers::{is_remote_call, refusing_service};
 pub use payloads::WebRefusal;
 
 use super::LoginHistory;

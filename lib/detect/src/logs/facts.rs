@@ -11,7 +11,10 @@ pub use login_pages::is_login_page;
 
 use super::{KnownLine, LoggedRequest, Login, LoginMethod, Trust};
 use crate::{
-    logins::{AccountName, Credential, FORGIVEN_PASSWORDS, SharedLogins, is_remote_call},
+    logins::{
+        AccountName, Credential, FORGIVEN_PASSWORDS, LoginService, SharedLogins, is_remote_call,
+        refusing_service,
+    },
     web::{AnsweredRequest, AttackDetector, HttpRequest},
 };
 use login_attempts::LoginAttempts;
@@ -74,7 +77,11 @@ impl LogFacts {
                 // Applications can write their own lines to error logs, so these lines prove nothing.
                 found.extend((as_logins > 0).then(|| LogFact {
                     most: Trust::Limited,
-                    ..LogFact::new(login.source, context.at, LogFinding::RefusedRequest { as_logins })
+                    ..LogFact::new(
+                        login.source,
+                        context.at,
+                        LogFinding::RefusedRequest { as_logins, service: LoginService::Web },
+                    )
                 }));
             }
             KnownLine::RefusedLogin(login @ Login { method: LoginMethod::Account(service), .. }) => {
@@ -147,7 +154,10 @@ impl LogFacts {
         }
         found.extend(rules.into_iter().map(|rule| fact(LogFinding::Rule { rule, page })));
         let most = if is_remote_call(request) { Trust::Shown } else { Trust::Proven };
-        let refusal = |as_logins| LogFact { most, ..fact(LogFinding::RefusedRequest { as_logins }) };
+        let refusal = |as_logins| LogFact {
+            most,
+            ..fact(LogFinding::RefusedRequest { as_logins, service: refusing_service(request) })
+        };
         found.extend(refused.map(refusal));
     }
 

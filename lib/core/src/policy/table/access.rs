@@ -168,7 +168,7 @@ pub(super) const ROWS: &[KindRow] = &[
         description: "Patient guessing, in packets and logs: the number of guesses that the slow threshold allows in \
                 half an hour, within a day. Where passwords are hidden, refusals of one account count if the \
                 source never logged in to it: at SSH, RDP, VNC and Telnet unless they follow a timer, and \
-                there and at mail and FTP beyond 32 an hour. At websites both must hold.",
+                there and at mail and FTP beyond 32 an hour. At websites both must hold, except at known forms.",
         ..GUESSES
     },
     KindRow {

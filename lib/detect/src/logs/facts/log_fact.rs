@@ -2,7 +2,7 @@
 
 use super::{IpAddr, Timestamp, Trust};
 use crate::{
-    logins::{AccountName, Credential},
+    logins::{AccountName, Credential, LoginService},
     web::path_of,
 };
 use netguard_core::{
@@ -46,7 +46,7 @@ pub enum LogFinding {
     },
     /// A login to a website was refused. Logs do not show whether the credentials were different each time. So ten
     /// refusals count as six logins, and `as_logins` is the number of logins that this refusal completes.
-    RefusedRequest { as_logins: u8 },
+    RefusedRequest { as_logins: u8, service: LoginService },
     /// A request with attacks, and digests of its page and of the whole request.
     Attacks { attacks: AttackSet, page: u64, request: u64 },
     /// A request that matches a rule of a pack.
@@ -142,7 +142,7 @@ impl LogFact {
                 script.into_iter().for_each(|it| record.count_object(Fact::MissingScript, it));
             }
             LogFinding::RefusedLogin { .. } => add_logins_without_proof(record, count, trust),
-            LogFinding::RefusedRequest { as_logins } => {
+            LogFinding::RefusedRequest { as_logins, .. } => {
                 add_logins_without_proof(record, as_logins.into(), trust);
             }
         }
