@@ -30,7 +30,9 @@ $(script postinst)
 %preun
 [ "\$1" -eq 0 ] || exit 0
 set -- remove
-$(script prerm)
+# The plugin "unshare" of rpm runs this script in a network namespace of its own, where there are no rules to remove.
+on_host() { if [ -d /run/systemd/system ] && command -v nsenter >/dev/null; then nsenter --target 1 --net "\$@"; else "\$@"; fi; }
+$(script prerm | sed -E 's/netguard(-responder uninstall| proxy-config)/on_host &/')
 # rpm has no purge, at which the Debian package disables its units.
 rm -f /etc/systemd/system/*.wants/netguard.service /etc/systemd/system/*.wants/netguard-*.service
 
