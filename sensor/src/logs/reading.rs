@@ -101,6 +101,7 @@ impl LogReading {
         let (metrics, stop_engine) = (metrics.clone(), Arc::new(Notify::new()));
         let stop = stop_engine.clone();
         let engine = thread::Builder::new().name(format!("logs-{ENGINE}")).spawn(move || {
+            settings.witness.started_at.get_or_init(now);
             settings.witness.add_open_connections(now());
             let mut run = || runtime.block_on(LogEngine::new(settings.clone()).run(&mut lines, &stop));
             // The lines that caused the panic are lost. Judging them again would cause another one.

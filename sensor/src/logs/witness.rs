@@ -80,6 +80,8 @@ pub struct Witness {
     ssh_ports: Table,
     /// The addresses of this host, in the order in which they were first seen.
     addresses: [OnceLock<IpAddr>; MAX_ADDRESSES],
+    /// When the sensor began to see packets.
+    pub(super) started_at: OnceLock<Timestamp>,
     /// Keyed, so that an attacker cannot choose sources that share places.
     hasher: RandomState,
     proxies: Arc<KnownProxies>,
@@ -193,6 +195,7 @@ impl Witness {
             attacks: Table::new(ATTACKS),
             ssh_ports: Table::new(ssh_ports::PLACES),
             addresses: Default::default(),
+            started_at: OnceLock::new(),
             hasher: RandomState::default(),
             services: ServiceClients::new(),
             proxies,
@@ -250,6 +253,11 @@ impl Witness {
         if WEB_PORTS.contains(&flow.destination_port) && sent > received.saturating_mul(UNPROVEN_FACTOR) {
             self.remember_source(flow.source, at);
         }
+    }
+
+    /// Whether it can have seen the connection of a line with this time.
+    pub(super) fn was_watching(&self, at: Timestamp) -> bool {
+        self.started_at.get().is_none_or(|started| at.as_secs() >= started.as_secs())
     }
 
     /// Records the clients whose connections are open already. Proxies and browsers keep theirs for long, and packets

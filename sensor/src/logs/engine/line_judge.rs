@@ -368,6 +368,7 @@ impl LineJudge {
             && self.has_packets
             && log.container().is_none_or(|container| self.client_port(container, request.source).is_none())
             && line.read_at.since(at.timestamp()) < NEW_FOR
+            && self.witness.was_watching(at.timestamp())
             && self.proxies.count_source(log, request.source, line.read_at)
         {
             self.unconnected.add((log.clone(), request.source), 0, Instant::now());

@@ -11,6 +11,9 @@ use netguard_core::time::Timestamp;
 const ACCESS_LOGGER: &[u8] = b"http.log.access";
 
 pub(in crate::logs) fn read(line: &[u8]) -> Option<KnownLine<'_>> {
+    if is_of_start(line) {
+        return Some(KnownLine::Other);
+    }
     let (logger, entry) = if line.starts_with(b"{") {
         json::member(line, b"msg")?;
         (json::member(line, b"logger").unwrap_or_default(), line)
@@ -39,6 +42,13 @@ pub(in crate::logs) fn read(line: &[u8]) -> Option<KnownLine<'_>> {
         request.user = UNNAMED_USER.into();
     }
     Some(KnownLine::Request(request))
+}
+
+/// Whether it is a variable of `caddy run --environ`, which the usual unit runs, or the error that ends a start.
+fn is_of_start(line: &[u8]) -> bool {
+    let after_name = line.iter().find(|byte| !byte.is_ascii_alphanumeric() && !b"._".contains(byte));
+    // The format logfmt begins with the time.
+    after_name == Some(&b'=') && !line.starts_with(b"ts=") || line.starts_with(b"Error: ")
 }
 
 /// Whether a request had credentials, and its response demands a password. Caddy names only users that it accepted.

@@ -169,3 +169,11 @@ fn images_of_web_servers_are_understood_from_their_start() {
     ];
     assert_eq!(read(Program::Nginx, &log.join("\n")), ["198.51.100.7 / 200", "?"]);
 }
+
+#[test]
+fn the_start_of_caddy_is_no_other_format() {
+    assert_eq!(
+        read(Program::Caddy, "caddy.HomeDir=/var/lib/caddy\nLANG=C.UTF-8\nError: loading config"),
+        [""; 0]
+    );
+}
