@@ -11,7 +11,8 @@ use tonic_prost_build::manual;
 const CODEC: &str = "crate::grpc::codec::SmallBuffers";
 
 /// Messages that the types of `src/json` contain as they are, so that the names of their fields must stay.
-const SHOWN_AS_JSON: [&str; 17] = [
+const SHOWN_AS_JSON: [&str; 18] = [
+    "WebsiteConnection",
     "AccessOverview",
     "ListOverview",
     "RuleOverview",

@@ -10,7 +10,7 @@ declare -A package_of=(
     [tshark]=tshark [gzip]=gzip [xz]=xz-utils [zstd]=zstd [bzip2]=bzip2 [lz4]=lz4
     [crowdsec-firewall-bouncer]=crowdsec-firewall-bouncer [crowdsec-custom-bouncer]=crowdsec-custom-bouncer
     [fail2ban-server]=fail2ban [nginx]=nginx-light [caddy]=caddy
-    [haproxy]=haproxy [curl]=curl [logrotate]=logrotate [redis-server]=redis-server
+    [apache2]=apache2-bin [haproxy]=haproxy [curl]=curl [logrotate]=logrotate [redis-server]=redis-server
     [iodine]=iodine [dns2tcpc]=dns2tcp [slowhttptest]=slowhttptest [arpspoof]=dsniff [sqlmap]=sqlmap [wapiti]=wapiti
     [git]=git [ssh-copy-id]=openssh-client [rsync]=rsync [rclone]=rclone [wrk]=wrk [dnsperf]=dnsperf [dnsmasq]=dnsmasq-base
     [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients [kamailio]=kamailio [sipsak]=sipsak
@@ -24,6 +24,7 @@ if [ $# -eq 0 ]; then
     # The Lua module of nginx has no command to look for, nor has the JSON library that bouncers use there.
     [ -e /usr/lib/nginx/modules/ngx_http_lua_module.so ] || missing+=(libnginx-mod-http-lua)
     [ -e /usr/share/lua/5.1/cjson ] || missing+=(lua-cjson)
+    [ -e /usr/share/lua/5.1/socket.lua ] || missing+=(lua-socket)
 fi
 for tool in "$@"; do
     PATH="$PATH:/usr/sbin:/sbin" command -v "$tool" >/dev/null || missing+=("${package_of[$tool]}")

@@ -12,6 +12,7 @@ builds() { [[ " ${parts[*]} " == *" $1 "* ]]; }
 if [ -n "$(git status --porcelain)" ]; then
     echo "WARNING: there are uncommitted changes, so this build cannot be reproduced" >&2
 fi
+scripts/renew-lists.sh --check || echo "WARNING: this release has old lists of CDNs and crawlers" >&2
 version=$(sed -n '/^\[workspace.package\]/,/^\[/s/^version = "\(.*\)"/\1/p' Cargo.toml)
 architecture=$(dpkg --print-architecture)
 dist=$PWD/target/dist

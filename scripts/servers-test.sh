@@ -77,6 +77,7 @@ test_server() {
     attack
     [ ! -s "$out/shared/passed" ] || fail "attackers pass after the reboot: $(cat "$out/shared/passed")"
     on_server check_services >/dev/null
+    on_server check_last
     stop
     rm -rf --one-file-system "$out/$name/disk"
 }

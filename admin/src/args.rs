@@ -20,7 +20,8 @@ mod people;
 mod rules;
 mod suspects;
 
-pub(crate) use access::AccessCommand;
+pub use access::ProxyConfigArgs;
+pub(crate) use access::{AccessCommand, NginxForm};
 pub(crate) use alerts::{AlertCommand, SilenceArgs};
 pub(crate) use audit::AuditCommand;
 pub(crate) use authorities::AuthorityCommand;
@@ -305,19 +306,9 @@ pub enum Command {
         #[command(subcommand)]
         command: Option<AccessCommand>,
     },
-    /// Print the lines that connect a reverse proxy to NetGuard
+    /// Connect a web server or reverse proxy to NetGuard, or print the lines that do
     #[command(after_help = "Example:\n  netguard-admin proxy-config nginx")]
-    ProxyConfig {
-        /// nginx, caddy, traefik or haproxy
-        #[arg(value_parser = access::parse_proxy)]
-        proxy: netguard_access::Proxy,
-        /// Where the responder listens, as in its `forward_auth.listen`
-        #[arg(long, default_value = netguard_access::Proxy::USUAL_RESPONDER, value_name = "HOST:PORT")]
-        responder: String,
-        /// The main file of nginx, which is checked for directives with which the lines are not safe
-        #[arg(long, default_value = netguard_access::nginx::USUAL_FILE, value_name = "FILE")]
-        nginx_config: PathBuf,
-    },
+    ProxyConfig(ProxyConfigArgs),
     /// List your own hosts that show signs of a compromise, the most suspect first
     #[command(after_help = "Examples:\n  netguard-admin suspects\n  netguard-admin suspects --host web-2")]
     Suspects {

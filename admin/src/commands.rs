@@ -37,6 +37,7 @@ mod outputs;
 mod people;
 mod policy;
 mod preview;
+mod proxy_config;
 mod quality;
 mod registry;
 mod relays;
@@ -153,9 +154,7 @@ pub(crate) async fn execute(
             allowlist::execute(command.unwrap_or(AllowlistCommand::List), cluster, output).await
         }
         Command::Access { command } => access::execute(command, cluster, output).await,
-        Command::ProxyConfig { proxy, responder, nginx_config } => {
-            access::proxy_config(proxy, &responder, &nginx_config, cluster, output).await
-        }
+        Command::ProxyConfig(args) => proxy_config::print(&args, cluster, output).await,
         Command::Suspects { host, command } => {
             suspects::execute(host.unwrap_or_default(), command, cluster, output).await
         }

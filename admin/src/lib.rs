@@ -12,7 +12,7 @@ mod output;
 mod target;
 mod trace_url;
 
-pub use args::{Cli, EVERYDAY_COMMANDS, with_groups};
+pub use args::{Cli, EVERYDAY_COMMANDS, ProxyConfigArgs, with_groups};
 pub use commands::services::describe_services;
 pub use netguard_client::failure::{Failure, failure_from_status as refused_by};
 pub use output::table;
@@ -89,6 +89,15 @@ impl Cli {
         self.connection.identity.as_ref().is_some_and(|directory| directory.join("key.pem").exists())
     }
 
+    /// Returns the options of a `proxy-config` that changes this host, which `netguard` carries out itself.
+    #[must_use]
+    pub const fn proxy_change(&self) -> Option<&ProxyConfigArgs> {
+        match &self.command {
+            args::Command::ProxyConfig(args) if args.install || args.remove => Some(args),
+            _ => None,
+        }
+    }
+
     /// Returns whether the command is to be carried out, and its result printed for people.
     #[must_use]
     pub fn is_plain(&self) -> bool {
@@ -113,6 +122,11 @@ async fn execute_parsed(
     err: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
     crypto::install();
+    if cli.proxy_change().is_some() {
+        return Err(Failure::usage(
+            "run --install and --remove as `sudo netguard proxy-config …` on the host of the web server, without -o and --preview",
+        ));
+    }
     let mut output =
         output::Output::new(cli.connection.output, out, err).with_preview(cli.connection.preview);
     if let args::Command::Completions { shell } = cli.command {

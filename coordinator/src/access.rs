@@ -2,10 +2,11 @@
 //!
 //! Invariant: all that the leader has done is in the ledger, so the next one continues where it stopped.
 
-mod conditions;
+pub(crate) mod conditions;
 pub(crate) mod names;
 pub(crate) mod ranges;
 pub(crate) mod trials;
+pub(crate) mod websites;
 
 use crate::{
     enforcement::agents::{Agents, ComponentCondition},
@@ -41,12 +42,15 @@ async fn follow_policy(consensus: &Consensus, agents: &Agents, mut lookup: range
         let mut found = lookup.update(consensus).await;
         let ledger = consensus.ledger();
         found.extend(conditions::of_ledger(&ledger));
-        if !ledger.policy().access.is_empty() || !ledger.policy().sites.is_empty() {
+        if !ledger.policy().access.is_empty()
+            || !ledger.policy().sites.is_empty()
+            || websites::has_foreign_front(&ledger)
+        {
             let fleet = agents.fleet(consensus).await;
             for command in trials::advance(&ledger, &fleet) {
                 commit(consensus, command).await;
             }
-            found.extend(conditions::of_fleet(ledger.policy(), &fleet));
+            found.extend(conditions::of_fleet(&ledger, &fleet));
         }
         // What ends within a second, such as addresses on their way to a host, needs nobody.
         let before = std::mem::replace(&mut earlier, found.iter().map(|(name, _)| name.clone()).collect());

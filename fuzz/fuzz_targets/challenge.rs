@@ -9,7 +9,7 @@ fuzz_target!(|input: &[u8]| {
     let text = String::from_utf8_lossy(input);
     let mut lines = text.lines();
     let [cookies, host, method, target, agent, accept] = [(); 6].map(|()| lines.next().unwrap_or_default());
-    let request = Request { host, method, target, agent, accept, cookies };
+    let request = Request { host, method, target, agent, accept, languages: accept, cookies };
     let mut gate = Gate::new(1);
     gate.configure([("*.example.org".to_owned(), Site::default())].into(), &["key"]);
     let (client, now) = ([192, 0, 2, 1].into(), Timestamp::from_secs(1_000));

@@ -2,8 +2,10 @@
 
 mod challenge;
 mod cost;
+mod hooks;
 mod lists;
 mod names;
+mod pages;
 mod rules;
 mod scene;
 
@@ -37,6 +39,8 @@ pub struct AccessArgs {
 enum Trial {
     Rules,
     Challenge,
+    Pages,
+    Hooks,
     Lists,
     Names,
     Cost,
@@ -55,6 +59,8 @@ pub async fn run(args: &AccessArgs) -> anyhow::Result<ExitCode> {
             let (name, result) = match trial {
                 Trial::Rules => ("rules", rules::run(&mut scene).await),
                 Trial::Challenge => ("challenge", challenge::run(&mut scene, args.seconds).await),
+                Trial::Pages => ("pages", pages::run(&scene).await),
+                Trial::Hooks => ("hooks", hooks::run(&scene).await),
                 Trial::Lists => ("lists", lists::run(&scene).await),
                 Trial::Names => ("names", names::run(&mut scene).await),
                 Trial::Cost => ("cost", cost::run(&scene).await),

@@ -90,6 +90,8 @@ impl Access {
                 .iter()
                 .filter_map(|(name, json)| Some((name.clone(), serde_json::from_str(json).ok()?)));
             forward_auth.web().gate().configure(sites.collect(), &settings.keys);
+            let of_rules = self.rules.values().flat_map(|rule| &rule.settings.sites);
+            forward_auth.web().websites().set_policy(settings.sites.keys().chain(of_rules), now());
         }
         (self.settings, self.ranges) = (Some(settings), ranges);
         true

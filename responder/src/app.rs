@@ -255,11 +255,12 @@ async fn read_host(
 ) -> Inputs {
     let decoys = DecoySockets::new(&config.decoys.endpoints, &Files::with_root("/"));
     let nginx_file = config.forward_auth.clone().unwrap_or_default().nginx_config;
-    let nginx = (nginx_file.as_os_str() != "off").then(|| NginxCheck::new(nginx_file, forward_auth));
+    let nginx = (nginx_file.as_os_str() != "off").then(|| NginxCheck::new(nginx_file, forward_auth.clone()));
     let mut host = Host::new(config.never_block.clone(), config.coordinators.clone())
         .with_known_coordinators(known_coordinators)
         .with_decoys(decoys.clone())
         .with_nginx(nginx)
+        .with_forward_auth(forward_auth)
         .with_management(config.management.clone());
     let (list, host_view) = watch::channel(host.read().await);
     drain.spawn_until_drain(host.watch(list));

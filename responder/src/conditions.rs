@@ -1,7 +1,7 @@
 //! Conditions on a host that need an operator's attention but do not stop the responder.
 
 use crate::host::SessionsSeen;
-use netguard_access::nginx::Conflict;
+use netguard_access::nginx::{Conflict, Harm};
 use netguard_core::{
     alert::{ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED, Problem},
     escape::{beginning, one_line},
@@ -100,6 +100,9 @@ pub(crate) fn of_host(is_stopped: bool, is_copy: bool) -> impl Iterator<Item = C
 pub(crate) fn nginx_unsafe(conflicts: &[Conflict]) -> Option<Condition> {
     let (first, others) = conflicts.split_first()?;
     let mut what = beginning(&one_line(&first.to_string()), MAX_QUOTED).to_owned();
+    if first.harm <= Harm::RewritesQuery {
+        what += "; or replace the lines by `netguard proxy-config nginx --install`";
+    }
     if !others.is_empty() {
         what +=
             &format!(" (the first of {} conflicts; the next is shown once it is mended)", conflicts.len());

@@ -18,6 +18,7 @@ mod forward;
 mod metrics;
 mod serve;
 mod web;
+mod websites;
 
 pub use answer::{Answer, OpenReason};
 pub use config::{ChallengeBlocked, ForwardAuthConfig, OnError, Tls};

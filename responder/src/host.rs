@@ -14,11 +14,15 @@ pub(crate) mod parse;
 mod sessions;
 
 use crate::{
-    backend::MAX_MANAGEMENT_CONNECTIONS, connections::diag, decoys::DecoySockets, nginx_check::NginxCheck,
+    backend::MAX_MANAGEMENT_CONNECTIONS, clock::now, connections::diag, decoys::DecoySockets,
+    forward_auth::ForwardAuth, nginx_check::NginxCheck,
 };
 pub use management::Management;
 use netguard_client::known_coordinators::KnownCoordinators;
-use netguard_core::net::{NeverBlockEntry, Prefix, canonical};
+use netguard_core::{
+    decision::Ports,
+    net::{NeverBlockEntry, Prefix, canonical},
+};
 use netguard_daemon::{
     host::{DHCP_SERVER, Files, NameCache, TIME_SERVER, resolve_all, servers},
     ticks,
@@ -77,6 +81,7 @@ pub struct Host {
     names: NameCache,
     sessions: Sessions,
     nginx: Option<NginxCheck>,
+    forward_auth: Option<ForwardAuth>,
 }
 
 impl Host {
@@ -94,6 +99,7 @@ impl Host {
             names: NameCache::refreshed_every(RESOLVE_EVERY),
             sessions: Sessions::default(),
             nginx: None,
+            forward_auth: None,
         }
     }
 
@@ -117,6 +123,11 @@ impl Host {
     /// Also checks the configuration of nginx at each reading.
     pub(crate) fn with_nginx(self, nginx: Option<NginxCheck>) -> Self {
         Self { nginx, ..self }
+    }
+
+    /// Also notices when a web server has ended.
+    pub(crate) fn with_forward_auth(self, forward_auth: Option<ForwardAuth>) -> Self {
+        Self { forward_auth, ..self }
     }
 
     async fn check_nginx(&mut self) -> Vec<Condition> {
@@ -161,7 +172,18 @@ impl Host {
             (read_local_state(&files, &decoys), servers(&files, kubernetes_host.as_deref()))
         });
         let (state, servers) = reading.await.unwrap_or_default();
-        let LocalState { protected: local, established, to_root, to_decoys, logins, sessions_seen } = state;
+        let LocalState {
+            protected: local,
+            established,
+            to_root,
+            to_decoys,
+            logins,
+            sessions_seen,
+            web_listeners,
+        } = state;
+        if let Some(forward_auth) = &self.forward_auth {
+            forward_auth.web().websites().set_listeners(web_listeners, now());
+        }
         let servers = self.names.resolve(&servers).await;
         let sessions = self.sessions.update(logins, &to_root, &to_decoys);
 
@@ -241,6 +263,8 @@ struct LocalState {
     /// Those accepted by daemons that run as root.
     to_root: BTreeSet<Connection>,
     to_decoys: BTreeSet<Connection>,
+    /// The inodes of the sockets that listen at web ports for other hosts.
+    web_listeners: BTreeSet<u64>,
     logins: BTreeSet<Login>,
     sessions_seen: SessionsSeen,
 }
@@ -282,6 +306,10 @@ fn read_local_state(files: &Files, decoys: &DecoySockets) -> LocalState {
     let to_decoys = with(TcpState::Established).filter(|socket| decoys.contains(socket.local, socket.user));
     LocalState {
         protected: found,
+        web_listeners: with(TcpState::Listening)
+            .filter(|it| Ports::Web.contains(it.local.port()) && !it.local.ip().is_loopback())
+            .map(|it| it.inode)
+            .collect(),
         to_decoys: to_decoys.map(|socket| socket.connection).collect(),
         established: with(TcpState::Established).map(|socket| socket.connection).collect(),
         to_root: to_root.filter(|connection| listening.contains(&connection.local_port)).collect(),

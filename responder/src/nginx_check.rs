@@ -1,6 +1,7 @@
 //! Reports directives of nginx with which NetGuard's lines are not safe.
 
 use crate::{
+    clock::now,
     conditions::{nginx_unchecked, nginx_unsafe},
     forward_auth::ForwardAuth,
 };
@@ -27,12 +28,19 @@ impl NginxCheck {
     /// Returns the present conditions. It reads files, and so blocks the thread.
     pub(crate) fn conditions(&mut self) -> Vec<Condition> {
         self.configuration.take_if(|known| known.has_changed());
-        let configuration = self.configuration.get_or_insert_with(|| Configuration::read(&self.file));
-        self.was_connected |= configuration.is_connected();
+        let configuration = self.configuration.get_or_insert_with(|| {
+            let configuration = Configuration::read(&self.file);
+            if let Some(answers) = &self.answers {
+                let servers = configuration.servers();
+                answers.web().websites().set_nginx(servers, now());
+            }
+            configuration
+        });
+        self.was_connected |= configuration.has_auth_request();
         let has_queried = self.answers.as_ref().is_some_and(ForwardAuth::was_queried_by_nginx);
         let may_query = self.answers.is_some() && self.file.try_exists().unwrap_or(true);
         let unchecked = match configuration.failure() {
-            Some(why) if has_queried || may_query || configuration.is_connected() => {
+            Some(why) if has_queried || may_query || configuration.has_auth_request() => {
                 Some(nginx_unchecked(why))
             }
             None if has_queried && !self.was_connected => Some(nginx_unchecked(&format!(
@@ -41,7 +49,9 @@ impl NginxCheck {
             ))),
             _ => None,
         };
-        nginx_unsafe(&configuration.conflicts(Lines::Installed)).into_iter().chain(unchecked).collect()
+        let mut conflicts = configuration.conflicts(Lines::Installed);
+        conflicts.retain(|conflict| conflict.harm.is_serious());
+        nginx_unsafe(&conflicts).into_iter().chain(unchecked).collect()
     }
 }
 

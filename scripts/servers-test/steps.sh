@@ -69,6 +69,30 @@ apply_remedies() {
     wait_for_netguard
 }
 
+# Prints the status that a blocked visitor gets through a CDN, for which this server stands in: through_cdn PORT.
+through_cdn() { curl -sko /dev/null -w '%{response_code}' -H 'X-Forwarded-For: 203.0.113.66' "https://192.0.2.1:$1/"; }
+
+# connect_website PORT COMMAND…: a CDN is a problem until the command has connected the web server.
+connect_website() {
+    netguard policy set 'trusted.fronts=[192.0.2.0/30]' >/dev/null
+    netguard block 203.0.113.66 --for 1h >/dev/null
+    eventually prints 'proxy-config nginx --install' netguard status
+    prints '^(200|301)' through_cdn "$1" || fail "the site does not work"
+    "${@:2}" || fail "${*:2}"
+    eventually prints 403 through_cdn "$1"
+    eventually prints 'no problems' netguard status
+}
+
+# The web server has to start without NetGuard: remove_netguard UNIT.
+remove_netguard() {
+    eventually prints 403 through_cdn 443
+    apt-get purge netguard >/dev/null
+    [ -z "$(find /etc -name 'netguard-hook.*')" ] || fail "the hook is left"
+    systemctl restart "$1"
+    prints '^(200|301)' through_cdn 443 || fail "the site does not work without NetGuard"
+}
+
+check_last() { :; }
 after_remedies() { :; }
 check_more() { :; }
 test_services() { netguard services --test --site shop.example; }

@@ -4,7 +4,9 @@
 //! interruption.
 
 mod address;
+mod any_certificate;
 mod health;
+pub(crate) mod hook;
 mod host;
 mod init;
 mod join;

@@ -1,6 +1,9 @@
 //! Gives `netguard` the commands of `netguard-admin`, so that people need to know only one program.
 
-use crate::{cli::Cli, fleet::Place};
+use crate::{
+    cli::Cli,
+    fleet::{Place, hook},
+};
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use netguard_admin::{EVERYDAY_COMMANDS, Failure, with_groups};
 use netguard_client::program_names::for_netguard;
@@ -86,6 +89,9 @@ pub(crate) async fn run(arguments: Vec<OsString>) -> ExitCode {
         Err(error) => return netguard_admin::report_usage(&error, &mut stdout(), &mut stderr()).into(),
     };
     let (place, request) = (Place { data_dir: cli.connection.data_dir.clone() }, local_request(&matches));
+    if let Some(args) = cli.proxy_change().filter(|_| cli.is_plain()) {
+        return netguard_daemon::program::report("netguard", hook::change(args, &place).await);
+    }
     let is_local =
         matches.subcommand().is_some_and(|(_, options)| is_set(options, LOCAL) || is_set(options, UNDO));
     let Some(request) = request.filter(|_| cli.is_plain()) else {

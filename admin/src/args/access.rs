@@ -1,7 +1,8 @@
 //! The commands about access rules and reverse proxies.
 
-use clap::Subcommand;
+use clap::{Args, Subcommand, ValueEnum};
 use netguard_access::Proxy;
+use std::path::PathBuf;
 
 #[derive(Debug, Subcommand)]
 pub enum AccessCommand {
@@ -13,9 +14,39 @@ pub enum AccessCommand {
     },
 }
 
-pub(super) fn parse_proxy(text: &str) -> Result<Proxy, String> {
+#[derive(Debug, Clone, Args)]
+pub struct ProxyConfigArgs {
+    /// nginx, apache, caddy, traefik or haproxy
+    #[arg(value_parser = parse_proxy)]
+    pub proxy: Proxy,
+    /// How nginx queries NetGuard [default: lua if nginx loads that module]
+    #[arg(long, value_enum)]
+    pub form: Option<NginxForm>,
+    /// Where the responder listens, as in its `forward_auth.listen`
+    #[arg(long, default_value = Proxy::USUAL_RESPONDER, value_name = "HOST:PORT")]
+    pub responder: String,
+    /// The main file of nginx, which is checked for directives with which the lines are not safe
+    #[arg(long, default_value = netguard_access::nginx::USUAL_FILE, value_name = "FILE")]
+    pub nginx_config: PathBuf,
+    /// Connect this host's nginx or Apache: write one file, test, reload and check it, or take all back. Only with `sudo netguard`
+    #[arg(long, conflicts_with_all = ["remove", "form", "responder"])]
+    pub install: bool,
+    /// Undo --install
+    #[arg(long)]
+    pub remove: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum NginxForm {
+    Lua,
+    #[value(alias = "auth_request")]
+    AuthRequest,
+}
+
+fn parse_proxy(text: &str) -> Result<Proxy, &'static str> {
+    let name = if matches!(text, "apache2" | "httpd") { "apache" } else { text };
     Proxy::ALL
         .into_iter()
-        .find(|it| it.name().eq_ignore_ascii_case(text))
-        .ok_or_else(|| format!("it is one of {}", Proxy::ALL.map(Proxy::name).join(", ")))
+        .find(|it| it.name().eq_ignore_ascii_case(name))
+        .ok_or("it is one of nginx, apache, caddy, traefik and haproxy")
 }

@@ -65,6 +65,9 @@ pub struct FeedName {
 pub struct FeedTest {
     /// The list; - for standard input
     pub file: PathBuf,
+    /// Read it as `feeds add` does with this action, such as list [default: alert]
+    #[arg(long)]
+    pub action: Option<FeedAction>,
     #[command(flatten)]
     pub reading: Reading,
 }
@@ -75,8 +78,8 @@ pub struct Reading {
     /// text, netset, csv, json, jsonl, iprep, zeek, stix, misp or otx [default: auto]
     #[arg(long)]
     pub format: Option<FeedFormat>,
-    /// The column or field with the entries, by name or number; A,B for several, A..B for ranges [default: recognised]
-    #[arg(long)]
+    /// The column or field with the entries, by name or number; A,B for several, A..B for ranges. As --path also a JSONPath, or a group of a list such as synthetics.prefixes_ipv4 [default: recognised]
+    #[arg(long, alias = "path")]
     pub column: Option<String>,
     /// Take entries in private and test ranges too
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true", value_name = "BOOL")]

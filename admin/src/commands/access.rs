@@ -1,4 +1,4 @@
-//! `access` and `proxy-config`: who may reach ports and websites.
+//! `access`: who may reach ports and websites.
 
 use super::change;
 use crate::{
@@ -7,11 +7,11 @@ use crate::{
     cluster::{Cluster, Retry},
     output::{Output, View, table},
 };
-use netguard_access::{Proxy, nginx};
+use netguard_access::Connection;
 use netguard_core::escape::one_line;
-use netguard_proto::v1::{AcceptRangesRequest, AccessOverview, GetAccessRequest, preview_request::Change};
-use serde::Serialize;
-use std::path::Path;
+use netguard_proto::v1::{
+    AcceptRangesRequest, AccessOverview, GetAccessRequest, WebsiteConnection, preview_request::Change,
+};
 
 pub(super) async fn execute(
     command: Option<AccessCommand>,
@@ -27,7 +27,7 @@ pub(super) async fn execute(
     }
 }
 
-async fn fetch(cluster: &mut Cluster) -> Result<AccessOverview, Failure> {
+pub(super) async fn fetch(cluster: &mut Cluster) -> Result<AccessOverview, Failure> {
     cluster.call(Retry::Safe, async |mut client| client.get_access(GetAccessRequest {}).await).await
 }
 
@@ -73,6 +73,7 @@ impl View for AccessOverview {
                     sites,
                 ),
             ),
+            (!self.websites.is_empty(), websites_table(&self.websites)),
             (lists.len() > 0, table(["LIST", "RANGES", "FROM"], lists)),
             (!self.notes.is_empty(), self.notes.iter().map(|it| one_line(it)).collect::<Vec<_>>().join("\n")),
         ];
@@ -84,61 +85,11 @@ impl View for AccessOverview {
     }
 }
 
-#[derive(Serialize)]
-struct ProxyConfig {
-    snippets: Vec<Snippet>,
-    warnings: Vec<String>,
-}
-
-#[derive(Serialize)]
-struct Snippet {
-    place: String,
-    lines: String,
-}
-
-impl View for ProxyConfig {
-    fn text(&self, _: u64) -> String {
-        self.snippets
-            .iter()
-            .map(|it| format!("### {}\n{}", it.place, it.lines))
-            .collect::<Vec<_>>()
-            .join("\n")
-    }
-}
-
-pub(super) async fn proxy_config(
-    proxy: Proxy,
-    responder: &str,
-    nginx_config: &Path,
-    cluster: &mut Cluster,
-    output: &mut Output<'_>,
-) -> Result<(), Failure> {
-    let snippets = proxy.snippets(responder, &fetch(cluster).await?.fronts);
-    let shown = ProxyConfig {
-        snippets: snippets.into_iter().map(|it| Snippet { place: it.place, lines: it.lines }).collect(),
-        warnings: if proxy == Proxy::Nginx { check_nginx(nginx_config) } else { Vec::new() },
-    };
-    output.show(&shown)?;
-    // They come last, so that they stay on the screen.
-    for warning in &shown.warnings {
-        output.remark(&format!("Warning: {}", one_line(warning)));
-    }
-    Ok(())
-}
-
-/// Returns a warning for each directive with which the lines would not be safe.
-fn check_nginx(file: &Path) -> Vec<String> {
-    let configuration = nginx::Configuration::read(file);
-    let conflicts = configuration.conflicts(nginx::Lines::InEachServer);
-    let unchecked = configuration.failure().map(|why| {
-        format!(
-            "nginx's configuration could not be checked ({why}): name its main file with --nginx-config, or look for \
-             `satisfy any` and `auth_request` in the output of `nginx -T` before you add these lines"
-        )
+/// Returns a table that says for each website whether it checks its visitors with NetGuard.
+pub(super) fn websites_table(websites: &[WebsiteConnection]) -> String {
+    let rows = websites.iter().map(|site| {
+        let name = if site.name == Connection::ANY_SITE { "any" } else { &site.name };
+        [name.to_owned(), site.state.replace('_', " "), site.hosts.join(", ")]
     });
-    conflicts
-        .iter()
-        .map(|conflict| format!("if every `server` gets these lines: {conflict}"))
-        .chain(unchecked)
-        .collect()
+    table(["WEBSITE", "PROXY", "ON"], rows)
 }

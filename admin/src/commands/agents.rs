@@ -279,7 +279,10 @@ pub(super) async fn list(
     let page = listed.page.clone().unwrap_or_default();
     let HostPage { next_page, total, hosts, .. } = &page;
     match listing {
-        Listing::Services => output.show(&Paged { list: Services::from(Hosts::from(listed)), next_page })?,
+        Listing::Services => {
+            let list = super::services::with_websites(Services::from(Hosts::from(listed)), cluster).await;
+            output.show(&Paged { list, next_page })?
+        }
         Listing::Hosts => output.show(&Paged { list: Hosts::from(listed), next_page })?,
         Listing::Agents(Role::Sensor) => output.show(&Paged { list: Sensors::from(listed), next_page })?,
         Listing::Agents(Role::Responder) => {

@@ -15,6 +15,7 @@ use netguard_client::{
     identity::Identity,
     operator::{identity_directory, load_identity},
 };
+use netguard_core::{net::PublishedList, time::Timestamp};
 use netguard_proto::v1::{self, ListAgentsRequest};
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, SystemTime};
@@ -108,6 +109,7 @@ pub(crate) async fn run(
             Err(failure) => found.add(Grade::Fault, "cluster", failure.to_string(), ""),
         }
     }
+    check_lists(Timestamp::from_micros(moment::now()), &mut found);
     host::check(&mut found).await;
     output.show(&found)?;
     match found.faults() {
@@ -116,6 +118,21 @@ pub(crate) async fn run(
             "faults found: {faults}; see the lines marked FAULT for what to do"
         ))),
     }
+}
+
+fn check_lists(now: Timestamp, found: &mut Findings) {
+    let ages =
+        PublishedList::all().filter_map(|list| Some(format!("{} {}", list.name, list.age_in_days(now)?)));
+    let text = format!("their ages in days are {}", ages.collect::<Vec<_>>().join(", "));
+    if PublishedList::all().all(|list| list.age_in_days(now) < Some(365)) {
+        return found.ok("built-in lists", text);
+    }
+    found.add(
+        Grade::Notice,
+        "built-in lists",
+        text,
+        "upgrade NetGuard, or follow a list with `netguard-admin feeds add NAME`",
+    );
 }
 
 fn check_identity(identity: &Identity, now: SystemTime, found: &mut Findings) {

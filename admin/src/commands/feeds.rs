@@ -70,19 +70,24 @@ pub(crate) fn show_catalogue(output: &mut Output<'_>) -> Result<(), Failure> {
 
 /// Reads a file as a coordinator would, except that it does not know the fleet's own addresses.
 pub(crate) fn test_feed(
-    FeedTest { file, reading }: &FeedTest,
+    FeedTest { file, action, reading }: &FeedTest,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let (format, allow_reserved) =
         (reading.format.unwrap_or_default(), reading.allow_reserved.unwrap_or(false));
-    let settings =
-        FeedSettings { format, allow_reserved, column: reading.column.clone(), ..FeedSettings::default() };
+    let settings = FeedSettings {
+        format,
+        allow_reserved,
+        action: action.unwrap_or_default(),
+        column: reading.column.clone(),
+        ..FeedSettings::default()
+    };
     let (guard, now) = (Guard::default(), Timestamp::from_micros(moment::now()));
     let read = read_feed(&read_file(file)?, &settings, &guard, now);
     let read = read.map_err(|error| Failure::Refused(format!("{}: {error}", file.display())))?;
     let held_because = why_held(None, &read);
-    let able_to_alert =
-        NamedSet { feed: String::new(), version: 0, set: read.set.into() }.strength(now).able_to_alert;
+    let set = NamedSet { feed: String::new(), version: 0, set: read.set.into() };
+    let able_to_alert = if read.is_list { 0 } else { set.strength(now).able_to_alert };
     output.show(&view::Tested {
         summary: FeedSummary::from(v1::FeedSummary::from(read.summary)),
         able_to_alert,

@@ -1,14 +1,37 @@
 //! `services`: shows each open port with its state.
 
+use super::access::{fetch, websites_table};
 use crate::{
+    cluster::Cluster,
     escape::one_line,
     output::{View, table},
 };
-use netguard_proto::json::{ServiceOnHost, Services};
+use netguard_proto::{
+    json::{ServiceOnHost, Services},
+    v1::WebsiteConnection,
+};
+use serde::Serialize;
 
-impl View for Services {
+#[derive(Serialize)]
+pub(super) struct WithWebsites {
+    #[serde(flatten)]
+    list: Services,
+    websites: Vec<WebsiteConnection>,
+}
+
+pub(super) async fn with_websites(list: Services, cluster: &mut Cluster) -> WithWebsites {
+    // Coordinators before 0.4.0 lack this call.
+    WithWebsites { list, websites: fetch(cluster).await.unwrap_or_default().websites }
+}
+
+impl View for WithWebsites {
     fn text(&self, _: u64) -> String {
-        describe_services(self)
+        let services = describe_services(&self.list);
+        if self.websites.is_empty() {
+            services
+        } else {
+            format!("{services}\n\n{}", websites_table(&self.websites))
+        }
     }
 }
 

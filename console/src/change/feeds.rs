@@ -69,7 +69,7 @@ impl FeedForm {
                 textarea #list name="list" rows="4" maxlength="2000" spellcheck="false" { (self.list) }
             }
             (input("format", "Format, if it is not recognised", &self.format))
-            (input("column", "Column with the entries, if it is not recognised", &self.column))
+            (input("column", "Column, group or JSONPath with the entries, if it is not recognised", &self.column))
             (input("except", "False positives to except: addresses, names or URLs", &self.except))
             (input("unexcept", "Exceptions to remove", &self.unexcept))
             (input("lifetime", "Days after which an entry has no confidence left", &self.lifetime))

@@ -10,9 +10,11 @@ use crate::{
 };
 use axum::{Form, response::Response};
 use maud::{Markup, html};
-use netguard_access::Proxy;
+use netguard_access::{Connection, Proxy};
 use netguard_client::policy::{parse, with_settings};
-use netguard_proto::v1::{AccessOverview, GetAccessRequest, ListOverview, RuleOverview, SiteOverview};
+use netguard_proto::v1::{
+    AccessOverview, GetAccessRequest, ListOverview, RuleOverview, SiteOverview, WebsiteConnection,
+};
 use serde::Deserialize;
 use serde_norway::Value;
 
@@ -112,9 +114,11 @@ fn proxies(visitor: &Visitor, found: &AccessOverview) -> Markup {
                 button name="act" value="fronts" { "Name them …" }
             }
         }
+        @if !found.websites.is_empty() { (connections(&found.websites)) }
+        p { (prose("To connect nginx, run `sudo netguard proxy-config nginx --install` on its host. The same works with `apache`")) "." }
         @for proxy in Proxy::ALL {
             details {
-                summary { "Lines for " (proxy.name()) }
+                summary { "Lines for " (proxy.name()) @if proxy == Proxy::NginxAuthRequest { " without Lua" } }
                 @for snippet in proxy.snippets(Proxy::USUAL_RESPONDER, &found.fronts) {
                     p { (prose(&snippet.place)) ":" }
                     pre.commands { (snippet.lines) }
@@ -122,6 +126,21 @@ fn proxies(visitor: &Visitor, found: &AccessOverview) -> Markup {
             }
         }
     }
+}
+
+fn connections(websites: &[WebsiteConnection]) -> Markup {
+    const COLUMNS: [Column; 3] =
+        [Column::new("Website", "", ""), Column::new("Proxy", "", ""), Column::new("On", "", "grows")];
+    let rows = html! {
+        @for site in websites {
+            tr {
+                th scope="row" { @if site.name == Connection::ANY_SITE { "any" } @else { (text(&site.name)) } }
+                td { (text(&site.state.replace('_', " "))) }
+                td.grows { (text(&site.hosts.join(", "))) }
+            }
+        }
+    };
+    table(&html! { "A connected website checks each visitor with NetGuard." }, &COLUMNS, None, &rows)
 }
 
 fn lists(visitor: &Visitor, lists: &[ListOverview]) -> Markup {
@@ -233,6 +252,11 @@ mod tests {
         let fake = FakeCoordinator::start().await;
         fake.answer("GetAccess", |_: v1::GetAccessRequest| {
             Ok(v1::AccessOverview {
+                websites: vec![v1::WebsiteConnection {
+                    name: "*".to_owned(),
+                    state: "not_connected".to_owned(),
+                    hosts: Vec::new(),
+                }],
                 rules: vec![v1::RuleOverview {
                     name: "ssh".into(),
                     effect: HOSTILE.into(),

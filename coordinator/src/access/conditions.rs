@@ -1,23 +1,30 @@
 //! Finds what keeps access rules, sites, lists and names from working. Each is one condition for the whole fleet.
 
-use super::{condition, ranges::OUTDATED};
+use super::{
+    condition,
+    ranges::OUTDATED,
+    websites::{Websites, has_foreign_front, named_by},
+};
 use crate::enforcement::{
     agents::{ComponentCondition, Fleet},
     push::applies_to,
 };
+use netguard_access::Connection;
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
     alert::Problem,
     identity::Role,
-    net::PublishedList,
-    policy::{Mode, Policy, Source},
+    net::{PublishedList, Publisher},
+    policy::{AccessRule, Mode, Source},
 };
 use netguard_ledger::Ledger;
 use std::time::Duration;
 
 /// A name may be without an answer for this long.
 const PATIENCE: Duration = Duration::from_secs(600);
-const OLD_COPY: Duration = Duration::from_secs(365 * 86_400);
+const OLD_COPY_DAYS: u64 = 365;
+/// Crawlers get new addresses several times a year.
+const OLD_CRAWLERS_DAYS: u64 = 120;
 
 pub(super) fn of_ledger(ledger: &Ledger) -> Vec<ComponentCondition> {
     let (policy, access, mut found) = (ledger.policy(), ledger.access(), Vec::new());
@@ -39,7 +46,7 @@ pub(super) fn of_ledger(ledger: &Ledger) -> Vec<ComponentCondition> {
                  reaches you into a file, run `netguard-admin feeds add {name} FILE --action list`, and renew the lines of \
                  `netguard-admin proxy-config`"
             ),
-            Some(list) if list.copied_at.is_some_and(|at| now().since(at) > OLD_COPY) => {
+            Some(list) if list.age_in_days(now()) > Some(OLD_COPY_DAYS) => {
                 format!(
                     "its built-in copy is older than a year: `netguard-admin feeds add {name}` keeps it current"
                 )
@@ -48,6 +55,9 @@ pub(super) fn of_ledger(ledger: &Ledger) -> Vec<ComponentCondition> {
         };
         found.push(condition(format!("list {name}"), OUTDATED, what));
     }
+    let mut enforced = policy.access.values().filter(|rule| rule.mode == Mode::Enforce);
+    let advice = enforced.find_map(|rule| advise_on_crawlers(ledger, rule, OLD_CRAWLERS_DAYS));
+    found.extend(advice.map(|what| condition("lists of search engines".to_owned(), OUTDATED, what)));
     let created_at = access.ranges.values().filter_map(|it| it.created_at).min();
     found.extend(
         super::ranges::check_age(policy, created_at)
@@ -57,7 +67,8 @@ pub(super) fn of_ledger(ledger: &Ledger) -> Vec<ComponentCondition> {
     found
 }
 
-pub(super) fn of_fleet(policy: &Policy, fleet: &Fleet) -> Vec<ComponentCondition> {
+pub(super) fn of_fleet(ledger: &Ledger, fleet: &Fleet) -> Vec<ComponentCondition> {
+    let policy = ledger.policy();
     let (hosts, mut found) = (|| fleet.connected_as(Role::Responder), Vec::new());
     let rules = || policy.access.iter().filter(|(_, rule)| rule.mode != Mode::Off);
     for (name, rule) in rules().filter(|(_, rule)| rule.mode == Mode::Enforce) {
@@ -84,10 +95,8 @@ pub(super) fn of_fleet(policy: &Policy, fleet: &Fleet) -> Vec<ComponentCondition
     }
     let reports: Vec<_> = hosts().filter_map(|it| it.access.as_ref()).collect();
     let usual = |component, kind| condition(component, kind, Problem::describe(kind));
-    let needs_proxy = policy.sites.values().any(|it| it.mode != Some(Mode::Off))
-        || rules().any(|(_, it)| !it.sites.is_empty() || !it.challenge.is_empty());
-    if needs_proxy && !reports.is_empty() && !reports.iter().any(|it| it.answers_sites) {
-        found.push(usual("websites".to_owned(), "site.unprotected"));
+    if !reports.is_empty() {
+        found.extend(of_websites(ledger, &Websites::of(policy, hosts())));
     }
     for site in reports.iter().flat_map(|it| &it.sites) {
         if policy.sites.get(&site.name).is_some_and(|it| it.mode.is_none_or(|mode| mode == Mode::Enforce)) {
@@ -100,4 +109,47 @@ pub(super) fn of_fleet(policy: &Policy, fleet: &Fleet) -> Vec<ComponentCondition
     found.sort_by(|a, b| a.0.cmp(&b.0));
     found.dedup();
     found
+}
+
+fn of_websites(ledger: &Ledger, websites: &Websites) -> Option<ComponentCondition> {
+    const UNPROTECTED: &str = "site.unprotected";
+    let mut needed = named_by(ledger.policy());
+    if has_foreign_front(ledger) {
+        needed.insert(Connection::ANY_SITE.to_owned());
+        // Until a first request, the files of nginx are all that is known.
+        if !websites.state(Connection::ANY_SITE).queries() {
+            needed.extend(websites.names().map(str::to_owned));
+        }
+    }
+    let named = websites.describe(needed.iter().map(String::as_str), Connection::NoRequests)?;
+    let is_quiet = needed.iter().any(|name| websites.state(name) == Connection::NoRequests);
+    let hint = if is_quiet { ". If it is connected and only quiet, open it once" } else { "" };
+    Some(condition(
+        "websites".to_owned(),
+        UNPROTECTED,
+        format!("{named}: {}{hint}", Problem::describe(UNPROTECTED)),
+    ))
+}
+
+/// Says how to follow the search engines, if a rule spares them only by built-in lists of at least this age.
+pub(crate) fn advise_on_crawlers(ledger: &Ledger, rule: &AccessRule, days: u64) -> Option<String> {
+    let is_for_websites = rule.ports.is_empty() || !rule.sites.is_empty() || rule.closes(false, 443);
+    if !is_for_websites || !rule.sources().any(Source::is_location) {
+        return None;
+    }
+    let is_followed = |name: &str| {
+        ledger.feed(name).is_some()
+            && ledger.policy().trusted.crawlers.contains(&Source::List(name.to_owned()))
+    };
+    let crawlers = PublishedList::all().filter(|list| list.publisher == Publisher::SearchEngine);
+    let old: Vec<_> = crawlers
+        .filter(|list| list.age_in_days(now()) >= Some(days) && !is_followed(list.name))
+        .map(|list| list.name)
+        .collect();
+    let first = old.first()?;
+    Some(format!(
+        "a rule by location refuses search engines at addresses that are newer than the built-in lists: add {} as feeds, as in \
+         `netguard-admin feeds add {first}`, and name them in `trusted.crawlers`",
+        old.join(", ")
+    ))
 }

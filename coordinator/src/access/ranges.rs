@@ -1,8 +1,11 @@
-//! Writes the addresses of the lists, countries and autonomous systems that the policy names into the ledger.
+//! Writes the addresses of the lists, DNS names, countries and autonomous systems that the policy names into the ledger.
 //!
 //! Invariant: a database that is missing, damaged, older than the last one or very different changes no known addresses.
 
-use super::{commit, condition};
+use super::{
+    commit, condition,
+    names::{self, PolicyNames},
+};
 use crate::{enforcement::agents::ComponentCondition, feeds::FeedSets};
 use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
@@ -65,14 +68,15 @@ pub(super) struct Lookup {
     located: Option<((String, Vec<Source>), Located)>,
     /// By the names and versions of feeds.
     lists: BTreeMap<(String, u64), AddressSet>,
+    names: PolicyNames,
 }
 
 /// What a database has, and its date.
 type Located = Result<(Found, Option<Timestamp>), String>;
 
 impl Lookup {
-    pub(super) const fn new(sets: FeedSets, locations: Locations) -> Self {
-        Self { sets, locations, located: None, lists: BTreeMap::new() }
+    pub(super) fn new(sets: FeedSets, locations: Locations) -> Self {
+        Self { sets, locations, located: None, lists: BTreeMap::new(), names: PolicyNames::default() }
     }
 
     /// Brings the ledger up to date, and returns what keeps it from being so.
@@ -80,14 +84,24 @@ impl Lookup {
         let (ledger, mut problems) = (consensus.ledger(), Vec::new());
         let (needed, known) = (ledger.needed_sources(), &ledger.access().ranges);
         for source in known.keys() {
-            if !needed.contains(source) || matches!(source, Source::List(name) if ledger.feed(name).is_none())
-            {
+            let has_no_feed = matches!(source, Source::List(name) if ledger.feed(name).is_none());
+            if !needed.contains(source) || has_no_feed && names::of_source(&ledger, source).is_none() {
                 commit(consensus, AccessCommand::RemoveRanges { source: source.clone() }).await;
             }
         }
         let mut wanted = self.read_lists(&ledger);
         let mut report =
             |component: &str, what| problems.push(condition(component.to_owned(), OUTDATED, what));
+        self.names.update(&ledger).await;
+        for (name, answer) in &self.names.answers {
+            match answer {
+                Ok(set) => wanted.push((Source::List(name.clone()), set.clone(), None)),
+                Err(why) => report(
+                    name,
+                    format!("{why}, so access rules keep its last addresses: check its DNS record"),
+                ),
+            }
+        }
         match self
             .read_locations(needed.iter().copied().filter(|it| it.is_location()).cloned().collect())
             .await

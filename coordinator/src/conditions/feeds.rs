@@ -25,6 +25,16 @@ pub(crate) fn of_feed(feed: &Feed, now: Timestamp) -> Option<HostCondition> {
         {
             ("feed.stale", "its fetch is overdue: check its server, and the log of the leader".to_owned())
         }
+        FeedState::Ok if feed.is_cut_list() => {
+            let command =
+                if feed.is_fetched() { format!("refresh {name}") } else { format!("add {name} FILE") };
+            (
+                FAILING,
+                format!(
+                    "it was read as a threat feed, so networks are missing: run `netguard-admin feeds {command}`"
+                ),
+            )
+        }
         FeedState::Ok if stays_empty(feed, now) => ("feed.empty", Problem::describe("feed.empty")),
         _ => ("feed.not_blocking", feed.blocks.as_ref().filter(|_| feed.is_blocking())?.problem.clone()),
     };

@@ -115,6 +115,7 @@ impl Update {
             ));
         }
         let in_use = previous.as_ref().map(|(set, _)| Arc::clone(set));
+        let previous = previous.filter(|_| !self.feed.is_cut_list());
         let guard = guard_of(&self.consensus.ledger(), settings);
         let fetched =
             fetcher.fetch(Fetch { settings: settings.clone(), guard, previous, now: now() }).await?;

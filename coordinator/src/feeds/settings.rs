@@ -1,6 +1,6 @@
 //! The settings of a feed as people give and see them.
 
-use netguard_core::feed::{FeedSettings, Provider};
+use netguard_core::feed::{FeedAction, FeedSettings, Provider};
 use netguard_feeds::{check_url, provider_of, shown_url};
 use netguard_intel::{CATALOGUE, Indicator, KnownFeed};
 use netguard_proto::v1;
@@ -65,6 +65,15 @@ pub(crate) fn merge(
     let shortest = if in_catalogue(&settings).is_some() { SHORTEST_IN_CATALOGUE } else { SHORTEST };
     if !(shortest..=LONGEST).contains(&settings.every_seconds) {
         return Err(format!("the interval of this feed is between {}m and 30d", shortest / 60));
+    }
+    if known.is_some_and(|it| it.action == FeedAction::List)
+        && settings.action != FeedAction::List
+        && !has_file
+    {
+        return Err(
+            "a list has networks that no threat feed may have: remove it, and add it again with this action"
+                .to_owned(),
+        );
     }
     let is_read_otherwise = known.is_some_and(|it| {
         (it.format, it.allow_reserved, &it.column)

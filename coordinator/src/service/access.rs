@@ -6,8 +6,16 @@ use super::{
     error::ServiceError,
     writer::{ChangeContext, Written},
 };
-use crate::{access::trials::report_on, conditions::of_components, enforcement::push::applies_to};
-use netguard_access::{Refused, describe};
+use crate::{
+    access::{
+        names,
+        trials::report_on,
+        websites::{self, Websites},
+    },
+    conditions::of_components,
+    enforcement::push::applies_to,
+};
+use netguard_access::{Connection, Refused, describe};
 use netguard_cluster::wall_clock::now;
 use netguard_core::{
     identity::Role,
@@ -32,6 +40,7 @@ impl Service {
         conditions.retain(|it| ["access.", "site."].iter().any(|start| it.condition.name.starts_with(start)));
         let mut notes: Vec<_> =
             conditions.iter().map(|it| format!("{}: {}", it.named.concat(), it.condition.what)).collect();
+        let websites = Websites::of(policy, hosts.iter());
         let mut rules = Vec::new();
         for (name, rule) in &policy.access {
             let (mut shown, report) = (
@@ -48,7 +57,11 @@ impl Service {
             for host in
                 hosts.iter().filter(|it| applies_to(policy, rule, &it.id) && (has_ports || it.serves_proxies))
             {
-                let is_reached = has_ports || host.access.as_ref().is_some_and(|it| it.answers_sites);
+                // The sites of a rule may be on different hosts.
+                let is_reached = websites::of_rule(rule).all(|site| {
+                    websites.state(site).queries()
+                        && websites::connection(host, site) != Some(Connection::NotConnected)
+                });
                 let is_applied = |it: &v1::RuleReport| {
                     it.applied_at > 0 && (it.problem.is_empty() || rule.mode != Mode::Enforce)
                 };
@@ -81,7 +94,35 @@ impl Service {
         let fronts =
             policy.ranges.union(&policy.trusted.fronts).prefixes().map(|it| it.to_string()).collect();
         let front_names = policy.trusted.fronts.iter().map(ToString::to_string).collect();
-        v1::AccessOverview { rules, sites, lists: lists.collect(), fronts, notes, front_names }
+        v1::AccessOverview {
+            rules,
+            sites,
+            lists: lists.collect(),
+            fronts,
+            notes,
+            front_names,
+            websites: websites.rows(),
+        }
+    }
+
+    /// Returns the access rules that apply to an address, and the sites at which a block does not.
+    pub(super) async fn explain_access(
+        &self,
+        address: IpAddr,
+        is_blocked: bool,
+    ) -> (Vec<ApplyingRule>, Option<String>) {
+        let ledger = self.ledger();
+        let may_pass = is_blocked && websites::has_foreign_front(&ledger);
+        if ledger.policy().access.is_empty() && !may_pass {
+            return Default::default();
+        }
+        let fleet = self.shared.pipeline.agents().fleet(&self.shared.consensus).await;
+        let websites = Websites::of(ledger.policy(), fleet.connected_as(Role::Responder));
+        let open = websites.describe(websites.names(), Connection::Partly).filter(|_| may_pass);
+        let note = open.map(|sites| {
+            format!("through a CDN it may still reach {sites}: see `netguard-admin proxy-config`")
+        });
+        (explain(&ledger, address, &websites), note)
     }
 
     pub(crate) async fn accept_ranges(
@@ -142,6 +183,11 @@ fn origin(ledger: &Ledger, source: &Source) -> String {
             format!("a database of locations that is {} days old", now().since(at).as_secs() / 86_400)
         }
         Some(None) if source.is_location() => "a database of locations without a date".to_owned(),
+        Some(None) if names::of_source(ledger, source).is_some() => {
+            let addresses: Vec<_> =
+                ledger.policy().ranges.union([source]).prefixes().map(|it| it.to_string()).collect();
+            format!("the DNS: {}", addresses.join(", "))
+        }
         Some(None) => "its feed".to_owned(),
         None if ledger.policy().ranges.get(source).is_some() => "the built-in copy".to_owned(),
         None => "nowhere yet".to_owned(),
@@ -157,7 +203,7 @@ pub(super) struct ApplyingRule {
 }
 
 /// Returns the access rules that apply to an address.
-pub(super) fn explain(ledger: &Ledger, address: IpAddr) -> Vec<ApplyingRule> {
+fn explain(ledger: &Ledger, address: IpAddr, websites: &Websites) -> Vec<ApplyingRule> {
     let policy = ledger.policy();
     if policy.access.is_empty() || ledger.never_block().find_overlap(&Prefix::host(address)).is_some() {
         return Vec::new();
@@ -167,10 +213,12 @@ pub(super) fn explain(ledger: &Ledger, address: IpAddr) -> Vec<ApplyingRule> {
         let refused = Refused::by(rule, &policy.ranges, &exempt).ok()?;
         let is_refused = refused.at_websites.contains(address)
             || rule.closed_ports().iter().any(|it| refused.at(it.first).contains(address));
-        let refuses = rule.mode == Mode::Enforce && rule.challenge.is_empty();
+        let is_reached = !rule.closed_ports().is_empty() || websites::of_rule(rule).any(|site| websites.state(site).queries());
+        let refuses = is_reached && rule.mode == Mode::Enforce && rule.challenge.is_empty();
         let verb = match rule.mode {
             Mode::Enforce if refuses => "refuses",
-            Mode::Enforce => "challenges",
+            Mode::Enforce if is_reached => "challenges",
+            Mode::Enforce => "would apply to",
             _ => "only counts",
         };
         let basis = rule
@@ -178,10 +226,10 @@ pub(super) fn explain(ledger: &Ledger, address: IpAddr) -> Vec<ApplyingRule> {
             .find(|it| it.is_location())
             .map(|it| format!(", by {}", origin(ledger, it)))
             .unwrap_or_default();
-        let limit = if rule.mode == Mode::Enforce {
-            ", unless it is logged in to that host or another exception holds: see `netguard-admin access`"
-        } else {
-            ""
+        let limit = match websites.describe(websites::of_rule(rule), Connection::Partly) {
+            _ if rule.mode != Mode::Enforce => String::new(),
+            Some(sites) => format!(", but is not known to hold at {sites}: see `netguard-admin access`"),
+            None => ", unless it is logged in to that host or another exception holds: see `netguard-admin access`".to_owned(),
         };
         let note = format!("the access rule {name} ({}) {verb} {address}{basis}{limit}", describe(rule));
         is_refused.then(|| ApplyingRule { name: name.clone(), refuses, note })

@@ -2,7 +2,11 @@
 
 use super::{Service, error::ServiceError, policy_file::parse_policy};
 use crate::{
-    access::ranges::{check_age, check_size, locate},
+    access::{
+        conditions::advise_on_crawlers,
+        names,
+        ranges::{check_age, check_size, locate},
+    },
     enforcement::push::{applies_to, fleet_addresses},
     evidence::flow_summaries::FlowQuery,
 };
@@ -11,7 +15,7 @@ use netguard_cluster::wall_clock::now;
 use netguard_core::{
     feed::FeedAction,
     identity::Role,
-    net::{Prefix, Protocol, PublishedList},
+    net::{AddressSet, Prefix, Protocol, PublishedList},
     policy::{AccessRule, Mode, Policy, Source},
     time::format_duration,
 };
@@ -21,6 +25,8 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 /// The most conversations that a query of flow summaries returns, and the most clients that are named.
 const MAX_CONVERSATIONS: usize = 1_000;
 const MAX_CLIENTS: usize = 10;
+/// Twice the IPv4 addresses of CloudFront.
+const LARGEST_CDN: u128 = 1 << 23;
 /// A scan gets answers too, but only headers.
 const HEADER_BYTES: u64 = 80;
 
@@ -105,6 +111,18 @@ impl Service {
             }
             notes.extend(advice(name, rule));
         }
+        notes.extend(policy.access.values().find_map(|rule| advise_on_crawlers(&ledger, rule, 0)));
+        for front in
+            policy.trusted.fronts.iter().filter(|front| !ledger.policy().trusted.fronts.contains(front))
+        {
+            let [addresses, _] = policy.ranges.get(front).map(AddressSet::sizes).unwrap_or_default();
+            if addresses > LARGEST_CDN {
+                notes.push(format!(
+                    "the front {front} has {addresses} IPv4 addresses, and anybody who rents one can name any visitor: if it lists a \
+                     whole cloud, select its CDN with --path, see docs/reference/access-rules.md"
+                ));
+            }
+        }
         Ok(notes)
     }
 
@@ -144,13 +162,21 @@ impl Service {
                         .map(|it| (source.clone(), it.set.addresses())),
                 ),
                 None if PublishedList::named(name).is_some() => {}
+                None if names::of_source(ledger, source).is_some() => {
+                    if !ranges.contains_key(source) {
+                        let found = names::resolve(name)
+                            .await
+                            .map_err(|why| format!("there is no list {name}, and as a DNS name {why}"))?;
+                        ranges.insert(source.clone(), found.into_iter().collect());
+                    }
+                }
                 None => {
                     let built_in: Vec<_> = PublishedList::all()
                         .filter(|it| !it.addresses.is_empty())
                         .map(|it| it.name)
                         .collect();
                     return Err(format!(
-                        "there is no list {name}: add or enable a feed with that name, or use one of {}. A country is written as country:DE, and a DNS name belongs on the allowlist",
+                        "there is no list {name}: add or enable a feed with that name, or use one of {}. A country is written as country:DE",
                         built_in.join(", ")
                     ));
                 }

@@ -253,9 +253,17 @@ impl Service {
         };
         let address = source.filter(Prefix::is_host).map(|it| it.address());
         let mut refused_by = Vec::new();
-        for rule in address.into_iter().flat_map(|it| super::access::explain(&ledger, it)) {
-            notes.push(rule.note);
-            refused_by.extend(rule.refuses.then_some(rule.name));
+        if let Some(address) = address {
+            let closes_websites = |ports: netguard_core::decision::Ports| ports.contains(443);
+            let is_blocked =
+                live.iter().any(|it| !it.is_simulated() && it.target.ports().is_none_or(closes_websites));
+            let (rules, open_sites) = self.explain_access(address, is_blocked).await;
+            // A brief explanation has room for only the first notes.
+            notes.splice(..0, open_sites);
+            for rule in rules {
+                notes.push(rule.note);
+                refused_by.extend(rule.refuses.then_some(rule.name));
+            }
         }
         let never_blocked = source.is_some_and(|prefix| {
             let entry = ledger.never_block().find_overlap(&prefix);

@@ -2,11 +2,13 @@
 //!
 //! Invariant: a rule becomes the set of addresses that it refuses. So a set that is missing, emptied or expired refuses nobody.
 
+mod connection;
 pub mod nginx;
 mod proxies;
 mod refused;
 mod words;
 
+pub use connection::Connection;
 pub use proxies::{Proxy, Snippet};
 pub use refused::{Exemptions, PortRule, Refused};
 pub use words::describe;

@@ -1,16 +1,21 @@
-//! Checks the configuration of nginx for directives with which NetGuard's `auth_request` is not safe.
+//! Reads the configuration of nginx: its sites, and the directives with which NetGuard's lines are not safe.
 //!
 //! nginx takes "not blocked" for "authorised", and applies only the innermost `auth_request`.
 
+mod blocks;
 mod conflicts;
 mod files;
+mod harm;
 mod includes;
+mod servers;
 mod statements;
 #[cfg(test)]
 mod tests;
 
-pub use conflicts::{Conflict, Harm, Lines};
+pub use conflicts::Lines;
 pub use files::Configuration;
+pub use harm::{Conflict, Harm};
+pub use servers::Server;
 pub use statements::{Statement, statements};
 
 /// The main file of nginx in the packages of all distributions.

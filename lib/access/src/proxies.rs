@@ -1,9 +1,13 @@
-//! The lines with which reverse proxies believe their fronts and query the responder.
+//! The lines with which reverse proxies query the responder, and believe their fronts.
 
-/// A reverse proxy.
+use std::net::SocketAddr;
+
+/// A reverse proxy, with the way in which it queries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Proxy {
-    Nginx,
+    NginxLua,
+    NginxAuthRequest,
+    Apache,
     Caddy,
     Traefik,
     Haproxy,
@@ -17,43 +21,82 @@ pub struct Snippet {
 }
 
 impl Proxy {
-    pub const ALL: [Self; 4] = [Self::Nginx, Self::Caddy, Self::Traefik, Self::Haproxy];
+    pub const ALL: [Self; 6] =
+        [Self::NginxLua, Self::NginxAuthRequest, Self::Apache, Self::Caddy, Self::Traefik, Self::Haproxy];
     /// Where a responder listens for a proxy on its own host.
     pub const USUAL_RESPONDER: &str = "127.0.0.1:9446";
+    /// The path at which NetGuard answers in place of a connected site, and the beginning of that answer.
+    pub const CHECK_PATH: &str = "/.well-known/netguard";
+    pub const CHECK_ANSWER: &str = "NetGuard checks this site";
 
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
-            Self::Nginx => "nginx",
+            Self::NginxLua | Self::NginxAuthRequest => "nginx",
+            Self::Apache => "apache",
             Self::Caddy => "caddy",
             Self::Traefik => "traefik",
             Self::Haproxy => "haproxy",
         }
     }
 
-    /// Returns its lines for a responder at `host:port`, and for the prefixes of the fronts.
+    /// Whether its lines reach a responder at `host:port`. Lua in nginx and HAProxy resolves no names.
+    #[must_use]
+    pub fn can_reach(self, responder: &str) -> bool {
+        !matches!(self, Self::NginxLua | Self::Haproxy)
+            || responder.starts_with("localhost:")
+            || responder.parse::<SocketAddr>().is_ok()
+    }
+
+    /// Returns its lines for a responder at `host:port`, and for the prefixes of the fronts. Optional ones come last.
     #[must_use]
     pub fn snippets(self, responder: &str, fronts: &[String]) -> Vec<Snippet> {
-        // A line with `FRONT` is repeated for each one, and a line with `FRONTS` or `IF_FRONT` is left out if there is none.
-        let (template, separator) = match self {
-            Self::Nginx => (include_str!("proxies/nginx.txt"), " "),
-            Self::Caddy => (include_str!("proxies/caddy.txt"), " "),
-            Self::Traefik => (include_str!("proxies/traefik.txt"), "\", \""),
-            Self::Haproxy => (include_str!("proxies/haproxy.txt"), " "),
+        let sections = self.template().split("### ").filter_map(|section| section.split_once('\n'));
+        sections
+            .map(|(place, lines)| Snippet {
+                place: place.to_owned(),
+                lines: lines.split_inclusive('\n').map(|line| self.fill(line, responder, fronts)).collect(),
+            })
+            .filter(|snippet| !snippet.lines.is_empty())
+            .collect()
+    }
+
+    const fn template(self) -> &'static str {
+        match self {
+            Self::NginxLua => {
+                concat!(include_str!("proxies/nginx-lua.txt"), include_str!("proxies/nginx-real-ip.txt"))
+            }
+            Self::NginxAuthRequest => {
+                concat!(include_str!("proxies/nginx.txt"), include_str!("proxies/nginx-real-ip.txt"))
+            }
+            Self::Apache => include_str!("proxies/apache.txt"),
+            Self::Caddy => include_str!("proxies/caddy.txt"),
+            Self::Traefik => include_str!("proxies/traefik.txt"),
+            Self::Haproxy => include_str!("proxies/haproxy.txt"),
+        }
+    }
+
+    /// A line with `FRONT` is repeated for each one, and a line with `FRONTS` or `IF_FRONT` is left out if there is none.
+    fn fill(self, line: &str, responder: &str, fronts: &[String]) -> String {
+        if let Some(indentation) = line.strip_suffix("QUERY\n") {
+            return include_str!("proxies/query.lua")
+                .lines()
+                .flat_map(|line| [indentation, line, "\n"])
+                .collect();
+        }
+        let (host, port) = responder.rsplit_once(':').unwrap_or((responder, "9446"));
+        let host = match host {
+            "localhost" => "127.0.0.1",
+            _ if self == Self::Apache => host.trim_matches(['[', ']']),
+            _ => host,
         };
-        let fill = |line: &str| match line {
+        let separator = if self == Self::Traefik { "\", \"" } else { " " };
+        match line {
             _ if line.contains("FRONT") && fronts.is_empty() => String::new(),
             _ if line.contains(" IF_FRONT") => line.replace(" IF_FRONT", ""),
             _ if line.contains("FRONTS") => line.replace("FRONTS", &fronts.join(separator)),
             _ if line.contains("FRONT") => fronts.iter().map(|front| line.replace("FRONT", front)).collect(),
-            _ => line.replace("RESPONDER", responder),
-        };
-        let sections = template.split("### ").filter_map(|section| section.split_once('\n'));
-        sections
-            .map(|(place, lines)| Snippet {
-                place: place.to_owned(),
-                lines: lines.split_inclusive('\n').map(fill).collect(),
-            })
-            .collect()
+            _ => line.replace("PORT", port).replace("ADDRESS", host).replace("RESPONDER", responder),
+        }
     }
 }

@@ -13,7 +13,7 @@ const PRIVATE: &str = "10.0.0.0/8 100.64.0.0/10 172.16.0.0/12 192.168.0.0/16 fc0
 /// The sources that no rule refuses for their location.
 #[derive(Debug, Clone, Default)]
 pub struct Exemptions {
-    /// Private addresses, and the hosts of the fleet.
+    /// Private addresses, and the hosts of the fleet with their neighbours in IPv6.
     pub inside: AddressSet,
     /// Trusted sources and search engines. They are exempt only at websites.
     pub welcome: AddressSet,
@@ -56,25 +56,45 @@ impl Refused {
         ranges: &SourceRanges,
         exempt: &Exemptions,
     ) -> Result<Self, &'a Source> {
+        // An empty source under `only` would refuse everybody.
         let is_missing =
             |source: &&Source| ranges.get(source).is_none_or(|set| set.is_empty() && !rule.only.is_empty());
-        rule.needs().find(is_missing).map_or(Ok(()), Err)?;
-        let (all, none) = (AddressSet::of(ALL), AddressSet::default());
-        let (located, named) = if rule.only.is_empty() {
-            [true, false]
-                .map(|is_location| ranges.union(rule.sources().filter(|it| it.is_location() == is_location)))
-                .into()
+        if let Some(source) = rule.needs().find(is_missing) {
+            return Err(source);
+        }
+        let all = AddressSet::of(ALL);
+        let refused = if rule.only.is_empty() {
+            Self::named_by(rule, ranges, exempt)
         } else {
             let known = if rule.spares_unlocated() { ranges.union([&Source::Located]) } else { all.clone() };
             let others = known.without(&ranges.union(&rule.only));
-            if rule.only.iter().any(Source::is_location) { (others, none) } else { (none, others) }
+            if rule.only.iter().any(Source::is_location) {
+                Self::for_location(&others, exempt)
+            } else {
+                Self { at_websites: others.clone(), elsewhere: others }
+            }
         };
-        let located = located.without(&exempt.inside);
-        let of_websites = if rule.only.is_empty() { named.without(&exempt.fronts) } else { named.clone() };
-        let [at_websites, elsewhere] =
-            [located.without(&exempt.welcome).union(&of_websites), located.union(&named)]
-                .map(|it| it.intersection(&all));
-        Ok(Self { at_websites, elsewhere })
+        Ok(Self {
+            at_websites: refused.at_websites.intersection(&all),
+            elsewhere: refused.elsewhere.intersection(&all),
+        })
+    }
+
+    /// Returns the sources of a `deny` or a `challenge`.
+    fn named_by(rule: &AccessRule, ranges: &SourceRanges, exempt: &Exemptions) -> Self {
+        let (locations, lists): (Vec<_>, Vec<_>) = rule.sources().partition(|source| source.is_location());
+        let located = Self::for_location(&ranges.union(locations), exempt);
+        let listed = ranges.union(lists);
+        Self {
+            at_websites: located.at_websites.union(&listed.without(&exempt.fronts)),
+            elsewhere: located.elsewhere.union(&listed),
+        }
+    }
+
+    /// Returns those of the addresses that may be refused for their location.
+    fn for_location(addresses: &AddressSet, exempt: &Exemptions) -> Self {
+        let elsewhere = addresses.without(&exempt.inside);
+        Self { at_websites: elsewhere.without(&exempt.welcome), elsewhere }
     }
 
     #[must_use]
@@ -91,31 +111,38 @@ impl Refused {
         never: &AddressSet,
         open: &[u16],
     ) -> Vec<PortRule> {
-        let ports = ports_without(rule.closed_ports(), open);
-        let others = ports_without(&ports, Ports::Web.numbers());
-        [(ports, &self.at_websites), (others, &self.elsewhere.without(&self.at_websites))]
-            .into_iter()
-            .map(|(ports, sources)| PortRule {
-                name: name.to_owned(),
-                ports,
-                sources: sources.without(never),
-                drops: rule.mode == Mode::Enforce,
-            })
-            .filter(|it| !it.ports.is_empty() && !it.sources.is_empty())
-            .collect()
+        let closed = ports_without(rule.closed_ports(), open);
+        let closed_except_web = ports_without(&closed, Ports::Web.numbers());
+        let welcome_at_websites = self.elsewhere.without(&self.at_websites);
+        let mut rules = Vec::new();
+        for (ports, sources) in [(closed, &self.at_websites), (closed_except_web, &welcome_at_websites)] {
+            let sources = sources.without(never);
+            if !ports.is_empty() && !sources.is_empty() {
+                rules.push(PortRule {
+                    name: name.to_owned(),
+                    ports,
+                    sources,
+                    drops: rule.mode == Mode::Enforce,
+                });
+            }
+        }
+        rules
     }
 }
 
 fn ports_without(ranges: &[PortRange], holes: &[u16]) -> Vec<PortRange> {
-    holes.iter().fold(ranges.to_vec(), |ranges, &hole| {
-        let around = |it: PortRange| {
-            [
-                (it.first < hole).then(|| PortRange { last: it.last.min(hole - 1), ..it }),
-                (hole < it.last).then(|| PortRange { first: it.first.max(hole + 1), ..it }),
-            ]
-        };
-        ranges.into_iter().flat_map(around).flatten().collect()
-    })
+    let mut left = ranges.to_vec();
+    for &hole in holes {
+        for range in std::mem::take(&mut left) {
+            if range.first < hole {
+                left.push(PortRange { last: range.last.min(hole - 1), ..range });
+            }
+            if hole < range.last {
+                left.push(PortRange { first: range.first.max(hole + 1), ..range });
+            }
+        }
+    }
+    left
 }
 
 #[cfg(test)]

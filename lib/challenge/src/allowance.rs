@@ -1,14 +1,9 @@
 //! A rate that many clients share.
 //!
-//! A scraper takes all of it that it can get. So regular clients, and each of four classes of requests, are served first as long
-//! as they stay within a share of their own.
+//! All requests draw on one bucket, and a request of a higher rank may empty it further. So lower ranks are refused first.
 
-use crate::request::Class;
 use netguard_core::{forward_auth::admit_burst, time::Timestamp};
 use std::time::Duration;
-
-/// The requests of this time may come at once.
-pub(crate) const BURST: Duration = Duration::from_secs(10);
 
 /// A token bucket, see [`admit_burst`].
 #[derive(Debug, Clone, Copy, Default)]
@@ -20,20 +15,26 @@ impl Bucket {
     }
 }
 
-#[derive(Debug, Default)]
-pub(crate) struct Allowance {
-    all: Bucket,
-    regulars: Bucket,
-    classes: [Bucket; Class::Other as usize],
+/// The order in which requests are refused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rank {
+    /// Its address has had its own share of the rate.
+    Heavy,
+    Modest,
+    /// It is within the share that is reserved for regular clients, or for its class.
+    Reserved,
+    /// It completes a page that was served.
+    Embedded,
 }
 
-impl Allowance {
-    pub(crate) fn admits(&mut self, class: Class, is_regular: bool, now: Timestamp, per_minute: u32) -> bool {
-        let is_first = is_regular && self.regulars.admits(now, per_minute / 2, BURST)
-            || self
-                .classes
-                .get_mut(class as usize)
-                .is_some_and(|own| own.admits(now, per_minute / 8, 3 * BURST));
-        self.all.admits(now, per_minute, if is_first { BURST } else { BURST / 5 })
+impl Rank {
+    /// Returns the time whose requests may come at once.
+    pub(crate) const fn burst(self) -> Duration {
+        Duration::from_secs(match self {
+            Self::Heavy => 7,
+            Self::Modest => 12,
+            Self::Reserved => 20,
+            Self::Embedded => 60,
+        })
     }
 }

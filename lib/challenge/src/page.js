@@ -23,16 +23,27 @@ function hash() {
   return a + H[0];
 }
 
-// Works in slices. After five seconds a slow browser has waited long enough to pass without the puzzle.
-const began = Date.now();
+// The page refreshes itself after five seconds, when waiting has become a pass. That serves slow browsers, and those in
+// which the site's Content-Security-Policy forbids this script.
 function work() {
   for (const end = Date.now() + 100; w[8] % 256 || Date.now() < end; w[8]++) {
-    if (Math.clz32(hash()) < words[3]) continue;
-    document.cookie = `netguard_pass=${ticket}.${w[8]}; Path=/; Max-Age=86400; SameSite=Lax`;
-    return location.reload();
+    if (Math.clz32(hash()) >= words[3]) return enter(`netguard_pass=${ticket}.${w[8]}`);
   }
-  Date.now() - began < 5000 ? setTimeout(work) : location.reload();
+  setTimeout(work);
 }
 
-// Without cookies, the page would reload for ever.
-if (document.cookie.includes("netguard_wait=")) work();
+function enter(pass) {
+  // This ends the refresh, which would go on for ever without cookies.
+  stop();
+  const scope = top != self && isSecureContext ? "None; Secure; Partitioned" : "Lax";
+  // Browsers refuse a domain that is a public suffix, so the host gets the cookie too.
+  for (const domain of ["", "DOMAIN"]) document.cookie = `${pass}; Domain=${domain}; Path=/; Max-Age=86400; SameSite=${scope}`;
+  if (!document.cookie.includes(pass)) return;
+  // Chromium replaces the referrer at a reload, but keeps it when it returns from another page.
+  if (!self.chrome || !document.referrer || top != self) return location.reload();
+  const back = `<body onload='history.back()'>`;
+  onpageshow = () => location.reload();
+  location = URL.createObjectURL(new Blob([back], {type: "text/html"}));
+}
+
+onload = () => setTimeout(work);

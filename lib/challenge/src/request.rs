@@ -1,5 +1,8 @@
 //! A visitor's request, as a reverse proxy describes it.
 
+/// Most cookies of one name that are checked, at a hash each.
+const MAX_COOKIES: usize = 3;
+
 /// Each text is empty if the proxy does not send it.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Request<'a> {
@@ -9,6 +12,8 @@ pub struct Request<'a> {
     pub target: &'a str,
     pub agent: &'a str,
     pub accept: &'a str,
+    /// The header `Accept-Language`.
+    pub languages: &'a str,
     pub cookies: &'a str,
 }
 
@@ -27,7 +32,8 @@ pub(crate) enum Class {
 
 impl<'a> Request<'a> {
     /// Returns the host without its port and its final dot.
-    pub(crate) fn site(&self) -> &'a str {
+    #[must_use]
+    pub fn site(&self) -> &'a str {
         self.host.split(':').next().unwrap_or_default().trim_end_matches('.')
     }
 
@@ -93,10 +99,31 @@ impl<'a> Request<'a> {
         }
     }
 
-    pub(crate) fn cookie(&self, name: &str) -> Option<&'a str> {
-        // Browsers send the newest of several with one name last.
-        self.cookies.rsplit(';').find_map(|cookie| cookie.trim().strip_prefix(name)?.strip_prefix('='))
+    pub(crate) fn is_for_image_or_style(&self) -> bool {
+        self.accept.starts_with("image/") || self.accept.starts_with("text/css")
     }
+
+    /// Iterates over the values of a cookie, which a host and its domains can each have. Browsers send the newest last.
+    pub(crate) fn cookies(&self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        self.cookies
+            .rsplit(';')
+            .filter_map(move |cookie| cookie.trim().strip_prefix(name)?.strip_prefix('='))
+            .take(MAX_COOKIES)
+    }
+}
+
+/// Whether a path names an image, a style, a script or a font.
+pub(crate) fn is_static_file(path: &str) -> bool {
+    const EXTENSIONS: [&str; 16] = [
+        "avif", "css", "gif", "ico", "jpeg", "jpg", "js", "mjs", "otf", "png", "svg", "ttf", "wasm", "webp",
+        "woff", "woff2",
+    ];
+    // Servers run the page of `/index.php/a.png`, `/page;a.png` and `/page#a.png`.
+    let is_disguised = path.contains(".php/") || path.contains([';', '#']);
+    !is_disguised
+        && path
+            .rsplit_once('.')
+            .is_some_and(|(_, own)| EXTENSIONS.iter().any(|known| known.eq_ignore_ascii_case(own)))
 }
 
 /// Whether a path begins with a prefix, and no server can take it for one outside of that.

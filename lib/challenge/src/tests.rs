@@ -8,6 +8,7 @@ const PAGE: Request<'static> = Request {
     target: "/",
     agent: "Mozilla/5.0",
     accept: "text/html,*/*",
+    languages: "",
     cookies: "",
 };
 const COSTLY: Request<'static> = Request { target: "/a/blame/b", ..PAGE };
@@ -18,15 +19,24 @@ struct Host(Gate, Demand);
 
 impl Host {
     fn new(keys: &[&str]) -> Self {
+        Self::with_rate(20, keys)
+    }
+
+    fn with_rate(rate: u32, keys: &[&str]) -> Self {
         let site = Site {
-            requests_per_second: Some(20),
+            requests_per_second: Some(rate),
             always: vec!["/blame/".into()],
             never: vec!["/api/".into()],
             contact: "<".repeat(100),
             mode: None,
         };
         let mut gate = Gate::new(1);
-        gate.configure([("*.example.org".to_owned(), site)].into(), keys);
+        gate.configure(
+            ["*.example.org", "example.org", "example.net"]
+                .map(|name| (name.to_owned(), site.clone()))
+                .into(),
+            keys,
+        );
         Self(gate, Demand::WhileBusy)
     }
 
@@ -73,7 +83,7 @@ fn a_pass_holds_at_other_hosts_and_addresses_for_a_day_and_within_its_rate() {
     let (mut host, request) = (Host::new(&["new", "old"]), Request { cookies, ..COSTLY });
     for wrong in [
         Request { agent: "Mozilla/4.0", ..request },
-        Request { host: "www.example.org", ..request },
+        Request { host: "example.net", ..request },
         Request { cookies: &format!("{cookies}1"), ..request },
     ] {
         assert!(!host.passes(1, wrong, 0));
@@ -124,7 +134,59 @@ fn a_blocked_source_needs_a_pass_for_its_block_and_sends_few_forms() {
 
 #[test]
 fn the_page_fits_into_a_header_and_has_no_foreign_markup() {
-    let page = Host::new(&["key"]).challenge(COSTLY).page();
-    assert!(page.len() < 3_400 && page.bytes().all(|byte| (b' '..=b'~').contains(&byte)), "{}", page.len());
-    assert!(!page.contains("<<<") && !page.contains("blame") && !page.contains("//"), "{page}");
+    for language in &languages::LANGUAGES {
+        let languages = &format!("xx, {}-XX;q=0.9, en;q=0.5", language.code);
+        let page = Host::new(&["key"]).challenge(Request { languages, ..COSTLY }).page();
+        assert!(page.len() < 3_400 && !page.contains(char::is_control), "{}", page.len());
+        assert!(page.contains(language.reason) && page.contains("Git.example.org"), "{page}");
+        assert!(!page.contains("<<<") && !page.contains("blame") && !page.contains("//"), "{page}");
+    }
+    assert!(
+        !Host::new(&["key"]).challenge(Request { host: "<b>.example.org", ..COSTLY }).page().contains("<b>")
+    );
+}
+
+#[test]
+fn a_greedy_client_takes_nothing_from_twenty_modest_ones() {
+    let program = Request { agent: "curl/8", ..GIT };
+    for (request, pause) in [(program, 0), (Request { target: COSTLY.target, ..program }, 1_000)] {
+        let mut host = Host::with_rate(2, &["key"]);
+        let mut served = 0;
+        for ms in (0..400_000).step_by(100) {
+            served += u32::from(host.passes(1, request, ms));
+            for modest in (0..20).filter(|number| 300_000 + number * pause == ms) {
+                assert!(host.passes(100 + modest, request, ms), "{request:?} of {modest}");
+            }
+            assert!(ms != 200_000 || host.passes(2, PAGE, ms), "a browser is challenged");
+        }
+        assert!((700..1_000).contains(&served), "{served}");
+    }
+}
+
+#[test]
+fn a_served_page_brings_its_images_but_no_further_pages() {
+    for (target, accept, expected) in [
+        ("/a.JPG?w=1", "*/*", 300..320),
+        ("/avatar/7", "image/avif,*/*", 100..140),
+        ("/index.php/a.png", "*/*", 0..25),
+    ] {
+        let mut host = Host::with_rate(2, &["key"]);
+        let image = Request { host: "static.example.org", target, accept, ..PAGE };
+        assert!(host.passes(1, PAGE, 0));
+        let [reader, stranger] =
+            [1, 2].map(|client| (0..1_000).filter(|_| host.passes(client, image, 0)).count());
+        assert!(expected.contains(&reader) && stranger < 25, "{target}: {reader}, {stranger}");
+        assert!(host.passes(3, PAGE, 0), "the site is busy");
+    }
+}
+
+#[test]
+fn a_pass_covers_the_configured_site_with_its_subdomains() {
+    let mut host = Host::new(&["key"]);
+    let challenge = host.challenge(COSTLY);
+    assert!(challenge.page().contains(r#""example.org""#));
+    let cookies = &format!("{}; netguard_pass=outdated", solve(&challenge.ticket).unwrap());
+    let passes = ["static.example.org", "example.org", "example.net"]
+        .map(|name| host.passes(2, Request { host: name, cookies, ..COSTLY }, 0));
+    assert_eq!(passes, [true, true, false]);
 }

@@ -3,7 +3,6 @@
 //! A ticket has five numbers of eight bytes and their HMAC, in hexadecimal digits. A pass is a ticket, a dot, and a number
 //! whose four bytes after the HMAC give a SHA-256 with enough leading zero bits.
 
-use crate::Request;
 use data_encoding::HEXLOWER;
 use ring::{digest, hmac};
 
@@ -23,26 +22,26 @@ pub(crate) struct Ticket {
 }
 
 impl Ticket {
-    pub(crate) fn write(self, key: &hmac::Key, request: &Request<'_>) -> String {
+    pub(crate) fn write(self, key: &hmac::Key, site: &str, agent: &str) -> String {
         let fields = [self.issued_at, self.zero_bits, self.id, self.client, self.decision]
             .map(u64::to_be_bytes)
             .concat();
-        HEXLOWER.encode(&[&fields, hmac::sign(key, &signed(&fields, request)).as_ref()].concat())
+        HEXLOWER.encode(&[&fields, hmac::sign(key, &signed(&fields, site, agent)).as_ref()].concat())
     }
 
     /// Reads a ticket that one of the keys has signed for this site and user agent.
-    pub(crate) fn read(text: &str, keys: &[hmac::Key], request: &Request<'_>) -> Option<Self> {
+    pub(crate) fn read(text: &str, keys: &[hmac::Key], site: &str, agent: &str) -> Option<Self> {
         let (ticket, bytes) = Self::decode(text)?;
         let (fields, tag) = bytes.split_at_checked(FIELD_BYTES)?;
-        let message = signed(fields, request);
+        let message = signed(fields, site, agent);
         keys.iter().any(|key| hmac::verify(key, &message, tag).is_ok()).then_some(ticket)
     }
 
-    /// Reads the ticket in a pass, if its puzzle is solved.
-    pub(crate) fn read_solved(pass: &str, keys: &[hmac::Key], request: &Request<'_>) -> Option<Self> {
+    /// Returns the ticket in a pass, if its puzzle is solved. Its signature is not checked.
+    pub(crate) fn solved_in(pass: &str) -> Option<&str> {
         let (text, number) = pass.split_once('.')?;
         let (ticket, bytes) = Self::decode(text)?;
-        ticket.is_solved_by(&bytes, number.parse().ok()?).then(|| Self::read(text, keys, request))?
+        ticket.is_solved_by(&bytes, number.parse().ok()?).then_some(text)
     }
 
     fn decode(text: &str) -> Option<(Self, Vec<u8>)> {
@@ -64,8 +63,8 @@ impl Ticket {
     }
 }
 
-fn signed(fields: &[u8], request: &Request<'_>) -> Vec<u8> {
-    [fields, request.site().to_ascii_lowercase().as_bytes(), b":", request.agent.as_bytes()].concat()
+fn signed(fields: &[u8], site: &str, agent: &str) -> Vec<u8> {
+    [fields, site.to_ascii_lowercase().as_bytes(), b":", agent.as_bytes()].concat()
 }
 
 /// Returns the cookie that the script of the page would set for a ticket.

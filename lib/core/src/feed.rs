@@ -183,6 +183,15 @@ impl FeedSummary {
 }
 
 impl Feed {
+    /// Whether it is a list that was read with the guards of a threat feed: before its action changed, or by version 0.4.0.
+    #[must_use]
+    pub fn is_cut_list(&self) -> bool {
+        let is_guard =
+            |reason: &String| matches!(reason.as_str(), "too-wide" | "cdn" | "shared" | "resolver" | "ours");
+        self.settings.action == FeedAction::List
+            && self.set.iter().any(|set| set.summary.refused.keys().any(is_guard))
+    }
+
     #[must_use]
     pub fn state(&self, now: Timestamp) -> FeedState {
         let patience = Duration::from_secs(self.settings.every_seconds.saturating_mul(MISSED_FETCHES));

@@ -3,7 +3,7 @@
 use crate::{
     Day, Exceptions, Guard, Indicator, IndicatorSet, Label, Rating, UnreadableList,
     formats::{self, Syntax},
-    guard::{Checks, OURS, SINGLE_LABEL, UNREADABLE},
+    guard::{Checks, NO_NETWORK, OURS, SINGLE_LABEL, UNREADABLE},
     reader::{Context, Details, EXAMPLES, Reader, Sink},
     set::SetBuilder,
     unreadable::{MAX_FEED_ENTRIES, MAX_MEMORY},
@@ -69,7 +69,15 @@ impl FeedReader {
             allowed: guard.allowed.iter().filter(|_| !is_list).copied().map(Indicator::Network).collect(),
             ..Entries::default()
         };
-        Self(Reader { context: Context { column: settings.column.clone(), now, ..Context::default() }, sink })
+        Self(Reader {
+            context: Context {
+                column: settings.column.clone(),
+                now,
+                has_only_networks: is_list,
+                ..Context::default()
+            },
+            sink,
+        })
     }
 
     /// Keeps these texts out of refused entries and labels, since a server may repeat the request.
@@ -162,6 +170,12 @@ impl Sink for Entries {
                     Some((reason, why)) => self.refuse(context, text, reason, why),
                     None => networks.iter().for_each(|network| self.add_indicator(context, network, details)),
                 }
+            }
+            Value::Unmatched | Value::Word if self.is_list => {
+                self.refuse(context, text, NO_NETWORK.0, NO_NETWORK.1)
+            }
+            Value::Unreadable(_) if self.is_list && !text.contains(['.', ':']) => {
+                self.refuse(context, text, NO_NETWORK.0, NO_NETWORK.1)
             }
             Value::Unmatched => self.unmatched(context, text),
             Value::Word => self.refuse(context, text, SINGLE_LABEL.0, SINGLE_LABEL.1),

@@ -6,11 +6,14 @@ mod fields;
 mod firewall;
 mod ipset;
 mod json;
+mod json_path;
 mod line;
 mod misp;
+mod networks;
 mod nft;
 mod pattern;
 mod record;
+mod rules;
 mod stix;
 mod table;
 mod text;
@@ -59,6 +62,13 @@ fn read_document(reader: &mut Reader, bytes: &[u8], syntax: Syntax) -> Result<Fe
     // DOS ends a file with this character.
     let text = decoded.text.trim_end_matches('\u{1a}');
     let [head, bare] = [text, strip_surroundings(text)].map(|text| escape::beginning(text, MAX_INSPECTED));
+    // The rules of Apache can begin like a web page.
+    if matches!(syntax, Syntax::Feed(Auto | Text))
+        && reader.context.column.is_none()
+        && rules::recognise(text)
+    {
+        return rules::read(reader, text).map(|()| Text);
+    }
     if is_web_page(bare) {
         return Err(UnreadableList::WebPage);
     }
@@ -76,8 +86,8 @@ fn read_document(reader: &mut Reader, bytes: &[u8], syntax: Syntax) -> Result<Fe
     let is_json = is_json && !text::is_python_list(bare);
     match named {
         _ if is_json && decoded.is_guessed && reader.is_strict() => Err(UnreadableList::NotUtf8),
+        Auto | Json if is_json => read_json(reader, text, named),
         Json | JsonLines | Stix | Misp | Otx => json::read(reader, text, named),
-        Auto if is_json => json::read(reader, text, named),
         _ if is_json => Err(UnreadableList::OtherFormat(named)),
         _ => {
             let format = read_lines(reader, text, head, named)?;
@@ -86,6 +96,20 @@ fn read_document(reader: &mut Reader, bytes: &[u8], syntax: Syntax) -> Result<Fe
             if is_commented { Err(UnreadableList::OnlyComments) } else { Ok(format) }
         }
     }
+}
+
+fn read_json(reader: &mut Reader, text: &str, named: FeedFormat) -> Result<FeedFormat, UnreadableList> {
+    if let Some(path) = reader.context.column.take_if(|column| column.starts_with('$')) {
+        let format = json_path::select(strip_surroundings(text), &path)
+            .and_then(|selected| read_json(reader, &selected, named));
+        // Further documents of the feed need it too.
+        reader.context.column = Some(path);
+        return format;
+    }
+    if reader.context.has_only_networks && networks::read(reader, strip_surroundings(text))? {
+        return Ok(Json);
+    }
+    json::read(reader, text, named)
 }
 
 fn read_lines(

@@ -13,11 +13,16 @@ const SMALL_LOSS: u64 = 20;
 /// A list with fewer addresses may always double.
 const SMALL_LIST: u128 = 32;
 
+/// A list with fewer addresses may always be halved.
+const SHRINKING_LIST: u128 = 4;
+
 /// The key under which a refused entry is counted, and the reason in words.
 pub(crate) type Refusal = (&'static str, &'static str);
 
 pub(crate) const UNREADABLE: &str = "unreadable";
 pub(crate) const SINGLE_LABEL: Refusal = ("too-wide", "a single label, which would list all names below it");
+pub(crate) const NO_NETWORK: Refusal =
+    (UNREADABLE, "no address or network: write a DNS name or as:64496 into the rule itself");
 const REGISTRY: Refusal = ("too-wide", "a public suffix, below which unrelated people have their names");
 const TOO_WIDE: Refusal = ("too-wide", "wider than /12, or /29 for IPv6");
 const RESERVED: Refusal = ("reserved", "a reserved range, such as loopback, link-local or multicast");
@@ -44,6 +49,8 @@ pub struct Guard {
 pub(crate) struct Checks {
     /// First and last address, sorted and without overlaps.
     ranges: Vec<(u128, u128, Refusal)>,
+    /// Otherwise it is for a list of networks, which may have any but private ones.
+    accuses: bool,
 }
 
 fn ends(network: Prefix) -> (u128, u128) {
@@ -67,17 +74,18 @@ impl Checks {
         let all = built_in
             .chain(fronts.prefixes().map(|network| (network, CDN)))
             .chain(ours.iter().map(|network| (*network, OURS)));
-        let all = all.filter(|(_, why)| accuses || [RESERVED, PRIVATE].contains(why));
+        let all = all.filter(|(_, why)| accuses || *why == PRIVATE);
         let mut ranges: Vec<_> = all.map(|(network, why)| (ends(network).0, ends(network).1, why)).collect();
         // Prefixes overlap only by containing each other, and the widest comes first.
         ranges.sort_by_key(|(first, last, _)| (*first, !last));
         ranges.dedup_by(|next, kept| next.1 <= kept.1);
-        Self { ranges }
+        Self { ranges, accuses }
     }
 
     pub(crate) fn refusal(&self, indicator: &Indicator) -> Option<Refusal> {
         match indicator {
             Indicator::Network(network) => self.of_network(*network),
+            _ if !self.accuses => Some(NO_NETWORK),
             Indicator::Name(name) => of_name(name),
             // One path on a shared server accuses nobody else.
             Indicator::Url(_) => match value::host_of(indicator) {
@@ -96,6 +104,7 @@ impl Checks {
         let next = self.ranges.get(self.ranges.partition_point(|range| range.1 < first));
         let is_wide = network.prefix_len() < if network.is_ipv4() { 12 } else { 29 };
         match (next.filter(|range| range.0 <= last), network.address()) {
+            (overlap, _) if !self.accuses => overlap.map(|(_, _, refusal)| *refusal),
             (Some(&(from, to, refusal)), _) if !is_wide || from <= first && last <= to => Some(refusal),
             _ if is_wide => Some(TOO_WIDE),
             (_, IpAddr::V4(_)) => None,
@@ -129,10 +138,16 @@ pub fn why_held(old: Option<&IndicatorSet>, new: &ReadFeed) -> Option<String> {
     let (summary, after) = (&new.summary, new.set.len());
     let unreadable = summary.refused.get(UNREADABLE).copied().unwrap_or(0);
     let all = after + summary.unmatched + summary.refused.values().sum::<u64>();
-    if unreadable * 20 > all {
+    if unreadable * 20 > all || new.is_list && unreadable > 0 {
         let first = summary.samples.iter().find(|sample| sample.reason == UNREADABLE);
         let first = first.map(|first| format!(" (line {}: {})", first.line, first.why)).unwrap_or_default();
         return Some(format!("{unreadable} of {all} entries are unreadable{first}"));
+    }
+    // A person who has accepted this once need not do so at each change.
+    if let (true, None, Some(private)) = (new.is_list, old, summary.refused.get(PRIVATE.0)) {
+        return Some(format!(
+            "{private} of {all} entries are private or test ranges, and are left out without --allow-reserved"
+        ));
     }
     let before = old?.len();
     // Each address of a list may be trusted, so addresses count, and not entries.
@@ -140,7 +155,7 @@ pub fn why_held(old: Option<&IndicatorSet>, new: &ReadFeed) -> Option<String> {
         let mut sizes = old?.addresses().sizes().into_iter().zip(new.set.addresses().sizes());
         if let Some((before, after)) = sizes.find(|(before, after)| {
             *after >= before.saturating_mul(2).max(SMALL_LIST)
-                || *before >= after.saturating_mul(2).max(SMALL_LIST)
+                || *before >= after.saturating_mul(2).max(SHRINKING_LIST)
         }) {
             return Some(format!("the list has {after} addresses in place of {before}"));
         }

@@ -27,7 +27,7 @@ use std::{
     net::IpAddr,
     os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
-    sync::{Arc, PoisonError, RwLock},
+    sync::{Arc, Mutex, PoisonError, RwLock},
 };
 
 /// The message if there is no database.
@@ -35,7 +35,10 @@ pub const NO_DATABASE: &str = "countries and networks need a database: install t
 
 /// The databases in use; by default none. Clones share them.
 #[derive(Debug, Clone, Default)]
-pub struct Locations(Arc<RwLock<Arc<[Arc<DatabaseFile>]>>>);
+pub struct Locations {
+    files: Arc<RwLock<Arc<[Arc<DatabaseFile>]>>>,
+    known: Arc<Mutex<ranges::KnownRanges>>,
+}
 
 /// A file, as it was last read.
 #[derive(Debug)]
@@ -77,7 +80,7 @@ impl Locations {
     pub fn from_bytes(bytes: Vec<u8>) -> Result<Self, Unreadable> {
         let database = Ok(Database::from_bytes(bytes)?);
         let files = vec![Arc::new(DatabaseFile { path: PathBuf::new(), version: None, database })];
-        Ok(Self(Arc::new(RwLock::new(files.into()))))
+        Ok(Self { files: Arc::new(RwLock::new(files.into())), ..Self::default() })
     }
 
     /// Reads the files that are new or have changed, which takes about 0.1 s for each. Lookups continue meanwhile.
@@ -95,7 +98,7 @@ impl Locations {
                 .unwrap_or_else(|| Arc::new(DatabaseFile { database: Database::open(&path), path, version }))
         };
         let files: Arc<[Arc<DatabaseFile>]> = setting.paths().into_iter().map(read).collect();
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = files;
+        *self.files.write().unwrap_or_else(PoisonError::into_inner) = files;
     }
 
     /// Returns what is known about an address. Country and network each come from the first file that has them.
@@ -154,7 +157,7 @@ impl Locations {
     }
 
     fn files(&self) -> Arc<[Arc<DatabaseFile>]> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.files.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 

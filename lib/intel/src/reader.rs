@@ -13,7 +13,7 @@ use std::{collections::HashMap, time::Duration};
 /// Maximum length of a refused entry, a reference or an actor as it is kept, in bytes.
 const MAX_TEXT: usize = 100;
 /// Maximum number of columns, and of reasons for passing over, that are named.
-const MAX_NAMED: usize = 12;
+pub(crate) const MAX_NAMED: usize = 12;
 /// The number of entries that are shown as examples.
 pub(crate) const EXAMPLES: usize = 3;
 /// A date may be this far ahead, for time zones and dates without a time.
@@ -71,6 +71,8 @@ pub(crate) trait Sink {
 #[derive(Default)]
 pub(crate) struct Context {
     pub(crate) purpose: Purpose,
+    /// Whether it is for a feed with the action `list`.
+    pub(crate) has_only_networks: bool,
     /// The columns or fields that a person has chosen.
     pub(crate) column: Option<String>,
     pub(crate) now: Timestamp,

@@ -37,6 +37,10 @@ pub enum UnreadableList {
     Ambiguous(Vec<String>),
     #[error("the list has no column `{0}`: check --column")]
     NoColumn(String),
+    #[error("--path cannot be used: {0}")]
+    Path(String),
+    #[error("{0}: choose with --path")]
+    Groups(String),
     #[error("the list is empty: check whether its download or export failed")]
     Empty,
     #[error(

@@ -70,7 +70,7 @@ fn memory_of_visitors() -> anyhow::Result<f64> {
         target: "/",
         agent: "Mozilla/5.0",
         accept: "text/html",
-        cookies: "",
+        ..Request::default()
     };
     for client in (0..VISITORS).map(Ipv4Addr::from) {
         let [calm, busy] = [Demand::WhileBusy, Demand::Always]

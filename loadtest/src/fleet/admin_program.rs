@@ -74,8 +74,8 @@ impl AdminProgram {
     }
 
     /// Returns the lines that `proxy-config` prints for each place.
-    pub(crate) fn proxy_config(&self, proxy: &str) -> anyhow::Result<Vec<String>> {
-        let printed = self.run(&["proxy-config", proxy])?;
+    pub(crate) fn proxy_config(&self, proxy: &str, nginx_form: &str) -> anyhow::Result<Vec<String>> {
+        let printed = self.run(&["proxy-config", proxy, "--form", nginx_form])?;
         Ok(printed["snippets"]
             .as_array()
             .into_iter()

@@ -42,7 +42,7 @@ impl Servers {
         let [database_host, cache_host, ..] = fleet.hosts.as_slice() else {
             bail!("the shop needs two hosts")
         };
-        let [http, server] = netguard else { bail!("`proxy-config nginx` has other places") };
+        let [http, server, real_ip @ ..] = netguard else { bail!("`proxy-config nginx` has other places") };
         let directory = scratch.join("shop");
         fs::create_dir(&directory)?;
         for (name, text) in PROGRAMS {
@@ -67,7 +67,14 @@ impl Servers {
         let mut processes = vec![database, cache];
         for host in &fleet.hosts {
             processes.push(start_application(&host.namespace, host.number, &directory, &addresses).await?);
-            processes.push(nginx::start_with(&host.files, http, &(server.clone() + &website())).await?);
+            processes.push(
+                nginx::start_with(
+                    &host.files,
+                    &(http.clone() + &real_ip.concat()),
+                    &(server.clone() + &website()),
+                )
+                .await?,
+            );
         }
         // The database is the last one to stop, since it waits for its clients.
         processes.reverse();

@@ -161,13 +161,18 @@ impl v1::AccessReport {
         let rules: Vec<_> =
             self.rules.iter().map(|it| (&it.name, &it.digest, it.applied_at, &it.problem)).collect();
         let sites: Vec<_> = self.sites.iter().map(|it| (&it.name, it.busy, it.many_passes)).collect();
-        (rules, sites, self.answers_sites)
+        (rules, sites, self.answers_sites, std::collections::BTreeMap::from_iter(&self.connections))
     }
 
     /// Limits its lists, and checks its texts.
     pub fn checked(mut self) -> Result<Self, ConvertError> {
         self.rules.truncate(netguard_core::policy::MAX_ACCESS_RULES);
         self.sites.truncate(netguard_core::policy::MAX_SITES);
+        let connections =
+            std::mem::take(&mut self.connections).into_iter().take(2 * netguard_core::policy::MAX_SITES);
+        for (name, state) in connections {
+            self.connections.insert(text("report.access", name)?, text("report.access", state)?);
+        }
         self.rules.iter_mut().for_each(|it| it.digest.truncate(32));
         let of_rules = self.rules.iter_mut().flat_map(|it| [&mut it.name, &mut it.problem]);
         for field in of_rules.chain(self.sites.iter_mut().map(|it| &mut it.name)) {

@@ -48,7 +48,11 @@ impl Rule {
         };
         match Refused::by(&settings, ranges, exemptions) {
             Ok(refused) => (rule.refused, rule.fault) = (refused, None),
-            Err(source) => rule.fault = Some(format!("no addresses of {source} are known yet")),
+            Err(source) => {
+                rule.fault = Some(format!(
+                    "no addresses of {source} are known yet, and it takes effect as soon as they are"
+                ))
+            }
         }
         Self { settings, ..rule }
     }

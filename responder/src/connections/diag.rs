@@ -26,7 +26,7 @@ const LISTENING: u32 = 1 << 10;
 const INET: u8 = 2;
 const INET6: u8 = 10;
 const ATTRIBUTE_INFO: u16 = 2;
-/// Offsets in `struct inet_diag_msg`: both ports, both addresses, the socket's cookie and user, and the first
+/// Offsets in `struct inet_diag_msg`: both ports, both addresses, the socket's cookie, user and inode, and the first
 /// attribute.
 const SOURCE_PORT: usize = 4;
 const DESTINATION_PORT: usize = 6;
@@ -34,6 +34,7 @@ const SOURCE: usize = 4 + 4;
 const DESTINATION: usize = 4 + 4 + 16;
 const COOKIE: usize = 4 + 4 + 32 + 4;
 const USER: usize = 64;
+const INODE: usize = 68;
 const ATTRIBUTES: usize = 72;
 /// Offsets in `struct tcp_info` (since Linux 4.2).
 const BYTES_ACKED: usize = 120;
@@ -95,6 +96,7 @@ fn parse_socket(message: &[u8]) -> Option<TcpSocket> {
         state,
         local,
         user,
+        inode: u32::from_ne_bytes(*message.get(INODE..)?.first_chunk()?).into(),
     })
 }
 

@@ -1,8 +1,9 @@
 //! The answers to reverse proxies, and their form in HTTP.
 
+use netguard_access::Proxy;
 use netguard_challenge::Challenge;
 use netguard_core::{decision::DecisionId, forward_auth::ClientAddressError};
-use std::{sync::Arc, time::Duration};
+use std::{net::IpAddr, sync::Arc, time::Duration};
 
 /// Why every client passes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,6 +57,10 @@ pub enum Answer {
         rule: Arc<str>,
     },
     Challenged(Challenge),
+    /// The client has requested the path that shows whether a site is connected.
+    Check {
+        client: IpAddr,
+    },
     /// The client needs a pass, and cannot show the challenge.
     Busy,
     /// There is no decision about the client.
@@ -92,7 +97,9 @@ impl Answer {
         match self {
             Self::Pass | Self::Open(_) | Self::Slowed { .. } | Self::Unreadable { passes: true, .. } => 200,
             Self::Challenged(_) | Self::Busy | Self::Throttled { .. } => TOO_MANY_REQUESTS,
-            Self::Denied { .. } | Self::Blocked { .. } | Self::Unreadable { .. } => FORBIDDEN,
+            Self::Check { .. } | Self::Denied { .. } | Self::Blocked { .. } | Self::Unreadable { .. } => {
+                FORBIDDEN
+            }
         }
     }
 
@@ -109,6 +116,7 @@ impl Answer {
             Self::Denied { .. } => "denied",
             Self::Challenged(_) => "challenge",
             Self::Busy => "busy",
+            Self::Check { .. } => "check",
             Self::Open(_) => "open",
             Self::Slowed { .. } => "slowed",
             Self::Throttled { .. } => "throttle",
@@ -158,6 +166,7 @@ impl Answer {
             Self::Denied { rule } => {
                 format!("this website is not available from your address (access rule {rule})\n")
             }
+            Self::Check { client } => format!("{}, and sees you as {client}\n", Proxy::CHECK_ANSWER),
             Self::Challenged(challenge) => challenge.page(),
             Self::Busy => {
                 "too many requests: try again in a few seconds, or open this website in a browser first\n"

@@ -37,14 +37,15 @@ impl Authorization for Responder {
         // Envoy sends the address of its own client. That is the client if no header of a trusted proxy names
         // another one.
         let named = check.header(self.config.header.as_str());
-        let [agent, accept, cookies] =
-            &["user-agent", "accept", "cookie"].map(|name| joined(check.header(name)));
+        let [agent, accept, languages, cookies] =
+            &["user-agent", "accept", "accept-language", "cookie"].map(|name| joined(check.header(name)));
         let visit = netguard_challenge::Request {
             host: &check.host,
             method: &check.method,
             target: &check.target,
             agent,
             accept,
+            languages,
             cookies,
         };
         let answer = self.decide(source, named, Some(source), &visit);

@@ -3,7 +3,8 @@
 
 use super::{Answer, ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics, OnError};
 use crate::clock::now;
-use http::{HeaderName, HeaderValue, Request, Response, StatusCode, header};
+use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode, header};
+use netguard_access::Proxy;
 use netguard_challenge::Request as Visit;
 use netguard_core::forward_auth::{ClientAddressError, client_behind};
 use netguard_daemon::server::http::{Body, typed_response};
@@ -13,6 +14,7 @@ const ANSWER: HeaderName = HeaderName::from_static("x-netguard-answer");
 const DECISION: HeaderName = HeaderName::from_static("x-netguard-decision");
 /// The body again, for nginx, which passes on only headers.
 const PAGE: HeaderName = HeaderName::from_static("x-netguard-page");
+const HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 const WHY: HeaderName = HeaderName::from_static("x-netguard-why");
 
 /// Path for nginx, which understands only 2xx, 401 and 403 and treats every other status as an error. On this
@@ -56,13 +58,26 @@ impl Responder {
     }
 
     pub(super) fn answer_http<B>(&self, request: &Request<B>, peer: IpAddr) -> Response<Body> {
+        // Proxies always name a client, so no visitor can cause this.
+        let is_own = self.config.trusts(peer) && !request.headers().contains_key(&self.config.header);
+        if is_own && request.method() == Method::DELETE && request.uri().path() == Proxy::CHECK_PATH {
+            self.forward_auth.web().websites().forget();
+            return response_for(&Answer::Pass, false);
+        }
         let named = request.headers().get_all(&self.config.header);
         let values: Vec<&[u8]> = named.iter().map(HeaderValue::as_bytes).collect();
-        let texts =
-            ["x-forwarded-host", "x-forwarded-method", "x-forwarded-uri", "user-agent", "accept", "cookie"]
-                .map(|name| joined(request.headers().get_all(name).iter().map(HeaderValue::as_bytes)));
-        let [host, method, target, agent, accept, cookies] = &texts;
-        let visit = Visit { host, method, target, agent, accept, cookies };
+        let texts = [
+            "x-forwarded-host",
+            "x-forwarded-method",
+            "x-forwarded-uri",
+            "user-agent",
+            "accept",
+            "accept-language",
+            "cookie",
+        ]
+        .map(|name| joined(request.headers().get_all(name).iter().map(HeaderValue::as_bytes)));
+        let [host, method, target, agent, accept, languages, cookies] = &texts;
+        let visit = Visit { host, method, target, agent, accept, languages, cookies };
         let answer = self.decide(
             peer,
             values.into_iter(),
@@ -73,7 +88,12 @@ impl Responder {
         if by_nginx && self.config.trusts(peer) {
             self.forward_auth.record_nginx();
         }
-        response_for(&answer, by_nginx)
+        let mut response = response_for(&answer, by_nginx);
+        // Traefik removes this header before it queries, and takes it back from here for the site.
+        if let Some(host) = request.headers().get(HOST).filter(|_| answer.passes() && !by_nginx) {
+            response.headers_mut().insert(HOST, host.clone());
+        }
+        response
     }
 }
 
@@ -95,8 +115,8 @@ fn response_for(answer: &Answer, by_nginx: bool) -> Response<Body> {
     let headers = response.headers_mut();
 
     for (name, value) in answer_headers(answer).into_iter().chain(page) {
-        // The values are printable ASCII from this program, so this never fails.
-        if let Ok(value) = HeaderValue::from_str(&value) {
+        // The values have no control characters, so this never fails.
+        if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
             headers.insert(name, value);
         }
     }

@@ -33,9 +33,18 @@ impl Default for ForwardAuthMetrics {
 impl ForwardAuthMetrics {
     /// Registers the metrics and the current state of `forward_auth`.
     pub fn register(&self, forward_auth: &ForwardAuth, registry: &mut Registry) {
-        for answer in
-            ["pass", "open", "slowed", "throttle", "block", "unreadable", "denied", "challenge", "busy"]
-        {
+        for answer in [
+            "pass",
+            "open",
+            "slowed",
+            "throttle",
+            "block",
+            "unreadable",
+            "denied",
+            "challenge",
+            "busy",
+            "check",
+        ] {
             drop(self.requests.get_or_create(&AnswerLabel { answer }));
         }
         let registry = registry.sub_registry_with_prefix("responder").sub_registry_with_prefix("gate");

@@ -1,6 +1,7 @@
 //! Access rules and the challenge in the answers to proxies.
 
-use super::{Answer, challenged_blocks::ChallengedBlocks};
+use super::{Answer, challenged_blocks::ChallengedBlocks, websites::Websites};
+use netguard_access::{Connection, Proxy};
 use netguard_challenge::{Demand, Gate, Request, Verdict};
 use netguard_core::{
     decision::DecisionId,
@@ -16,11 +17,7 @@ use std::{
         Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
-    time::{Duration, Instant},
 };
-
-/// A proxy that is set up sends its first request within this time.
-const FIRST_REQUEST_WITHIN: Duration = Duration::from_secs(300);
 
 /// What the policy says about the clients of websites.
 #[derive(Debug, Default)]
@@ -48,10 +45,9 @@ pub struct Web {
     access: RwLock<WebAccess>,
     gate: Mutex<Gate>,
     blocks: Mutex<ChallengedBlocks>,
-    started: Instant,
-    /// Whether a proxy has described a request, and whether one has sent only the client.
+    websites: Mutex<Websites>,
+    /// Whether a proxy has described a request, and not only named its client.
     has_described: AtomicBool,
-    has_undescribed: AtomicBool,
 }
 
 impl Default for Web {
@@ -60,9 +56,8 @@ impl Default for Web {
             access: RwLock::default(),
             gate: Mutex::new(Gate::new(rand::random())),
             blocks: Mutex::default(),
-            started: Instant::now(),
+            websites: Mutex::default(),
             has_described: false.into(),
-            has_undescribed: false.into(),
         }
     }
 }
@@ -80,6 +75,10 @@ impl Web {
         self.blocks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(crate) fn websites(&self) -> MutexGuard<'_, Websites> {
+        self.websites.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(super) fn access(&self) -> RwLockReadGuard<'_, WebAccess> {
         self.access.read().unwrap_or_else(PoisonError::into_inner)
     }
@@ -92,8 +91,11 @@ impl Web {
     /// Completes the answer that the decisions about a client give.
     pub fn decide(&self, decided: Answer, client: IpAddr, request: &Request<'_>, now: Timestamp) -> Answer {
         let is_described = !request.target.is_empty();
-        (if is_described { &self.has_described } else { &self.has_undescribed })
-            .store(true, Ordering::Relaxed);
+        self.has_described.fetch_or(is_described, Ordering::Relaxed);
+        self.websites().record(request, now);
+        if request.target == Proxy::CHECK_PATH && decided.passes() {
+            return Answer::Check { client };
+        }
         let access = self.access();
         let mut demand = match decided {
             Answer::Blocked { decision, left }
@@ -151,11 +153,16 @@ impl Web {
             busy: !is_open && now < it.busy_until,
             many_passes: now < it.many_passes_until,
         });
+        let websites = self.websites();
         let is_waiting =
-            !self.has_undescribed.load(Ordering::Relaxed) && self.started.elapsed() < FIRST_REQUEST_WITHIN;
+            websites.connections(now).any(|row| row == (Connection::ANY_SITE, Connection::NotYetSeen));
         v1::AccessReport {
             rules: Vec::new(),
             sites: sites.collect(),
+            connections: websites
+                .connections(now)
+                .map(|(name, state)| (name.to_owned(), state.name().to_owned()))
+                .collect(),
             answers_sites: is_waiting || self.has_described.load(Ordering::Relaxed),
         }
     }

@@ -60,6 +60,7 @@ pub(crate) struct TcpSocket {
     pub local: SocketAddr,
     /// The user of the process that opened or accepted the socket.
     pub user: u32,
+    pub inode: u64,
 }
 
 /// The TCP states that are used here.
@@ -87,6 +88,7 @@ pub(crate) fn tcp_sockets(table: &str) -> impl Iterator<Item = TcpSocket> {
             state,
             local,
             user,
+            inode: fields.nth(1).and_then(|text| text.parse().ok()).unwrap_or(0),
         })
     })
 }

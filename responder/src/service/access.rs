@@ -45,10 +45,18 @@ impl<B: Backend> Service<B> {
 
     pub(super) fn follow_access(&mut self) {
         self.enforcer.follow_challenges();
-        let (state, now) = (&mut self.access, now());
-        if self.enforcer.mirror.position().is_none() || state.applied.is_some() && !state.rules.is_in_use() {
+        if self.enforcer.mirror.position().is_none() {
             return;
         }
+        let now = now();
+        if self.access.applied.is_none() || self.access.rules.is_in_use() {
+            self.apply_access(now);
+        }
+        self.report_access(now);
+    }
+
+    fn apply_access(&mut self, now: Timestamp) {
+        let state = &mut self.access;
         if self.disconnected.is_none() {
             let lease =
                 Timestamp::from_secs(now.as_secs() / RENEWAL_SECONDS * RENEWAL_SECONDS + LEASE_SECONDS);
@@ -75,6 +83,10 @@ impl<B: Backend> Service<B> {
                 state.until,
             );
         }
+    }
+
+    fn report_access(&mut self, now: Timestamp) {
+        let state = &mut self.access;
         let report =
             state.rules.report(self.coverage.bypassed.is_some() || !self.coverage.interfaces.is_empty());
         if report != state.report

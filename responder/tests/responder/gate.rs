@@ -1,9 +1,10 @@
-//! Tests forward authentication with real nginx, Caddy, Traefik and HAProxy, configured by
+//! Tests forward authentication with real nginx, Apache, Caddy, Traefik and HAProxy, configured by
 //! `proxy-config`. Clients are allowed, blocked as soon as there is a decision, and throttled, and
 //! cannot hide behind forged headers.
 
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
 
+mod comparison;
 mod proxy;
 mod tls;
 mod visitor;
@@ -53,22 +54,29 @@ fn gate_behind_balancer() -> ForwardAuthConfig {
     config
 }
 
-async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, elsewhere: bool) {
+async fn start_responder(gate: ForwardAuthConfig, dir: &Path) -> (Coordinator, Drain) {
+    let listen = gate.listen;
     let (ca, drain) = (Ca::new(), Drain::new());
     enrol(&ca, dir);
-    let mut coordinator = Coordinator::start(&ca).await;
+    let coordinator = Coordinator::start(&ca).await;
     let config = ResponderConfig {
         coordinators: vec![coordinator.address.to_string()],
         backend: BackendKind::Memory,
         data_dir: dir.to_owned(),
         run_dir: dir.join("run"),
         metrics: "127.0.0.1:0".parse().unwrap(),
-        forward_auth: Some(if elsewhere { tls::gate_elsewhere(dir) } else { gate_behind_balancer() }),
+        forward_auth: Some(gate),
         ..ResponderConfig::default()
     };
     let running = app::run(config, drain.clone()).await.unwrap();
+    assert_eq!(running.forward_auth, Some(listen));
+    (coordinator, drain)
+}
+
+async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, elsewhere: bool) {
+    let gate = if elsewhere { tls::gate_elsewhere(dir) } else { gate_behind_balancer() };
+    let (mut coordinator, drain) = start_responder(gate, dir).await;
     let address = if elsewhere { tls::ELSEWHERE } else { "127.0.0.1:9446" };
-    assert_eq!(running.forward_auth, Some(address.parse().unwrap()));
     let server = proxy::start(proxy, dir, elsewhere.then_some(address));
     let log_dir = dir.to_owned();
     let sees = async |from: &'static str, headers: &str, status: &'static str| {
@@ -101,8 +109,9 @@ async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, elsewhere: bool
             sees(BALANCER, &format!("X-Forwarded-For: 127.0.0.1, {client}\r\n"), status).await;
         }
     }
-    // Unusual requests: a GET with a body, and cookies as large as nginx accepts them.
-    let cookies = format!("Cookie: a={}\r\n", "a".repeat(7_000)).repeat(3);
+    // Unusual requests: a GET with a body, and cookies as large as the server accepts them.
+    let cookies =
+        format!("Cookie: a={}\r\n", "a".repeat(7_000)).repeat(if proxy == Proxy::Apache { 1 } else { 3 });
     for unusual in ["Content-Length: 3\r\n\r\nx", &cookies] {
         sees(INNOCENT, unusual, "200").await;
         sees(GUILTY, unusual, "403").await;
@@ -135,9 +144,9 @@ async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, elsewhere: bool
         ..AccessSettings::default()
     };
     pushes.send(Ok(Push { access: Some(access), ..Push::default() })).await.unwrap();
-    let browser = "User-Agent: Mozilla/5.0\r\nAccept: text/html\r\n";
+    let browser = "User-Agent: Mozilla/5.0\r\nAccept: text/html\r\nAccept-Language: ru\r\n";
     let page = sees(INNOCENT, browser, "429").await.text;
-    assert!(["text/html", "no-store", "</html>"].iter().all(|it| page.contains(it)), "{page}");
+    assert!(["text/html", "no-store", "Подождите", "</html>"].iter().all(|it| page.contains(it)), "{page}");
     let pass =
         netguard_challenge::solve(page.split_once(": netguard_wait=").unwrap().1.split_once(';').unwrap().0)
             .unwrap();
@@ -181,7 +190,17 @@ fn test(proxy: Proxy, elsewhere: bool) {
 
 #[test]
 fn nginx_follows_the_gates_answers() {
-    test(Proxy::Nginx, false);
+    test(Proxy::NginxAuthRequest, false);
+}
+
+#[test]
+fn the_lua_hook_follows_the_gates_answers() {
+    test(Proxy::NginxLua, false);
+}
+
+#[test]
+fn apache_follows_the_gates_answers() {
+    test(Proxy::Apache, false);
 }
 
 #[test]
@@ -201,7 +220,7 @@ fn haproxy_follows_the_gates_answers() {
 
 #[test]
 fn nginx_uses_a_gate_with_tls() {
-    test(Proxy::Nginx, true);
+    test(Proxy::NginxAuthRequest, true);
 }
 
 #[test]

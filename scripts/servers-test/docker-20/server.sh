@@ -20,3 +20,6 @@ allow_reading() {
     sed -i "/- data:/a\\      - $(cut -d '`' -f 2 <<<"$1")" /srv/netguard/compose.yaml
     compose up --detach
 }
+
+# The other Docker host tests the bridge.
+check_more() { :; }

@@ -26,3 +26,15 @@ remedy() {
 }
 
 after_remedies() { systemctl restart docker; }
+
+connect_over_bridge() {
+    local lines
+    printf '%s\n' 'forward_auth: {listen: 172.17.0.1:9446, trusted_proxies: [172.17.0.0/16], nginx_config: off}' >>/etc/netguard/standalone.yaml
+    systemctl restart netguard
+    wait_for_netguard
+    lines=$(netguard proxy-config nginx --responder 172.17.0.1:9446 -o json)
+    site=$(jq -r '.snippets[1].lines' <<<"$lines") \
+        run_nginx nginx nginx "access_log /dev/stdout; $(jq -r '.snippets[0].lines' <<<"$lines")" -p 8001:443
+}
+
+check_more() { connect_website 8001 connect_over_bridge; }

@@ -18,3 +18,5 @@ set_up() {
 }
 
 install_package() { apt-get install --no-install-recommends ./netguard-static_*.deb; }
+check_more() { connect_website 443 netguard proxy-config apache --install; }
+check_last() { remove_netguard apache2; }

@@ -30,4 +30,9 @@ EOT
         --data 'weblog_title=Shop&user_name=ann&admin_password=secret&admin_password2=secret&admin_email=ann@shop.example'
 }
 
-check_more() { systemctl is-active --quiet fail2ban || fail "fail2ban has stopped"; }
+check_more() {
+    systemctl is-active --quiet fail2ban || fail "fail2ban has stopped"
+    connect_website 443 netguard proxy-config nginx --install
+}
+
+check_last() { remove_netguard nginx; }

@@ -1,6 +1,5 @@
 //! `netguard services`: lists the open ports of this host, tests them, and lets the sensor read hidden logs.
 
-mod any_certificate;
 mod dialogue;
 mod namespace;
 mod trial;

@@ -68,16 +68,21 @@ async fn a_denylist_holds_until_an_allowed_name_moves_to_its_address() -> anyhow
 
         host.run("admin policy set 'trusted.fronts=[akamai]'")?;
         host.shows("admin status", "feeds add akamai FILE --action list").await?;
-        assert!(!host.run("admin proxy-config nginx")?.contains("set_real_ip_from"));
+        assert!(!host.run("admin proxy-config nginx")?.contains("set_real_ip_from "));
         host.run(&format!(
             "admin feeds add akamai {:?} --action list",
             write("edges.txt", "2.16.0.0/24\n")?
         ))?;
         host.shows("admin proxy-config nginx", "set_real_ip_from 2.16.0.0/24").await?;
 
+        host.run("admin policy set 'access.ssh={ports: [22], only: [home.example.org]}'")?;
+        host.shows(&format!("admin explain {ATTACKER}"), "(only home.example.org at port 22) only counts")
+            .await?;
+
         point_to(ATTACKER)?;
         host.wait_until("the name's new address is free", || !host.has_rule()).await?;
         host.run("admin allowlist remove home.example.org")?;
+        host.shows("admin explain 192.0.2.1", "(only home.example.org at port 22) only counts").await?;
         host.blocks().await?;
         host.run(&format!(
             "admin config apply --prune {:?}",

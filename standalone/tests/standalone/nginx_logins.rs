@@ -49,3 +49,65 @@ async fn a_password_that_the_lines_switch_off_is_named_and_the_remedy_restores_i
     })
     .await
 }
+
+#[tokio::test]
+async fn the_hook_is_installed_or_taken_back_and_each_site_is_reported() -> anyhow::Result<()> {
+    if !has_root() {
+        return Ok(());
+    }
+    in_world(async |world| {
+        let scratch = world.scratch();
+        let file = scratch.join("nginx.conf").display().to_string();
+        let hook = scratch.join("conf.d/netguard-hook.conf");
+        let host = Host::start(world, &format!("forward_auth: {{nginx_config: {file}}}")).await?;
+        let change = |flag: &str| {
+            let mut command = host.namespace.command(env!("CARGO_BIN_EXE_netguard"));
+            let output = command
+                .args(["proxy-config", "nginx", flag, "--nginx-config", &file, "--data-dir"])
+                .arg(scratch.join("data"))
+                .output()?;
+            anyhow::Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+        };
+        let visitor_gets = async |status: &str| {
+            let through_cdn = ["-H", "X-Forwarded-For: 198.51.100.7"];
+            repeat_until(&host, || {
+                request(&world.innocent, host.namespace.address(), "/", &through_cdn) == status
+            })
+            .await
+        };
+        std::fs::create_dir(scratch.join("conf.d"))?;
+        let site = SITE
+            .replace("master_process off", "error_log stderr")
+            .replace("http[.]", "conf.d/*.")
+            .replace("8081;", "8081; server_name shop.example;");
+        let _nginx = host.serve("nginx", &["-c"], &site)?;
+        visitor_gets("401").await?;
+        host.admin(&["policy", "set", &format!("trusted.fronts=[{}]", world.innocent.address())])?;
+        host.admin(&["block", "198.51.100.7"])?;
+        host.wait_for(&["status"], "shop.example (not connected)", true).await?;
+        host.wait_for(&["explain", "198.51.100.7"], "shop.example (not connected)", true).await?;
+
+        let refusal = change("--install")?;
+        assert!(refusal.contains("apt install libnginx-mod-http-lua") && !hook.exists(), "{refusal}");
+        let modules = "load_module modules/ndk_http_module.so; load_module modules/ngx_http_lua_module.so;";
+        std::fs::write(&file, modules.to_owned() + &std::fs::read_to_string(&file)?)?;
+        let installed = change("--install")?;
+        assert!(installed.contains("now checks each visitor"), "{installed}");
+        visitor_gets("403").await?;
+        host.wait_for(&["services"], "shop.example  connected", true).await?;
+        host.wait_for(&["status"], "websites", false).await?;
+
+        host.admin(&[
+            "policy",
+            "set",
+            "access.other={sites: [other.example], deny: [192.0.2.9], mode: enforce}",
+        ])?;
+        assert!(host.wait_for(&["access"], "other.example  not yet seen", true).await?.contains("0 of 1"));
+        host.wait_for(&["explain", "192.0.2.9"], "is not known to hold at other.example", true).await?;
+
+        assert!(change("--remove")?.contains("Deleted") && !hook.exists());
+        visitor_gets("401").await?;
+        host.wait_for(&["status"], "shop.example (not connected)", true).await.map(drop)
+    })
+    .await
+}

@@ -154,7 +154,7 @@ pub(crate) fn applies_to(policy: &Policy, rule: &AccessRule, host: &str) -> bool
             .all(|name| policy.groups.get(name).is_some_and(|it| it.members.names.contains(host)))
 }
 
-/// Returns the public addresses of our hosts.
+/// Returns the public addresses of our hosts. In IPv6 each stands for its /64, which has the place of a private network.
 pub(crate) fn fleet_addresses(ledger: &Ledger) -> AddressSet {
     let hosts = [IpAddr::from(Ipv4Addr::UNSPECIFIED), Ipv6Addr::UNSPECIFIED.into()]
         .into_iter()
@@ -162,7 +162,7 @@ pub(crate) fn fleet_addresses(ledger: &Ledger) -> AddressSet {
     hosts
         .map(|(address, _)| address)
         .filter(|it| netguard_core::net::is_public(*it))
-        .map(Prefix::host)
+        .map(|address| Prefix::containing(address, 64))
         .collect()
 }
 

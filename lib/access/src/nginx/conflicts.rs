@@ -1,10 +1,10 @@
-//! Follows `satisfy` and `auth_request` through the blocks, as nginx inherits them.
+//! Follows the directives of sites through the blocks, as nginx inherits them.
 
-use super::files::{Block, Configuration, Directive};
-use std::{collections::BTreeSet, fmt};
-
-/// The comment with which an admin accepts that a location does not query NetGuard.
-const ACCEPTED: &str = "netguard: accepted";
+use super::{
+    Configuration, Conflict, Harm,
+    blocks::{Block, Directive},
+};
+use std::collections::BTreeSet;
 
 /// Where NetGuard's lines are taken to be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,62 +13,8 @@ pub enum Lines {
     Installed,
     /// Also in each block `server`, where `proxy-config` says to put them.
     InEachServer,
-}
-
-/// What NetGuard's lines do together with a directive of the site, the worst first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Harm {
-    /// They replace an `auth_request` of an outer block.
-    ReplacesSignOn,
-    /// `satisfy any` applies to the block that has them.
-    OpensBlock,
-    /// A location below them has `satisfy any`.
-    OpensLocation,
-    /// Their block has another `auth_request`.
-    Duplicate,
-    /// A block below them has its own `auth_request`.
-    NotQueried,
-}
-
-/// A directive with which NetGuard's lines are not safe. It is displayed with its remedy.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Conflict {
-    pub harm: Harm,
-    /// `FILE:LINE` of the site's directive.
-    pub place: String,
-    /// The block that is harmed, such as "`server` at FILE:LINE".
-    block: String,
-}
-
-impl fmt::Display for Conflict {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const OPENS: &str = "with `satisfy any`, NetGuard's lines admit everybody without a password";
-        let Self { harm, place, block } = self;
-        let leave_out = format!("leave them out of the {block}, and reload nginx");
-        match harm {
-            Harm::ReplacesSignOn => {
-                write!(
-                    f,
-                    "{place}: NetGuard's lines replace this `auth_request`, and admit everybody: {leave_out}"
-                )
-            }
-            Harm::OpensBlock => write!(f, "{place}: {OPENS}: {leave_out}"),
-            Harm::OpensLocation => {
-                write!(f, "{place}: {OPENS}: add `auth_request off;` to the {block}, and reload nginx")
-            }
-            Harm::Duplicate => {
-                write!(
-                    f,
-                    "{place}: nginx does not start with this `auth_request` beside NetGuard's lines: {leave_out}"
-                )
-            }
-            Harm::NotQueried => write!(
-                f,
-                "{place}: this `auth_request` replaces NetGuard's, so blocked visitors reach the sign-on: nginx cannot \
-                 use both here; to accept that, write `# {ACCEPTED}` after its semicolon"
-            ),
-        }
-    }
+    /// Also as the Lua hook in the block `http`.
+    WithHook,
 }
 
 /// The `auth_request` that applies to a block.
@@ -85,20 +31,14 @@ enum Check<'a> {
 struct Inherited<'a> {
     check: Check<'a>,
     satisfy: Option<&'a Directive>,
-}
-
-impl Directive {
-    /// Earlier manuals had `/netguard`, and `proxy-config` prints `/.netguard`.
-    fn is_ours(&self) -> bool {
-        matches!(self.value.as_str(), "/netguard" | "/.netguard")
-    }
+    parent: Option<&'a Block>,
 }
 
 impl Configuration {
     /// Returns whether a block has NetGuard's `auth_request`.
     #[must_use]
-    pub fn is_connected(&self) -> bool {
-        self.main.is_connected()
+    pub fn has_auth_request(&self) -> bool {
+        self.main.has_auth_request()
     }
 
     /// Returns the conflicts, the worst first.
@@ -106,45 +46,102 @@ impl Configuration {
     pub fn conflicts(&self, lines: Lines) -> Vec<Conflict> {
         let mut found = BTreeSet::new();
         self.main.find_conflicts(Inherited::default(), lines, &mut found);
+        if let Some(http) =
+            self.http().filter(|http| lines == Lines::WithHook || http.hooks().any(Directive::is_ours))
+        {
+            found.extend(http.conflicts_of_hook());
+        }
         found.into_iter().collect()
     }
 }
 
 impl Block {
-    fn is_connected(&self) -> bool {
-        self.auth_requests.iter().any(Directive::is_ours) || self.blocks.iter().any(Self::is_connected)
-    }
-
     fn find_conflicts(&self, outer: Inherited<'_>, lines: Lines, found: &mut BTreeSet<Conflict>) {
         let mut report = |harm, directive: &Directive| {
-            let block = format!("`{}` at {}", self.name, self.place);
-            found.insert(Conflict { harm, place: directive.place.clone(), block });
+            found.insert(Conflict::new(harm, directive, self));
         };
         let is_planned = lines == Lines::InEachServer && self.name == "server";
-        let has_ours = is_planned || self.auth_requests.iter().any(Directive::is_ours);
-        let other = self.auth_requests.iter().find(|directive| !directive.is_ours());
+        let has_ours = is_planned || self.all("auth_request").any(Directive::is_ours);
+        let other = self.all("auth_request").find(|directive| !directive.is_ours());
         // Where the lines have to go, a remedy for an inner block would be wrong, so the search ends there.
         let mut check = match (has_ours, other, outer.check) {
             (true, Some(other), _) => return report(Harm::Duplicate, other),
             (true, None, Check::Other(replaced)) => return report(Harm::ReplacesSignOn, replaced),
             (true, None, _) => Check::Ours,
             (false, None, inherited) => inherited,
-            (false, Some(other), _) if other.value == "off" => Check::None,
+            (false, Some(other), _) if other.value() == "off" => Check::None,
             (false, Some(other), inherited) => {
-                if matches!(inherited, Check::Ours) && !other.comment.contains(ACCEPTED) {
+                if matches!(inherited, Check::Ours) && !other.is_accepted() {
                     report(Harm::NotQueried, other);
                 }
                 Check::Other(other)
             }
         };
-        let satisfy = self.satisfy.as_ref().or(outer.satisfy);
-        if let (Check::Ours, Some(any)) = (check, satisfy.filter(|it| it.value.eq_ignore_ascii_case("any"))) {
+        let satisfy = self.get("satisfy").or(outer.satisfy);
+        if let (Check::Ours, Some(any)) = (check, satisfy.filter(|it| it.has("any"))) {
             report(if has_ours { Harm::OpensBlock } else { Harm::OpensLocation }, any);
             // Inner blocks are judged as they are after the remedy.
             check = Check::None;
         }
-        for block in &self.blocks {
-            block.find_conflicts(Inherited { check, satisfy }, lines, found);
+        if matches!(check, Check::Ours) {
+            // The printed lines begin with a `break`.
+            let diverts = |directive: &&Directive| matches!(directive.name.as_str(), "break" | "rewrite");
+            let first = self.directives.iter().find(diverts).filter(|_| self.name == "server" && !is_planned);
+            if let Some(rewrite) = first.filter(|first| first.name == "rewrite" && !first.is_accepted()) {
+                report(Harm::RewritesQuery, rewrite);
+            }
+            let inherited =
+                outer.parent.filter(|_| has_ours).into_iter().flat_map(|parent| &parent.directives);
+            for directive in inherited.filter(|it| self.all(&it.name).all(Directive::is_ours)) {
+                directive.lesser_harm(true).into_iter().for_each(|harm| report(harm, directive));
+            }
+            let displaces = !has_ours && !self.all("error_page").any(Directive::is_ours);
+            for directive in &self.directives {
+                directive.lesser_harm(displaces).into_iter().for_each(|harm| report(harm, directive));
+            }
+        }
+        for block in self.blocks.iter().filter(|block| !block.is_ours()) {
+            block.find_conflicts(Inherited { check, satisfy, parent: Some(self) }, lines, found);
+        }
+    }
+
+    /// Returns the conflicts of the Lua hook in this block `http`.
+    fn conflicts_of_hook(&self) -> Vec<Conflict> {
+        let mut found = Vec::new();
+        for block in self.blocks.iter().chain([self]) {
+            let others = block.hooks().filter(|hook| !hook.is_ours() && !hook.is_accepted());
+            found.extend(others.map(|hook| Conflict::new(Harm::OtherHook, hook, block)));
+        }
+        if self
+            .directives
+            .iter()
+            .any(|it| it.name.starts_with("limit_") && it.value().contains("binary_remote_addr"))
+        {
+            let sets_address = |it: &Directive| it.name.contains("real_ip") && !it.is_accepted();
+            let has_proxy = |it: &Directive| it.name == "set_real_ip_from";
+            for server in self
+                .blocks
+                .iter()
+                .filter(|server| self.directives.iter().any(has_proxy) || server.find(&has_proxy).is_some())
+            {
+                let late = server.blocks.iter().find_map(|location| location.find(&sets_address));
+                found.extend(late.map(|directive| Conflict::new(Harm::LateAddress, directive, server)));
+            }
+        }
+        found
+    }
+}
+
+impl Directive {
+    /// `is_in_other_block`: NetGuard's `error_page` is in another block, so that only one of the two applies.
+    fn lesser_harm(&self, is_in_other_block: bool) -> Option<Harm> {
+        match self.name.as_str() {
+            _ if self.is_ours() || self.is_accepted() => None,
+            "error_page" if is_in_other_block || self.has("403") => Some(Harm::ErrorPage),
+            "proxy_intercept_errors" | "fastcgi_intercept_errors" if self.has("on") => Some(Harm::ErrorPage),
+            "auth_basic" if !self.has("off") => Some(Harm::AnswersFirst),
+            "return" if self.value() == "200" => Some(Harm::AnswersFirst),
+            _ => None,
         }
     }
 }

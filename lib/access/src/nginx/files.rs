@@ -3,6 +3,7 @@
 //! `nginx -T` is no alternative: it opens logs and keys, for which the responder has no rights.
 
 use super::{
+    blocks::{Block, Directive},
     includes::{Versions, versions},
     statements::{End, Statement, statements},
 };
@@ -20,32 +21,12 @@ const MAX_FILES: usize = 200_000;
 /// Most blocks and files within each other. It also ends a file that includes itself.
 const MAX_DEPTH: usize = 64;
 
-/// A directive with its argument.
-#[derive(Debug)]
-pub(super) struct Directive {
-    pub(super) value: String,
-    /// `FILE:LINE`.
-    pub(super) place: String,
-    pub(super) comment: String,
-}
-
-/// A block, with the directives that decide who is admitted.
-#[derive(Debug, Default)]
-pub(super) struct Block {
-    pub(super) name: String,
-    /// `FILE:LINE`.
-    pub(super) place: String,
-    pub(super) satisfy: Option<Directive>,
-    pub(super) auth_requests: Vec<Directive>,
-    pub(super) blocks: Vec<Block>,
-}
-
 /// The configuration of nginx, as far as it can be read.
 #[derive(Debug, Default)]
 pub struct Configuration {
     pub(super) main: Block,
     /// The directory in which relative paths begin.
-    directory: PathBuf,
+    pub(super) directory: PathBuf,
     includes: BTreeMap<PathBuf, Versions>,
     failure: Option<String>,
     files_read: usize,
@@ -137,27 +118,30 @@ impl Configuration {
             let place = || format!("{}:{line}", file.display());
             let mut words = words.into_iter();
             let name = words.next().unwrap_or_default();
-            let value = words.next().unwrap_or_default();
+            let arguments: Vec<String> = words.collect();
             match (end, name.as_str()) {
                 (End::ClosingBrace, "") if until == End::ClosingBrace => return Ok(()),
                 (End::ClosingBrace | End::File, _) => {
                     return Err(io::Error::other(format!("line {line} is not understood, see `nginx -t`")));
                 }
                 (End::OpeningBrace, _) => {
-                    let mut inner = Block { name, place: place(), ..Block::default() };
+                    let mut inner = Block { name, arguments, place: place(), ..Block::default() };
                     let filled = self.fill(&mut inner, statements, file, depth + 1, End::ClosingBrace);
                     // Other blocks cannot have these directives, but the keys of a `map` can have their names.
                     if matches!(inner.name.as_str(), "events" | "http" | "server" | "location") {
                         block.blocks.push(inner);
+                    } else if inner.name == "if" {
+                        // Its rewrites act in the block around it.
+                        block.directives.append(&mut inner.directives);
                     }
                     filled?;
                 }
-                (End::Semicolon, "include") => self.include(&self.directory.join(value), block, depth + 1),
-                (End::Semicolon, "satisfy") => {
-                    block.satisfy = Some(Directive { value, place: place(), comment })
-                }
-                (End::Semicolon, "auth_request") => {
-                    block.auth_requests.push(Directive { value, place: place(), comment });
+                (End::Semicolon, _) if Directive::is_checked(&name) => {
+                    let directive = Directive { name, arguments, place: place(), comment };
+                    if directive.name == "include" {
+                        self.include(&self.directory.join(directive.value()), block, depth + 1);
+                    }
+                    block.directives.push(directive);
                 }
                 (End::Semicolon, _) => {}
             }

@@ -2,10 +2,13 @@
 
 use std::{iter::Peekable, str::Chars};
 
+/// Only `server_name` can have more words that matter, and they would not fit into a report.
+const MAX_WORDS: usize = 512;
+
 /// Words up to a `;`, `{` or `}`.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Statement {
-    /// The name and the first argument. No checked directive has more.
+    /// The name and the first arguments. The beginning of a block of Lua is the last of them.
     pub(super) words: Vec<String>,
     /// The line on which it begins, from 1.
     pub(super) line: usize,
@@ -25,19 +28,23 @@ pub(super) enum End {
 
 /// Iterates over the statements of any text. Blocks of Lua count as statements without a block.
 pub fn statements(text: &str) -> impl Iterator<Item = Statement> {
-    let mut reader = Reader { rest: text.trim_start_matches('\u{feff}').chars().peekable(), line: 1 };
+    let mut reader =
+        Reader { rest: text.trim_start_matches('\u{feff}').chars().peekable(), line: 1, taken: 0 };
     std::iter::from_fn(move || reader.statement())
 }
 
 struct Reader<'a> {
     rest: Peekable<Chars<'a>>,
     line: usize,
+    /// At least this number of characters is behind it.
+    taken: usize,
 }
 
 impl Reader<'_> {
     fn take(&mut self) -> Option<char> {
         let character = self.rest.next()?;
         self.line += usize::from(character == '\n');
+        self.taken += 1;
         Some(character)
     }
 
@@ -61,7 +68,11 @@ impl Reader<'_> {
                 None => break End::File,
                 Some(';') => break End::Semicolon,
                 Some('{') if words.first().is_some_and(|name| name.ends_with("_by_lua_block")) => {
-                    break self.skip_lua();
+                    let code = self.rest.clone();
+                    let before = self.taken;
+                    let end = self.skip_lua();
+                    words.push(code.take(self.taken - before).collect());
+                    break end;
                 }
                 Some('{') => break End::OpeningBrace,
                 Some('}') => break End::ClosingBrace,
@@ -70,7 +81,7 @@ impl Reader<'_> {
                 Some(space) if space.is_ascii_whitespace() => {}
                 Some(first) => words.push(self.word(first)),
             }
-            words.truncate(2);
+            words.truncate(MAX_WORDS);
         };
         while self.skip(' ') || self.skip('\t') {}
         let comment = if self.skip('#') { self.rest_of_line() } else { String::new() };

@@ -18,7 +18,12 @@ fn found(http: &str, lines: Lines) -> Vec<(Harm, usize)> {
     let (_directory, configuration) = write(&[("nginx.conf", &format!("http {{ {http} }}"))]);
     assert_eq!(configuration.failure(), None, "{http}");
     let line = |place: &str| place.rsplit(':').next().unwrap().parse().unwrap();
-    configuration.conflicts(lines).iter().map(|it| (it.harm, line(&it.place))).collect()
+    configuration
+        .conflicts(lines)
+        .iter()
+        .filter(|it| it.harm.is_serious())
+        .map(|it| (it.harm, line(&it.place)))
+        .collect()
 }
 
 #[test]
@@ -63,7 +68,7 @@ fn unusual_syntax_hides_no_conflict() {
         r#"if ($a = "}") { return 404; }"#,
         "access_by_lua_block { if #t > 0 then t = { '}', [=[ ]] } ]=] } end --[[ it's } ]] }",
     ] {
-        let http = format!("server {{ OURS {statement} location / {{ satisfy any; }} }}");
+        let http = format!("server {{ OURS break; {statement} location / {{ satisfy any; }} }}");
         assert_eq!(found(&http, Lines::Installed), [(OpensLocation, 1)], "{statement}");
     }
 }
@@ -85,7 +90,7 @@ fn includes_are_followed_and_their_changes_noticed() {
           `auth_request off;` to the `location` at /sites/shop/site.conf:2, and reload nginx"]
     );
     assert!(
-        configuration.is_connected() && configuration.failure().is_none() && !configuration.has_changed()
+        configuration.has_auth_request() && configuration.failure().is_none() && !configuration.has_changed()
     );
     fs::rename(directory.path().join("sites/.old"), directory.path().join("sites/old")).unwrap();
     assert!(configuration.has_changed());
@@ -112,4 +117,34 @@ fn a_file_that_cannot_be_read_is_named_and_the_others_are_checked() {
 fn the_file_of_one_site_does_not_pass_for_the_main_file() {
     assert!(write(&[("nginx.conf", "server {}")]).1.failure().unwrap().contains("not the main file"));
     assert_eq!(write(&[("nginx.conf", "events {} stream { server {} }")]).1.failure(), None);
+}
+
+#[test]
+fn rewrites_and_what_disturbs_the_hook_are_found() {
+    let late = "server { location / { set_real_ip_from 10.0.0.1; } }";
+    for (http, expected) in [
+        ("server { OURS if (!-e $request_filename) { rewrite ^ /index.php last; } }", Some(RewritesQuery)),
+        ("server { if ($uri = /.netguard) { break; } OURS rewrite ^ /index.php last; }", None),
+        ("server { server_rewrite_by_lua_file a.lua; }", Some(OtherHook)),
+        (&format!("limit_req_zone $binary_remote_addr zone=a:1m; {late}"), Some(LateAddress)),
+        (late, None),
+    ] {
+        assert_eq!(found(http, Lines::WithHook), expected.map(|harm| (harm, 1)).as_slice(), "{http}");
+    }
+}
+
+#[test]
+fn each_site_has_its_own_connection() {
+    use crate::{Connection::*, Proxy};
+    let sites = "server { server_name A _ ~^b; OURS } server { server_name .c; OURS location / { auth_request off; } }
+        server { server_name d; } server { server_name e; server_rewrite_by_lua_block { } }";
+    let hook = Proxy::NginxLua.snippets(Proxy::USUAL_RESPONDER, &[]).remove(0).lines;
+    for (hook, expected) in [
+        ("", [Connected, Partly, NotConnected, NotConnected]),
+        (&hook, [Connected, Connected, Connected, NotConnected]),
+    ] {
+        let servers = write(&[("nginx.conf", &format!("http {{ {hook} {sites} }}"))]).1.servers();
+        assert_eq!(Vec::from_iter(servers.iter().map(|it| it.connection)), expected);
+        assert_eq!(Vec::from_iter(servers.iter().map(|it| it.names.join(" "))), ["a", "c *.c", "d", "e"]);
+    }
 }

@@ -332,8 +332,8 @@ impl Problem {
         },
         Self {
             kind: "site.unprotected",
-            meaning: "no reverse proxy names its websites to NetGuard, so `sites` have no effect",
-            remedy: "set `forward_auth`, and give the proxy the lines of `netguard-admin proxy-config`",
+            meaning: "a website does not check its visitors with NetGuard, so `sites` have no effect there, nor do blocks behind a CDN",
+            remedy: "on its host, run `sudo netguard proxy-config nginx --install`, or the same with `apache`; for other proxies, see docs/reverse-proxies.md",
         },
         Self {
             kind: "proxy.not_enforcing",
@@ -347,7 +347,7 @@ impl Problem {
         },
         Self {
             kind: "proxy.unsafe",
-            meaning: "NetGuard's lines conflict with the login of a site in nginx, so visitors pass who should not",
+            meaning: "NetGuard's lines conflict with the directives of a site in nginx, so visitors pass who should not",
             remedy: "`netguard-admin status` names the file, the line and what to change",
         },
         Self {

@@ -5,7 +5,7 @@
 //! trusted proxy is the client's. The entries before it can be forged by the client, so they are ignored.
 
 use crate::net::{Prefix, canonical, parse_address};
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 
 /// Most addresses read from the header. No real chain of proxies is longer.
 pub const MAX_HOPS: usize = 32;
@@ -86,6 +86,10 @@ pub fn client_behind<'a>(
 /// Parses an address as proxies write it: IPv4 or IPv6, with an optional port. An IPv6 address may be in
 /// brackets, and must be if it has a port.
 fn parse_hop(text: &[u8]) -> Option<IpAddr> {
+    // nginx writes this for a client at a Unix socket.
+    if text == b"unix:" {
+        return Some(Ipv4Addr::LOCALHOST.into());
+    }
     if text.len() > MAX_ADDRESS_LEN {
         return None;
     }

@@ -4,31 +4,16 @@ use super::AddressSet;
 use crate::time::Timestamp;
 use std::{net::IpAddr, sync::LazyLock};
 
-/// The CDNs have the ranges that they publish for their edges, with their dates in seconds since 1970. That of Cloudflare is from
-/// the MISP project's warning lists (CC0, <https://github.com/MISP/misp-warninglists>).
-/// Of the crawlers there are the ranges in which nobody can rent a server, as their operators publish them.
-#[rustfmt::skip]
-const COPIES: [(&str, Publisher, Option<u64>, &str); 6] = [
-    ("cloudflare", Publisher::Cdn, Some(1_766_448_000), "
-        103.21.244.0/22 103.22.200.0/22 103.31.4.0/22 104.16.0.0/13 104.24.0.0/14 108.162.192.0/18
-        131.0.72.0/22 141.101.64.0/18 162.158.0.0/15 172.64.0.0/13 173.245.48.0/20 188.114.96.0/20
-        190.93.240.0/20 197.234.240.0/22 198.41.128.0/17 2400:cb00::/32 2405:8100::/32 2405:b500::/32
-        2606:4700::/32 2803:f800::/32 2a06:98c0::/29 2c0f:f248::/32"),
-    ("fastly", Publisher::Cdn, Some(1_785_542_400), "
-        103.244.50.0/24 103.245.222.0/23 103.245.224.0/24 104.156.80.0/20 146.75.0.0/17 151.101.0.0/16
-        157.52.64.0/18 167.82.0.0/17 167.82.128.0/20 167.82.160.0/20 167.82.224.0/20 172.111.64.0/18
-        185.31.16.0/22 199.232.0.0/16 199.27.72.0/21 23.235.32.0/20 2a04:4e40::/32 2a04:4e42::/32
-        43.249.72.0/22 140.248.64.0/18 140.248.128.0/17"),
+/// The ranges that each operator publishes, below a line with their date in seconds since 1970. `scripts/renew-lists.sh`
+/// writes these files.
+const COPIES: [(&str, Publisher, &str); 6] = [
+    ("cloudflare", Publisher::Cdn, include_str!("published/cloudflare.txt")),
+    ("fastly", Publisher::Cdn, include_str!("published/fastly.txt")),
     // Akamai rents out servers in its networks. The name stays valid for the policies that have it.
-    ("akamai", Publisher::Cdn, None, ""),
-    ("googlebot", Publisher::SearchEngine, None, "
-        66.249.64.0/19 192.178.5.0/27 192.178.6.0/27 2001:4860:4801::/48"),
-    ("bingbot", Publisher::SearchEngine, None, "
-        13.66.139.0/24 13.66.144.0/24 40.77.167.0/24 40.77.188.0/22 40.77.202.0/24 52.167.144.0/24
-        65.55.210.0/24 157.55.39.0/24 199.30.24.0/23 207.46.13.0/24"),
-    ("applebot", Publisher::SearchEngine, None, "
-        17.22.237.0/24 17.22.245.0/24 17.22.253.0/24 17.241.75.0/24 17.241.219.0/24 17.241.227.0/24
-        17.246.15.0/24 17.246.19.0/24 17.246.23.0/24"),
+    ("akamai", Publisher::Cdn, ""),
+    ("googlebot", Publisher::SearchEngine, include_str!("published/googlebot.txt")),
+    ("bingbot", Publisher::SearchEngine, include_str!("published/bingbot.txt")),
+    ("applebot", Publisher::SearchEngine, include_str!("published/applebot.txt")),
 ];
 
 /// Whose published range has an address.
@@ -50,14 +35,19 @@ pub struct PublishedList {
 impl PublishedList {
     pub fn all() -> impl Iterator<Item = &'static Self> {
         static ALL: LazyLock<[PublishedList; COPIES.len()]> = LazyLock::new(|| {
-            COPIES.map(|(name, publisher, date, prefixes)| PublishedList {
-                name,
-                publisher,
-                copied_at: date.map(Timestamp::from_secs),
-                addresses: AddressSet::of(prefixes),
+            COPIES.map(|(name, publisher, file)| {
+                let (date, prefixes) = file.split_once('\n').unwrap_or_default();
+                let copied_at = date.parse().ok().map(Timestamp::from_secs);
+                PublishedList { name, publisher, copied_at, addresses: AddressSet::of(prefixes) }
             })
         });
         ALL.iter()
+    }
+
+    /// Returns `None` for a list without addresses.
+    #[must_use]
+    pub fn age_in_days(&self, now: Timestamp) -> Option<u64> {
+        self.copied_at.map(|at| now.since(at).as_secs() / 86_400)
     }
 
     #[must_use]
@@ -99,8 +89,9 @@ mod tests {
 
     #[test]
     fn all_ranges_are_valid_and_apart() {
-        for (name, _, _, prefixes) in COPIES {
-            for prefix in prefixes.split_whitespace() {
+        for (name, _, file) in COPIES {
+            assert_eq!(PublishedList::named(name).unwrap().copied_at.is_none(), file.is_empty());
+            for prefix in file.lines().skip(1) {
                 let lists =
                     PublishedList::all().filter(|list| list.addresses.overlaps(prefix.parse().unwrap()));
                 assert_eq!(lists.map(|list| list.name).collect::<Vec<_>>(), [name]);

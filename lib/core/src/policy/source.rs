@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt, str::FromStr, sync::Arc};
 
-/// An IP address, a network, or the name of a list. Access rules also take `country:DE` and `as:64496`.
+/// An IP address, a network, or the name of a list. Access rules also take `country:DE`, `as:64496` and a DNS name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub enum Source {

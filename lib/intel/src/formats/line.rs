@@ -82,7 +82,9 @@ pub(super) fn read(reader: &mut Reader, line: &str, is_hosts_file: bool, details
     };
     let purpose = reader.context.purpose;
     match rest.iter().chain([&&*rest.concat()]).find_map(|word| Mark::omission(word, purpose)) {
-        None if reader.is_strict() && !rest.iter().all(|word| is_figure(word)) => {
+        None if (reader.is_strict() || reader.context.has_only_networks)
+            && !rest.iter().all(|word| is_figure(word)) =>
+        {
             reader.unreadable(
                 line,
                 "text after the address: begin it with #, or name the columns in the first line",

@@ -84,6 +84,15 @@ pub(super) fn read_below(
             // The tables of pf negate an entry in this way.
             Some(negated) => reader.add(negated, &exception),
             None if is_comment(line) || number as usize <= title && mark.is_none() => {}
+            // `Too Many Requests` has the form of a heading, and can end a list halfway.
+            None if reader.context.has_only_networks
+                && reader.context.is_list
+                && mark.is_none()
+                && is_heading(line)
+                && !line.ends_with([':', ']']) =>
+            {
+                reader.unreadable(line, "text among the addresses: begin it with #");
+            }
             None if mark.is_some() || is_heading(line) => {
                 section.omission = below_heading(line, section.omission, reader.context.purpose);
                 reader.skip(line, "a heading, not an address");

@@ -2,13 +2,37 @@
 
 use super::{Locations, NO_DATABASE, database::is_country};
 use netguard_core::{net::AddressSet, policy::Source};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::PoisonError};
+
+/// Most sources whose addresses are kept besides the requested ones. All countries together take about 30 MiB.
+const MAX_KNOWN: usize = 64;
+
+/// The results for one version of the files.
+#[derive(Debug, Default)]
+pub(super) struct KnownRanges {
+    version: String,
+    ranges: BTreeMap<Source, AddressSet>,
+}
 
 impl Locations {
-    /// Returns the addresses of these sources and of [`Source::Located`]. It reads all files, which takes about a second.
+    /// Returns the addresses of these sources and of [`Source::Located`]. A new one takes about a second.
     ///
     /// Errors: a database is missing or damaged, in words.
     pub fn ranges(&self, sources: &[Source]) -> Result<BTreeMap<Source, AddressSet>, String> {
+        // A request that is repeated after its timeout waits here for the result of the first.
+        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let version = self.version();
+        if known.version != version || known.ranges.len() > sources.len() + MAX_KNOWN {
+            *known = KnownRanges { version, ranges: BTreeMap::new() };
+        }
+        let wanted = || sources.iter().chain([&Source::Located]);
+        if !wanted().all(|source| known.ranges.contains_key(source)) {
+            known.ranges.extend(self.read_ranges(sources)?);
+        }
+        Ok(wanted().filter_map(|source| Some((source.clone(), known.ranges.get(source)?.clone()))).collect())
+    }
+
+    fn read_ranges(&self, sources: &[Source]) -> Result<BTreeMap<Source, AddressSet>, String> {
         let files = self.files();
         self.source().fault.or(files.is_empty().then(|| NO_DATABASE.to_owned())).map_or(Ok(()), Err)?;
         let mut found: BTreeMap<_, _> =

@@ -3,6 +3,7 @@
 mod choices;
 mod formats;
 mod guards;
+mod networks;
 mod objects;
 mod sets;
 

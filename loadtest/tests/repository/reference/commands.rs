@@ -40,6 +40,9 @@ fn syntax(arg: &Arg) -> String {
     let long = arg.get_long().map(|long| format!("--{long}"));
     let flags: Vec<_> = short.into_iter().chain(long).collect();
     let value = arg.get_action().takes_values().then(|| values.join(" "));
+    if arg.is_require_equals_set() {
+        return format!("{}[={}]", flags.join(", "), values.concat());
+    }
     let parts = [(!flags.is_empty()).then(|| flags.join(", ")), value];
     parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
 }

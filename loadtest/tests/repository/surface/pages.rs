@@ -98,8 +98,11 @@ fn add_commands(page: &str, surface: &mut Surface) {
         let mut arguments = 0;
         for row in options() {
             let syntax = syntax(&row);
-            let flags: Vec<_> =
-                syntax.split([' ', ',']).filter(|word| word.starts_with('-')).map(str::to_owned).collect();
+            let flags: Vec<_> = syntax
+                .split([' ', ',', '['])
+                .filter(|word| word.starts_with('-'))
+                .map(str::to_owned)
+                .collect();
             let kind = if syntax.contains('<') { "takes a value" } else { "takes no value" };
             let names = if flags.is_empty() {
                 arguments += 1;

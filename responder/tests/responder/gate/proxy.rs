@@ -23,11 +23,15 @@ pub(crate) fn start(proxy: Proxy, dir: &Path, elsewhere: Option<&str>) -> Server
             None => it.lines,
         })
         .collect();
+    spawn(proxy, dir, proxies::configure(proxy.name(), &snippets, None, dir).unwrap())
+}
+
+pub(crate) fn spawn(proxy: Proxy, dir: &Path, arguments: Vec<String>) -> Server {
     let stderr = std::fs::File::create(dir.join("stderr")).unwrap();
     let child = Command::new("setpriv")
         .args(["--pdeathsig", "KILL"])
         .arg(proxies::program(proxy.name()))
-        .args(proxies::configure(proxy.name(), &snippets, None, dir).unwrap())
+        .args(arguments)
         .env("HOME", dir)
         .stdin(Stdio::null())
         .stdout(stderr.try_clone().unwrap())
@@ -55,6 +59,12 @@ fn with_tls(proxy: Proxy, lines: &str) -> String {
 
 /// A proxy that is killed at the end of the test.
 pub(crate) struct Server(Child);
+
+impl Server {
+    pub(crate) fn is_running(&mut self) -> bool {
+        self.0.try_wait().unwrap().is_none()
+    }
+}
 
 impl Drop for Server {
     fn drop(&mut self) {

@@ -14,14 +14,13 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// The proxy's answer.
 #[derive(Debug)]
 pub(crate) struct Page {
-    status: String,
+    pub(crate) status: String,
     pub(crate) text: String,
 }
 
 /// Sends one request to the proxy from this address. Returns `None` without a connection or an answer.
-fn visit(outside: &str, from: &str, headers: &str) -> Option<Page> {
+pub(crate) fn send_from(outside: &str, from: &str, request: String) -> Option<Page> {
     let from = SocketAddr::new(from.parse().unwrap(), 0);
-    let request = format!("GET / HTTP/1.1\r\nHost: www\r\nConnection: close\r\n{headers}\r\n");
     inside(outside, move || {
         let socket = rustix::net::socket(AddressFamily::INET, SocketType::STREAM, None).unwrap();
         rustix::net::bind(&socket, &from).unwrap();
@@ -40,7 +39,8 @@ fn visit(outside: &str, from: &str, headers: &str) -> Option<Page> {
 pub(crate) fn wait_for(outside: &str, from: &str, headers: &str, status: &str, dir: &Path) -> Page {
     let deadline = Instant::now() + PATIENCE;
     loop {
-        let page = visit(outside, from, headers);
+        let request = format!("GET / HTTP/1.1\r\nHost: www\r\nConnection: close\r\n{headers}\r\n");
+        let page = send_from(outside, from, request);
         if let Some(page) = page.filter(|page| page.status == status) {
             return page;
         }

@@ -1,6 +1,6 @@
 //! Sends a request that fails, and that a server therefore logs.
 
-use super::any_certificate;
+use crate::fleet::any_certificate;
 use netguard_core::logs::{AccountService, ServiceKind};
 use netguard_sensor::logs::TestTarget;
 use rustls::{StreamOwned, pki_types::ServerName};

@@ -30,7 +30,8 @@ impl Table {
         reader: &Reader,
     ) -> Result<Option<Self>, UnreadableList> {
         let (lines, chosen) = (sample(head), reader.context.column.as_deref());
-        if chosen.is_none() && is_hosts_file(head) {
+        let may_be_message = reader.context.has_only_networks && lines.len() == 1;
+        if chosen.is_none() && (may_be_message || is_hosts_file(head)) {
             return Ok(None);
         }
         for separator in SEPARATORS.into_iter().chain([' ']) {
