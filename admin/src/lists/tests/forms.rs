@@ -156,8 +156,8 @@ fn refused_names_and_urls_are_called_names_and_urls() {
         ("https://203.0.113.5/x", "a URL, not an address"),
         ("blocked:", "a heading, not an address"),
         ("2026-12-24", "not a range"),
-        ("deny 203.0.113.5;", "text before the address"),
-        ("sshd: 203.0.113.5", "text before the address"),
+        ("drop 203.0.113.5;", "text before the address"),
+        ("Error: 203.0.113.5", "text before the address"),
         ("|- Filter", "does not begin with an address"),
     ] {
         assert!(why(entry).contains(cause), "{entry}: {}", why(entry));
