@@ -89,7 +89,7 @@ class Buyer(Visitor):
 
     def solve_challenge(self, answer: Response, **_: object) -> Response:
         """Does what a browser does with the script of the challenge."""
-        found = re.search(r'ticket = "(\w+)"', answer.text) if answer.status_code == 429 else None
+        found = re.search(r'ticket="(\w+)"', answer.text) if answer.status_code == 429 else None
         if not found:
             return answer
         tag, number = bytes.fromhex(found[1])[-32:], 0
