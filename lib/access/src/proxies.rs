@@ -40,18 +40,16 @@ impl Proxy {
         }
     }
 
-    /// Whether its lines reach a responder at `host:port`. Lua in nginx and HAProxy resolves no names.
+    /// Whether its lines reach a responder at `host:port`. The Lua module of nginx resolves no names.
     #[must_use]
     pub fn can_reach(self, responder: &str) -> bool {
-        !matches!(self, Self::NginxLua | Self::Haproxy)
-            || responder.starts_with("localhost:")
-            || responder.parse::<SocketAddr>().is_ok()
+        self != Self::NginxLua || is_address(responder)
     }
 
     /// Returns its lines for a responder at `host:port`, and for the prefixes of the fronts. Optional ones come last.
     #[must_use]
     pub fn snippets(self, responder: &str, fronts: &[String]) -> Vec<Snippet> {
-        let sections = self.template().split("### ").filter_map(|section| section.split_once('\n'));
+        let sections = self.template(responder).split("### ").filter_map(|section| section.split_once('\n'));
         sections
             .map(|(place, lines)| Snippet {
                 place: place.to_owned(),
@@ -61,7 +59,7 @@ impl Proxy {
             .collect()
     }
 
-    const fn template(self) -> &'static str {
+    fn template(self, responder: &str) -> &'static str {
         match self {
             Self::NginxLua => {
                 concat!(include_str!("proxies/nginx-lua.txt"), include_str!("proxies/nginx-real-ip.txt"))
@@ -72,7 +70,13 @@ impl Proxy {
             Self::Apache => include_str!("proxies/apache.txt"),
             Self::Caddy => include_str!("proxies/caddy.txt"),
             Self::Traefik => include_str!("proxies/traefik.txt"),
-            Self::Haproxy => include_str!("proxies/haproxy.txt"),
+            Self::Haproxy if is_address(responder) => {
+                concat!(include_str!("proxies/haproxy-by-address.txt"), include_str!("proxies/haproxy.txt"))
+            }
+            // Its sockets resolve no names, but its HTTP client does.
+            Self::Haproxy => {
+                concat!(include_str!("proxies/haproxy-by-name.txt"), include_str!("proxies/haproxy.txt"))
+            }
         }
     }
 
@@ -98,5 +102,21 @@ impl Proxy {
             _ if line.contains("FRONT") => fronts.iter().map(|front| line.replace("FRONT", front)).collect(),
             _ => line.replace("PORT", port).replace("ADDRESS", host).replace("RESPONDER", responder),
         }
+    }
+}
+
+fn is_address(responder: &str) -> bool {
+    responder.starts_with("localhost:") || responder.parse::<SocketAddr>().is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn haproxy_reaches_a_responder_by_its_name() {
+        let snippets = Proxy::Haproxy.snippets("gate.example:9446", &[]);
+        assert!(Proxy::Haproxy.can_reach("gate.example:9446") && snippets.len() == 3);
+        assert!(snippets[0].lines.contains("http://gate.example:9446/"));
     }
 }
