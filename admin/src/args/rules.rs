@@ -103,7 +103,7 @@ pub enum AllowlistCommand {
         #[arg(long, value_enum, default_value = "auto", requires = "from")]
         format: ListFormat,
         /// The column or field with the entries, by name or number; A,B for several, A..B for ranges [default: recognised]
-        #[arg(long, requires = "from")]
+        #[arg(long, alias = "path", requires = "from")]
         column: Option<String>,
         /// Reason, for the record
         #[arg(long, default_value = "")]

@@ -9,6 +9,10 @@ use crate::{
     reader::{Details, Omission, Purpose, Reader},
 };
 use netguard_core::escape::beginning;
+use std::{collections::HashSet, mem};
+
+const ENDS: [char; 3] = [';', '{', '}'];
+const MAX_DEPTH: usize = 64;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Verb {
@@ -31,6 +35,54 @@ const BEGINNINGS: [(&[&str], Verb); 6] = [
 struct Rule<'a> {
     verb: Verb,
     clients: Vec<&'a str>,
+}
+
+/// A block of nginx or a section of Apache, in which a rule that allows everybody can override those that deny.
+#[derive(Default)]
+struct Section {
+    /// `allow all` has come, and the first rule that matches decides.
+    has_allowed_all: bool,
+    has_allow_from_all: bool,
+    /// Without `Order allow,deny`, Apache lets `Allow` win.
+    lets_deny_win: bool,
+    /// The numbers of the lines with `Deny from`.
+    denials: Vec<u32>,
+}
+
+/// Returns the rules that deny without effect, by the number of their line and their position in it.
+fn overridden_rules(text: &str) -> HashSet<(u32, usize)> {
+    let mut overridden = HashSet::new();
+    let mut outer = Vec::new();
+    let mut section = Section::default();
+    for (number, line) in joined_lines(text).chain([(0, "}".to_owned())]) {
+        for (position, part) in content(&line).to_ascii_lowercase().split_inclusive(ENDS).enumerate() {
+            let statement = part.trim_end_matches(ENDS).trim();
+            let is_of_apache = statement.split_whitespace().nth(1) == Some("from");
+            match parse(statement).map(|rule| (rule.verb, is_all(&rule.clients))) {
+                Some((Verb::Allow, true)) if is_of_apache => section.has_allow_from_all = true,
+                Some((Verb::Allow, true)) if !statement.starts_with("require") => {
+                    section.has_allowed_all = true
+                }
+                Some((Verb::Deny, _)) if is_of_apache => section.denials.push(number),
+                Some((Verb::Deny | Verb::List, _)) if section.has_allowed_all => {
+                    overridden.extend([(number, position)])
+                }
+                None if statement.starts_with("order") => {
+                    section.lets_deny_win = !statement.ends_with("allow")
+                }
+                _ => {}
+            }
+            if part.ends_with('}') || statement.starts_with("</") {
+                let closed = mem::replace(&mut section, outer.pop().unwrap_or_default());
+                if closed.has_allow_from_all && !closed.lets_deny_win {
+                    overridden.extend(closed.denials.into_iter().map(|line| (line, 0)));
+                }
+            } else if (part.ends_with('{') || statement.starts_with('<')) && outer.len() < MAX_DEPTH {
+                outer.push(mem::take(&mut section));
+            }
+        }
+    }
+    overridden
 }
 
 /// Returns whether most of the first lines that have an address are rules.
@@ -61,6 +113,7 @@ pub(super) fn read(reader: &mut Reader, text: &str) -> Done {
     };
     let lists_allowed = reader.context.purpose == Purpose::Allow
         || reader.context.has_only_networks && !text.lines().any(denies);
+    let overridden = overridden_rules(text);
     let mut is_negated = false;
     for (number, line) in joined_lines(text) {
         reader.check_limits()?;
@@ -71,8 +124,11 @@ pub(super) fn read(reader: &mut Reader, text: &str) -> Done {
             "</requirenone>" => is_negated = false,
             _ => {}
         }
-        for statement in statements(whole) {
+        for (position, statement) in statements(whole).enumerate() {
             match parse(statement) {
+                Some(_) if overridden.contains(&(number, position)) => {
+                    reader.skip(statement, "without effect, since a rule that allows everybody overrides it")
+                }
                 Some(rule) => {
                     let is_allowed = (rule.verb == Verb::Allow) != is_negated;
                     add(reader, &rule.clients, rule.verb == Verb::List || is_allowed == lists_allowed);
@@ -130,7 +186,7 @@ fn content(line: &str) -> &str {
 }
 
 fn statements(line: &str) -> impl Iterator<Item = &str> {
-    line.split([';', '{', '}']).map(str::trim)
+    line.split(ENDS).map(str::trim)
 }
 
 fn parse(statement: &str) -> Option<Rule<'_>> {

@@ -52,8 +52,9 @@ impl Site<'_> {
     }
 
     async fn start(&self, responder: Option<&str>) -> Server {
-        let snippets =
-            responder.map(|address| self.proxy.snippets(address, &[BALANCER.to_owned()])).unwrap_or_default();
+        let has_front = self.proxy != Proxy::Traefik || !self.note().is_empty();
+        let fronts = Vec::from_iter(has_front.then(|| BALANCER.to_owned()));
+        let snippets = responder.map(|address| self.proxy.snippets(address, &fronts)).unwrap_or_default();
         let dir = self.dir.to_str().unwrap();
         let own = self
             .text
@@ -63,6 +64,7 @@ impl Site<'_> {
         let mut text = match self.proxy.name() {
             "nginx" => proxies::whole_nginx(self.dir, &format!("%1 {own}")),
             "apache" => proxies::whole_apache(self.dir, "%2", &own),
+            "traefik" => self.whole_traefik(&own, snippets.last().map(|snippet| snippet.lines.as_str())),
             _ => own,
         };
         let mut required = snippets.iter().filter(|it| !it.place.starts_with("Optional")).map(|it| {
@@ -84,10 +86,34 @@ impl Site<'_> {
                 self.heading,
                 fs::read_to_string(self.dir.join("stderr"))
             );
-            TcpStream::connect(("127.0.0.1", proxies::PORT)).ok()
+            let mut stream = TcpStream::connect(("127.0.0.1", proxies::PORT)).ok()?;
+            if self.proxy == Proxy::Traefik {
+                // It listens before it has its routers.
+                write!(stream, "GET / HTTP/1.1\r\nHost: www\r\n\r\n").ok()?;
+                BufReader::new(stream).lines().next()?.ok().filter(|line| !line.contains("404"))?;
+            }
+            Some(())
         })
         .await;
         server
+    }
+
+    /// Writes the dynamic configuration, and returns the static one.
+    fn whole_traefik(&self, site: &str, hook: Option<&str>) -> String {
+        let dynamic = self.dir.join("dynamic");
+        fs::create_dir_all(&dynamic).unwrap();
+        fs::write(dynamic.join("site.yaml"), site).unwrap();
+        fs::write(dynamic.join("netguard.yaml"), hook.unwrap_or_default()).unwrap();
+        let entry_points = match hook {
+            Some(_) => "%1  web:\n    address: ':8080'\n%2".to_owned(),
+            None => format!(
+                "entryPoints: {{web: {{address: ':8080', forwardedHeaders: {{trustedIPs: [{BALANCER}]}}}}}}\n"
+            ),
+        };
+        format!(
+            "{entry_points}providers: {{file: {{directory: {}}}}}\nglobal: {{checkNewVersion: false}}\n",
+            dynamic.display()
+        )
     }
 
     fn answers(&self, visitor: &str) -> [Page; REQUESTS.len()] {
@@ -127,7 +153,18 @@ impl Site<'_> {
         let mut found = Vec::new();
         for responder in [Proxy::USUAL_RESPONDER, NO_RESPONDER] {
             let _server = self.start(Some(responder)).await;
-            let changed = before.iter().zip(self.answers(INNOCENT)).find(|(old, new)| old.text != new.text);
+            // Behind a front, only the responder can give `X-Forwarded-Host` back to Traefik.
+            let loses_host =
+                self.proxy == Proxy::Traefik && !self.note().is_empty() && responder == NO_RESPONDER;
+            let compared = |page: &Page| -> String {
+                let is_lost = |line: &str| {
+                    loses_host
+                        && (line.starts_with("X-Forwarded-Host: www") || line.starts_with("Content-Length"))
+                };
+                page.text.split_inclusive('\n').filter(|line| !is_lost(line)).collect()
+            };
+            let changed =
+                before.iter().zip(self.answers(INNOCENT)).find(|(old, new)| compared(old) != compared(new));
             found.extend(
                 changed
                     .map(|(old, new)| format!("{} with {responder}: {old:?} became {new:?}", self.heading)),
@@ -234,4 +271,9 @@ fn no_site_of_caddy_changes() {
 #[test]
 fn no_site_of_haproxy_changes() {
     compare(Proxy::Haproxy);
+}
+
+#[test]
+fn no_site_of_traefik_changes() {
+    compare(Proxy::Traefik);
 }

@@ -93,6 +93,8 @@ fn the_blocklists_of_admins_are_imported_without_those_that_they_allow() {
     let nginx = "location / { allow 45.9.9.9; deny 45.1.1.1; # a scanner\r\n deny\t45.1.2.0/24;deny 2a01:4f8::/32; allow all; }";
     for text in [
         nginx,
+        "location /a { allow all; } deny 45.1.1.1; deny 45.1.2.0/24; deny 2a01:4f8::/32;",
+        "<Files a>\nAllow from all\n</Files>\nDeny from 45.1.1.1 45.1.2 2a01:4f8::/32",
         "# hosts.deny\nsshd: 45.9.9.9 : allow\nALL: 45.1.1.1, \\\n 45.1.2. 45.9.9.8 EXCEPT 45.9.9.8\nsshd,vsftpd : [2a01:4f8::]/32 : deny\nALL: PARANOID",
         "<RequireAll>\nRequire all granted\nRequire not ip 45.1.1.1 45.1.2\n<RequireNone>\nRequire ip 2a01:4f8::/32\n</RequireNone>\nRequire ip 45.9.9.9\n</RequireAll>",
         "Order allow,deny\nAllow from all\nDeny from 45.1.1.1 45.1.2.0/255.255.255.0\ndeny from 2a01:4f8::/32",
@@ -103,6 +105,8 @@ fn the_blocklists_of_admins_are_imported_without_those_that_they_allow() {
     for allowed in [
         "ALL: ALL EXCEPT \\\n 45.9.9.9",
         "allow\n 45.9.9.9;\ndeny all;",
+        "allow all; deny 45.9.9.9;",
+        "Order deny,allow\nDeny from 45.9.9.9\nAllow from all",
         "<RequireNone>\nRequire not ip 45.9.9.9",
     ] {
         assert_eq!(imported(allowed, Purpose::Block), "", "{allowed}");
