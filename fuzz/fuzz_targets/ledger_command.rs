@@ -5,14 +5,14 @@
 use netguard_fuzz::fuzz_target;
 use netguard_ledger::{
     Command, Ledger, OLDEST_VERSION,
-    stored::{Stored as _, v3, v4, v6},
+    stored::{Stored as _, v3, v4, v7},
 };
 
 fuzz_target!(|bytes: &[u8]| {
     let mut ledger = Ledger::new();
     let mut rest = bytes;
     let mut log_index = 0;
-    while let Ok((request, remaining)) = postcard::take_from_bytes::<v6::Request>(rest) {
+    while let Ok((request, remaining)) = postcard::take_from_bytes::<v7::Request>(rest) {
         if remaining.len() == rest.len() {
             break;
         }

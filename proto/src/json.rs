@@ -66,7 +66,7 @@ pub use decoys::{Decoy, DecoyListener, DecoyModel, Decoys, FrequentSource};
 pub use detections::{Detection, Detections};
 pub use events::Event;
 pub use evidence::EvidenceSums;
-pub use explain::{ExplainedDecision, Explanation, HostEffect};
+pub use explain::{BalanceRow, BalanceStatement, ExplainedDecision, Explanation, HostEffect};
 pub use feeds::{Feed, FeedSummary, Feeds, Indicators, Listing};
 pub use flows::{Conversation, Flows, Volume};
 pub use honeytokens::{Honeytoken, Honeytokens, NewHoneytoken};

@@ -81,7 +81,7 @@ attack() {
     [ "$protocol" != closed ] || return 0
     eventually is_open
     if [ "$protocol" = roundcube ]; then
-        # Dovecot slows one connection to three guesses a minute, which are blocked only after 45 minutes. So a guesser
+        # Dovecot slows one connection to three guesses a minute, which are blocked only after some minutes. So a guesser
         # takes all workers of PHP, and the next one waits.
         exec 9>/tmp/workers
         flock 9

@@ -167,6 +167,11 @@ impl View for Explanation {
         } else if !self.locations.problem.is_empty() && self.query.parse::<IpAddr>().is_ok() {
             parts.push(escape::one_line(&self.locations.problem).into_owned());
         }
+        for balance in &self.balances {
+            let rows = balance.rows.iter().map(|row| format!("{:>7}  {}", row.points, row.words));
+            let lines = [balance.heading.clone()].into_iter().chain(rows);
+            parts.push(lines.map(|line| escape::one_line(&line).into_owned()).collect::<Vec<_>>().join("\n"));
+        }
         if !self.notes.is_empty() {
             parts.push(
                 self.notes

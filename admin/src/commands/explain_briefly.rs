@@ -39,12 +39,19 @@ impl View for Brief {
         let others = explanation.decisions.iter().skip(usize::from(leading.is_some())).filter(|it| it.active);
         lines.extend(others.map(|it| ("also", state(it, now))));
         lines.extend(explanation.plain_notes().map(|note| ("note", with_short_names(note))));
-        // Scores say why there is no decision.
-        if rule.is_none() && leading.is_none_or(|it| !it.active) {
+        // Scores say why there is no decision, unless a balance does.
+        if rule.is_none() && explanation.balances.is_empty() && leading.is_none_or(|it| !it.active) {
             lines.extend(explanation.score_notes().map(|note| ("note", note.to_owned())));
         }
         lines.retain(|(_, value)| !value.is_empty());
-        let left_out = lines.drain(lines.len().min(MAX_LINES - 2)..).count();
+        let rows = explanation.balances.iter().flat_map(|balance| &balance.rows);
+        let mut rows: Vec<Line> =
+            rows.map(|row| ("points", format!("{}  {}", row.points, row.words))).collect();
+        // A part of a statement would not add up.
+        if lines.len() + rows.len() <= MAX_LINES - 2 {
+            lines.append(&mut rows);
+        }
+        let left_out = lines.drain(lines.len().min(MAX_LINES - 2)..).count() + rows.len();
         let first = match (leading, rule) {
             (Some(explained), _) => state(explained, now),
             (None, Some(rule)) => format!("The access rule {rule} refuses {}", explanation.query),

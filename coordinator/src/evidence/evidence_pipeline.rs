@@ -317,17 +317,17 @@ impl EvidencePipeline {
         }
         let no_response = || ExplainSubjectResponse {
             notes: vec![format!("coordinator {owner}, which judges {subject}, did not respond")],
-            scores: Vec::new(),
+            ..ExplainSubjectResponse::default()
         };
         let Some(mut client) = peer_client(&self.consensus, owner) else { return no_response() };
         let request = ExplainSubjectRequest { subject: Some(subject.clone().into()) };
         match tokio::time::timeout(EXPLAIN_TIMEOUT, client.explain_subject(request)).await {
             Ok(Ok(response)) => {
-                let ExplainSubjectResponse { notes, scores } = response.into_inner();
+                let ExplainSubjectResponse { notes, scores, balances } = response.into_inner();
                 let [notes, scores] = [notes, scores].map(|texts| {
                     texts.into_iter().filter_map(|note| convert::text("notes", note).ok()).collect()
                 });
-                ExplainSubjectResponse { notes, scores }
+                ExplainSubjectResponse { notes, scores, balances }
             }
             _ => no_response(),
         }

@@ -39,7 +39,7 @@ use netguard_judge::{
     self as judge, CopyPage, CopyRequest, DecisionChange, Excerpt, Explanation, Judge, PolicyPreview,
     PreviewedDecision,
 };
-use netguard_proto::peer::ExplainSubjectResponse;
+use netguard_proto::{peer::ExplainSubjectResponse, v1};
 use proposals::ProposalQueue;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
@@ -111,6 +111,12 @@ pub struct JudgeHandle {
     /// The rules of all packs in force.
     rules: Arc<watch::Sender<RuleSet>>,
     feeds: FeedSets,
+}
+
+fn statement(explanation: &Explanation) -> Option<v1::BalanceStatement> {
+    let Explanation::Balance { heading, rows, .. } = explanation else { return None };
+    let rows = rows.iter().cloned().map(|(points, words)| v1::BalanceRow { points, words });
+    Some(v1::BalanceStatement { heading: heading.clone(), rows: rows.collect() })
 }
 
 impl JudgeHandle {
@@ -201,6 +207,7 @@ impl JudgeHandle {
         let all = explained.iter().flatten();
         ExplainSubjectResponse {
             scores: all.clone().filter(|it| it.is_about_score()).map(ToString::to_string).collect(),
+            balances: all.clone().filter_map(statement).collect(),
             notes: all.map(ToString::to_string).collect(),
         }
     }

@@ -52,6 +52,7 @@ pub(crate) struct Explanation {
     pub(crate) notes: Vec<String>,
     /// Those of the notes that are about scores and thresholds.
     pub(crate) scores: Vec<String>,
+    pub(crate) balances: Vec<netguard_proto::v1::BalanceStatement>,
     pub(crate) revision: u64,
     /// Where the source is that was named, or that the named decision is about.
     pub(crate) location: Location,
@@ -236,10 +237,12 @@ impl Service {
         let detected = ledger.detections().filter(|detection| target.includes(detection));
         notes.extend(detected.take(MAX_DETECTIONS).map(describe_detection));
         let mut scores = Vec::new();
+        let mut balances = Vec::new();
         if let Some(subject) = target.subject(&ledger) {
             let judged = self.shared.pipeline.explain(subject).await;
             notes.extend(judged.notes);
             scores = judged.scores;
+            balances = judged.balances;
         }
         if long_ago.is_none() {
             notes.extend(reasons_for_inaction(&ledger, &target, &live));
@@ -293,6 +296,7 @@ impl Service {
             decisions,
             notes,
             scores,
+            balances,
             revision: ledger.revision(),
             location,
             listings,

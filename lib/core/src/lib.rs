@@ -26,6 +26,7 @@
 pub mod alert;
 pub mod attack;
 pub mod audit_chain;
+pub mod balance;
 pub mod change;
 pub mod content;
 pub mod conversations;

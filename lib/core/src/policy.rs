@@ -14,6 +14,7 @@ mod rule;
 mod settings;
 mod sites;
 mod source;
+mod strictness;
 mod suppression;
 mod table;
 
@@ -27,6 +28,7 @@ pub use rule::{Rule, RuleTraits};
 pub use settings::{CanarySettings, KindSettings, Mode, Policy, PolicyError};
 pub use sites::{MAX_SITES, Site};
 pub use source::{Source, SourceRanges};
+pub use strictness::Strictness;
 pub use suppression::{Suppression, Trusted};
 pub use table::{
     Family, KINDS, KindRow, Measure, SlowVariant, SubjectType, first_row, is_report_only_by_default,

@@ -1,4 +1,4 @@
-//! What an address did well. It chooses the thresholds that the address meets, and what a block closes.
+//! What an address did well. It chooses the credit of the address, and what a block closes.
 
 use crate::{
     evidence::{EvidenceRecord, Fact},
@@ -12,8 +12,6 @@ use std::net::IpAddr;
 pub enum Standing {
     #[default]
     Stranger,
-    /// A stranger at a host that knows less than a week of its clients.
-    Newcomer,
     Visitor,
     User,
     /// A content delivery network or a search engine.
@@ -25,7 +23,6 @@ impl Standing {
     #[must_use]
     pub const fn fact(self) -> Option<Fact> {
         match self {
-            Self::Newcomer => Some(Fact::Newcomer),
             Self::Visitor => Some(Fact::Visitor),
             Self::User => Some(Fact::User),
             Self::Stranger | Self::Shared => None,
@@ -39,24 +36,19 @@ impl Standing {
         if has(Fact::Member) {
             return Self::User;
         }
-        [Self::User, Self::Visitor, Self::Newcomer]
-            .into_iter()
-            .find(|it| it.fact().is_some_and(has))
-            .unwrap_or_default()
+        [Self::User, Self::Visitor].into_iter().find(|it| it.fact().is_some_and(has)).unwrap_or_default()
     }
 
     /// Returns what follows an address in a sentence about its standing.
     #[must_use]
     pub const fn describe(self) -> &'static str {
         match self {
-            Self::Stranger | Self::Newcomer => {
-                "is a stranger: no host has reported a success of it, so the strict thresholds apply"
-            }
+            Self::Stranger => "is a stranger: no host has reported a success of it, so it has no credit",
             Self::Visitor => {
-                "is a visitor: it has used a website here, so the strict thresholds for websites do not apply, and a block closes only the attacked service"
+                "is a visitor: it has used a website here, so it has credit there, and a block closes only the attacked service"
             }
             Self::User => {
-                "is a user: it has logged in within 30 days or is one of your hosts, so the strict thresholds do not apply, and a block closes only the attacked service, for an hour at most"
+                "is a user: it has logged in within 30 days or is one of your hosts, so it has a higher limit, and a block closes only the attacked service, for an hour at most"
             }
             Self::Shared => {
                 "is shared: it belongs to a CDN or a search engine, so its web requests are only reported"

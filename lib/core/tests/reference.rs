@@ -26,3 +26,15 @@ fn policy_schema_json_matches_the_policy() {
     let schema = serde_json::to_string_pretty(&netguard_core::policy::policy_schema()).unwrap();
     assert_rendered("policy.schema.json", &(schema + "\n"));
 }
+
+#[test]
+fn the_manual_has_the_prices_of_the_table() {
+    let page =
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/concepts.md")).unwrap();
+    let (before, rest) = page.split_once("| points | for each |").unwrap();
+    let (_, after) = rest.split_once("\n\n").unwrap();
+    assert_rendered(
+        "../concepts.md",
+        &format!("{before}{}\n{after}", netguard_core::balance::prices_markdown()),
+    );
+}

@@ -4,6 +4,7 @@
 //! judged; refusals never displace successes.
 
 mod account;
+mod entries;
 mod event;
 mod evidence;
 mod guesses;
@@ -17,16 +18,13 @@ mod websites;
 pub(crate) use event::stored_digest;
 pub use event::{AccountName, Credential, LoginEvent, Observer, Outcome};
 pub use evidence::LoginEvidence;
+pub(crate) use pace::Allowance;
 pub use refusals::Refusals;
 pub use service::LoginService;
 pub use websites::WebRefusal;
-pub(crate) use websites::{is_remote_call, refusing_service};
+pub(crate) use websites::is_remote_call;
 
-use crate::{
-    lanes::LaneTable,
-    logs::Trust,
-    standing::{Exemption, Standings},
-};
+use crate::{lanes::LaneTable, logs::Trust, standing::Standings};
 use guesses::Guesses;
 use netguard_core::{
     logs::AccountService,
@@ -104,10 +102,17 @@ impl LoginHistory {
             }
             Outcome::Accepted => {
                 self.unproven.add(event);
-                LoginEvidence { is_guessed: self.add_success(event, found.is_guessed), ..found }
+                let is_guessed = self.add_success(event, found.is_guessed);
+                let has_broken_in = is_guessed || self.standings.is_guesser(event.source, event.at);
+                LoginEvidence {
+                    is_guessed,
+                    entries: if has_broken_in { [None, None] } else { found.entries },
+                    ..found
+                }
             }
             Outcome::Refused { logins } => {
-                LoginEvidence { is_strict: self.add_strict(event, logins), ..found }
+                self.add_guesses(event, logins);
+                self.with_standing(found, event)
             }
             Outcome::Abandoned => found,
         }
@@ -121,19 +126,35 @@ impl LoginHistory {
             self.standings.add_guesses(source, None, GUESSING_FROM, at);
         }
         let is_guessed = self.standings.breaks_in(source, event.credential.is_password(), at);
-        let is_guessing = matches!(service, LoginService::Account(it) if self.refusals(source, it, at).is_some_and(|it| it.is_guessing()));
-        self.standings.add_login((source, realm), account, observer, is_guessing, at);
+        self.standings.add_login((source, realm), account, observer, at);
         is_guessed
     }
 
-    /// Returns whether a refusal counts for the strict thresholds. Only logs show who is a user, so only their lines do.
-    fn add_strict(&mut self, event: &LoginEvent, logins: u8) -> bool {
+    /// Adds what the logins of the last month say about a refusal. They outlast a restart.
+    fn with_standing(&mut self, found: LoginEvidence, event: &LoginEvent) -> LoginEvidence {
+        let LoginEvent { source, service, account, at, .. } = *event;
+        let Some(realm) = service.realm() else {
+            // The posts to a website's login are classified with its other requests.
+            let is_post = service == LoginService::Web && account.is_none();
+            return LoginEvidence { entries: if is_post { [None, None] } else { found.entries }, ..found };
+        };
+        let is_old =
+            service == LoginService::Ssh && self.standings.has_old_password(source, realm, account, at);
+        LoginEvidence {
+            entries: if is_old { [None, None] } else { found.entries },
+            accounts: self.standings.accounts(source, realm, at),
+            ..found
+        }
+    }
+
+    /// Counts the refusals after which a success is a break-in. Only logs show who is a user, so only their lines count.
+    fn add_guesses(&mut self, event: &LoginEvent, logins: u8) {
         let LoginEvent { source, service, at, .. } = *event;
         if event.observer != Observer::Log
             || !service.is_strict()
             || self.standings.of(source, at) == Standing::User
         {
-            return false;
+            return;
         }
         if service == LoginService::Ssh {
             self.standings.add_guesses(
@@ -145,18 +166,17 @@ impl LoginHistory {
         } else if let Some(account) = event.account {
             self.standings.add_guesses(source, Some(account.few_bits()), 1, at);
         }
-        true
     }
 
-    /// Returns why a refusal at this account does not count against its source.
-    pub fn exemption(
+    /// Whether the source has logged in to this account, or to any if the refusal names none.
+    pub fn has_old_password(
         &mut self,
         source: IpAddr,
         service: AccountService,
         account: Option<AccountName>,
         at: Timestamp,
-    ) -> Option<Exemption> {
-        self.standings.exemption(source, service.into(), account, at)
+    ) -> bool {
+        self.standings.has_old_password(source, service.into(), account, at)
     }
 
     /// Returns the recent refusals of a source at a service.

@@ -4,14 +4,17 @@
 //! displaces no user; a success that follows attacks earns nothing.
 
 mod forgotten;
+mod paths;
 mod posts;
+mod probes;
 mod requests;
+mod sites;
 mod successes;
 
 pub(crate) use requests::VISITOR_FROM;
 pub use requests::is_page_part;
 pub use successes::RETENTION_DAYS as USER_DAYS;
-pub use successes::{Exemption, Realm};
+pub use successes::Realm;
 
 use crate::{lanes::LaneTable, logins::GUESSING_FROM};
 use netguard_core::{
@@ -25,7 +28,7 @@ use serde::{Deserialize, Serialize};
 use std::{net::IpAddr, time::Duration};
 use successes::day_of;
 
-/// Most visitors at some 60 bytes each, their /24s at 70, and strangers at 130.
+/// Most visitors at some 60 bytes each, their /24s at 70, and strangers at 200.
 const MAX_VISITORS: usize = 65_536;
 const MAX_NETWORKS: usize = 32_768;
 const MAX_STRANGERS: usize = 8_192;
@@ -47,8 +50,10 @@ pub struct Standings {
     /// For IPv4 /24s: the day of the last success, and a bit for each visitor and user.
     networks: LaneTable<[u8; 3], (u64, [u64; 4]), 1>,
     strangers: LaneTable<IpAddr, Stranger, 1>,
-    /// Digests of the scripts and listed words that this host has served, of the owners of files, and the inverted ones of reported logins.
+    /// Digests of the owners of files, and the inverted ones of reported logins.
     served: LaneTable<u64, (), 1>,
+    sites: sites::Sites,
+    sought: probes::Sought,
     new_users: Vec<IpAddr>,
     forgotten: forgotten::List,
     /// The day of the sensor's first evidence.
@@ -57,10 +62,13 @@ pub struct Standings {
     stored_at: Timestamp,
 }
 
-/// What an address did that has no standing yet.
+/// What an address did lately.
 #[derive(Debug, Default)]
 struct Stranger {
-    requests: requests::Requests,
+    /// Number of successful requests.
+    successes: u8,
+    attacked_at: Timestamp,
+    probes: probes::Probes,
     posts: posts::Posts,
     guesses: u8,
     guessed_at: Timestamp,
@@ -101,6 +109,8 @@ impl Standings {
             networks: LaneTable::new(seed),
             strangers: LaneTable::new(seed),
             served: LaneTable::new(seed),
+            sites: sites::Sites::new(seed),
+            sought: probes::Sought::new(seed),
             new_users: Vec::new(),
             first_day: None,
             is_changed: false,
@@ -116,8 +126,6 @@ impl Standings {
         } else if self.visitors.find(&source).and_then(|slot| self.visitors.get(slot)).is_some_and(is_recent)
         {
             Standing::Visitor
-        } else if self.is_new(now) {
-            Standing::Newcomer
         } else {
             Standing::Stranger
         }
@@ -135,9 +143,7 @@ impl Standings {
         self.is_changed |= self.first_day.is_none();
         self.first_day.get_or_insert(day_of(record.end));
         let standing = self.of(source, record.end);
-        // Only for this threshold does a newcomer differ from a stranger.
-        let matters = standing != Standing::Newcomer || record.counters.get(Fact::StrangerName) > 0;
-        if let Some(fact) = standing.fact().filter(|_| matters) {
+        if let Some(fact) = standing.fact() {
             record.counters.add(fact, 1);
         }
         if let (IpAddr::V4(address), true) = (holder(source), record.proof >= Proof::Handshake) {
@@ -198,6 +204,10 @@ impl Standings {
             guesser.guesses = 0;
         }
         has_password
+    }
+
+    pub(crate) fn is_guesser(&mut self, source: IpAddr, at: Timestamp) -> bool {
+        self.guesser(holder(source), at).is_some()
     }
 
     fn guesser(&mut self, source: IpAddr, at: Timestamp) -> Option<&mut Stranger> {

@@ -33,7 +33,7 @@ use netguard_core::honeytoken::Honeytokens;
 use netguard_core::web::{Attack, AttackSet, BodyFormat, MetConditions, RequestPart, RequestPatterns};
 use normalise::Normaliser;
 pub use own_files::AnsweredRequest;
-pub(crate) use own_files::PAGE_PARTS;
+pub(crate) use own_files::{PAGE_PARTS, is_optional};
 use patterns::{AGENT, DECODED, HEADER, OTHER, PATH, PROSE, PatternGroup, PlaceSet, TABLE, THRESHOLD, VALUE};
 use prose::{PROSE_THRESHOLD, is_prose, is_search};
 use std::{

@@ -21,9 +21,11 @@ pub(super) fn attacked_service(
         Measure::FactCount(Fact::RefusedLogin) => login.or(state.rare().attacked),
         Measure::FactCount(Fact::RefusedUser) | Measure::DailyLogins(_) => state.rare().attacked.or(login),
         Measure::FactCount(fact) if fact == Fact::ServiceProbe || fact.is_outbound() => None,
-        Measure::FactCount(_) | Measure::Strict(_) | Measure::RuleMatches(_) | Measure::RuleValues(_) => {
-            state.rare().attacked
-        }
+        Measure::FactCount(_)
+        | Measure::Balance(_)
+        | Measure::Strict(_)
+        | Measure::RuleMatches(_)
+        | Measure::RuleValues(_) => state.rare().attacked,
         measure @ (Measure::FailedHosts | Measure::DailyFailedHosts) => {
             let mut windows = SubjectWindows::new(&state.rings, true, now);
             let found = if measure.is_long_term() {

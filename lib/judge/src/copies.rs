@@ -61,6 +61,7 @@ struct Copies<'a> {
 impl CopyRequest {
     fn includes(&self, key: &SubjectKey, state: &SubjectState, now: Timestamp) -> bool {
         let is_suspicious = state.carried.iter().any(|carried| carried.points_milli >= SUSPICIOUS_MILLI)
+            || state.rare().balances.turnover_milli() >= SUSPICIOUS_MILLI
             || !state.rare().proposed.is_empty()
             || state.rare().touches.is_some();
         // Forged sources mostly have one record, and never a session.
@@ -180,5 +181,9 @@ fn first_evidence(state: &SubjectState) -> Timestamp {
     let touches = state.rare().touches.iter().flat_map(|touches| &touches.all).map(|touch| touch.at);
     let proposals = state.rare().proposed.iter().map(|proposal| proposal.at);
     let charges = state.rare().suspects.values().filter_map(|suspect| Some(suspect.charge.as_ref()?.at));
-    touches.chain(proposals).chain(charges).fold(state.rings.everything().first_packet, Timestamp::min)
+    touches
+        .chain(proposals)
+        .chain(charges)
+        .chain(state.rare().balances.first_at())
+        .fold(state.rings.everything().first_packet, Timestamp::min)
 }

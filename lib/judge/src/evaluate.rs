@@ -19,7 +19,7 @@ use crate::reach;
 use netguard_core::{
     decision::{Behaviour, Ports, Proof, SimulationCause, Target, Verb},
     kind::{Kind, KindSet},
-    policy::{Measure, Mode, Rule, RuleTraits},
+    policy::{Measure, Mode, Policy, Rule, RuleTraits},
     rules::RuleSet,
     signature::Signature,
     standing::Standing,
@@ -75,10 +75,10 @@ pub(super) fn evaluate(
     ));
     let standing = rulebook.users.standing(key, state, case.policy);
     reach::narrow(&mut measurements, state, standing, case.policy);
-    // Strict counters outlast a block. Only the next failure leads to another one.
-    measurements.retain(
-        |it| !matches!(it.rule.row.measure, Measure::Strict(fact) if case.record.counters.get(fact) == 0),
-    );
+    // A balance outlasts its block. Only the next failure leads to another one.
+    measurements.retain(|it| {
+        it.statement.as_ref().is_none_or(|statement| statement.balance.is_charged_by(case.record))
+    });
     // A visitor who has solved the challenge goes on browsing. Only further attacks renew that block.
     if case.policy.has_challenges
         && case.record.rules.is_empty()
@@ -87,7 +87,8 @@ pub(super) fn evaluate(
         measurements.retain(|it| {
             it.ports_to_close != Some(Ports::Web)
                 || match it.rule.row.measure {
-                    Measure::FactCount(fact) | Measure::DailyLogins(fact) | Measure::Strict(fact) => {
+                    Measure::Balance(_) | Measure::Strict(_) => true,
+                    Measure::FactCount(fact) | Measure::DailyLogins(fact) => {
                         case.record.counters.get(fact) > 0
                     }
                     _ => {
@@ -115,7 +116,7 @@ pub(super) fn evaluate(
     ];
     let proposed = groups.iter().find_map(|(alert, measurements, faded, supports)| {
         let is_new = |it: &score::Assessment<'_>| {
-            // Strict thresholds have a mode of their own.
+            // The limit for strangers has a mode of its own.
             let is_enforced = |kind| if it.is_strict() { it.is_enforced() } else { is_enforced(kind) };
             !state.is_already_proposed((it.verb, signature, it.ports), *alert, is_enforced, now)
         };
@@ -286,7 +287,7 @@ pub(super) fn propose(
         witness: Some(state.reporters.witness(sensors).unwrap_or(case.arrival.sensor).to_owned()),
         sample_flows: state.sample_flows(),
         reason: reason_of(key, state, assessment),
-        ttl: leading.rule.ttl,
+        ttl: ttl_of(leading, case.policy),
         simulated_because: (!is_enforceable).then(|| simulation_cause(&leading.rule, &target)),
         trace: case.arrival.trace.clone(),
         batches: state.reporters.batches(sensors, case.arrival, leading.window),
@@ -296,6 +297,17 @@ pub(super) fn propose(
         score: assessment.score.clone(),
         behaviour: (behaviour != Behaviour::default()).then(|| Box::new(behaviour)),
     })
+}
+
+/// Returns the length of a first decision. A kind's own TTL is binding, and so is the last step of the ladder.
+fn ttl_of(leading: &Measurement, policy: &Policy) -> Duration {
+    let step = |before| policy.ladder_ttl(&[leading.rule.row.kind], before);
+    let statement = leading.statement.as_ref().filter(|_| step(0) == Some(leading.rule.ttl));
+    statement
+        .map(|statement| statement.block_length().0)
+        .min(step(usize::MAX))
+        .unwrap_or_default()
+        .max(leading.rule.ttl)
 }
 
 /// Returns why a proposal is not enforced. The ledger does not know the packs, so it has to learn which rules only
@@ -339,6 +351,10 @@ pub(super) fn measure_all(
     let mut windows = SubjectWindows::new(&state.rings, !matches!(key, SubjectKey::Service(_)), now);
     let mut measurements: Vec<Measurement> = Vec::new();
     for rule in rules {
+        if rule.row.measure.tries().is_some() && !ignored_kinds.contains(rule.row.kind) {
+            measurements.extend(measure::measure_balances(rule, state, &view, &mut windows, now));
+            continue;
+        }
         // Most rules have no evidence for most subjects.
         if !measure::has_evidence(rule.row.measure, &windows.all) || ignored_kinds.contains(rule.row.kind) {
             continue;
@@ -346,12 +362,12 @@ pub(super) fn measure_all(
         // If the fast rule of a kind has matched, its rule for slow scans is skipped.
         let is_found =
             |known: &Measurement| known.rule.row.kind == rule.row.kind && known.value >= known.threshold;
-        if !rule.row.measure.is_long_term()
-            || rule.row.measure.is_strict()
-            || !measurements.iter().any(is_found)
-        {
+        if !rule.row.measure.is_long_term() || !measurements.iter().any(is_found) {
             measurements.extend(measure::measure(rule, &view, &mut windows, fleet, thorough));
         }
+    }
+    for rate in measurements.iter_mut().filter(|it| measure::is_rate_of_refusals(it.rule.row.measure)) {
+        rate.threshold = rate.threshold.saturating_mul(state.rare().balances.accounts().max(1).into());
     }
     measurements
 }

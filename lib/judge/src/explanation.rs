@@ -10,6 +10,7 @@ use super::{
     subject::{SubjectKey, SubjectState},
 };
 use netguard_core::{
+    balance::Tries,
     decision::{Target, Verb},
     evidence::LogSummary,
     kind::{Kind, KindSet},
@@ -26,6 +27,12 @@ use std::{collections::BTreeMap, fmt, net::IpAddr, sync::Arc, time::Duration};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Explanation {
     Evidence(ExplainedEvidence),
+    /// A balance, with the points and the words of each row.
+    Balance {
+        subject: Subject,
+        heading: String,
+        rows: Vec<(String, String)>,
+    },
     Standing {
         address: IpAddr,
         standing: Standing,
@@ -210,7 +217,7 @@ pub(super) fn explain(
         }
     };
     let mut evidence: Vec<ExplainedEvidence> = Vec::new();
-    for measurement in &measurements {
+    for measurement in measurements.iter().filter(|measurement| measurement.statement.is_none()) {
         let found = ExplainedEvidence::new(about, measurement, mode_of(&measurement.rule));
         if !evidence.iter().any(|known| known.is_from_other_pack(&found)) {
             evidence.push(found);
@@ -260,6 +267,31 @@ pub(super) fn explain(
         .collect()
 }
 
+/// Explains each balance by the lowest limit that applies to the source.
+pub(super) fn explain_balances(
+    about: &ExplainedSubject<'_>,
+    rules: &[Rule],
+    standing: Standing,
+    now: Timestamp,
+) -> Vec<Explanation> {
+    let mut explanations = Vec::new();
+    for tries in [Tries::Logins, Tries::Probes] {
+        let applies = |rule: &&Rule| {
+            rule.row.measure.tries() == Some(tries)
+                && (standing < Standing::User || !rule.row.measure.is_strict())
+        };
+        let rule = rules.iter().filter(applies).max_by_key(|rule| (rule.mode, rule.row.measure.is_strict()));
+        for statement in rule.into_iter().flat_map(|rule| about.state.statements(rule, now)) {
+            explanations.push(Explanation::Balance {
+                subject: about.subject.clone(),
+                heading: statement.heading(),
+                rows: statement.rows(now),
+            });
+        }
+    }
+    explanations
+}
+
 /// Returns why kinds are ignored for an address.
 pub(super) fn explain_ignored_kinds(policy: &Policy, address: IpAddr) -> impl Iterator<Item = Explanation> {
     let lists = policy.trusted.lists().into_iter();
@@ -296,6 +328,7 @@ impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Evidence(evidence) => evidence.fmt(f),
+            Self::Balance { subject, heading, .. } => write!(f, "{subject}: {heading}"),
             Self::ActScore { subject, act_score, sensors } => {
                 let unit = if *sensors == 1 { "sensor" } else { "sensors" };
                 write!(f, "{subject}: a decision needs {act_score} points; reported by {sensors} {unit}")

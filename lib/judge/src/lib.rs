@@ -9,6 +9,7 @@
 //! * `now` and the hash seed are arguments, so a replay always leads to the same decisions.
 
 mod attacked_service;
+mod balance;
 mod bitmap;
 mod botnet;
 mod bucket_filling;
@@ -47,6 +48,7 @@ mod sensors;
 mod sessions;
 mod signs;
 mod silent_sensors;
+mod spread_guessing;
 mod standing;
 mod sub_window;
 mod subject;
@@ -151,6 +153,7 @@ pub struct Judge {
     lifts: lifts::Lifts,
     contacts: contacts::Contacts,
     signs: signs::Signs,
+    guessed_logins: spread_guessing::GuessedLogins,
     /// Sorted by when they are due.
     deferred_calls: VecDeque<DeferredCall>,
     warnings: Vec<Warning>,
@@ -211,6 +214,7 @@ impl Judge {
             lifts: lifts::Lifts::default(),
             contacts: contacts::Contacts::default(),
             signs: signs::Signs::default(),
+            guessed_logins: Default::default(),
             deferred_calls: VecDeque::new(),
             warnings: Vec::new(),
             detections: Vec::new(),
@@ -293,6 +297,7 @@ impl Judge {
         self.report_intrusions(&key, output.proposal.as_ref(), &case);
         if let SubjectKey::Source(host) = key {
             self.report_signs(host, output.proposal.as_ref(), &case);
+            self.report_spread_guessing(host, is_judged_alone, &case);
         }
         let botnet = self.observe_botnet(key, output.proposal.as_ref(), &case);
         proposals.extend(self.take_output(output));
@@ -497,6 +502,7 @@ impl Judge {
         self.subjects.age(AGED_PER_TICK, |entry| entry.age(now, reach, bytes));
         self.sensors.forget_silent(now, reach.everything);
         self.contacts.age(now);
+        self.age_guessed_logins(now);
         self.rulebook.users.age(now);
         self.repeat_erasures(now);
         self.rulebook.supporters.findings.age(now);
@@ -537,7 +543,10 @@ impl Judge {
             .flat_map(|(scope, key, state)| {
                 let about =
                     ExplainedSubject { key: &key, subject: &key.subject(subject), state: &state, scope };
-                explanation::explain(&about, policy.act_score, &all, &in_force, now)
+                let standing = self.rulebook.users.standing(&key, &state, policy);
+                let balances =
+                    explanation::explain_balances(&about, in_force.rules(scope, &key), standing, now);
+                [balances, explanation::explain(&about, policy.act_score, &all, &in_force, now)].concat()
             })
             .collect();
         if let SubjectKey::Source(host) = key {

@@ -1,20 +1,25 @@
 //! Compares a subject's evidence with the thresholds of detection rules, over a fast and a slow window.
 
+mod balances;
 mod daily_logins;
 mod long_term;
 mod rule_matches;
 
+pub(super) use balances::measure_balances;
 pub(super) use rule_matches::measure_rule_matches;
 
 use super::{
     Fleet,
+    balance::Statement,
     counts::Counts,
     reporters::{EvidenceFilter, ReporterSummary, ReporterView},
     sub_window::ValueSet,
     window::{FailureCounts, SubjectWindow, SubjectWindows},
 };
 use netguard_core::{
+    balance::EXPLAINED_TRIES,
     decision::Ports,
+    evidence::Fact,
     policy::{Measure, Rule},
     time::Timestamp,
 };
@@ -60,6 +65,7 @@ pub(super) struct Measurement {
     pub(super) rule: Rule,
     /// What a pack's rule counts, in words for people.
     pub(super) unit: Option<Arc<str>>,
+    pub(super) statement: Option<Box<Statement>>,
     pub(super) value: u64,
     pub(super) threshold: u64,
     pub(super) window: Duration,
@@ -87,6 +93,7 @@ impl Measurement {
         Self {
             rule: *rule,
             unit: None,
+            statement: None,
             value: 0,
             threshold,
             window,
@@ -135,7 +142,7 @@ pub(super) fn measure(
     if !thorough && are_failures_negligible(rule, view, windows.all.counts.failed) {
         return None;
     }
-    if let Measure::DailyLogins(fact) | Measure::Strict(fact) = rule.row.measure {
+    if let Measure::DailyLogins(fact) = rule.row.measure {
         return daily_logins::measure(rule, fact, view, windows);
     }
     if rule.row.measure.is_long_term() {
@@ -288,6 +295,7 @@ fn measure_window(
         Measure::DailyFailedPorts
         | Measure::DailyFailedHosts
         | Measure::DailyLogins(_)
+        | Measure::Balance(_)
         | Measure::Strict(_)
         | Measure::RuleMatches(_)
         | Measure::RuleValues(_) => {}
@@ -295,6 +303,10 @@ fn measure_window(
             measurement.value = found.standalone(fact);
             measurement.is_proven = !rule.row.spoofable;
         }
+    }
+    if is_rate_of_refusals(rule.row.measure) {
+        let explained = found.count_of(Fact::AcceptedLogin).saturating_mul(EXPLAINED_TRIES.into());
+        measurement.value = measurement.value.saturating_sub(explained);
     }
     if is_counted_by_all_sensors(rule.row.measure) && found.has(ValueSet::TouchedEndpoints) {
         measurement.value /= reporters().count.max(1);
@@ -304,6 +316,17 @@ fn measure_window(
     }
     measurement.sensors = reporters();
     Some(measurement)
+}
+
+/// Whether a measure counts refused logins, of which many people behind one address cause more.
+pub(super) const fn is_rate_of_refusals(measure: Measure) -> bool {
+    matches!(
+        measure,
+        Measure::ShortLoginSessions
+            | Measure::FactCount(
+                Fact::Guess | Fact::WebLogin | Fact::RefusedRequest | Fact::RefusedUser | Fact::LoggedLogin
+            )
+    )
 }
 
 /// Whether anything that the measure uses was counted.
@@ -320,9 +343,7 @@ pub(super) fn has_evidence(measure: Measure, found: &SubjectWindow<'_>) -> bool 
         Measure::UnansweredPings | Measure::ArpRequestedHosts | Measure::DhcpClients => {
             found.has(ValueSet::SearchedHosts)
         }
-        Measure::FactCount(fact) | Measure::DailyLogins(fact) | Measure::Strict(fact) => {
-            found.count_of(fact) > 0
-        }
+        Measure::FactCount(fact) | Measure::DailyLogins(fact) => found.count_of(fact) > 0,
         _ => !found.is_empty(),
     }
 }

@@ -24,13 +24,11 @@ pub(super) fn narrow(
     standing: Standing,
     policy: &Policy,
 ) {
-    // Sensors leave out the web probes of their own visitors.
-    measurements.retain(|it| {
-        !it.rule.row.measure.is_strict() || standing < Standing::User && it.value >= it.threshold
-    });
+    measurements.retain(|it| !it.rule.row.measure.is_strict() || standing < Standing::User);
     for measurement in measurements {
         let measure = measurement.rule.row.measure;
-        let ports = attacked_ports(measure, state);
+        let own = measurement.statement.as_ref().map(|statement| statement.balance.ports);
+        let ports = own.or_else(|| attacked_ports(measure, state));
         if standing == Standing::Shared && (ports == Some(Ports::Web) || is_of_requests(measure)) {
             measurement.rule.mode = measurement.rule.mode.min(Mode::Simulate);
             measurement.rule.max_verb = measurement.rule.max_verb.min(Verb::Throttle);
@@ -39,9 +37,9 @@ pub(super) fn narrow(
         } else if standing >= Standing::Visitor && ports.is_none() {
             measurement.rule.max_verb = measurement.rule.max_verb.min(Verb::Throttle);
         } else if !policy.lacks_scopes {
-            let narrowed_from = if measure.is_strict() { Standing::Newcomer } else { Standing::Visitor };
-            measurement.ports_to_close =
-                ports.filter(|ports| standing >= narrowed_from || may_be_accident(measure, *ports, state));
+            measurement.ports_to_close = ports.filter(|ports| {
+                own.is_some() || standing >= Standing::Visitor || may_be_accident(measure, *ports, state)
+            });
         }
     }
 }
@@ -85,7 +83,6 @@ fn attacked_ports(measure: Measure, state: &SubjectState) -> Option<Ports> {
     let unusual = attacked.filter(|ports| matches!(ports, Ports::One(_)));
     match measure {
         _ if is_of_requests(measure) => unusual.filter(|_| unusual != login).or(Some(Ports::Web)),
-        Measure::Strict(Fact::StrangerMinute) => unusual.or(Some(Ports::Ssh)),
         Measure::ShortLoginSessions => login,
         Measure::FactCount(Fact::RefusedLogin) => login.or(attacked),
         Measure::EmptySessions
@@ -100,17 +97,15 @@ fn attacked_ports(measure: Measure, state: &SubjectState) -> Option<Ports> {
 fn may_be_accident(measure: Measure, ports: Ports, state: &SubjectState) -> bool {
     let names = |fact| state.rings.everything().distinct(ValueSet::Objects(fact));
     match measure {
-        Measure::EmptySessions | Measure::Strict(Fact::StrangerMinute) => true,
+        Measure::EmptySessions => true,
         // Somebody offers keys under the wrong name.
         Measure::ShortLoginSessions
             if names(Fact::LoggedUser) == 1 && state.rings.everything().count_of(Fact::RefusedLogin) == 0 =>
         {
             true
         }
-        // A phone retries the old password of one account.
-        _ if ports == Ports::Mail => {
-            !measure.is_strict() && names(Fact::LoggedUser).max(names(Fact::RefusedUser)) <= 1
-        }
+        // A phone retries the old password of one account, with and without its domain.
+        _ if ports == Ports::Mail => names(Fact::LoggedUser).max(names(Fact::RefusedUser)) <= 2,
         _ => ports == Ports::Web || is_of_requests(measure),
     }
 }

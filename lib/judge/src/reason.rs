@@ -121,7 +121,10 @@ fn describe_evidence(measurement: &Measurement, names: ReasonContext<'_>) -> Str
             let service = service.map(|service| format!(" at {service}")).unwrap_or_default();
             format!("{} {}{service}", measurement.value, unit(measurement.rule.row.measure))
         }
-        Measure::FactCount(_) | Measure::DailyLogins(_) | Measure::Strict(_) => {
+        Measure::Balance(_) | Measure::Strict(_) => {
+            measurement.statement.as_ref().map(|statement| statement.summary()).unwrap_or_default()
+        }
+        Measure::FactCount(_) | Measure::DailyLogins(_) => {
             describe_matches(measurement.value, unit(measurement.rule.row.measure), 0)
         }
         Measure::RuleMatches(_) | Measure::RuleValues(_) => {
@@ -162,7 +165,7 @@ fn describe_proof(measurement: &Measurement) -> String {
             ", proven by handshakes or nonces".to_owned()
         }
         _ if measurement.is_spared => ", only reported: the address belongs to a CDN or a crawler".to_owned(),
-        Measure::FactCount(_) | Measure::Strict(_) if measurement.is_proven => {
+        Measure::FactCount(_) | Measure::Balance(_) | Measure::Strict(_) if measurement.is_proven => {
             ", proven by completed handshakes".to_owned()
         }
         Measure::ShortLoginSessions if measurement.is_proven => ", proven by completed handshakes".to_owned(),
@@ -183,6 +186,7 @@ pub(super) fn unit(measure: Measure) -> &'static str {
         Measure::ShortLoginSessions => "refused logins",
         Measure::FactCount(Fact::Guess | Fact::UnprovenGuess)
         | Measure::DailyLogins(_)
+        | Measure::Balance(_)
         | Measure::Strict(_) => measure.name(),
         Measure::EmptySessions => "connections per endpoint without sending data",
         Measure::UnansweredSyns => "SYNs without a handshake",

@@ -59,13 +59,21 @@ pub(super) fn points_milli(measurement: &Measurement) -> u64 {
 
 /// Returns what is left of earlier points: half after each half-life, with linear interpolation in between, so that
 /// every machine computes the same number.
-fn decayed(carried: CarriedPoints, now: Timestamp) -> u64 {
-    let age = now.since(carried.at.begin()).as_micros();
-    let half_life = Duration::from_secs(u64::from(carried.half_life_seconds)).as_micros().max(1);
+pub(super) fn halved(points: u64, age: Duration, half_life: Duration) -> u64 {
+    let age = age.as_micros();
+    let half_life = half_life.as_micros().max(1);
     let halvings = u32::try_from(age / half_life).unwrap_or(u32::MAX);
-    let whole = u64::from(carried.points_milli.checked_shr(halvings).unwrap_or(0));
+    let whole = points.checked_shr(halvings).unwrap_or(0);
     let part = u128::from(whole) * (age % half_life) / half_life / 2;
     whole.saturating_sub(u64::try_from(part).unwrap_or(u64::MAX))
+}
+
+fn decayed(carried: CarriedPoints, now: Timestamp) -> u64 {
+    halved(
+        carried.points_milli.into(),
+        now.since(carried.at.begin()),
+        Duration::from_secs(carried.half_life_seconds.into()),
+    )
 }
 
 /// The measurements that support one verb, with their score.

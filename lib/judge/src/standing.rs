@@ -46,6 +46,7 @@ impl Users {
         record.counters.iter().all(|(fact, _)| is_about_standing(fact))
             && record.logs.is_empty()
             && record.rules.is_empty()
+            && record.entries.is_empty()
             && record.shapes.is_empty()
     }
 
@@ -72,7 +73,7 @@ impl Users {
 
 /// Whether a fact describes a source, and not what it did.
 pub(super) const fn is_about_standing(fact: Fact) -> bool {
-    matches!(fact, Fact::Newcomer | Fact::Visitor | Fact::User | Fact::KnownNeighbours | Fact::Member)
+    matches!(fact, Fact::Visitor | Fact::User | Fact::KnownNeighbours | Fact::Member)
 }
 
 /// Returns the path of [`Fact::UnknownLogin`], unless a shell would take a part of it for something else.

@@ -2,6 +2,7 @@
 
 use super::{
     Proposal,
+    balance::{Balances, Statement, entries_of},
     compact_time::CompactTime,
     counts::Counts,
     dedup::RETRANSMISSION_TIME,
@@ -267,6 +268,7 @@ pub(super) struct SubjectState {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct RareState {
     pub(super) proposed: Vec<PastProposal>,
+    pub(super) balances: Balances,
     /// Whether a rule of a pack ever matched.
     pub(super) has_rule_matches: bool,
     /// When rules with a bucket matched.
@@ -300,6 +302,7 @@ pub(super) struct RareState {
 
 static EMPTY_RARE_STATE: RareState = RareState {
     proposed: Vec::new(),
+    balances: Balances::NONE,
     has_rule_matches: false,
     matches: TimedMatches::NONE,
     members: None,
@@ -339,6 +342,7 @@ impl SubjectState {
         if Standing::of(record) > self.rare().standing {
             self.rare_mut().standing = Standing::of(record);
         }
+        entries_of(record).for_each(|entry| self.rare_mut().balances.add(entry, at));
         if record.attacked.is_some() {
             self.rare_mut().attacked = record.attacked;
         }
@@ -368,6 +372,17 @@ impl SubjectState {
     ) -> bool {
         self.last = self.last.max(CompactTime::of(at));
         self.rings.add_failures_of_source(record, source, at, now, reach)
+    }
+
+    /// Iterates over the balances that a rule limits.
+    pub(super) fn statements(&self, rule: &Rule, now: Timestamp) -> impl Iterator<Item = Statement> {
+        let balances = self
+            .rare()
+            .balances
+            .all()
+            .iter()
+            .filter(|balance| Some(balance.tries) == rule.row.measure.tries() && !balance.is_empty());
+        balances.map(move |balance| Statement::new(balance, rule, self.rare().standing, now))
     }
 
     pub(super) fn rare(&self) -> &RareState {
@@ -453,7 +468,11 @@ impl SubjectState {
     pub(super) fn summary(&self) -> SubjectSummary {
         let mut sensors = self.reporters.sensors();
         let first = sensors.next();
-        let points = self.carried.iter().map(|carried| carried.points_milli).max().unwrap_or(0);
+        let points = self
+            .carried
+            .iter()
+            .map(|carried| carried.points_milli)
+            .fold(self.rare().balances.turnover_milli(), u32::max);
         SubjectSummary {
             decided_until: self.rare().proposed.iter().map(PastProposal::ends).max().unwrap_or_default(),
             sole_sensor: first.filter(|_| sensors.next().is_none()),
@@ -497,6 +516,7 @@ impl SubjectState {
             if let Some(members) = &mut rare.members {
                 members.retain(|(_, at)| *at >= kept_since);
             }
+            rare.balances.age(now);
             rare.logs.age(kept_since);
             rare.touches.take_if(|touches| touches.age(kept_since));
             rare.matches.age(CompactTime::of(now.saturating_sub(reach.matches)));
@@ -505,13 +525,14 @@ impl SubjectState {
         if self.last < CompactTime::of(now.saturating_sub(RETRANSMISSION_TIME)) {
             self.flows.keep_one();
         }
-        let RareState { proposed, matches, logs, touches, suspects, .. } = self.rare();
+        let RareState { proposed, matches, logs, touches, suspects, balances, .. } = self.rare();
         self.rings.is_empty()
             && proposed.is_empty()
             && matches.is_empty()
             && logs.is_empty()
             && touches.is_none()
             && suspects.is_empty()
+            && balances.all().is_empty()
     }
 
     /// Computes the approximate memory of the subject, and adds the difference to the previous value to `bytes`.
@@ -526,6 +547,7 @@ impl SubjectState {
                 + rare.last_peers.weight()
                 + rare.client.as_deref().map_or(0, str::len)
                 + rare.logs.weight()
+                + rare.balances.weight()
                 + match rare.name.as_deref() {
                     Some(Subject::Account(name) | Subject::Host(name)) => {
                         size_of::<Subject>() + name.as_str().len()

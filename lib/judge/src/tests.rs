@@ -10,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+mod balances;
 mod botnets;
 mod bounds;
 mod buckets;

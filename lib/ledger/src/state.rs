@@ -29,7 +29,7 @@ use super::{
 };
 use crate::{
     people::People,
-    stored::{NeedsUpgrade, Stored, v3, v4, v5, v6},
+    stored::{NeedsUpgrade, Stored, v3, v4, v5, v6, v7},
 };
 use netguard_core::{
     audit_chain::AuditChain,
@@ -395,7 +395,8 @@ impl Ledger {
             OLDEST_VERSION => postcard::to_stdvec(&(version, v3::Ledger::store(self)?))?,
             4 => postcard::to_stdvec(&(version, v4::Ledger::store(self)?))?,
             5 => postcard::to_stdvec(&(version, v5::Ledger::store(self)?))?,
-            _ => postcard::to_stdvec(&(version, v6::Ledger::store(self)?))?,
+            6 => postcard::to_stdvec(&(version, v6::Ledger::store(self)?))?,
+            _ => postcard::to_stdvec(&(version, v7::Ledger::store(self)?))?,
         })
     }
 
@@ -412,7 +413,8 @@ impl Ledger {
             OLDEST_VERSION => read::<v3::Ledger>(rest)?,
             4 => read::<v4::Ledger>(rest)?,
             5 => read::<v5::Ledger>(rest)?,
-            _ => read::<v6::Ledger>(rest)?,
+            6 => read::<v6::Ledger>(rest)?,
+            _ => read::<v7::Ledger>(rest)?,
         };
         ledger.version = Version(version);
         if !rest.is_empty() {

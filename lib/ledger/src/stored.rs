@@ -20,6 +20,7 @@ pub mod v3;
 pub mod v4;
 pub mod v5;
 pub mod v6;
+pub mod v7;
 
 pub use convert::{ByPrefix, Map, NeedsUpgrade, Stored};
 pub use encoding::{EncodingError, decode, encode};

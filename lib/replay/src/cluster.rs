@@ -4,6 +4,7 @@ use anyhow::Context as _;
 use netguard_core::{
     decision::{Decision, DecisionId, Verb},
     evidence::EvidenceRecord,
+    kind::Kind,
     net::Prefix,
     policy::Policy,
     request_id::RequestId,
@@ -14,7 +15,7 @@ use netguard_judge::{Arrival, Fleet, Judge};
 use netguard_ledger::{Actor, Command, Ledger, NEWEST_VERSION, Outcome, Refusal, Request};
 use netguard_proto::convert::as_received;
 use netguard_sensor::logs::Visit;
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 /// How often the judge forgets what has expired. That only frees memory.
 const TICK_EVERY: Duration = Duration::from_secs(3_600);
@@ -24,6 +25,7 @@ pub(crate) struct Cluster {
     judge: Judge,
     ledger: Ledger,
     pub(crate) signs: netguard_suspects::Recording,
+    pub(crate) alerts: BTreeSet<String>,
     records: u64,
     ticked_at: Timestamp,
 }
@@ -31,8 +33,14 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn new(policy: Policy, at: Timestamp) -> Result<Self, Refusal> {
         let judge = Judge::new(0).with_max_bytes(MAX_JUDGE_BYTES);
-        let mut cluster =
-            Self { judge, ledger: Ledger::new(), signs: Default::default(), records: 0, ticked_at: at };
+        let mut cluster = Self {
+            judge,
+            ledger: Ledger::new(),
+            signs: Default::default(),
+            alerts: BTreeSet::new(),
+            records: 0,
+            ticked_at: at,
+        };
         cluster.apply(Command::Initialise { cluster: "replay".to_owned(), never_block: Vec::new() }, at)?;
         cluster.apply(Command::RaiseVersion { to: NEWEST_VERSION }, at)?;
         cluster.apply(Command::PolicyApply { policy: Box::new(policy), base_version: 0 }, at)?;
@@ -82,6 +90,12 @@ impl Cluster {
             }
         }
         self.signs.add(self.judge.take_signs(), now);
+        let botnets = self
+            .judge
+            .take_detections()
+            .into_iter()
+            .filter(|detection| detection.kinds == [Kind::PasswordSpray]);
+        self.alerts.extend(botnets.map(|detection| detection.reason));
         Ok(blocks)
     }
 

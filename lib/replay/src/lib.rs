@@ -5,6 +5,7 @@
 
 mod cluster;
 mod files;
+mod missed;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -19,8 +20,9 @@ use files::Files;
 use netguard_client::progress::Progress;
 use netguard_core::{
     decision::Decision,
+    evidence::Fact,
     net::Prefix,
-    policy::{Mode, Policy},
+    policy::{Mode, Policy, Strictness},
     time::Timestamp,
 };
 use netguard_detect::logs::AccessFormat;
@@ -47,6 +49,9 @@ pub struct Replay {
     /// Policy to try in place of the default one; it is replayed in the mode enforce
     #[arg(long, value_name = "FILE")]
     pub policy: Option<PathBuf>,
+    /// Strictness to try: gentle, normal or strict; for files, the summary shows what it changes
+    #[arg(long)]
+    pub strictness: Option<Strictness>,
     /// Your own addresses or networks in the traffic, separated by commas [default: those that Zeek marks as local, or all]
     #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
     pub own: Vec<netguard_core::net::Prefix>,
@@ -115,7 +120,7 @@ impl Replay {
                         }
                         write!(io::stderr(), "{}", summary.omissions())?;
                     }
-                    Output::Table => write!(out, "{summary}")?,
+                    Output::Table => write!(out, "{summary}{}", self.comparison(&summary)?)?,
                 }
                 Ok(out.flush()?)
             });
@@ -159,7 +164,7 @@ impl Replay {
             }
             let mut has_evidence = false;
             for record in sensor.judge(log, line) {
-                has_evidence = true;
+                has_evidence |= record.counters.get(Fact::AcceptedLogin) == 0;
                 for decision in
                     cluster.observe(&record, at).with_context(|| format!("{file}, line {number}"))?
                 {
@@ -168,9 +173,25 @@ impl Replay {
                     summary.add_block(block, sensor.standing(visit.source, at));
                 }
             }
-            summary.add_passed(&visit, has_evidence);
+            summary.add_passed(&visit, has_evidence, || sensor.standing(visit.source, at));
         }
+        summary.alerts = cluster.alerts;
         Ok(summary)
+    }
+
+    /// Replays the files again without `--strictness`. A pipe can be read only once.
+    fn comparison(&self, summary: &Summary) -> anyhow::Result<String> {
+        if self.strictness.is_none()
+            || !self.files.iter().chain(&self.policy).all(|path| path.is_file() || path.is_dir())
+        {
+            return Ok(String::new());
+        }
+        let usual = Self { strictness: None, ..self.clone() };
+        let strictness = usual.policy()?.strictness;
+        if self.strictness == Some(strictness) {
+            return Ok(String::new());
+        }
+        Ok(summary.compared_with(&usual.run(&mut |_| Ok(()))?, strictness.name()))
     }
 
     fn policy(&self) -> anyhow::Result<Policy> {
@@ -183,6 +204,11 @@ impl Replay {
             None => Policy::default(),
         };
         let strict_thresholds = chosen.strict_thresholds.filter(|mode| *mode == Mode::Off);
-        Ok(Policy { mode: Mode::Enforce, strict_thresholds, ..chosen })
+        Ok(Policy {
+            mode: Mode::Enforce,
+            strict_thresholds,
+            strictness: self.strictness.unwrap_or(chosen.strictness),
+            ..chosen
+        })
     }
 }

@@ -1,9 +1,14 @@
 //! Sums up a replay for people.
 
-use crate::Block;
+use crate::{Block, missed::Missed};
 use netguard_core::{escape::one_line, net::Prefix, standing::Standing};
 use netguard_sensor::logs::{Outcome, SavedLog, Visit};
-use std::{cmp::Reverse, collections::BTreeMap, fmt, path::Path};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    path::Path,
+};
 
 /// Most blocked sources that are remembered, at some 300 bytes each.
 const MAX_SOURCES: usize = 100_000;
@@ -15,7 +20,7 @@ pub struct Summary {
     files: u64,
     pub lines: u64,
     pub unreadable: u64,
-    /// Refused logins, requests with evidence, and all requests of a source from its first block on.
+    /// Refused logins, failed requests, those with evidence, and all requests of a source from its first block on.
     pub attempts: u64,
     pub stopped: u64,
     /// The files that were skipped, by their reason.
@@ -23,6 +28,9 @@ pub struct Summary {
     /// The place of a line that could not be read.
     example: String,
     sources: BTreeMap<Prefix, Blocked>,
+    missed: Missed,
+    /// What a person would have been alerted to.
+    pub(crate) alerts: BTreeSet<String>,
     pub(crate) traffic: Traffic,
 }
 
@@ -101,6 +109,7 @@ impl Summary {
     }
 
     pub(crate) fn add_block(&mut self, block: Block, standing: Standing) {
+        self.missed.remove(block.target.address());
         if self.sources.len() < MAX_SOURCES || self.sources.contains_key(&block.target) {
             let source = self.sources.entry(block.target).or_default();
             source.blocks += 1;
@@ -115,19 +124,56 @@ impl Summary {
         let attempts = u64::from(visit.is_new && visit.outcome != Outcome::Success);
         self.attempts += attempts;
         self.stopped += attempts;
+        self.missed.remove(visit.source);
         if let Some(source) = self.sources.get_mut(&blocked) {
             source.stopped += attempts;
             source.has_successes |= visit.outcome == Outcome::Success;
         }
     }
 
-    pub(crate) fn add_passed(&mut self, visit: &Visit, has_evidence: bool) {
-        let source = self.sources.get_mut(&Prefix::host(visit.source));
-        match visit.outcome {
-            Outcome::Success => source.into_iter().for_each(|source| source.has_successes = true),
-            Outcome::RefusedLogin => self.attempts += u64::from(visit.is_new),
-            Outcome::Request => self.attempts += u64::from(has_evidence || source.is_some()),
+    pub(crate) fn add_passed(
+        &mut self,
+        visit: &Visit,
+        has_evidence: bool,
+        standing: impl FnOnce() -> Standing,
+    ) {
+        let is_failure = visit.is_new && (visit.outcome != Outcome::Request || has_evidence);
+        match (self.sources.get_mut(&Prefix::host(visit.source)), visit.outcome) {
+            (source, Outcome::Success) => source.into_iter().for_each(|source| source.has_successes = true),
+            (Some(_), _) => self.attempts += u64::from(visit.is_new),
+            (None, _) if is_failure => {
+                self.attempts += 1;
+                self.missed.add(
+                    visit.source,
+                    has_evidence || visit.outcome == Outcome::RefusedLogin,
+                    standing(),
+                );
+            }
+            (None, _) => {}
         }
+    }
+
+    /// Describes how the result differs from that with another strictness.
+    pub(crate) fn compared_with(&self, other: &Self, name: &str) -> String {
+        let mut text = format!(
+            "\nWith the strictness {name}, it would have blocked {} and stopped {}.\n",
+            count(other.sources.len() as u64, "source"),
+            count(other.stopped, "attempt")
+        );
+        for (title, one, another) in
+            [("Blocked in addition", self, other), ("No longer blocked", other, self)]
+        {
+            let only: Vec<String> = one
+                .sources
+                .keys()
+                .filter(|source| !another.sources.contains_key(source))
+                .map(Prefix::to_string)
+                .collect();
+            if !only.is_empty() {
+                text += &format!("{title}: {}.\n", list(&only, "more source"));
+            }
+        }
+        text
     }
 
     /// Returns a line for each thing that could not be read.
@@ -149,12 +195,14 @@ impl Summary {
 }
 
 fn describe_skipped(reason: &str, files: &[String]) -> String {
-    let (named, others) = files.split_at(files.len().min(MAX_ROWS));
-    let mut names = named.join(", ");
-    if !others.is_empty() {
-        names += &format!(" and {}", count(others.len() as u64, "more file"));
+    one_line(&format!("Skipped {}: {reason}.", list(files, "more file"))).into_owned()
+}
+
+fn list(names: &[String], unit: &str) -> String {
+    match names.split_at(names.len().min(MAX_ROWS)) {
+        (named, []) => named.join(", "),
+        (named, others) => format!("{} and {}", named.join(", "), count(others.len() as u64, unit)),
     }
-    one_line(&format!("Skipped {names}: {reason}.")).into_owned()
 }
 
 fn count(number: u64, unit: &str) -> String {
@@ -200,6 +248,17 @@ impl fmt::Display for Summary {
             count(self.files, "file"),
             self.omissions()
         )?;
+        self.write_blocked(f)?;
+        self.missed.fmt(f)?;
+        self.alerts
+            .iter()
+            .take(MAX_ROWS)
+            .try_for_each(|alert| writeln!(f, "\nIt would have raised an alert: {alert}."))
+    }
+}
+
+impl Summary {
+    fn write_blocked(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let attempts = count(self.attempts, "attempt");
         if self.sources.is_empty() {
             return writeln!(f, "NetGuard would have blocked nobody, after {attempts}.");
@@ -211,6 +270,10 @@ impl fmt::Display for Summary {
             f,
             "NetGuard would have blocked {at_least}{sources}, and stopped {} of {attempts} ({percent} %).",
             self.stopped
+        )?;
+        writeln!(
+            f,
+            "Attempts are all refused logins, probes and requests answered with 4xx, innocent ones too, and all requests of a\nsource after its first block. Attacks that look like ordinary requests are not counted."
         )?;
         let mut rows: Vec<_> = self.sources.iter().collect();
         rows.sort_by_key(|(_, blocked)| Reverse(blocked.stopped));

@@ -16,8 +16,11 @@ use std::{path::PathBuf, process::ExitCode};
 #[derive(Debug, Clone, Args)]
 pub struct RealArgs {
     /// Directory with logs/real/LABELS.tsv, and beside that a directory for each log.
-    #[arg(long, value_name = "DIR", env = "NETGUARD_DATA")]
-    pub data: PathBuf,
+    #[arg(long, value_name = "DIR", env = "NETGUARD_DATA", required_unless_present = "log")]
+    pub data: Option<PathBuf>,
+    /// Your own logs instead, each of one service. Sources with a success count as innocents, and others with a failure as attackers.
+    #[arg(long, value_name = "FILE", num_args = 1..)]
+    pub log: Vec<PathBuf>,
     /// Directory of CrowdSec, as scripts/unpack.sh crowdsec unpacks it.
     #[arg(long, default_value = crowdsec::DIRECTORY)]
     pub crowdsec: PathBuf,
@@ -58,7 +61,14 @@ impl Row {
 pub(super) async fn run(args: &RealArgs) -> anyhow::Result<ExitCode> {
     tools::require(tools::WORLD, false)?;
     crowdsec::require(&args.crowdsec)?;
-    let labelled = LabelledLog::read_all(&args.data)?;
+    let labelled = match &args.data {
+        Some(data) if args.log.is_empty() => LabelledLog::read_all(data)?,
+        _ => args
+            .log
+            .iter()
+            .map(|path| LabelledLog::read_own(&path.to_string_lossy().replace('/', "_"), path))
+            .collect::<Result<_, _>>()?,
+    };
     let standing_mib @ [least, most] = [1, 16].map(standing::full_mib);
     println!("Standing with full tables: {least:.1} MiB, or {most:.1} if each user has 16 accounts.");
     println!("Share of attempts stopped, and in parentheses the innocents that were blocked.\n");

@@ -15,6 +15,7 @@ use super::{
 };
 use crate::v1;
 use netguard_core::{
+    balance::{Class, Entry},
     evidence::{
         Distinct, EvidenceRecord, LoadShare, LogSummary, LoginShape, MatchCell, PacketPattern, RuleMatches,
     },
@@ -191,9 +192,28 @@ impl From<EvidenceRecord> for v1::EvidenceRecord {
             attacked: record.attacked.map_or(0, wire_service),
             contacts: record.contacts,
             signs: record.signs.into_iter().map(Into::into).collect(),
+            entries: record.entries.into_iter().map(Into::into).collect(),
             client: record.client,
         }
     }
+}
+
+impl From<Entry> for v1::BalanceEntry {
+    fn from(entry: Entry) -> Self {
+        Self {
+            class: entry.class.price().name.to_owned(),
+            port: entry.port.into(),
+            object: entry.object,
+            count: entry.count.into(),
+        }
+    }
+}
+
+/// Returns `None` for a class of a later version.
+fn read_entry(wire: &v1::BalanceEntry) -> Result<Option<Entry>, ConvertError> {
+    let port = port("entry.port", wire.port)?;
+    let count = u16::try_from(wire.count).unwrap_or(u16::MAX);
+    Ok(Class::from_name(&wire.class).map(|class| Entry { class, port, object: wire.object, count }))
 }
 
 fn wire_service(service: netguard_core::net::ServicePort) -> u32 {

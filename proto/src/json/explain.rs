@@ -6,6 +6,30 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use std::time::Duration;
 
+/// The tries and successes of a source at one service.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct BalanceStatement {
+    /// The service, the sum and the limit, in words.
+    pub heading: String,
+    /// The oldest is first. The last row is the sum.
+    pub rows: Vec<BalanceRow>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct BalanceRow {
+    /// With their sign, such as `+25`, `-100` or `=75`.
+    pub points: String,
+    /// What they are for.
+    pub words: String,
+}
+
+impl From<v1::BalanceStatement> for BalanceStatement {
+    fn from(wire: v1::BalanceStatement) -> Self {
+        let rows = wire.rows.into_iter().map(|row| BalanceRow { points: row.points, words: row.words });
+        Self { heading: wire.heading, rows: rows.collect() }
+    }
+}
+
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct Explanation {
     #[serde(rename = "what")]
@@ -20,6 +44,9 @@ pub struct Explanation {
     pub locations: LocationSource,
     /// What feeds say about it, the highest confidence first.
     pub listings: Vec<Listing>,
+    /// The balances of a source, one for each service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub balances: Vec<BalanceStatement>,
     /// Those of the notes that are about scores and thresholds.
     #[serde(skip)]
     pub scores: Vec<String>,
@@ -131,6 +158,7 @@ impl Explanation {
             locations,
             listings,
             scores,
+            balances,
             never_blocked,
             refused_by,
         } = explanation;
@@ -146,6 +174,7 @@ impl Explanation {
             locations,
             listings,
             scores,
+            balances: balances.into_iter().map(Into::into).collect(),
             never_blocked,
             refused_by,
         }

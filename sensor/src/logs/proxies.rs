@@ -104,7 +104,7 @@ impl Proxies {
                 self.add_ordinary(log, request, client, at);
                 // A path is reported once, so earlier posts must not use that up.
                 if *request.method != *b"POST" {
-                    self.witness.logins.lock().standings.on_request(request, None, at);
+                    self.witness.logins.lock().standings.on_request(request, log.id().0, None, at);
                 }
             }
         });

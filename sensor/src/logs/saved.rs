@@ -56,7 +56,7 @@ pub struct SavedLine {
     /// The time that the line names.
     pub written_at: Timestamp,
     pub visit: Option<Visit>,
-    pub(super) program: Symbol,
+    pub program: Symbol,
     pub(super) process: Option<u32>,
     pub(super) text: Bytes,
 }
@@ -78,6 +78,8 @@ pub enum Outcome {
     /// An accepted login, or a request that only a browser sends.
     Success,
     RefusedLogin,
+    /// A request that was answered with 4xx.
+    FailedRequest,
     Request,
 }
 
@@ -249,7 +251,13 @@ impl Parser {
             KnownLine::Request(request) => Some(Visit {
                 source: canonical(request.source),
                 port: 443,
-                outcome: if is_page_part(request) { Outcome::Success } else { Outcome::Request },
+                outcome: if is_page_part(request) {
+                    Outcome::Success
+                } else if (400..499).contains(&request.status) {
+                    Outcome::FailedRequest
+                } else {
+                    Outcome::Request
+                },
                 is_new: true,
                 client_port: request.port,
             }),

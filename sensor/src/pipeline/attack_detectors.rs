@@ -3,6 +3,7 @@
 use super::{honeytokens::HoneytokenDetector, loopback, proxied::ProxiedRequests};
 use crate::logs::Witness;
 use netguard_core::{
+    balance::Class,
     evidence::{Distinct, Fact},
     time::Timestamp,
     web::{Attack, AttackSet, RequestPatterns},
@@ -165,6 +166,9 @@ impl AttackDetectors {
         if let (Some(witness), Some(WebRefusal::Repetition)) = (&self.witness, refusal) {
             witness.add_repetition(flow.source, at);
         }
+        if refusal == Some(WebRefusal::Corrected) {
+            evidence.add_web_login(flow, Class::FirstLogin, at);
+        }
         let attacks = self.attacks(flow.source, http);
         let matches: Vec<_> = self.rule_matches(http, is_proven).collect();
         let is_guess = refusal == Some(WebRefusal::Guess);
@@ -208,7 +212,7 @@ impl AttackDetectors {
             // Over a day, other forms with a field like `passenger` would add up.
             let path = http.target.bytes().split(|byte| *byte == b'?').next().unwrap_or_default();
             if http.credentials.is_some_and(|credentials| !credentials.in_form || is_login_page(path)) {
-                evidence.add_fact_about(flow, Fact::Guess, at.as_micros(), at);
+                evidence.add_web_login(flow, Class::Post, at);
             }
         }
     }

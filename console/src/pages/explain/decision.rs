@@ -17,7 +17,7 @@ use netguard_proto::json::{Decision, ExplainedDecision, Explanation};
 /// Hosts that are listed for a decision.
 const MAX_HOSTS: usize = 50;
 
-/// Returns two cards: what the judges know now, and the evidence at the time of a decision.
+/// Returns the cards with what the judges know now, the evidence at the time of a decision, and the balances.
 pub(super) fn evidence(shown: Option<&ExplainedDecision>, explanation: &Explanation, now: Moment) -> Markup {
     let is_about_end =
         |note: &&str| explanation.decisions.iter().any(|it| !it.active && note.contains(&it.decision.id));
@@ -45,6 +45,12 @@ pub(super) fn evidence(shown: Option<&ExplainedDecision>, explanation: &Explanat
                 }
             }
             section #evidence data-part { @if let Some(explained) = shown { (decided(explained, now)) } }
+        }
+        section #balances data-part {
+            @for balance in &explanation.balances {
+                h2.capital { (text(&balance.heading)) }
+                dl { @for row in &balance.rows { dt { (text(&row.points)) } dd { (text(&row.words)) } } }
+            }
         }
     }
 }

@@ -106,13 +106,23 @@ impl From<ExplainedDecision> for v1::ExplainedDecision {
 
 impl From<Explanation> for v1::Explanation {
     fn from(explanation: Explanation) -> Self {
-        let Explanation { decisions, notes, scores, revision, location, listings, never_blocked, refused_by } =
-            explanation;
+        let Explanation {
+            decisions,
+            notes,
+            scores,
+            balances,
+            revision,
+            location,
+            listings,
+            never_blocked,
+            refused_by,
+        } = explanation;
         let location = (!location.is_empty()).then(|| location.into());
         Self {
             decisions: decisions.into_iter().map(Into::into).collect(),
             notes,
             scores,
+            balances,
             revision,
             location,
             locations: None,

@@ -165,14 +165,13 @@ facts! {
     /// The touched endpoints of the record were found by a scan, so they prove its source.
     ScanHandshake = "scan_handshake",
     /// The source's standing at the sensor. A record with nothing but `User` announces a user.
-    Newcomer = "newcomer",
     Visitor = "visitor",
     User = "user",
     /// The number of other visitors and users in the source's IPv4 /24.
     KnownNeighbours = "known_neighbours",
     /// The source is a host of the fleet. Only coordinators add it to a record.
     Member = "member",
-    /// For the strict thresholds, counted by their objects: the names in refused logins, the minutes with a refused SSH
+    /// What sensors of 0.4.0 send in place of entries: the names in refused logins, the minutes with a refused SSH
     /// login, probes of websites, and scripts that a website does not have.
     StrangerName = "stranger_name",
     StrangerMinute = "stranger_minute",
@@ -186,15 +185,14 @@ UnknownLogin = "unknown_login",
 Answered = "answered",
     /// The sensor reports what its hosts do as signs. Those before 0.4.0 do not.
     Sign = "sign",
+    /// Logins that followed a refusal.
+    AcceptedLogin = "accepted_login",
 }
 
 impl Fact {
     /// Facts that are sufficient evidence of a detection kind by themselves.
-    pub const STANDALONE: [Self; 42] = [
-        Self::StrangerName,
-        Self::StrangerMinute,
-        Self::StrangerProbe,
-        Self::MissingScript,
+    pub const STANDALONE: [Self; 39] = [
+        Self::AcceptedLogin,
         Self::WebSqli,
         Self::WebXss,
         Self::WebPathTraversal,
@@ -236,11 +234,7 @@ impl Fact {
     ];
 
     /// Facts that count different objects: repeating the same request across the fleet adds no evidence.
-    pub const COUNTED_BY_OBJECT: [Self; 15] = [
-        Self::StrangerName,
-        Self::StrangerMinute,
-        Self::StrangerProbe,
-        Self::MissingScript,
+    pub const COUNTED_BY_OBJECT: [Self; 11] = [
         Self::WebScan,
         Self::RefusedLogin,
         Self::RefusedUser,
@@ -259,14 +253,7 @@ impl Fact {
     pub const fn is_daily(self) -> bool {
         matches!(
             self,
-            Self::StrangerName
-                | Self::StrangerMinute
-                | Self::StrangerProbe
-                | Self::Guess
-                | Self::UnprovenGuess
-                | Self::FirstRefusal
-                | Self::FirstFailedLogin
-                | Self::ExcusedEndpoint
+            Self::UnprovenGuess | Self::FirstRefusal | Self::FirstFailedLogin | Self::ExcusedEndpoint
         )
     }
 
@@ -306,7 +293,11 @@ impl Fact {
             || self.is_load()
             || matches!(
                 self,
-                Self::LoggedLogin | Self::UnprovenGuess | Self::FirstFailedLogin | Self::ExcusedEndpoint
+                Self::AcceptedLogin
+                    | Self::LoggedLogin
+                    | Self::UnprovenGuess
+                    | Self::FirstFailedLogin
+                    | Self::ExcusedEndpoint
             )
     }
 

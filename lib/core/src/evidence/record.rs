@@ -5,6 +5,7 @@ use super::{
     shares::{MAX_STREAMS, add_pattern},
 };
 use crate::{
+    balance::Entry,
     decision::{MAX_SAMPLE_FLOWS, Proof},
     net::{Protocol, ServicePort},
     sign::Sign,
@@ -89,6 +90,9 @@ pub struct EvidenceRecord {
     /// For a monitored host: its new signs of a compromise. Sorted, at most [`Self::MAX_SIGNS`].
     #[serde(default)]
     pub signs: Vec<Sign>,
+    /// For a source: what changes its balances. Sorted, at most [`Self::MAX_ENTRIES`].
+    #[serde(default)]
+    pub entries: Vec<Entry>,
 }
 
 impl EvidenceRecord {
@@ -139,6 +143,7 @@ impl EvidenceRecord {
             contacts: Vec::new(),
             client: String::new(),
             signs: Vec::new(),
+            entries: Vec::new(),
         }
     }
 
@@ -171,6 +176,7 @@ impl EvidenceRecord {
         self.contacts.clear();
         self.client.clear();
         self.signs.clear();
+        self.entries.clear();
     }
 
     /// Adds the evidence of `other`, which must have the same subject.
@@ -222,6 +228,7 @@ impl EvidenceRecord {
         self.attacked = self.attacked.max(other.attacked);
         other.contacts.iter().for_each(|contact| self.add_contact(contact.clone()));
         other.signs.iter().for_each(|sign| self.add_sign(sign.clone()));
+        other.entries.iter().for_each(|entry| self.add_entry(*entry));
         if other.client > self.client {
             self.client.clone_from(&other.client);
         }

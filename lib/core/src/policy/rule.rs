@@ -87,7 +87,9 @@ impl Policy {
         }
         let mode = if row.measure.is_report_only() { mode.min(Mode::Simulate) } else { mode };
         let first = super::first_row(row.kind).unwrap_or(row);
-        let threshold = |of_row: u64| scaled(of_row, first.threshold, settings.threshold);
+        let threshold = |of_row: u64| {
+            self.strictness.scale(row.kind, scaled(of_row, first.threshold, settings.threshold))
+        };
         let window = |of_row: u64| {
             let seconds = scaled(of_row, first.window_seconds, settings.window_seconds);
             Duration::from_secs(seconds.min(LONGEST_WINDOW_SECONDS))
@@ -221,7 +223,7 @@ mod tests {
         let modes = |policy: &Policy| -> Vec<_> {
             let rules = policy
                 .rules(None)
-                .filter(|rule| rule.row.kind == Kind::WebScan && !rule.row.measure.is_strict());
+                .filter(|rule| rule.row.kind == Kind::WebScan && rule.row.measure.tries().is_none());
             rules.map(|rule| (rule.mode, rule.row.report_only_by_default)).collect()
         };
         let unproven = (Mode::Simulate, true);

@@ -2,7 +2,7 @@
 
 use super::{
     AccessRule, HostGroup, MAX_ACCESS_RULES, MAX_SITES, ModelSettings, Site, Source, SourceRanges,
-    Suppression, Trusted,
+    Strictness, Suppression, Trusted,
 };
 use crate::{decision::Verb, kind::Kind};
 use schemars::JsonSchema;
@@ -53,12 +53,19 @@ const fn is_default_botnet(addresses: &u32) -> bool {
     *addresses == BOTNET_ADDRESSES
 }
 
+fn is_normal(strictness: &Strictness) -> bool {
+    *strictness == Strictness::Normal
+}
+
 /// The settings of the operator. Kinds that are not named keep the values of the table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Policy {
     /// How far automatic decisions go.
     pub mode: Mode,
+    /// How soon password guessing and probes of websites lead to a block; by default `normal`.
+    #[serde(skip_serializing_if = "is_normal")]
+    pub strictness: Strictness,
     /// The score, 0 to 100, from which a warning about a source is reported.
     pub warn_score: u32,
     /// The score, 0 to 100, from which a decision is proposed.
@@ -87,7 +94,7 @@ pub struct Policy {
     /// Addresses that stay below the thresholds count half or less. 0 turns this off.
     #[serde(skip_serializing_if = "is_default_botnet")]
     pub botnet_addresses: u32,
-    /// How far decisions by the strict thresholds for strangers go, at most as far as those of their kinds. By default
+    /// How far decisions at the lower limit of a stranger's balance go, at most as far as those of their kinds. By default
     /// `enforce`, and `simulate` in installations that began before NetGuard 0.4.0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub strict_thresholds: Option<Mode>,
@@ -206,6 +213,7 @@ impl Default for Policy {
     fn default() -> Self {
         Self {
             mode: Mode::Simulate,
+            strictness: Strictness::Normal,
             warn_score: 50,
             act_score: 80,
             half_life_seconds: 300,

@@ -12,6 +12,7 @@ mod web;
 pub use family::Family;
 
 use crate::{
+    balance::Tries,
     decision::{Proof, Verb},
     evidence::Fact,
     kind::Kind,
@@ -44,8 +45,10 @@ pub enum Measure {
     ShortLoginSessions,
     /// Distinct objects of a fact about logins within up to a day, see [`Fact::is_daily`].
     DailyLogins(Fact),
-    /// Distinct objects of a fact that counts only for strangers, within up to a day.
-    Strict(Fact),
+    /// The points of a source at one service, see [`crate::balance`].
+    Balance(Tries),
+    /// The same for sources that are no users, with the classes that count only for them.
+    Strict(Tries),
     /// Connections that a source completed and left without sending data, per endpoint. Health checks do the
     /// same, but rarely.
     EmptySessions,
@@ -122,11 +125,9 @@ impl Measure {
             Self::UnansweredProtocols => "distinct IP protocols without an answer",
             Self::UnansweredPings => "distinct hosts that did not answer a ping",
             Self::ArpRequestedHosts => "distinct addresses requested by ARP",
-            Self::FactCount(fact) | Self::DailyLogins(fact) | Self::Strict(fact) => match fact {
-                Fact::StrangerName => "account names in refused logins of a stranger",
-                Fact::StrangerMinute => "minutes with refused SSH logins of a stranger",
-                Fact::StrangerProbe => "web probes of a stranger",
-                Fact::MissingScript => "missing scripts requested by a stranger",
+            Self::Balance(_) => "points of a balance",
+            Self::Strict(_) => "points of a stranger's or visitor's balance",
+            Self::FactCount(fact) | Self::DailyLogins(fact) => match fact {
                 Fact::GuessedLogin => "accepted logins after guesses",
                 Fact::Sign => "signs of a compromise",
                 Fact::UnknownLogin => "runs of posts to one path",
@@ -173,6 +174,12 @@ impl Measure {
         }
     }
 
+    /// Returns what it adds up, if it is a balance.
+    #[must_use]
+    pub const fn tries(self) -> Option<Tries> {
+        if let Self::Balance(tries) | Self::Strict(tries) = self { Some(tries) } else { None }
+    }
+
     /// Returns whether it counts only for strangers.
     #[must_use]
     pub const fn is_strict(self) -> bool {
@@ -184,7 +191,11 @@ impl Measure {
     pub const fn is_long_term(self) -> bool {
         matches!(
             self,
-            Self::DailyFailedPorts | Self::DailyFailedHosts | Self::DailyLogins(_) | Self::Strict(_)
+            Self::DailyFailedPorts
+                | Self::DailyFailedHosts
+                | Self::DailyLogins(_)
+                | Self::Balance(_)
+                | Self::Strict(_)
         )
     }
 

@@ -36,6 +36,7 @@ pub(super) enum Repetition {
 #[derive(Debug, Default)]
 pub(super) struct Account {
     pub(super) was_accepted: bool,
+    pub(super) tries: super::entries::AccountTries,
     last: Option<Credential>,
     /// Digests of the latest passwords: several devices may each have another outdated one.
     refused: [Option<u64>; 8],
@@ -75,7 +76,7 @@ impl Account {
         }
         let is_unusual = self.has_unusual_pace(event.service.clients(), event.at);
         match (self.last.replace(event.credential), event.credential) {
-            (Some(_), Credential::Plain(_)) => Repetition::Guess,
+            (Some(_), Credential::Plain(_)) if self.refused[1].is_some() => Repetition::Guess,
             _ if self.was_accepted => Repetition::Outdated,
             (None, _) => Repetition::NewAccount,
             (Some(Credential::Response { salt: last, .. }), Credential::Response { salt, .. })

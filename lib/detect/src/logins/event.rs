@@ -54,7 +54,7 @@ pub enum Observer {
 pub enum Credential {
     /// None was checked: the account does not exist, or mail was to be relayed.
     Absent,
-    /// Only keys were offered for an existing account. They cannot be guessed, so only the strict thresholds count them.
+    /// Only keys were offered for an existing account. They cannot be guessed, so no rate counts them.
     Key,
     #[default]
     Hidden,
@@ -114,6 +114,11 @@ impl AccountName {
         let name = user.split(|byte| *byte == b'@').next().filter(|_| !user.is_empty())?;
         let exact = AttackDetector::path_hash(&HttpRequest { target: user, ..HttpRequest::default() });
         Some(Self { exact, stored: stored_digest(&name.to_ascii_lowercase()) })
+    }
+
+    /// Returns the object of its entries.
+    pub(crate) fn object(self) -> u32 {
+        u32::from(self.few_bits()) + 1
     }
 
     /// Returns the bits that may leave the host. People sometimes type a password as their name.

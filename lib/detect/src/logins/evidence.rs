@@ -1,9 +1,10 @@
 //! What a login adds to the evidence about its source.
 
-use super::{LoginEvent, LoginService};
+use super::LoginEvent;
 use crate::logs::Trust;
 use netguard_core::evidence::Distinct;
 use netguard_core::{
+    balance::{Class, Entry},
     decision::Proof,
     evidence::{EvidenceRecord, Fact},
 };
@@ -17,8 +18,10 @@ pub struct LoginEvidence {
     pub(super) is_outdated: bool,
     /// It is the first of a day at a service that never accepted the source.
     pub(super) is_first_refusal: bool,
-    /// It counts for the strict thresholds.
-    pub(super) is_strict: bool,
+    /// What it adds to the balance.
+    pub(super) entries: [Option<Entry>; 2],
+    /// Number of accounts to which the source logs in at this service.
+    pub(super) accounts: u8,
     /// The source's first connection to the service ended without a login.
     pub(super) is_first_check: bool,
     /// The source has turned out to use or to check a service that was reported.
@@ -32,13 +35,15 @@ impl LoginEvidence {
     #[must_use]
     pub fn counts(self, event: &LoginEvent) -> bool {
         self.guess.is_some()
-            || event.trust == Trust::Proven && Self { is_outdated: false, ..self } != Self::default()
+            || event.trust == Trust::Proven
+                && Self { is_outdated: false, accounts: 0, ..self } != Self::default()
     }
 
     /// Adds the evidence to the record about the event's source.
     pub fn add_to(self, record: &mut EvidenceRecord, event: &LoginEvent) {
         let (service, is_proven) = (event.endpoint, event.trust == Trust::Proven);
-        let is_attack = self.guess.is_some() || self.is_strict;
+        let is_attack = self.guess.is_some()
+            || is_proven && self.entries.iter().flatten().any(|entry| entry.class.is_failure());
         if is_attack {
             record.add_attacked(service.protocol, service.port);
         }
@@ -51,16 +56,26 @@ impl LoginEvidence {
         if is_attack || self.is_first_refusal || self.is_guessed {
             record.proof = record.proof.max(Proof::Handshake);
         }
+        if self.guess.is_some() {
+            // Judges take a guess without any entry for one of an earlier sensor.
+            record.count_entry(Entry {
+                class: Class::Accounts,
+                port: service.port,
+                object: self.accounts.into(),
+                count: 1,
+            });
+        }
         let endpoint = Distinct::value_of_endpoint(service.address, service.port);
         let objects = [
             (Fact::FirstRefusal, self.is_first_refusal.then_some(endpoint)),
             (Fact::FirstFailedLogin, (self.is_first_refusal || self.is_first_check).then_some(endpoint)),
-            (Fact::StrangerName, event.account.filter(|_| self.is_strict).map(|name| name.few_bits().into())),
-            (
-                Fact::StrangerMinute,
-                (self.is_strict && event.service == LoginService::Ssh).then(|| event.at.as_secs() / 60),
-            ),
         ];
+        for entry in self.entries.into_iter().flatten() {
+            record.count_entry(entry);
+            if self.accounts > 0 {
+                record.count_entry(Entry { class: Class::Accounts, object: self.accounts.into(), ..entry });
+            }
+        }
         for (fact, object) in objects {
             object.into_iter().for_each(|object| record.count_object(fact, object));
         }

@@ -1,8 +1,9 @@
-//! Distinguishes guesses from typing errors and outdated passwords, so that judges can add them up over a day.
+//! Distinguishes guesses from typing errors and outdated passwords.
 
 use super::{
     Credential, LoginEvent, LoginEvidence, LoginService, Outcome, SHARED_FROM,
     account::{Account, Repetition},
+    entries::{Attempt, ClientTries},
     event::FEW_BITS,
     pace::{Allowance, Timer},
 };
@@ -38,6 +39,7 @@ struct Client {
     /// The times of connections without a login.
     checks: Option<Timer>,
     challenges: Allowance,
+    tries: ClientTries,
 }
 
 /// Values with the time of their last use.
@@ -65,9 +67,11 @@ impl Guesses {
     }
 
     pub(super) fn add(&mut self, event: &LoginEvent) -> LoginEvidence {
-        let is_undecided =
-            event.service == LoginService::Ssh && event.outcome == Outcome::Refused { logins: 0 };
-        if is_undecided || event.outcome != Outcome::Accepted && !event.credential.is_password() {
+        // Mail that is not relayed tries no account.
+        if event.credential == Credential::Absent
+            && event.service != LoginService::Ssh
+            && event.outcome != Outcome::Accepted
+        {
             return LoginEvidence::default();
         }
         let found =
@@ -109,26 +113,37 @@ impl Client {
         (self.was_accepted, self.guesses_in_a_row) = (true, 0);
         LoginEvidence {
             is_guessed,
+            entries: [self.tries.on_accepted(&mut account.tries, event), None],
+            accounts: self.accepted_accounts,
             is_excused: std::mem::take(&mut self.is_reported),
             ..LoginEvidence::default()
         }
     }
 
     fn on_refused(&mut self, account: &mut Account, event: &LoginEvent) -> LoginEvidence {
-        let repetition = account.on_refused(event);
+        let is_decided = event.credential.is_password() && event.outcome != Outcome::Refused { logins: 0 };
+        let repetition = is_decided.then(|| account.on_refused(event));
+        let guess = repetition.and_then(|repetition| self.guess(repetition, event));
+        let attempt = match repetition {
+            Some(Repetition::Outdated) => Attempt::Outdated,
+            None if account.was_accepted => Attempt::Outdated,
+            _ if guess.is_some() => Attempt::Guess,
+            _ => Attempt::Unclear,
+        };
         let unjudged = LoginEvidence {
-            is_outdated: matches!(repetition, Repetition::Outdated),
+            is_outdated: attempt == Attempt::Outdated,
+            entries: self.tries.on_refused(&mut account.tries, attempt, event),
+            accounts: self.accepted_accounts,
             ..LoginEvidence::default()
         };
-        if self.accepted_accounts >= SHARED_FROM {
+        if !is_decided || self.accepted_accounts >= SHARED_FROM {
             return unjudged;
         }
-        let guess = self.guess(repetition, event);
         account.extend_run(event, guess.is_some());
         self.guesses_in_a_row = self.guesses_in_a_row.saturating_add(guess.is_some().into());
         // Access logs do not show accepted logins, so nothing would withdraw a website.
         let is_first_refusal = !self.was_accepted
-            && !matches!(event.service, LoginService::Web | LoginService::WebForm)
+            && event.service != LoginService::Web
             && self.refusal_reported.is_none_or(|reported| event.at.since(reported) >= DAY);
         if is_first_refusal {
             (self.refusal_reported, self.is_reported) = (Some(event.at), true);

@@ -21,11 +21,11 @@ impl Timer {
 
 /// A leaky bucket, as the time at which it is empty again.
 #[derive(Debug, Default)]
-pub(super) struct Allowance(Timestamp);
+pub(crate) struct Allowance(Timestamp);
 
 impl Allowance {
     /// Notes an attempt, of which one is allowed in each `interval`. Returns whether attempts are ahead by more than `lead`.
-    pub(super) fn is_exceeded(&mut self, interval: Duration, lead: Duration, at: Timestamp) -> bool {
+    pub(crate) fn is_exceeded(&mut self, interval: Duration, lead: Duration, at: Timestamp) -> bool {
         self.0 = self.0.max(at).saturating_add(interval).min(at.saturating_add(lead * 2));
         self.0.since(at) > lead
     }

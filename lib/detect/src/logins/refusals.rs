@@ -1,6 +1,6 @@
 //! Counts the recent refusals of one source at one service, as packets and logs show them.
 
-use super::{AccountName, FORGIVEN_PASSWORDS, GUESSING_FROM, LoginHistory, Observer};
+use super::{AccountName, FORGIVEN_PASSWORDS, LoginHistory, Observer};
 use crate::evidence::{AccountSession, LoginOutcome};
 use netguard_core::{logs::AccountService, time::Timestamp};
 use std::{net::IpAddr, time::Duration};
@@ -25,6 +25,8 @@ pub struct Refusals {
     forgiven: u8,
     /// Number of refusals at accounts of others whose sessions were not counted yet.
     foreign_users: u8,
+    /// The last of these accounts.
+    pub(crate) account: Option<AccountName>,
     /// Digests of the latest targets of mail that was not relayed.
     relay_targets: Vec<u32>,
     /// The last session that counted: whether it had TLS, and its end.
@@ -40,8 +42,9 @@ impl LoginHistory {
         account: Option<AccountName>,
         at: Timestamp,
     ) -> bool {
-        let is_exempt = self.exemption(source, service, account, at).is_some();
+        let is_exempt = self.has_old_password(source, service, account, at);
         if !is_exempt && let Some(refusals) = self.refusals(source, service, at) {
+            refusals.account = account;
             refusals.foreign_users = (refusals.foreign_users + 1).min(MAX_EXPECTED);
         }
         is_exempt
@@ -51,11 +54,11 @@ impl LoginHistory {
     pub fn count_session(&mut self, source: IpAddr, session: AccountSession, at: Timestamp) -> u64 {
         match session.outcome {
             LoginOutcome::Accepted => {
-                self.standings.add_login((source, session.service.into()), None, Observer::Sizes, false, at)
+                self.standings.add_login((source, session.service.into()), None, Observer::Sizes, at)
             }
             LoginOutcome::Unknown => {}
             LoginOutcome::Refused { .. } | LoginOutcome::PerhapsRefused => {
-                let is_known = self.exemption(source, session.service, None, at).is_some();
+                let is_known = self.has_old_password(source, session.service, None, at);
                 return self
                     .refusals(source, session.service, at)
                     .map_or(0, |it| it.count_session(session, is_known, at));
@@ -88,10 +91,6 @@ impl Refusals {
     #[must_use]
     pub fn total(&self) -> u64 {
         self.by_packets.max(self.by_log)
-    }
-
-    pub(super) fn is_guessing(&self) -> bool {
-        self.total() >= GUESSING_FROM.into()
     }
 
     /// Returns the number of logins that a session adds. `is_known` says that its source has succeeded before.

@@ -12,8 +12,6 @@ pub enum LoginService {
     /// SIP and MQTT.
     Devices,
     Web,
-    /// A form of a website that programs do not use.
-    WebForm,
 }
 
 /// The usual clients of a service, which decide how it looks if they repeat a hidden password.
@@ -21,7 +19,7 @@ pub enum LoginService {
 pub(super) enum Clients {
     /// Shells and desktops: people give up, and jobs follow a timer.
     Interactive,
-    /// Mail, files and forms: phones and monitors retry at any time, but not every minute.
+    /// Mail and files: phones and monitors retry at any time, but not every minute.
     Polling,
     /// Websites: also programs on a timer of seconds.
     Web,
@@ -36,7 +34,6 @@ impl LoginService {
             Self::Account(service) if !service.is_database() => Clients::Polling,
             Self::Account(_) | Self::Devices => Clients::Programs,
             Self::Web => Clients::Web,
-            Self::WebForm => Clients::Polling,
         }
     }
 
@@ -46,11 +43,11 @@ impl LoginService {
         match self {
             Self::Ssh => Some(Realm::Ssh),
             Self::Account(service) => Some(service.into()),
-            Self::Terminal | Self::Devices | Self::Web | Self::WebForm => None,
+            Self::Terminal | Self::Devices | Self::Web => None,
         }
     }
 
-    /// Whether its log makes users and counts for the strict thresholds. Clients can write into those of websites and databases.
+    /// Whether its log makes users. Clients can write into those of websites and databases.
     #[must_use]
     pub fn is_strict(self) -> bool {
         self == Self::Ssh || matches!(self, Self::Account(service) if !service.is_database())

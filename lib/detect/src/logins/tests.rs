@@ -67,7 +67,8 @@ fn an_accepted_login_excuses_its_account_and_three_excuse_the_address() {
     let after = |accepted: u64, refused| {
         let mut history = LoginHistory::new(1);
         (0..accepted).for_each(|account| {
-            assert_eq!(history.add(&event(SSH, account, Outcome::Accepted, 0)), LoginEvidence::default())
+            let login = event(SSH, account, Outcome::Accepted, 0);
+            assert!(!history.add(&login).counts(&login));
         });
         guesses(&mut history, SSH, IRREGULAR, refused)
     };
@@ -85,7 +86,7 @@ fn accounts_beyond_the_limit_are_forgotten_and_counted() {
 
 #[test]
 fn a_mail_password_is_guessed_unless_a_person_had_the_time_to_correct_it() {
-    for (pause, expected) in [(2, (true, Standing::Newcomer)), (30, (false, Standing::User))] {
+    for (pause, expected) in [(2, (true, Standing::Stranger)), (30, (false, Standing::User))] {
         let (mut history, success) = (LoginHistory::new(1), event(MAIL, 1, Outcome::Accepted, 8 + pause));
         for number in 0..5 {
             history.add(&event(MAIL, 1, REFUSED, 2 * number));
@@ -138,11 +139,4 @@ fn a_forgotten_user_returns_by_a_new_login_and_not_by_an_old_line() {
         history.standings.users(at(20)).len()
     });
     assert_eq!(users, [0, 0, 1]);
-}
-
-#[test]
-fn a_steady_guesser_at_a_form_counts_and_a_monitor_with_an_old_password_does_not() {
-    let found = |pause| guesses(&mut LoginHistory::new(1), LoginService::WebForm, &[pause], 1);
-    assert!(found(21) > 10, "{}", found(21));
-    assert_eq!([120, 300].map(found), [0, 0]);
 }

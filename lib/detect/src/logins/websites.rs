@@ -3,9 +3,10 @@
 mod lines;
 mod login_answers;
 mod payloads;
+mod posts;
 mod refused_users;
 
-pub(crate) use login_answers::{is_remote_call, refusing_service};
+pub(crate) use login_answers::is_remote_call;
 pub use payloads::WebRefusal;
 
 use super::LoginHistory;
@@ -31,6 +32,7 @@ pub(super) struct WebClient {
     /// Status and length of that refusal, in payloads.
     form_page: Option<(u16, Option<u64>)>,
     logged: lines::LoggedRefusals,
+    posts: posts::Posts,
     at: Timestamp,
 }
 

@@ -11,10 +11,7 @@ pub use login_pages::is_login_page;
 
 use super::{KnownLine, LoggedRequest, Login, LoginMethod, Trust};
 use crate::{
-    logins::{
-        AccountName, Credential, FORGIVEN_PASSWORDS, LoginService, SharedLogins, is_remote_call,
-        refusing_service,
-    },
+    logins::{AccountName, Credential, FORGIVEN_PASSWORDS, SharedLogins, is_remote_call},
     web::{AnsweredRequest, AttackDetector, HttpRequest},
 };
 use login_attempts::LoginAttempts;
@@ -77,11 +74,7 @@ impl LogFacts {
                 // Applications can write their own lines to error logs, so these lines prove nothing.
                 found.extend((as_logins > 0).then(|| LogFact {
                     most: Trust::Limited,
-                    ..LogFact::new(
-                        login.source,
-                        context.at,
-                        LogFinding::RefusedRequest { as_logins, service: LoginService::Web },
-                    )
+                    ..LogFact::new(login.source, context.at, LogFinding::RefusedRequest { as_logins })
                 }));
             }
             KnownLine::RefusedLogin(login @ Login { method: LoginMethod::Account(service), .. }) => {
@@ -156,7 +149,8 @@ impl LogFacts {
         let most = if is_remote_call(request) { Trust::Shown } else { Trust::Proven };
         let refusal = |as_logins| LogFact {
             most,
-            ..fact(LogFinding::RefusedRequest { as_logins, service: refusing_service(request) })
+            user: AccountName::of(&request.user).filter(|_| request.status == 401),
+            ..fact(LogFinding::RefusedRequest { as_logins })
         };
         found.extend(refused.map(refusal));
     }

@@ -1,12 +1,17 @@
 //! Distinguishes visitors of websites from strangers that probe them.
 
-use super::{MAX_STRANGERS, Standings, Stranger, day_of};
+use super::{
+    MAX_STRANGERS, Standings, Stranger, day_of,
+    paths::{SoughtPath, digest, is_literal},
+    probes::has_referrer,
+    sites::{Site, page_length},
+};
 use crate::{
     logs::{LogFinding, is_login_page},
-    web::{AttackDetector, HttpRequest, ListedWord, PAGE_PARTS, path_of},
+    web::{PAGE_PARTS, path_of},
 };
-use memchr::memmem;
 use netguard_core::{
+    balance::Class,
     logs::LoggedRequest,
     net::Publisher,
     standing::{Standing, holder},
@@ -15,36 +20,17 @@ use netguard_core::{
 };
 use std::time::Duration;
 
-/// Most scripts and listed words that are remembered as served, at some 30 bytes each.
+/// Most owners of files and reported logins, at some 30 bytes each.
 pub(super) const MAX_SERVED: usize = 16_384;
 /// Successful requests or connections that make a program a visitor.
 pub(crate) const VISITOR_FROM: u8 = 20;
 const DAY: Duration = Duration::from_secs(86_400);
-/// Redirects in a row that lead a client to a page: to HTTPS, to `www`, and to a slash at the end.
-const MAX_REDIRECTS: u8 = 3;
-/// Guessers post to `xmlrpc.php` faster than this, and apps poll more slowly.
-const CALLS_WITHIN: Duration = Duration::from_secs(10);
-/// Parts of the user agents of WordPress's own programs, which repeat calls.
-const WORDPRESS_APPS: [&[u8]; 3] = [b"wp-android", b"wp-iphone", b"Jetpack"];
-const SCRIPTS: [&[u8]; 7] = [b".php", b".php7", b".phtml", b".asp", b".aspx", b".jsp", b".cgi"];
-
-/// The latest requests of a stranger.
-#[derive(Debug, Default)]
-pub(super) struct Requests {
-    successes: u8,
-    /// Since its last success.
-    redirects: u8,
-    probes: u8,
-    probed_at: Timestamp,
-    /// The length of the answer to its last post to `xmlrpc.php`, and its time.
-    last_call: Option<(u64, Timestamp)>,
-}
 
 /// Whether a request has loaded an image, a style or a script for a page, as only browsers do.
 #[must_use]
 pub fn is_page_part(request: &LoggedRequest<'_>) -> bool {
     is_success(request)
-        && request.referrer.starts_with(b"http")
+        && has_referrer(request)
         && PAGE_PARTS.iter().any(|end| path_of(&request.target).ends_with(end))
 }
 
@@ -52,102 +38,197 @@ const fn is_success(request: &LoggedRequest<'_>) -> bool {
     matches!(request.status, 200..=299 | 304)
 }
 
-/// Returns a digest of the path of a script or a dot file, where web shells and secrets are sought. Crawlers follow dead
-/// links to deeper ones.
-fn script(path: &[u8]) -> Option<u64> {
-    let name = path.rsplit(|byte| *byte == b'/').next()?;
-    let is_script = name.starts_with(b".") || SCRIPTS.iter().any(|end| name.ends_with(end));
-    let is_near_top = || {
-        path.starts_with(b"/wp-") || path.split(|byte| *byte == b'/').filter(|it| !it.is_empty()).count() <= 2
-    };
-    (is_script && is_near_top())
-        .then(|| AttackDetector::path_hash(&HttpRequest { target: path, ..HttpRequest::default() }))
+/// A request with what is known about its path and its client.
+struct Visit<'a> {
+    request: &'a LoggedRequest<'a>,
+    path: SoughtPath,
+    site: Site,
+    standing: Standing,
+    at: Timestamp,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Answer {
+    Served,
+    Missing,
+    /// The client has got the same page for other paths, but the site is not known to do that.
+    LikelyMissing,
+    /// An error of the server, or a refusal of something that it has.
+    Other,
 }
 
 impl Standings {
-    /// Learns from a request. `found` is what else was found in it. Returns what it counts as under the strict thresholds.
+    /// Learns from a request in the log with this number. `found` is what else was found in it. Returns what it adds to that.
     pub fn on_request(
         &mut self,
         request: &LoggedRequest<'_>,
+        log: usize,
         found: Option<&mut LogFinding>,
         at: Timestamp,
     ) -> Option<LogFinding> {
-        let (source, path) = (holder(request.source), path_of(&request.target));
-        let (word, script) = (ListedWord::find(path), script(path));
-        let is_post = *request.method == *b"POST";
-        let is_call = is_post && request.target.ends_with(b"/xmlrpc.php");
-        // Guessers get 200 from logins too.
-        let is_good = found.is_none() && is_success(request) && !is_call;
-        for digest in word.map(|it| it.digest).into_iter().chain(script).filter(|_| is_good) {
-            self.served.renew(digest, MAX_SERVED, || ());
-        }
-        let is_served = |digest: &u64| self.served.find(digest).is_some();
-        let served_word = word.map(|it| it.digest).filter(is_served);
-        let missing_script = script.filter(|it| !is_served(it));
-        if self.of(source, at) >= Standing::Visitor {
-            // The pages of an application that a visitor uses may all be missing at once.
-            if let (Some(LogFinding::Attacks { page, .. }), Some(word)) = (found, served_word) {
-                *page = word;
-            }
-            if is_good {
-                self.add_visit(source, day_of(at));
-            }
-            return None;
-        }
-        if Publisher::of(source).is_some() {
-            return None;
-        }
-        let Stranger { requests: own, posts, .. } =
-            self.strangers.renew(source, MAX_STRANGERS, Stranger::default)?;
-        if let Some(path) =
-            posts.add(request, found.is_some(), at).filter(|path| self.served.find(&!path).is_none())
+        let path = SoughtPath::of(path_of(&request.target));
+        let visit = Visit {
+            request,
+            path,
+            site: self.sites.site(request, log),
+            standing: self.of(request.source, at),
+            at,
+        };
+        let before = found.as_deref().copied();
+        // The pages of an application that a visitor uses may all be missing at once.
+        if let (Some(LogFinding::Attacks { page, .. }), Some(application)) = (found, path.application)
+            && visit.standing >= Standing::Visitor
+            && self.sites.has_served(visit.site, application)
         {
-            self.served.renew(!path, MAX_SERVED, || ());
+            *page = application;
+        }
+        if self.posts_to_unknown_login(&visit, before.is_some()) {
             return Some(LogFinding::UnknownLogin);
         }
-        if is_good {
-            own.redirects = 0;
-            own.successes = own.successes.saturating_add((!is_post || !is_login_page(path)).into());
-            if at.since(own.probed_at) >= DAY
-                && (own.successes >= VISITOR_FROM || is_page_part(request))
-                && !self.is_forgotten(source, at)
-            {
-                self.add_visit(source, day_of(at));
-            }
-            return None;
-        }
-        let is_redirect = matches!(request.status, 301 | 302 | 308);
-        own.redirects = own.redirects.saturating_add(is_redirect.into());
-        let is_led_away = is_redirect && own.redirects > MAX_REDIRECTS;
-        let each = at.as_secs() << 8 | u64::from(own.probes);
-        let by_word = word.filter(|it| it.is_deep).map_or(each, |it| it.digest);
-        let probe = match found.as_deref() {
-            // A search for the text of an attack has several pages of results.
-            Some(LogFinding::Attacks { attacks, request: digest, .. }) if !attacks.has(Attack::Scan) => {
-                Some(if is_success(request) { *digest } else { each })
-            }
-            Some(LogFinding::Attacks { .. }) => served_word.or(Some(by_word)),
-            _ if is_call && own.repeats_call(request, at) => Some(each),
-            // 302 leads to the login of an application that exists.
-            _ => (is_led_away && request.status != 302 && word.is_some() && served_word.is_none())
-                .then_some(by_word),
-        };
-        if probe.is_some() {
-            (own.probes, own.probed_at) = (own.probes.wrapping_add(1), at);
-        }
-        let is_missing = matches!(&*request.method, b"GET" | b"HEAD" | b"POST")
-            && request.user.is_empty()
-            && (is_led_away || matches!(request.status, 400 | 403..=410 | 444));
-        let script = missing_script.filter(|_| is_missing);
-        (probe.is_some() || script.is_some()).then_some(LogFinding::Strict { probe, script })
+        let (class, object) = self.classify(&visit, before)?;
+        Some(LogFinding::Entry { class, object: (object & 0xffff_ffff) as u32 })
     }
-}
 
-impl Requests {
-    /// Whether a post to `xmlrpc.php` got the same answer as the one just before.
-    fn repeats_call(&mut self, request: &LoggedRequest<'_>, at: Timestamp) -> bool {
-        let last = std::mem::replace(&mut self.last_call, request.bytes.map(|bytes| (bytes, at)));
-        last.is_some_and(|(bytes, then)| Some(bytes) == request.bytes && at.since(then) < CALLS_WITHIN)
-            && WORDPRESS_APPS.iter().all(|app| memmem::find(&request.agent, app).is_none())
+    fn client(&mut self, visit: &Visit<'_>) -> Option<&mut Stranger> {
+        self.strangers.renew(holder(visit.request.source), MAX_STRANGERS, Stranger::default)
+    }
+
+    fn posts_to_unknown_login(&mut self, visit: &Visit<'_>, has_evidence: bool) -> bool {
+        if visit.standing > Standing::Stranger {
+            return false;
+        }
+        let path =
+            self.client(visit).and_then(|client| client.posts.add(visit.request, has_evidence, visit.at));
+        let new = path.filter(|path| {
+            self.served.find(&!path).is_none() && Publisher::of(visit.request.source).is_none()
+        });
+        new.and_then(|path| self.served.renew(!path, MAX_SERVED, || ())).is_some()
+    }
+
+    fn classify(&mut self, visit: &Visit<'_>, found: Option<LogFinding>) -> Option<(Class, u64)> {
+        let Visit { request, path, at, .. } = *visit;
+        if let Some(LogFinding::Attacks { attacks, request: text, .. }) = found {
+            if attacks.iter().any(|attack| attack != Attack::Scan) {
+                return self.on_exploit(visit, text);
+            }
+            // Without a listed word, the user agent is that of a scanner.
+            if path.word.is_none_or(|word| word.is_secret && (word.directories <= 1 || !word.is_deep)) {
+                self.learn_default_page(visit);
+                return self.on_secret(visit, path.digest);
+            }
+        }
+        if *request.method == *b"POST"
+            && path_of(&request.target).ends_with(b"/xmlrpc.php")
+            && request.status < 500
+        {
+            return Some((self.client(visit)?.probes.on_call(request, at)?, 0));
+        }
+        if *request.method == *b"POST" && is_login_page(path_of(&request.target)) {
+            // Guessers load the form before each try.
+            self.client(visit)?.successes = 0;
+        }
+        match self.answer(visit) {
+            // Guessers get 200 from logins too.
+            Answer::Served if found.is_none() => {
+                self.add_success(visit);
+                None
+            }
+            Answer::Served | Answer::Other => None,
+            missing => match self.on_missing(visit)? {
+                (Class::Application | Class::Script, object)
+                    if has_referrer(request) || missing == Answer::LikelyMissing =>
+                {
+                    Some((Class::Doubtful, object))
+                }
+                probe => Some(probe),
+            },
+        }
+    }
+
+    fn learn_default_page(&mut self, visit: &Visit<'_>) {
+        // An application in a directory may answer all its paths with a real page.
+        if visit.path.word.is_some_and(|word| word.directories == 0)
+            && is_literal(path_of(&visit.request.target))
+            && !visit.request.target.contains(&b'?')
+            && let Some(length) = page_length(visit.request)
+        {
+            self.sites.add_answer_to_secret(visit.site, visit.path.digest, length);
+        }
+    }
+
+    fn is_default_page(&self, visit: &Visit<'_>) -> bool {
+        page_length(visit.request).is_some_and(|length| self.sites.is_default_page(visit.site, length))
+    }
+
+    fn answer(&mut self, visit: &Visit<'_>) -> Answer {
+        let Visit { request, path, site, .. } = *visit;
+        let is_default_page = self.is_default_page(visit);
+        let is_sought = !path.is_ordinary()
+            && matches!(&*request.method, b"GET" | b"HEAD" | b"POST")
+            && (is_default_page || !self.sites.has_served(site, path.digest))
+            && (request.user.is_empty()
+                || !self.is_owner((request.source, Some(digest(&request.user)), None)));
+        if is_success(request) && !is_default_page {
+            let is_alike = is_sought
+                && self.client(visit).is_some_and(|client| client.probes.gets_one_page(request, &path));
+            return if is_alike { Answer::LikelyMissing } else { Answer::Served };
+        }
+        if is_sought && matches!(request.status, 200..=410 | 444) { Answer::Missing } else { Answer::Other }
+    }
+
+    fn on_exploit(&mut self, visit: &Visit<'_>, text: u64) -> Option<(Class, u64)> {
+        if !is_success(visit.request) || self.is_default_page(visit) {
+            return self.on_secret(visit, text);
+        }
+        // A search for the text of an attack has several pages of results.
+        if visit.standing >= Standing::Visitor {
+            return Some((Class::Doubtful, text));
+        }
+        self.sought.add(visit.request, !text, visit.at).then(|| self.on_secret(visit, text))?
+    }
+
+    fn on_secret(&mut self, visit: &Visit<'_>, secret: u64) -> Option<(Class, u64)> {
+        let is_new = self.sought.add(visit.request, secret, visit.at);
+        let client = self.client(visit)?;
+        client.attacked_at = visit.at;
+        Some((client.probes.on_secret(visit.request, is_new, visit.at)?, 0))
+    }
+
+    fn on_missing(&mut self, visit: &Visit<'_>) -> Option<(Class, u64)> {
+        let Visit { request, path, site, at, .. } = *visit;
+        let application = path
+            .application
+            .filter(|application| self.is_default_page(visit) || !self.sites.has_served(site, *application));
+        let new_application = application.filter(|application| self.sought.add(request, *application, at));
+        let is_new = self.sought.add(request, path.digest, at);
+        let probes = &mut self.client(visit)?.probes;
+        match new_application {
+            Some(application) => Some((probes.on_new_application(at), application)),
+            None if is_new && (application.is_some() || path.file.is_some()) => {
+                Some((probes.on_new_path(&path, request.status, at)?, path.digest))
+            }
+            None => Some((application.and_then(|_| probes.on_repeat(at))?, 0)),
+        }
+    }
+
+    fn add_success(&mut self, visit: &Visit<'_>) {
+        let Visit { request, path, site, standing, at } = *visit;
+        if !path.is_ordinary() && is_literal(path_of(&request.target)) && *request.method != *b"OPTIONS" {
+            path.application
+                .into_iter()
+                .chain([path.digest])
+                .for_each(|served| self.sites.add_served(site, served));
+        }
+        let Some(client) = self.client(visit) else { return };
+        client.probes.add_page(path.digest);
+        client.successes = client.successes.saturating_add(1);
+        let has_earned = at.since(client.attacked_at) >= DAY
+            && (client.successes >= VISITOR_FROM || is_page_part(request));
+        let source = holder(request.source);
+        if standing >= Standing::Visitor
+            || has_earned && !self.is_forgotten(source, at) && Publisher::of(source).is_none()
+        {
+            self.add_visit(source, day_of(at));
+        }
     }
 }

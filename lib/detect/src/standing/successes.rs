@@ -1,7 +1,7 @@
 //! The accounts at which each source has recently logged in.
 
 use super::Standings;
-use crate::logins::{AccountName, Observer, SHARED_FROM, stored_digest};
+use crate::logins::{AccountName, Observer, stored_digest};
 use netguard_core::{logs::AccountService, standing::holder, time::Timestamp};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
@@ -14,15 +14,6 @@ const MAX_SOURCES: usize = 32_768;
 const MAX_ACCOUNTS: usize = 16;
 /// Number of refused users that are taken for those with which a client of a database has succeeded unseen.
 const ASSUMED_USERS: usize = 2;
-
-/// Why a refusal does not count against its source.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Exemption {
-    /// It has succeeded at this account; or at any, if the refusal names none.
-    OldPassword,
-    /// Several people log in from it, so it may only pass on the guesses of another.
-    Shared,
-}
 
 /// Services that have the same accounts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -54,13 +45,12 @@ const MAX_NEW_USERS: usize = 256;
 pub(super) const REALMS: [Realm; 5] = [Realm::Ssh, Realm::Mail, Realm::Ftp, Realm::Mysql, Realm::Postgresql];
 
 impl Standings {
-    /// Records an accepted login, unless it follows guesses. The hits of a source that `is_guessing` do not make it shared.
+    /// Records an accepted login, unless it follows guesses.
     pub fn add_login(
         &mut self,
         (source, realm): (IpAddr, Realm),
         account: Option<AccountName>,
         observer: Observer,
-        is_guessing: bool,
         at: Timestamp,
     ) {
         let source = holder(source);
@@ -82,7 +72,7 @@ impl Standings {
         }
         let by_packets = new.by_packets && known.iter().all(|old| old.user != new.user || old.by_packets);
         known.retain(|old| old.user != new.user && old.is_recent(at));
-        if known.len() >= MAX_ACCOUNTS || is_guessing && known.len() + 1 == usize::from(SHARED_FROM) {
+        if known.len() >= MAX_ACCOUNTS {
             known.remove(0);
         }
         known.reserve_exact(1);
@@ -94,26 +84,36 @@ impl Standings {
         }
     }
 
-    pub(crate) fn exemption(
+    /// Returns the number of accounts to which a source has recently logged in.
+    pub(crate) fn accounts(&self, source: IpAddr, realm: Realm, now: Timestamp) -> u8 {
+        let known = self.logins.find(&(holder(source), realm)).and_then(|slot| self.logins.get(slot));
+        known.into_iter().flatten().map(|success| u8::from(success.is_recent(now))).sum()
+    }
+
+    pub(crate) fn has_old_password(
         &mut self,
         source: IpAddr,
         realm: Realm,
         account: Option<AccountName>,
         at: Timestamp,
-    ) -> Option<Exemption> {
-        let known = self.logins.get_mut(self.logins.find(&(holder(source), realm))?)?;
+    ) -> bool {
+        let Some(known) =
+            self.logins.find(&(holder(source), realm)).and_then(|slot| self.logins.get_mut(slot))
+        else {
+            return false;
+        };
         known.retain(|success| success.is_recent(at));
         let user = account.map(|name| name.stored);
         if known.iter().any(|success| user.is_none() || success.user == user) {
-            return Some(Exemption::OldPassword);
+            return true;
         }
         let unseen = known.iter().find(|success| success.user.is_none()).copied();
         if let Some(unseen) = unseen.filter(|_| known.len() <= ASSUMED_USERS) {
             known.push(Success { user, ..unseen });
             self.is_changed = true;
-            return Some(Exemption::OldPassword);
+            return true;
         }
-        (realm == Realm::Mail && known.len() >= SHARED_FROM.into()).then_some(Exemption::Shared)
+        false
     }
 
     pub(super) fn restore_logins(&mut self, stored: Stored) {

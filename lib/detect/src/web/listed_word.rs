@@ -2,13 +2,17 @@
 
 use super::{
     AttackDetector, HttpRequest, path_of,
-    patterns::{PATH, SCAN},
+    patterns::{PATH, PatternGroup, SCAN, THRESHOLD},
 };
 use aho_corasick::{AhoCorasick, MatchKind};
 use std::sync::LazyLock;
 
+fn groups() -> impl Iterator<Item = &'static PatternGroup> {
+    SCAN.iter().filter(|group| group.places & PATH != 0)
+}
+
 static WORDS: LazyLock<Option<AhoCorasick>> = LazyLock::new(|| {
-    let words = SCAN.iter().filter(|group| group.places & PATH != 0).flat_map(|group| group.texts);
+    let words = groups().flat_map(|group| group.texts);
     AhoCorasick::builder()
         .ascii_case_insensitive(true)
         .match_kind(MatchKind::LeftmostLongest)
@@ -21,6 +25,11 @@ pub(crate) struct ListedWord {
     pub(crate) digest: u64,
     /// Whether the path is deeper than one directory. Repositories, wikis and APIs have many such paths with one word.
     pub(crate) is_deep: bool,
+    /// Whether it names a secret or a hole, and not an application that has users.
+    pub(crate) is_secret: bool,
+    /// Number of directories before it, and the length of the path up to its end.
+    pub(crate) directories: usize,
+    pub(crate) end: usize,
 }
 
 impl ListedWord {
@@ -32,7 +41,16 @@ impl ListedWord {
         // Nothing but a scanner tries one listed script in many directories.
         let is_file = is_last && (word.ends_with(b".php") || word.ends_with(b".xml"));
         let digest = AttackDetector::path_hash(&HttpRequest { target: &word, ..HttpRequest::default() });
-        Some(Self { digest, is_deep: !is_file && depth(path) > 2 })
+        let weight = groups()
+            .flat_map(|group| group.texts.iter().map(|_| group.weight))
+            .nth(found.pattern().as_usize())?;
+        Some(Self {
+            digest,
+            is_deep: !is_file && depth(path) > 2,
+            is_secret: weight >= THRESHOLD,
+            directories: depth(path.get(..found.start())?),
+            end: found.end(),
+        })
     }
 }
 

@@ -97,7 +97,7 @@ fn leaves_directory(path: &[u8]) -> bool {
 }
 
 /// Whether ordinary programs request this path although it may be missing.
-fn is_optional(path: &[u8]) -> bool {
+pub(crate) fn is_optional(path: &[u8]) -> bool {
     PAGE_PARTS.iter().any(|end| path.ends_with(end))
         || GIT_PATHS.iter().any(|part| memmem::find(path, part).is_some()) && !leaves_directory(path)
 }

@@ -1,7 +1,10 @@
 //! A log whose sources have labels, and what a list of blocks achieves in it.
 
 use anyhow::{Context as _, bail, ensure};
-use netguard_core::{net::Prefix, time::Timestamp};
+use netguard_core::{
+    net::{Prefix, Publisher},
+    time::Timestamp,
+};
 use netguard_detect::logs::AccessFormat;
 use netguard_replay::Replay;
 use netguard_sensor::logs::{Outcome, SavedLog, Visit};
@@ -17,8 +20,10 @@ use std::{
 #[derive(Debug, Default)]
 pub struct LabelledLog {
     pub name: String,
-    pub(super) path: PathBuf,
+    pub path: PathBuf,
     pub(super) lines: Vec<VisitLine>,
+    /// Or Dovecot.
+    pub(super) has_postfix: bool,
     attackers: BTreeSet<IpAddr>,
     innocents: BTreeSet<IpAddr>,
 }
@@ -84,11 +89,30 @@ impl LabelledLog {
         logs.into_iter().map(read).collect()
     }
 
-    fn with_lines(mut self, name: &str, directory: &Path) -> anyhow::Result<Self> {
+    fn with_lines(self, name: &str, directory: &Path) -> anyhow::Result<Self> {
         let files: Vec<_> = fs::read_dir(directory)?.collect::<Result<_, _>>()?;
         let [file] = files.as_slice() else { bail!("its directory must have exactly one file") };
-        let mut saved = SavedLog::open(&file.path(), None, AccessFormat::default())?;
+        self.with_file(name, &file.path())
+    }
+
+    /// Reads a log without labels. Sources with a success count as innocents, and others with a failure as attackers.
+    pub(super) fn read_own(name: &str, path: &Path) -> anyhow::Result<Self> {
+        let mut log = Self::default().with_file(name, path).with_context(|| path.display().to_string())?;
+        for VisitLine { visit, .. } in &log.lines {
+            if visit.outcome == Outcome::Success || Publisher::of(visit.source).is_some() {
+                log.innocents.insert(visit.source);
+            } else if visit.outcome != Outcome::Request {
+                log.attackers.insert(visit.source);
+            }
+        }
+        log.attackers.retain(|source| !log.innocents.contains(source));
+        Ok(log)
+    }
+
+    fn with_file(mut self, name: &str, path: &Path) -> anyhow::Result<Self> {
+        let mut saved = SavedLog::open(path, None, AccessFormat::default())?;
         while let Some(line) = saved.next_line()? {
+            self.has_postfix |= line.program.starts_with("postfix") || line.program.starts_with("dovecot");
             self.lines.extend(line.visit.map(|visit| VisitLine {
                 number: line.number,
                 at: line.at,
@@ -96,7 +120,7 @@ impl LabelledLog {
                 visit,
             }));
         }
-        Ok(Self { name: name.to_owned(), path: file.path(), ..self })
+        Ok(Self { name: name.to_owned(), path: path.to_owned(), ..self })
     }
 
     /// Returns the first line of each failed SSH connection, refused login and request of the attackers.

@@ -6,7 +6,10 @@ use crate::{
     world::World,
 };
 use anyhow::{Context as _, ensure};
-use netguard_core::{net::Prefix, time::Timestamp};
+use netguard_core::{
+    net::{Prefix, Publisher},
+    time::Timestamp,
+};
 use std::{
     collections::BTreeMap,
     fs::File,
@@ -82,7 +85,10 @@ fn in_year_of(log: &LabelledLog, seconds: u64) -> Option<Timestamp> {
 fn rules_for(log: &LabelledLog) -> (&'static [&'static str], &'static str, &'static str) {
     match log.lines.first().map(|line| line.visit.port) {
         Some(22) => (&["sshd"], "syslog", "crowdsecurity/sshd"),
-        Some(443) => (&["nginx-botsearch"], "nginx", "crowdsecurity/nginx"),
+        Some(443) => (&["nginx-botsearch", "nginx-bad-request"], "nginx", "crowdsecurity/nginx"),
+        _ if log.has_postfix => {
+            (&["postfix[mode=auth]", "dovecot"], "syslog", "crowdsecurity/postfix crowdsecurity/dovecot")
+        }
         _ => (&["exim", "dovecot"], "exim", "crowdsecurity/exim"),
     }
 }
@@ -99,8 +105,9 @@ pub(super) fn unpack(log: &LabelledLog, world: &World) -> anyhow::Result<PathBuf
 }
 
 pub(super) fn fail2ban(log: &LabelledLog, plain: &Path) -> anyhow::Result<Vec<BlockSpan>> {
-    let mut matches = Vec::new();
+    let mut blocks = Vec::new();
     for filter in rules_for(log).0 {
+        let mut matches = Vec::new();
         let output =
             Command::new("fail2ban-regex").args(["-o", "<time> <ip>"]).arg(plain).arg(filter).output();
         let output = output.context("cannot run fail2ban-regex: install fail2ban")?;
@@ -114,8 +121,8 @@ pub(super) fn fail2ban(log: &LabelledLog, plain: &Path) -> anyhow::Result<Vec<Bl
                 line.split_once(' ').with_context(|| format!("fail2ban-regex printed {line:?}"))?;
             matches.push((at.split('.').next().unwrap_or(at).parse()?, source.parse()?));
         }
+        blocks.extend(FAIL2BAN.blocks(matches));
     }
-    let blocks = FAIL2BAN.blocks(matches);
     let mut spans = FAIL2BAN.spans(log, &blocks);
     spans.extend(RECIDIVE.spans(log, &RECIDIVE.blocks(blocks)));
     Ok(spans)
@@ -128,11 +135,17 @@ pub(super) async fn crowdsec(
     world: &World,
 ) -> anyhow::Result<Vec<BlockSpan>> {
     let ((_, kind, collection), directory) = (rules_for(log), world.scratch().join(&log.name));
-    let rules =
-        RuleSet::of_collections(package, directory.join("rules"), &["crowdsecurity/linux", collection])?;
+    let rules = RuleSet::of_collections(
+        package,
+        directory.join("rules"),
+        &Vec::from_iter(collection.split(' ').chain(["crowdsecurity/linux"])),
+    )?;
     let crowdsec =
         CrowdSec::prepare(package, world.hosts.first().context("the world has no host")?, directory, &rules)?;
-    Ok(CROWDSEC.spans(log, &CROWDSEC.blocks(crowdsec.alert_times(plain, kind).await?)))
+    let mut alerts = crowdsec.alert_times(plain, kind).await?;
+    // Its current rules spare CDNs and search engines.
+    alerts.retain(|(_, source)| Publisher::of(*source).is_none());
+    Ok(CROWDSEC.spans(log, &CROWDSEC.blocks(alerts)))
 }
 
 #[cfg(test)]

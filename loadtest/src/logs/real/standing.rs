@@ -23,15 +23,15 @@ pub(super) fn full_mib(accounts: u8) -> f64 {
     let mut standings = Standings::new(1);
     for number in 0..SOURCES {
         let [user, visitor] = [1, 2].map(|host| Ipv4Addr::from_bits((11 << 24) + (number << 8) + host));
-        names.iter().for_each(|name| {
-            standings.add_login((user.into(), Realm::Mail), *name, Observer::Log, false, at)
-        });
+        names
+            .iter()
+            .for_each(|name| standings.add_login((user.into(), Realm::Mail), *name, Observer::Log, at));
         for ending in ["php", "png"] {
             let line = format!(
                 "{visitor} - - [15/Jan/2027:08:00:00 +0000] \"GET /{number:x}.{ending} HTTP/1.1\" 200 1 \"https://shop.example/\" \"-\""
             );
             if let KnownLine::Request(request) = read_line(Program::Nginx, &format, line.as_bytes()) {
-                standings.on_request(&request, None, at);
+                standings.on_request(&request, 0, None, at);
             }
         }
     }

@@ -127,6 +127,7 @@ fn read_record(bytes: &[u8], buffer: &mut Vec<u64>) -> Result<EvidenceRecord, Co
     let (mut subject, mut times, mut known_proof, mut contacts, mut signs) = (None, [0; 4], 0, 0, 0);
     let (mut counters, mut objects, mut shapes, mut streams, mut shares) = (0, 0, 0, 0, 0);
     let (mut flows, mut destinations, mut rules, mut seen_from, mut logs) = (0, 0, 0, 0, 0);
+    let mut entries = 0;
     // The subject is set at the end, since its field may be the last one.
     let nobody = Subject::Source(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
     let mut record = EvidenceRecord::new(nobody, Timestamp::default(), Timestamp::default());
@@ -209,6 +210,12 @@ fn read_record(bytes: &[u8], buffer: &mut Vec<u64>) -> Result<EvidenceRecord, Co
                 crate::convert::sign::read(message(bytes)?)?
                     .into_iter()
                     .for_each(|sign| record.add_sign(sign));
+            }
+            (27, Value::Bytes(bytes)) => {
+                count("record.entries", &mut entries, EvidenceRecord::MAX_ENTRIES)?;
+                if let Some(entry) = super::read_entry(&message(bytes)?)? {
+                    record.add_entry(entry);
+                }
             }
             (25, Value::Bytes(client)) if !client.is_empty() => {
                 record.client =

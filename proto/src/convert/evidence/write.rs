@@ -95,6 +95,7 @@ fn write_record(record: &EvidenceRecord, bytes: &mut Vec<u8>, entry: &mut Vec<u8
         write_bytes(25, record.client.as_bytes(), bytes);
     }
     record.signs.iter().for_each(|sign| write_message(26, &v1::Sign::from(sign.clone()), bytes));
+    record.entries.iter().for_each(|entry| write_message(27, &v1::BalanceEntry::from(*entry), bytes));
 }
 
 fn write_number(tag: u32, value: u64, bytes: &mut Vec<u8>) {

@@ -274,6 +274,6 @@ fn no_site_of_haproxy_changes() {
 }
 
 #[test]
-fn no_site_of_traefik_changes() {
+fn traefik_changes_no_site() {
     compare(Proxy::Traefik);
 }

@@ -72,12 +72,12 @@ impl Finding {
         }
     }
 
-    /// Whether it counts only for strangers.
-    pub(super) const fn is_strict(&self) -> bool {
+    /// Whether it is left out unless its source is proven.
+    pub(super) const fn needs_proof(&self) -> bool {
         matches!(
             self.found,
             Found::Fact(LogFact {
-                finding: LogFinding::Strict { .. }
+                finding: LogFinding::Entry { .. }
                     | LogFinding::RefusedLogin { credential: Credential::Key, .. }
                     | LogFinding::UnknownLogin,
                 ..

@@ -30,6 +30,7 @@ use crate::{
         proxies::Proxies, readers::LogReaders,
     },
 };
+use accounts::Exemption;
 use netguard_core::{
     evidence::EvidenceRecord,
     honeytoken::Honeytokens,
@@ -41,7 +42,6 @@ use netguard_core::{
 use netguard_daemon::metrics::DropCounters;
 use netguard_detect::honeytokens::HoneytokenUses;
 use netguard_detect::logs::{LineContext, LogFact, LogFacts};
-use netguard_detect::standing::Exemption;
 use netguard_evidence::{MAX_LOG_HOSTS, WatchedInterfaces, now};
 use netguard_rules::logs::{LineInput, LogMatch, LogRuleEngine};
 use netguard_zeek::RowReader;
@@ -309,19 +309,19 @@ impl LineJudge {
             text: line.text.clone(),
             origin: named.origin,
             is_web: named.is_web,
-            is_spared: exemption == Some(Exemption::Shared),
+            is_spared: exemption == Some(Exemption::Proxy),
             is_listed: false,
         };
         if let Some(KnownLine::Request(request)) = &known {
             self.note_answer_behind_proxy(request, (line, named.origin), at);
         }
-        let strict = match &known {
+        let entries = match &known {
             Some(KnownLine::Request(request)) => self.note_request(request, (line, log), &mut facts, at),
-            _ => None,
+            _ => [None, None],
         };
-        if let Some(fact) = strict {
-            let strict = Finding { is_listed: !facts.is_empty(), ..finding(Found::Fact(fact), at) };
-            self.attribute(self.with_sparing(strict, named), Some(batch));
+        for fact in entries.into_iter().flatten() {
+            let entry = Finding { is_listed: !facts.is_empty(), ..finding(Found::Fact(fact), at) };
+            self.attribute(self.with_sparing(entry, named), Some(batch));
         }
         let used = known.as_ref().and_then(|known| self.find_honeytoken(line, known, named));
         for found in facts.drain(..).map(Found::Fact).chain(used) {
@@ -379,7 +379,7 @@ impl LineJudge {
     fn with_sparing(&self, finding: Finding, named: NamedSource) -> Finding {
         // Scenarios count ordinary requests too.
         let is_attack =
-            matches!(finding.found, Found::Fact(_)) && !finding.is_strict() && finding.author.is_known();
+            matches!(finding.found, Found::Fact(_)) && !finding.needs_proof() && finding.author.is_known();
         let sender = (finding.source(), named.client);
         let is_spared = named.is_web
             && named.origin != Origin::Proxy

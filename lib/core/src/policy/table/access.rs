@@ -75,7 +75,7 @@ pub(super) const ROWS: &[KindRow] = &[
                 whichever side closes. Refused SSH keys do not count, nor does an account for mail, FTP or a \
                 database to which the source logged in within 30 days. The fast threshold follows \
                 CrowdSec's ssh-bf (5, one leaking each 10 s), the slow one Zeek's SSH guessing (30 in 30 \
-                min).",
+                min). Each login after a refusal takes four off the count, and each account in use multiplies the threshold.",
     },
     KindRow {
         kind: Kind::BruteForce,
@@ -161,16 +161,6 @@ pub(super) const ROWS: &[KindRow] = &[
     },
     GUESSES,
     UNPROVEN_GUESSES,
-    KindRow {
-        measure: Measure::DailyLogins(Fact::Guess),
-        threshold: 30,
-        window_seconds: 86_400,
-        description: "Patient guessing, in packets and logs: the number of guesses that the slow threshold allows in \
-                half an hour, within a day. Where passwords are hidden, refusals of one account count if the \
-                source never logged in to it: at SSH, RDP, VNC and Telnet unless they follow a timer, and \
-                there and at mail and FTP beyond 32 an hour. At websites both must hold, except at known forms.",
-        ..GUESSES
-    },
     KindRow {
         measure: Measure::DailyLogins(Fact::UnprovenGuess),
         threshold: 30,

@@ -1,7 +1,7 @@
 //! Groups of measures that are no independent evidence.
 
 use super::Measure;
-use crate::evidence::Fact;
+use crate::{balance::Tries, evidence::Fact};
 use serde::{Deserialize, Serialize};
 
 /// Measures of one family depend on the same packets or log lines, so that their agreement proves nothing: of each
@@ -41,7 +41,8 @@ impl Measure {
             | Self::DistributedScanPorts => Family::Scan,
             Self::ShortLoginSessions
             | Self::DailyLogins(_)
-            | Self::Strict(Fact::StrangerName | Fact::StrangerMinute) => Family::Login,
+            | Self::Balance(Tries::Logins)
+            | Self::Strict(Tries::Logins) => Family::Login,
             Self::EmptySessions
             | Self::UnansweredSyns
             | Self::UnansweredUdpFlows
@@ -76,7 +77,7 @@ impl Measure {
             ) => Family::Flood,
             Self::FactCount(fact) if fact.is_load() => Family::Flood,
             Self::FactCount(Fact::DecoyContact | Fact::DecoyAct | Fact::Honeytoken) => Family::Other,
-            Self::FactCount(_) | Self::Strict(_) => Family::Web,
+            Self::FactCount(_) | Self::Balance(Tries::Probes) | Self::Strict(Tries::Probes) => Family::Web,
             Self::RuleMatches(family) | Self::RuleValues(family) => family,
         }
     }

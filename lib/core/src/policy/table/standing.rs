@@ -1,16 +1,17 @@
-//! The strict thresholds for strangers, and the alerts that follow from a standing.
+//! The limits of balances, and the alerts that follow from a standing.
 
 use super::{KindRow, Measure};
 use crate::{
+    balance::{LIMIT, Tries, USER_LIMIT},
     decision::{Proof, Verb},
     evidence::Fact,
     kind::Kind,
 };
 
-const NAMES: KindRow = KindRow {
+const LOGINS: KindRow = KindRow {
     kind: Kind::BruteForce,
-    measure: Measure::Strict(Fact::StrangerName),
-    threshold: 4,
+    measure: Measure::Strict(Tries::Logins),
+    threshold: LIMIT,
     window_seconds: 86_400,
     slow: None,
     weight: 80,
@@ -22,20 +23,19 @@ const NAMES: KindRow = KindRow {
     ttl_seconds: None,
     report_only_by_default: false,
     technique: "T1110",
-    description: "Logs show that an address which has [never logged in](standing.md) is refused under several names, \
-                at SSH, mail or FTP, with passwords or keys. People try two or three.",
+    description: "Refused logins cost points of a [balance](../concepts.md#the-balance), which halves in three windows.",
 };
 
 const PROBES: KindRow = KindRow {
     kind: Kind::WebScan,
-    measure: Measure::Strict(Fact::StrangerProbe),
-    threshold: 3,
+    measure: Measure::Strict(Tries::Probes),
     technique: "T1595.002",
-    description: "Access logs show probes of a [stranger](standing.md): exploits, secret files, listed paths that the \
-                host has never served, or posts to `xmlrpc.php` in a row with equally long answers. Repeats count, \
-                but in paths deeper than one directory each listed word counts once.",
-    ..NAMES
+    description: "Probes in access logs cost points of a [balance](../concepts.md#the-balance), which halves in three windows.",
+    ..LOGINS
 };
+
+const OF_USERS: &str =
+    "[Users](standing.md) have a higher limit. So has everybody if `strict_thresholds` is not `enforce`.";
 
 const GUESSED_LOGIN: KindRow = KindRow {
     kind: Kind::GuessedLogin,
@@ -47,25 +47,22 @@ const GUESSED_LOGIN: KindRow = KindRow {
     description: "A log shows an accepted password of a stranger after five guesses: refused SSH connections with \
                 passwords, or different names at mail and FTP. This raises a critical alert in every mode but `off`, \
                 and the login earns no standing. It makes no decision, and `threshold` has no effect.",
-    ..NAMES
+    ..LOGINS
 };
 
 pub(super) const ROWS: &[KindRow] = &[
-    NAMES,
+    LOGINS,
     KindRow {
-        measure: Measure::Strict(Fact::StrangerMinute),
-        threshold: 10,
-        description: "Such an address is refused at SSH in many different minutes. A job with an outdated key looks the \
-                same, so this closes only SSH.",
-        ..NAMES
+        measure: Measure::Balance(Tries::Logins),
+        threshold: USER_LIMIT,
+        description: OF_USERS,
+        ..LOGINS
     },
     PROBES,
     KindRow {
-        measure: Measure::Strict(Fact::MissingScript),
-        threshold: 8,
-        window_seconds: 60,
-        description: "A stranger requests different scripts or dot files that the host has never served, up to one \
-                directory deep or below `wp-*`, as a search for web shells does.",
+        measure: Measure::Balance(Tries::Probes),
+        threshold: USER_LIMIT,
+        description: OF_USERS,
         ..PROBES
     },
     GUESSED_LOGIN,

@@ -11,7 +11,11 @@ use crate::{
     logins::{AccountName, LoginEvent, LoginService, Observer, Outcome},
     logs::Trust,
 };
-use netguard_core::net::is_public;
+use netguard_core::{
+    balance::{Class, Entry, NO_ACCOUNT},
+    logs::AccountService,
+    net::is_public,
+};
 
 impl Accumulator {
     /// Continues with the history of a sensor, whose capture threads each get some connections of a source.
@@ -74,6 +78,24 @@ impl Accumulator {
             let time = if outcome == Outcome::Accepted { at } else { since };
             self.add_login_event(&flow, &LoginEvent::of_flow(&flow, service, outcome, time), at);
         }
+    }
+
+    /// Adds to the balance a refusal of a database that only sizes show. A log may have named its account.
+    pub(super) fn add_refused_session(&mut self, flow: &FiveTuple, service: AccountService, at: Timestamp) {
+        let mut history = self.logins.lock();
+        let account = history.refusals(flow.source, service, at).and_then(|refusals| refusals.account.take());
+        let event = LoginEvent {
+            account,
+            ..LoginEvent::of_flow(flow, LoginService::Account(service), Outcome::Refused { logins: 1 }, at)
+        };
+        drop(history);
+        self.add_login_event(flow, &event, at);
+    }
+
+    /// Adds a login at a website to the balance.
+    pub fn add_web_login(&mut self, flow: &FiveTuple, class: Class, at: Timestamp) {
+        let entry = Entry { class, port: flow.destination_port, object: NO_ACCOUNT, count: 1 };
+        self.add_to_record(flow, at, |record| record.count_entry(entry));
     }
 
     fn add_login_event(&mut self, flow: &FiveTuple, event: &LoginEvent, now: Timestamp) {

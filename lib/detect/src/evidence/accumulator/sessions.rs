@@ -110,6 +110,11 @@ impl Accumulator {
             source.add_sample(&flow);
         }
         self.follow_session(observation, session);
+        if let Some(account) =
+            account.filter(|it| short && it.service.is_database() && session.activity.logins.is_none())
+        {
+            self.add_refused_session(&flow, account.service, observation.at);
+        }
         if hot {
             self.make_hot(flow.source);
         }

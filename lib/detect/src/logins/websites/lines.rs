@@ -123,12 +123,12 @@ impl LoginHistory {
 }
 
 /// Whether a request fetches a login form, or the parameters with which Bitwarden's clients hash a password.
-fn prepares_login(request: &LoggedRequest<'_>) -> bool {
+pub(super) fn prepares_login(request: &LoggedRequest<'_>) -> bool {
     let path = path_of(&request.target);
     *request.method == *b"GET" && is_login_page(path) || path.ends_with(b"/prelogin")
 }
 
 /// Whether a request is for a page. Images and scripts have a dot in their names.
-fn is_page(target: &[u8]) -> bool {
+pub(super) fn is_page(target: &[u8]) -> bool {
     !path_of(target).rsplit(|byte| *byte == b'/').next().unwrap_or_default().contains(&b'.')
 }

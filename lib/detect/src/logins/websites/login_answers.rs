@@ -4,7 +4,6 @@
 //! faster than people and monitors are.
 
 use crate::{
-    logins::LoginService,
     logs::{POSSIBLE_USER, is_login_page},
     web::path_of,
 };
@@ -87,13 +86,6 @@ impl Answer {
 /// Whether a request is a call of WordPress's XML-RPC, which answers apps and guessers alike.
 pub(crate) fn is_remote_call(request: &LoggedRequest<'_>) -> bool {
     request.status == 200 && path_of(&request.target).ends_with(b"/xmlrpc.php")
-}
-
-/// Returns the kind of login at which a request was refused. The apps of WordPress and Roundcube use other paths.
-pub(crate) fn refusing_service(request: &LoggedRequest<'_>) -> LoginService {
-    let has = |text: &[u8]| memmem::find(&request.target, text).is_some();
-    let is_form = *request.method == *b"POST" && (has(b"_task=login") || has(b"/wp-login.php"));
-    if is_form { LoginService::WebForm } else { LoginService::Web }
 }
 
 /// Whether a login page is one for browsers. An API answers the right password with 200.

@@ -16,6 +16,8 @@ pub enum WebRefusal {
     Guess,
     /// The credentials were refused before, which the line in an access log cannot show.
     Repetition,
+    /// A login has followed it.
+    Corrected,
 }
 
 impl LoginHistory {
@@ -40,7 +42,9 @@ impl LoginHistory {
                     exact: u64::from(credentials.digest) + 1,
                     stored: credentials.digest,
                 });
-                self.add(&LoginEvent { account, outcome: Outcome::Accepted, ..event });
+                let [login, _] =
+                    self.add(&LoginEvent { account, outcome: Outcome::Accepted, ..event }).entries;
+                return login.map(|_| WebRefusal::Corrected);
             }
             return None;
         }

@@ -2,10 +2,11 @@
 
 use super::{IpAddr, Timestamp, Trust};
 use crate::{
-    logins::{AccountName, Credential, LoginService},
+    logins::{AccountName, Credential},
     web::path_of,
 };
 use netguard_core::{
+    balance::{Class, Entry, Tries},
     decision::Proof,
     escape,
     evidence::{EvidenceRecord, Fact, LogSummary, LoginShape},
@@ -46,13 +47,13 @@ pub enum LogFinding {
     },
     /// A login to a website was refused. Logs do not show whether the credentials were different each time. So ten
     /// refusals count as six logins, and `as_logins` is the number of logins that this refusal completes.
-    RefusedRequest { as_logins: u8, service: LoginService },
+    RefusedRequest { as_logins: u8 },
     /// A request with attacks, and digests of its page and of the whole request.
     Attacks { attacks: AttackSet, page: u64, request: u64 },
     /// A request that matches a rule of a pack.
     Rule { rule: RuleId, page: u64 },
-    /// A request of a stranger, with its objects of [`Fact::StrangerProbe`] and [`Fact::MissingScript`].
-    Strict { probe: Option<u64>, script: Option<u64> },
+    /// A request that changes the balance.
+    Entry { class: Class, object: u32 },
     /// A stranger only posts to this path.
     UnknownLogin,
 }
@@ -87,8 +88,12 @@ impl LogFact {
                 attacks.iter().next().map_or("", |attack| fact_of(attack).name())
             }
             LogFinding::Rule { rule, .. } => rule.name(),
-            LogFinding::Strict { probe: None, .. } => Fact::MissingScript.name(),
-            LogFinding::Strict { .. } => Fact::StrangerProbe.name(),
+            LogFinding::Entry { class, .. } => match class {
+                Class::Script | Class::DeadLink => Fact::MissingScript.name(),
+                _ if !class.is_failure() => Fact::AcceptedLogin.name(),
+                _ if class.price().tries == Tries::Logins => Fact::RefusedRequest.name(),
+                _ => Fact::StrangerProbe.name(),
+            },
         }
     }
 
@@ -137,9 +142,8 @@ impl LogFact {
             }
 
             LogFinding::UnknownLogin => record.counters.add(Fact::UnknownLogin, 1),
-            LogFinding::Strict { probe, script } => {
-                probe.into_iter().for_each(|it| record.count_object(Fact::StrangerProbe, it));
-                script.into_iter().for_each(|it| record.count_object(Fact::MissingScript, it));
+            LogFinding::Entry { class, object } => {
+                record.count_entry(Entry { class, port: service.1, object, count: 1 })
             }
             LogFinding::RefusedLogin { .. } => add_logins_without_proof(record, count, trust),
             LogFinding::RefusedRequest { as_logins, .. } => {

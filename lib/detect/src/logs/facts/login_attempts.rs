@@ -121,7 +121,8 @@ impl LoginAttempts {
             connection.may_have_password = connection.may_have_password
                 || take_password(&mut self.passwords, relation(Some(login.source), context));
             if !connection.may_have_password {
-                return Some(LogFinding::RefusedLogin { total: 0, new: 0, credential: Credential::Key });
+                return (!std::mem::replace(&mut connection.is_reported, true))
+                    .then_some(LogFinding::RefusedLogin { total: 0, new: 0, credential: Credential::Key });
             }
         }
         let was_refused_before = was_refused_elsewhere(&mut self.refusals, key, at);

@@ -1,7 +1,7 @@
 use super::{Numbers, Sample};
 use crate::{
     NEWEST_VERSION,
-    stored::{Stored, v3, v4, v5, v6},
+    stored::{Stored, v3, v4, v5, v6, v7},
 };
 use sha2::{Digest, Sha256};
 
@@ -121,5 +121,12 @@ fn the_stored_format_of_version_6_is_unchanged() {
         ),
     ];
     check_order(&names, "11e1fe122ca402051e7556394f1b65be9f4a84c52fff1d43871e30a142ce46b5");
-    assert_eq!(NEWEST_VERSION, 6, "add such a test for the newest version");
+}
+
+/// It gets its digests at its release.
+#[test]
+fn version_7_reads_what_it_writes() {
+    written::<v7::Request>("a version 7 request");
+    written::<v7::Ledger>("a version 7 ledger");
+    assert_eq!(NEWEST_VERSION, 7, "add such a test for the newest version");
 }

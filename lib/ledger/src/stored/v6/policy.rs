@@ -43,6 +43,7 @@ stored! {
         access: BTreeMap<String, AccessRule>,
         sites: BTreeMap<String, Site>,
     }
+    without { strictness = policy::Strictness::Normal }
     derived { reports_web_scanners, lacks_scopes, simulates_strictness, ranges, has_challenges }
 }
 

@@ -10,7 +10,6 @@ use netguard_core::{
 use netguard_detect::{
     logins::{AccountName, Observer},
     logs::{LogFact, LogFinding, Trust},
-    standing::Exemption,
 };
 use std::{net::IpAddr, time::Duration};
 
@@ -18,6 +17,14 @@ use std::{net::IpAddr, time::Duration};
 const LOGIN_TIME: Duration = Duration::from_secs(330);
 /// Ports from this one are taken for data connections of FTP.
 const FIRST_PASSIVE_PORT: u16 = 10_000;
+
+/// Why a refusal does not count against its source.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Exemption {
+    OldPassword,
+    /// The admin has listed it as one that passes on the logins of others.
+    Proxy,
+}
 
 impl LineJudge {
     /// Claims the connection of a success, or returns why a refusal does not count.
@@ -50,11 +57,12 @@ impl LineJudge {
         let is_transfer = |known: Connection| known.port >= FIRST_PASSIVE_PORT && known.age <= LOGIN_TIME;
         if login.message == LoginMessage::PamModule && self.witness.connections(source, now).any(is_transfer)
         {
-            history.standings.add_login((source, service.into()), None, Observer::Sizes, false, now);
+            history.standings.add_login((source, service.into()), None, Observer::Sizes, now);
         }
         history
-            .exemption(source, service, account, now)
-            .or(self.proxies.is_listed(source).then_some(Exemption::Shared))
+            .has_old_password(source, service, account, now)
+            .then_some(Exemption::OldPassword)
+            .or(self.proxies.is_listed(source).then_some(Exemption::Proxy))
     }
 
     /// Adds a refusal to the evidence, after the packets of its connection have been processed.

@@ -103,7 +103,6 @@ impl Learner {
                 (login.source, realm),
                 AccountName::of(login.user),
                 Observer::Log,
-                false,
                 at,
             );
         }

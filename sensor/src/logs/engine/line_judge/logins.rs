@@ -77,7 +77,7 @@ impl LineJudge {
     ) {
         let Found::Fact(fact) = &finding.found else { return };
         let (service, credential, logins) = match fact.finding {
-            LogFinding::RefusedRequest { service, .. } => (service, Credential::Hidden, 1),
+            LogFinding::RefusedRequest { .. } => (LoginService::Web, Credential::Hidden, 1),
             LogFinding::RefusedLogin { credential, new, .. } => match fact.service {
                 // Packets may have counted this refusal already, but not for its account.
                 Some(service) => (LoginService::Account(service), credential, new.max(1)),

@@ -47,7 +47,8 @@ impl LineJudge {
         }
         if port.is_none() && self.is_named_by_proxy(&finding, now) {
             attribution = Attribution { trust: Trust::Proven, connection: None };
-            if !matches!(finding.found, Found::Honeytoken { may_block: false, .. }) && !finding.is_strict() {
+            if !matches!(finding.found, Found::Honeytoken { may_block: false, .. }) && !finding.needs_proof()
+            {
                 self.witness.proxies().report_attacker(Some(&finding.log));
             }
         } else if (attribution.trust == Trust::Shown || self.may_be_repetition(&finding, now))
@@ -106,7 +107,7 @@ impl LineJudge {
         {
             self.witness.on_only_keys(source, port);
         }
-        if finding.is_strict() && (!is_proven || self.is_user(finding.source())) {
+        if finding.needs_proof() && !is_proven {
             return;
         }
         // The packets of the connection may have been processed only after the line.
@@ -172,7 +173,7 @@ impl LineJudge {
             }
             (LogFinding::RefusedLogin { new, .. }, _) => new.into(),
 
-            (LogFinding::Strict { .. } | LogFinding::UnknownLogin, _) => 1,
+            (LogFinding::Entry { .. } | LogFinding::UnknownLogin, _) => 1,
             // A line without proof must not take the place of packets that have one.
             _ if trust < Trust::Proven => 1,
             (LogFinding::Attacks { page, .. }, _) => {

@@ -6,7 +6,7 @@ use crate::logs::{
     engine::{first_requests, line_time::LineTime},
 };
 use netguard_core::{evidence::EvidenceRecord, logs::LoggedRequest, standing::Standing, subject::Subject};
-use netguard_detect::logs::LogFact;
+use netguard_detect::logs::{LogFact, LogFinding};
 use std::{
     net::IpAddr,
     time::{Duration, Instant},
@@ -37,20 +37,24 @@ impl LineJudge {
         self.witness.logins.lock().standings.of(source, self.now()) == Standing::User
     }
 
-    /// Learns from a request with these facts, and returns what it counts as under the strict thresholds.
+    /// Learns from a request with these facts, and returns what it adds to the balances.
     pub(super) fn note_request(
         &self,
         request: &LoggedRequest<'_>,
         (line, log): (&Line, &Log),
         facts: &mut [LogFact],
         at: LineTime,
-    ) -> Option<LogFact> {
+    ) -> [Option<LogFact>; 2] {
         if !line.author.is_known() && !first_requests::applies_to(log, &line.author) {
-            return None;
+            return [None, None];
         }
         let found = facts.first_mut().map(|fact| &mut fact.finding);
-        let strict = self.witness.logins.lock().standings.on_request(request, found, at.timestamp())?;
-        Some(LogFact::of_request(request, at.timestamp(), strict))
+        let mut history = self.witness.logins.lock();
+        let probe = history.standings.on_request(request, log.id().0, found, at.timestamp());
+        let login = history
+            .classify_login(request, at.timestamp())
+            .map(|(class, object)| LogFinding::Entry { class, object });
+        [probe, login].map(|finding| Some(LogFact::of_request(request, at.timestamp(), finding?)))
     }
 
     /// Makes an empty record for each user that is due. It gets its standing as all records do.

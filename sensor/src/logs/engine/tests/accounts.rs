@@ -2,7 +2,7 @@
 
 use super::scene::{ATTACKER, CUSTOMER, Scene, blocked};
 use crate::logs::{Author, Log};
-use netguard_core::{evidence::Fact, logs::AccountService};
+use netguard_core::logs::AccountService;
 use netguard_detect::evidence::{AccountSession, LoginOutcome};
 use netguard_evidence::now;
 use std::time::Duration;
@@ -71,16 +71,14 @@ fn a_success_from_before_the_installation_is_found_in_the_rotated_file() {
 }
 
 #[test]
-fn webmail_is_only_reported_and_a_guesser_does_not_become_webmail_by_hits() {
+fn webmail_gets_room_for_each_of_its_accounts() {
     let mut scene = Scene::new();
     let log = scene.log("mail.log", "dovecot");
-    fail(&mut scene, &log, "root", ATTACKER);
-    scene.records();
-    for (source, fact) in [(CUSTOMER, Fact::UnprovenLogin), (ATTACKER, Fact::RefusedLogin)] {
-        scene.judge(&log, &Author::Anybody, &["ann", "bob", "cem"].map(|user| success(user, source)));
+    scene.judge(&log, &Author::Anybody, &["ann", "bob", "cem"].map(|user| success(user, CUSTOMER)));
+    for source in [CUSTOMER, ATTACKER] {
         fail(&mut scene, &log, "root", source);
-        assert_eq!(scene.records().iter().map(|record| record.counters.get(fact)).sum::<u64>(), 8);
     }
+    assert_eq!(scene.decisions(), blocked(ATTACKER));
 }
 
 #[test]

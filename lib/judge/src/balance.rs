@@ -1,0 +1,207 @@
+//! The balance of a source at one service.
+//!
+//! Invariants: credit is limited, and a login settles only its own account and a few other tries, so that new tries reach
+//! every limit. Points are computed from the lines in the order of their times, whenever they have arrived.
+
+mod earlier_sensors;
+mod statement;
+
+pub(crate) use earlier_sensors::entries_of;
+pub(crate) use statement::Statement;
+
+use crate::compact_time::CompactTime;
+use netguard_core::{
+    balance::{Class, Counts, EXPLAINED_TRIES, Entry, MAX_ACCOUNTS, NO_ACCOUNT, Tries},
+    decision::Ports,
+    evidence::EvidenceRecord,
+    time::Timestamp,
+};
+use serde::{Deserialize, Serialize};
+use std::{cmp::Reverse, time::Duration};
+
+/// Most balances of a source, and most lines of each. Older lines become one sum.
+const MAX_BALANCES: usize = 8;
+const MAX_LINES: usize = 64;
+/// Unless the policy shortens the window of the kind.
+const HALF_LIFE: Duration = Duration::from_secs(3 * 86_400);
+/// Three half-lives, after which an eighth is left.
+const KEPT_SECONDS: u32 = 9 * 86_400;
+/// Equal tries within this time share a line.
+const LINE_SECONDS: u32 = 60;
+/// Time in which a person corrects a name.
+const CORRECTED_SECONDS: u32 = 900;
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct Line {
+    at: CompactTime,
+    class: Class,
+    object: u32,
+    count: u16,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Balance {
+    pub(crate) tries: Tries,
+    pub(crate) ports: Ports,
+    /// The oldest is first. Within a second, successes are last.
+    lines: Vec<Line>,
+    /// The points of the lines that were removed for lack of room, as they were at that time.
+    carried_milli: u64,
+    carried_at: CompactTime,
+    /// Number of accounts to which the source logs in.
+    accounts: u16,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Balances(Vec<Balance>);
+
+impl Balances {
+    pub(crate) const NONE: Self = Self(Vec::new());
+
+    pub(crate) fn add(&mut self, entry: Entry, at: Timestamp) {
+        let place = self.0.iter().position(|balance| balance.has(entry)).unwrap_or_else(|| self.open(entry));
+        self.0[place].add(entry, CompactTime::of(at));
+    }
+
+    /// Adds the balance for an entry, in place of the lowest one if there are too many. Returns its position.
+    fn open(&mut self, entry: Entry) -> usize {
+        self.0.sort_by_key(|balance| Reverse(balance.turnover_milli()));
+        self.0.truncate(MAX_BALANCES - 1);
+        self.0.reserve_exact(1);
+        self.0.push(Balance {
+            tries: entry.class.price().tries,
+            ports: Ports::around(entry.port),
+            lines: Vec::new(),
+            carried_milli: 0,
+            carried_at: CompactTime::NEVER,
+            accounts: 0,
+        });
+        self.0.len() - 1
+    }
+
+    pub(crate) fn all(&self) -> &[Balance] {
+        &self.0
+    }
+
+    pub(crate) fn accounts(&self) -> u16 {
+        self.0.iter().map(|balance| balance.accounts).max().unwrap_or(0)
+    }
+
+    /// Returns the highest sum of prices, by which sources are ranked.
+    pub(crate) fn turnover_milli(&self) -> u32 {
+        self.0
+            .iter()
+            .map(Balance::turnover_milli)
+            .max()
+            .map_or(0, |milli| u32::try_from(milli).unwrap_or(u32::MAX))
+    }
+
+    pub(crate) fn first_at(&self) -> Option<Timestamp> {
+        self.0.iter().filter_map(|balance| Some(balance.lines.first()?.at.begin())).min()
+    }
+
+    pub(crate) fn age(&mut self, now: Timestamp) {
+        let since = CompactTime::of(now).before(KEPT_SECONDS);
+        self.0.iter_mut().for_each(|balance| balance.lines.retain(|line| line.at >= since));
+        self.0.retain(|balance| !balance.lines.is_empty());
+    }
+
+    pub(crate) fn weight(&self) -> usize {
+        self.0.iter().map(|balance| size_of::<Balance>() + balance.lines.capacity() * size_of::<Line>()).sum()
+    }
+}
+
+impl Balance {
+    fn has(&self, entry: Entry) -> bool {
+        self.tries == entry.class.price().tries && self.ports == Ports::around(entry.port)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.lines.is_empty()
+    }
+
+    /// Whether a record has a failure for this balance.
+    pub(crate) fn is_charged_by(&self, record: &EvidenceRecord) -> bool {
+        entries_of(record).any(|entry| self.has(entry) && entry.class.is_failure())
+    }
+
+    fn turnover_milli(&self) -> u64 {
+        self.lines.iter().map(|line| line.class.price().points_milli * u64::from(line.count)).sum()
+    }
+
+    fn add(&mut self, entry: Entry, at: CompactTime) {
+        let Entry { class, object, mut count, .. } = entry;
+        if class == Class::Accounts {
+            self.accounts = self.accounts.max(u16::try_from(object).unwrap_or(u16::MAX)).min(MAX_ACCOUNTS);
+            return;
+        }
+        let is_once = |class: Class| class.price().counts == Counts::Once;
+        if is_once(class) {
+            count = 1;
+            if let Some(known) =
+                self.lines.iter().position(|line| is_once(line.class) && line.object == object)
+            {
+                if self.lines[known].at <= at {
+                    return;
+                }
+                self.lines.remove(known);
+            }
+        }
+        let place = self.lines.partition_point(|line| {
+            (line.at, !line.class.is_failure(), line.class) <= (at, !class.is_failure(), class)
+        });
+        match self.lines[..place].last_mut() {
+            Some(last)
+                if last.class == class && last.object == object && last.at > at.before(LINE_SECONDS) =>
+            {
+                last.count = last.count.saturating_add(count);
+            }
+            _ => self.lines.insert(place, Line { at, class, object, count }),
+        }
+        if self.lines.len() > MAX_LINES {
+            self.make_room();
+        }
+    }
+
+    fn make_room(&mut self) {
+        // These must not become points of a user. A stranger is far beyond the limit without one of them.
+        if let Some(retry) =
+            self.lines.iter().position(|line| line.class.price().counts == Counts::ForStrangers)
+        {
+            self.lines.remove(retry);
+            return;
+        }
+        let open = u64::from(self.open_tries()[0]);
+        let oldest = self.lines.remove(0);
+        let age = oldest.at.begin().since(self.carried_at.begin());
+        self.carried_milli = crate::score::halved(self.carried_milli, age, HALF_LIFE)
+            + open * oldest.class.price().points_milli;
+        self.carried_at = self.carried_at.max(oldest.at);
+    }
+
+    /// Returns for each line the number of its tries that no login explains.
+    fn open_tries(&self) -> Vec<u16> {
+        let mut open: Vec<u16> =
+            self.lines.iter().map(|line| if line.class.is_failure() { line.count } else { 0 }).collect();
+        for (place, login) in self.lines.iter().enumerate().filter(|(_, line)| !line.class.is_failure()) {
+            let mut others = if login.class == Class::FirstLogin {
+                EXPLAINED_TRIES.saturating_mul(login.count)
+            } else {
+                0
+            };
+            for (line, open) in self.lines[..place].iter().zip(&mut open[..place]).rev() {
+                let is_named = login.object != NO_ACCOUNT;
+                if is_named && line.object == login.object {
+                    *open = 0;
+                } else if line.object == NO_ACCOUNT
+                    || is_named && line.at >= login.at.before(CORRECTED_SECONDS)
+                {
+                    let explained = others.min(*open);
+                    *open -= explained;
+                    others -= explained;
+                }
+            }
+        }
+        open
+    }
+}

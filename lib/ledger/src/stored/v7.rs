@@ -1,0 +1,9 @@
+//! Version 7: the types that differ from version 6.
+
+mod ledger;
+mod policy;
+mod request;
+
+pub(crate) use ledger::*;
+pub use policy::*;
+pub use request::*;

@@ -1,0 +1,97 @@
+//! The sources that failed and were never blocked.
+
+use netguard_core::{net::Publisher, standing::Standing};
+use std::{cmp::Reverse, collections::BTreeMap, fmt, net::IpAddr};
+
+/// Most sources, at some 80 bytes each. At that number, the half with the fewest failures is forgotten.
+const MAX_SOURCES: usize = 100_000;
+const MAX_ROWS: usize = 10;
+/// Failures from which a source is listed.
+const LISTED_FROM: u64 = 3;
+
+#[derive(Debug, Default)]
+pub(crate) struct Missed {
+    sources: BTreeMap<IpAddr, Source>,
+    /// Failures of CDNs and search engines.
+    shared: u64,
+}
+
+#[derive(Debug, Default)]
+struct Source {
+    failures: u64,
+    /// Those that were evidence.
+    noticed: u64,
+    standing: Standing,
+}
+
+impl Missed {
+    pub(crate) fn add(&mut self, address: IpAddr, has_evidence: bool, standing: Standing) {
+        if self.sources.len() >= MAX_SOURCES {
+            let mut failures: Vec<u64> = self.sources.values().map(|source| source.failures).collect();
+            let median = *failures.select_nth_unstable(MAX_SOURCES / 2).1;
+            self.sources.retain(|_, source| source.failures > median);
+        }
+        let standing = if Publisher::of(address).is_some() { Standing::Shared } else { standing };
+        self.shared += u64::from(standing == Standing::Shared);
+        let source = self.sources.entry(address).or_default();
+        source.failures += 1;
+        source.noticed += u64::from(has_evidence);
+        source.standing = standing;
+    }
+
+    pub(crate) fn remove(&mut self, address: IpAddr) {
+        self.sources.remove(&address);
+    }
+}
+
+impl Source {
+    fn reason(&self, address: IpAddr) -> &'static str {
+        match self.standing {
+            _ if address.is_loopback() => {
+                "the host itself is never blocked; if it is a proxy, log the address of its client"
+            }
+            Standing::Shared => "it belongs to a CDN or a search engine",
+            Standing::User => "it has logged in, so it has a higher limit, and its old passwords are free",
+            _ if self.noticed * 2 < self.failures => {
+                "most were repeats or ordinary missing pages, which cost nothing"
+            }
+            Standing::Visitor => "it has the credit of a visitor, and stayed below the limit",
+            Standing::Stranger => "it stayed below the limit",
+        }
+    }
+}
+
+impl fmt::Display for Missed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut rows: Vec<_> =
+            self.sources.iter().filter(|(_, source)| source.failures >= LISTED_FROM).collect();
+        rows.sort_by_key(|(_, source)| Reverse(source.failures));
+        rows.truncate(MAX_ROWS);
+        if let Some(width) =
+            rows.iter().map(|(address, _)| address.to_string().len().max("SOURCE".len())).max()
+        {
+            writeln!(
+                f,
+                "\nThe busiest sources of failures that were not blocked:\n\n{:width$}  FAILURES  WHY NOT",
+                "SOURCE"
+            )?;
+            for (address, source) in rows {
+                writeln!(
+                    f,
+                    "{:width$}  {:8}  {}",
+                    address.to_string(),
+                    source.failures,
+                    source.reason(*address)
+                )?;
+            }
+        }
+        if self.shared >= LISTED_FROM {
+            writeln!(
+                f,
+                "\n{} failures came through a CDN or from a search engine. To block clients behind a CDN, see docs/reverse-proxies.md.",
+                self.shared
+            )?;
+        }
+        Ok(())
+    }
+}

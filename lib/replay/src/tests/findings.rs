@@ -1,0 +1,159 @@
+//! Attackers that pass simple thresholds, and innocents that reach them.
+
+use super::*;
+
+fn blocked_at_line(log: &str) -> Option<u64> {
+    first_block(log).map(|block| block.line)
+}
+
+fn summary(log: &str) -> String {
+    replay(&[log]).unwrap().1.to_string()
+}
+
+#[test]
+fn a_burst_of_keys_closes_ssh_and_neither_an_admin_nor_the_job_of_a_user_does() {
+    assert_eq!(blocked_at_line(&lines(0..500, |n| key(n, "root"))), Some(20));
+    assert_eq!(blocks(&lines(0..60, |n| key(n, "ubuntu"))), SSH);
+    assert_eq!(blocks(&lines(0..12, |n| key(n, "root"))), NOBODY, "ssh-copy-id");
+    assert_eq!(blocks(&lines(0..7, |n| password(n * 20))), NOBODY, "an admin");
+    assert_eq!(blocks(&(login() + &lines(1..2_000, |n| key(n * 300, "backup")))), NOBODY);
+}
+
+#[test]
+fn four_wrong_names_close_only_their_service_for_ten_minutes() {
+    assert_eq!(blocks(&lines(0..4, |n| key(n * 5, NAMES[n]))), SSH);
+    let mailbox = |n: usize| {
+        syslog(
+            n * 5,
+            "dovecot",
+            &format!(
+                "imap-login: Disconnected (auth failed, 1 attempts in 2 secs): user=<{}>, rip={SOURCE}, TLS",
+                NAMES[n]
+            ),
+        )
+    };
+    assert_eq!(blocks(&lines(0..4, mailbox)), ["203.0.113.7 mail 600"]);
+}
+
+#[test]
+fn patient_guessers_at_wordpress_are_blocked_and_neither_apps_nor_the_monitor_of_a_user() {
+    let posts = |path: &str, pause| lines(1..100, |n| bare(n * pause, &format!("POST {path}"), 200));
+    assert_eq!(blocked_at_line(&posts("/xmlrpc.php", 15)), Some(5));
+    assert_eq!(blocked_at_line(&posts("/wp-login.php", 21)), Some(10));
+    assert_eq!(blocks(&posts("/xmlrpc.php", 60).replace("Mozilla", "Jetpack")), NOBODY);
+    assert_eq!(blocks(&posts("/xmlrpc.php", 1).replace("Mozilla", "Jetpack")), WEB);
+    for pause in [120, 300] {
+        assert_eq!(replay(&[&login(), &posts("/wp-login.php", pause)]).unwrap().0, NOBODY);
+        assert_eq!(blocks(&posts("/login", pause)), NOBODY, "this answer may be a success");
+    }
+}
+
+#[test]
+fn scanners_are_blocked_however_a_site_answers_and_whatever_they_load_first() {
+    for status in [200, 301, 302, 307, 308, 401, 403, 404] {
+        for probe in ["GET /shellN.php", "HEAD /siteN.sql.gz", "GET /api/vN/.env", "GET /appN/phpmyadmin/"] {
+            let scan = lines(1..25, |n| bare(n * 10, &probe.replace('N', &n.to_string()), status));
+            for before in [String::new(), bare(0, "GET /", 200), visit()] {
+                assert_eq!(blocks(&(before + &scan)), WEB, "{probe} {status}");
+            }
+        }
+    }
+}
+
+#[test]
+fn harmless_missing_pages_block_nobody() {
+    let missing = |paths: &[&str]| lines(0..paths.len(), |n| bare(n * 5, &format!("GET {}", paths[n]), 404));
+    let dot_files = [".env", ".npmrc", ".htpasswd"].map(|name| format!("/ann/shop/raw/branch/main/{name}"));
+    for (case, log) in [
+        ("a monitor", lines(0..3_000, |n| bare(n * 600, "GET /actuator/health", 404))),
+        ("a feed reader", missing(&["/cgi-bin/rss.cgi"; 99])),
+        ("a moved login", missing(&["/wp-admin/", "/wp-admin/", "/wp-login.php"])),
+        ("a repository", missing(&dot_files.each_ref().map(String::as_str))),
+        ("a person", (bare(0, "GET /phpmyadmin", 404) + &visit()).repeat(3)),
+        ("a curious person", bare(0, "GET /.env", 301) + &bare(0, "GET /.env", 404)),
+        ("a slow crawler", lines(0..20, |n| bare(n * 4_000, &format!("GET /{n}/article.php"), 404))),
+        (
+            "a moved site",
+            lines(0..300, |n| bare(n, &format!("GET /{n}.php"), 301) + &bare(n, &format!("GET /{n}/"), 200)),
+        ),
+        ("moved downloads", lines(0..60, |n| bare(n * 600, &format!("GET /{n}.tar.gz"), 302))),
+        ("expired tabs", lines(0..9, |n| bare(n, &format!("GET /wp-admin/{n}.php"), 302))),
+        ("a mirror", lines(0..99, |n| bare(n, &format!("GET /sources/{n}.tar.gz"), 404))),
+        ("small scripts", lines(0..30, |n| bare(n, &format!("GET /{n}.php"), 200)).replace(" 512 ", " 2 ")),
+    ] {
+        assert_eq!(blocks(&log), NOBODY, "{case}");
+    }
+}
+
+#[test]
+fn an_attacker_teaches_neither_that_pages_are_missing_nor_that_probes_are_served() {
+    let by_others = |paths: &[&str]| {
+        lines(0..paths.len(), |n| {
+            bare(0, &format!("GET {}", paths[n]), 200).replace(SOURCE, &format!("198.51.{n}.1"))
+        })
+    };
+    let scripts = ["/a.php", "/b.php", "/c.php", "/d.php", "/e.php", "/f.php"];
+    let lesson = by_others(&scripts) + &by_others(&["/a.php/.env", "/a.php/.npmrc", "/a.php/.pgpass"]);
+    assert_eq!(blocks(&(lesson + &lines(0..6, |n| bare(n, &format!("GET {}", scripts[n]), 200)))), NOBODY);
+    let applications = ["/phpmyadmin/", "/adminer/", "/jenkins/", "/actuator/"];
+    let scan = |status| lines(0..4, |n| bare(n, &format!("GET {}", applications[n]), status));
+    assert_eq!(blocks(&(by_others(&["/a.php/phpmyadmin/", "/tag/adminer/"]) + &scan(404))), WEB);
+    let default_page = by_others(&applications) + &by_others(&["/.env", "/.npmrc", "/.pgpass"]);
+    assert_eq!(blocks(&(default_page + &scan(200))), WEB);
+    assert_eq!(blocks(&(by_others(&applications) + &scan(302))), NOBODY, "they lead to their logins");
+    assert_eq!(replay(&[&by_others(&applications), &scan(302)]).unwrap().0, WEB, "another site has them");
+}
+
+#[test]
+fn only_what_no_person_or_page_causes_gets_a_longer_block() {
+    assert_eq!(blocks(&lines(0..9, |n| key(n * 900, NAMES[n]))), ["203.0.113.7 ssh 64800"]);
+    assert_eq!(blocks(&lines(0..3, |n| bare(n * 9_000, "GET /.env", 404))), ["203.0.113.7 web 86400"]);
+    assert_eq!(blocks(&lines(0..8, |n| password(n * 900))), SSH);
+    assert_eq!(blocks(&lines(0..2, |n| bare(n * 900, "GET /.env", 404))), WEB);
+    assert_eq!(blocks(&lines(0..4, |n| bare(n * 2_000, &format!("GET /{n}/phpmyadmin"), 404))), WEB);
+}
+
+#[test]
+fn strictness_and_the_settings_of_a_kind_move_the_limit() {
+    let log = lines(0..30, |n| key(n * 60, &format!("name{n}")));
+    for (policy, expected) in [
+        ("strictness: strict", Some((3, 2_880))),
+        ("strictness: gentle", Some((8, 10_080))),
+        ("kinds: {brute_force: {threshold: 12, ttl_seconds: 90}}", Some((8, 90))),
+        ("ttl_ladder_seconds: [60, 300]", Some((4, 300))),
+        ("strict_thresholds: 'off'", Some((12, 600))),
+        ("kinds: {brute_force: {mode: simulate}}", None),
+    ] {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, policy).unwrap();
+        let (found, _) =
+            replay_with(Replay { policy: Some(file.path().into()), ..Replay::default() }, &[&log]).unwrap();
+        assert_eq!(found.first().map(|block| (block.line, block.seconds)), expected, "{policy}");
+    }
+}
+
+#[test]
+fn the_summary_names_what_was_missed_and_why() {
+    let through_cdn =
+        summary(&lines(0..100, |n| bare(n, &format!("GET /.env.{n}"), 404)).replace(SOURCE, "162.158.1.1"));
+    assert!(
+        through_cdn.contains("100  it belongs to a CDN") && through_cdn.contains("docs/reverse-proxies.md"),
+        "{through_cdn}"
+    );
+    let unnoticed = summary(&lines(0..50, |n| bare(n, &format!("GET /{n}"), 404)));
+    assert!(
+        unnoticed.contains("after 50 attempts") && unnoticed.contains("50  most were repeats"),
+        "{unnoticed}"
+    );
+}
+
+#[test]
+fn a_botnet_raises_an_alert_and_customers_who_mistype_do_not() {
+    let crowd = |post: &str, answers: &[u16]| {
+        let each = |n: usize| lines(0..answers.len(), |step| bare(n * 120, post, answers[step]));
+        summary(&lines(0..250, |n| each(n).replace(SOURCE, &format!("198.18.{n}.1"))))
+    };
+    assert!(crowd("POST /xmlrpc.php", &[200]).contains("100 strangers failed at xmlrpc.php"));
+    assert!(!crowd("POST /xmlrpc.php", &[200; 5]).contains("botnet"), "they are blocked");
+    assert!(!crowd("POST /wp-login.php", &[200, 302]).contains("botnet"));
+}
