@@ -176,6 +176,7 @@ impl View for Explanation {
             parts.push(
                 self.notes
                     .iter()
+                    .filter(|note| !self.is_heading(note))
                     .map(|note| format!("- {}", escape::one_line(note)))
                     .collect::<Vec<_>>()
                     .join("\n"),

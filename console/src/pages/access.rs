@@ -115,7 +115,10 @@ fn proxies(visitor: &Visitor, found: &AccessOverview) -> Markup {
             }
         }
         @if !found.websites.is_empty() { (connections(&found.websites)) }
-        p { (prose("To connect nginx, run `sudo netguard proxy-config nginx --install` on its host. The same works with `apache`")) "." }
+        p {
+            @if found.websites.is_empty() { "To connect nginx, " } @else { "For each nginx that is not connected yet, " }
+            (prose("run `sudo netguard proxy-config nginx --install` on its host. The same works with `apache`")) "."
+        }
         @for proxy in Proxy::ALL {
             details {
                 summary { "Lines for " (proxy.name()) @if proxy == Proxy::NginxAuthRequest { " without Lua" } }

@@ -30,6 +30,8 @@ const KEPT_SECONDS: u32 = 9 * 86_400;
 const LINE_SECONDS: u32 = 60;
 /// Time in which a person corrects a name.
 const CORRECTED_SECONDS: u32 = 900;
+/// Most mailboxes of a household.
+const HOUSEHOLD_MAILBOXES: usize = 6;
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Line {
@@ -37,6 +39,12 @@ struct Line {
     class: Class,
     object: u32,
     count: u16,
+}
+
+impl Line {
+    fn is_name(&self) -> bool {
+        self.class == Class::Name && self.object != NO_ACCOUNT
+    }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -125,6 +133,12 @@ impl Balance {
         entries_of(record).any(|entry| self.has(entry) && entry.class.is_failure())
     }
 
+    /// Whether only a few mailboxes are refused, as with devices that have outdated passwords.
+    pub(crate) fn may_be_household(&self) -> bool {
+        let names = self.lines.iter().filter(|line| line.is_name()).count();
+        self.ports == Ports::Mail && (1..=HOUSEHOLD_MAILBOXES).contains(&names)
+    }
+
     fn turnover_milli(&self) -> u64 {
         self.lines.iter().map(|line| line.class.price().points_milli * u64::from(line.count)).sum()
     }
@@ -171,8 +185,10 @@ impl Balance {
             self.lines.remove(retry);
             return;
         }
-        let open = u64::from(self.open_tries()[0]);
-        let oldest = self.lines.remove(0);
+        let keeps_names = self.may_be_household();
+        let place = self.lines.iter().take_while(|line| keeps_names && line.is_name()).count();
+        let open = u64::from(self.open_tries()[place]);
+        let oldest = self.lines.remove(place);
         let age = oldest.at.begin().since(self.carried_at.begin());
         self.carried_milli = crate::score::halved(self.carried_milli, age, HALF_LIFE)
             + open * oldest.class.price().points_milli;

@@ -3,6 +3,7 @@
 use super::{
     Fleet, JudgeOutput, Proposal, RecordContext, Warning,
     attacked_service::attacked_service,
+    balance::Balance,
     compact_time::CompactTime,
     floods,
     measure::{self, Measurement, measure_rule_matches},
@@ -145,7 +146,8 @@ pub(super) fn evaluate(
     if let Some(proposal) = &mut proposal {
         if matches!(standing, Standing::Visitor | Standing::User) && !case.policy.lacks_scopes {
             let behaviour = proposal.behaviour.get_or_insert_default();
-            (behaviour.is_user, behaviour.had_successes) = (standing == Standing::User, true);
+            behaviour.is_user |= standing == Standing::User;
+            behaviour.had_successes = true;
         }
         let mut proposed = PastProposal::of(proposal, signature, alert, now);
         // Rules that only report are never enforced, whatever the mode.
@@ -277,7 +279,10 @@ pub(super) fn propose(
         Verb::Shield => false,
     };
     let traits = if is_proven { traits_of(state) } else { Vec::new() };
-    let behaviour = Behaviour { traits, workloads: state.rare().logs.workloads(), ..Behaviour::default() };
+    let is_user = target.ports() == Some(Ports::Mail)
+        && state.rare().balances.all().iter().any(Balance::may_be_household);
+    let behaviour =
+        Behaviour { traits, is_user, workloads: state.rare().logs.workloads(), ..Behaviour::default() };
     Some(Proposal {
         verb: assessment.verb,
         target,

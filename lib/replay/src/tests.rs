@@ -56,6 +56,13 @@ fn password(second: usize) -> String {
     sshd(second, "Failed password for ann from @ ssh2") + &key(second, "ann")
 }
 
+fn mailbox(second: usize, user: &str) -> String {
+    let refusal = format!(
+        "imap-login: Disconnected (auth failed, 1 attempts in 2 secs): user=<{user}>, rip={SOURCE}, TLS"
+    );
+    syslog(second, "dovecot", &refusal)
+}
+
 fn login() -> String {
     sshd(0, "Accepted publickey for ann from @ ssh2")
 }

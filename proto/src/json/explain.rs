@@ -185,7 +185,13 @@ impl Explanation {
         self.notes.iter().filter(|note| !self.scores.contains(note)).map(|note| self.without_subject(note))
     }
 
-    /// Returns the other notes.
+    /// Whether a note only repeats the heading of a balance.
+    #[must_use]
+    pub fn is_heading(&self, note: &str) -> bool {
+        self.balances.iter().any(|balance| note.ends_with(&balance.heading))
+    }
+
+    /// Returns the notes about scores.
     pub fn score_notes(&self) -> impl Iterator<Item = &str> {
         self.scores.iter().map(|note| self.without_subject(note))
     }

@@ -21,7 +21,8 @@ const MAX_HOSTS: usize = 50;
 pub(super) fn evidence(shown: Option<&ExplainedDecision>, explanation: &Explanation, now: Moment) -> Markup {
     let is_about_end =
         |note: &&str| explanation.decisions.iter().any(|it| !it.active && note.contains(&it.decision.id));
-    let (ends, notes): (Vec<&str>, Vec<&str>) = explanation.plain_notes().partition(is_about_end);
+    let (ends, notes): (Vec<&str>, Vec<&str>) =
+        explanation.plain_notes().filter(|note| !explanation.is_heading(note)).partition(is_about_end);
     let scores: Vec<&str> = explanation.score_notes().collect();
     // The heading of the page names it already.
     let subject = shown.map(|it| format!("{}: ", it.decision.target)).unwrap_or_default();

@@ -24,7 +24,7 @@ pub struct Behaviour {
     pub traits: Vec<Trait>,
     /// The attacked pods and containers, as their logs name them. Only a proposal and its event have them.
     pub workloads: Vec<String>,
-    /// Whether the source is a user, whose decisions last an hour at most. Only a proposal has it.
+    /// Whether the source is a user or resembles the devices of one, so that the decision lasts an hour at most. Only a proposal has it.
     pub is_user: bool,
     /// Whether the source is a user or a visitor. Only a proposal and its event have it.
     pub had_successes: bool,

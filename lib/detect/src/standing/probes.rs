@@ -112,7 +112,9 @@ impl Probes {
         let lengths = std::mem::replace(&mut self.call_length, request.bytes).zip(request.bytes);
         let difference =
             lengths.filter(|_| request.status == 200).map_or(0, |(last, length)| last.abs_diff(length));
-        if WORDPRESS_APPS.iter().any(|app| memmem::find(&request.agent, app).is_some()) {
+        // Not every log has user agents.
+        let is_jetpack = memmem::find(&request.target, b"?for=jetpack").is_some();
+        if is_jetpack || WORDPRESS_APPS.iter().any(|app| memmem::find(&request.agent, app).is_some()) {
             let pace = if difference > 0 { MONITORING } else { POLLING };
             return self.calls.is_exceeded(pace, POLLING_LEAD, at).then_some(Class::Call);
         }

@@ -3,7 +3,7 @@
 use super::{Balance, Line};
 use crate::{reason::rounded, score::halved};
 use netguard_core::{
-    balance::{CREDIT, Class, Counts, NO_ACCOUNT, Tries, format_points},
+    balance::{CREDIT, Class, Counts, Tries, format_points},
     decision::Ports,
     policy::Rule,
     standing::Standing,
@@ -90,14 +90,20 @@ impl Statement {
         };
         let tries = self.balance.tries;
         let lines = self.open_lines().map(|(line, _)| line);
-        let names =
-            lines.clone().filter(|line| line.class == Class::Name && line.object != NO_ACCOUNT).count();
+        let names = lines.clone().filter(|line| line.is_name()).count();
         let deliberate = lines.filter(|line| {
             tries == Tries::Logins || matches!(line.class, Class::Secret | Class::SecretAgain | Class::Call)
         });
         let times = deliberate.map(|line| line.at.begin());
         let took = times.clone().max().unwrap_or_default().since(times.min().unwrap_or_default());
         match tries {
+            _ if self.balance.may_be_household() => (
+                Duration::ZERO,
+                format!(
+                    "{} at first and an hour at most, since devices retry outdated passwords in this way too",
+                    rounded(self.shortest)
+                ),
+            ),
             _ if self.credit > 0 || !self.is_strict => soon("the source has credit"),
             Tries::Logins if names < 2 => soon("people and their programs fail in this way too"),
             Tries::Probes if took < PAGE_TIME => soon("a person or a page may have caused these requests"),

@@ -22,17 +22,29 @@ fn a_burst_of_keys_closes_ssh_and_neither_an_admin_nor_the_job_of_a_user_does() 
 #[test]
 fn four_wrong_names_close_only_their_service_for_ten_minutes() {
     assert_eq!(blocks(&lines(0..4, |n| key(n * 5, NAMES[n]))), SSH);
-    let mailbox = |n: usize| {
-        syslog(
-            n * 5,
-            "dovecot",
-            &format!(
-                "imap-login: Disconnected (auth failed, 1 attempts in 2 secs): user=<{}>, rip={SOURCE}, TLS",
-                NAMES[n]
-            ),
-        )
+    for pause in [5, 600] {
+        assert_eq!(blocks(&lines(0..4, |n| mailbox(n * pause, NAMES[n]))), ["203.0.113.7 mail 600"]);
+    }
+}
+
+#[test]
+fn devices_with_outdated_passwords_lose_mail_for_an_hour_at_most_and_lists_of_names_for_a_day() {
+    let longest = |log: String| {
+        replay_with(Replay::default(), &[&log]).unwrap().0.iter().map(|block| block.seconds).max()
     };
-    assert_eq!(blocks(&lines(0..4, mailbox)), ["203.0.113.7 mail 600"]);
+    assert_eq!(longest(lines(0..900, |n| mailbox(n * 60, "ann"))), Some(3_600));
+    assert_eq!(longest(lines(0..4_000, |n| mailbox(n / 6 * 900 + n % 6, "ann"))), Some(3_600));
+    assert_eq!(longest(lines(0..400, |n| mailbox(n * 120, NAMES[n % 5]))), Some(3_600));
+    assert!(longest(lines(0..400, |n| mailbox(n * 120, &format!("name{n}")))) >= Some(86_400));
+}
+
+#[test]
+fn a_guesser_at_a_form_that_always_redirects_is_blocked_and_neither_a_class_nor_a_monitor() {
+    let login = |second| bare(second, "GET /login", 200) + &bare(second, "POST /login", 302);
+    assert_eq!(blocks(&lines(0..150, login)), WEB);
+    assert_eq!(blocks(&lines(0..500, |n| login(n) + &bare(n, "GET /home", 200))), NOBODY);
+    assert_eq!(blocks(&lines(0..90, |n| login(n / 3))), NOBODY, "a class is sent on to another server");
+    assert_eq!(blocks(&lines(0..900, |n| login(n * 5))), NOBODY, "a monitor");
 }
 
 #[test]
@@ -42,6 +54,8 @@ fn patient_guessers_at_wordpress_are_blocked_and_neither_apps_nor_the_monitor_of
     assert_eq!(blocked_at_line(&posts("/wp-login.php", 21)), Some(10));
     assert_eq!(blocks(&posts("/xmlrpc.php", 60).replace("Mozilla", "Jetpack")), NOBODY);
     assert_eq!(blocks(&posts("/xmlrpc.php", 1).replace("Mozilla", "Jetpack")), WEB);
+    assert_eq!(blocks(&posts("/xmlrpc.php?for=jetpack", 60)), NOBODY);
+    assert_eq!(blocks(&posts("/xmlrpc.php?for=jetpack", 1)), WEB);
     for pause in [120, 300] {
         assert_eq!(replay(&[&login(), &posts("/wp-login.php", pause)]).unwrap().0, NOBODY);
         assert_eq!(blocks(&posts("/login", pause)), NOBODY, "this answer may be a success");

@@ -21,13 +21,7 @@ fn ssh_login(second: usize, number: usize) -> String {
 }
 
 fn mail_name(second: usize, number: usize) -> String {
-    syslog(
-        second,
-        "dovecot",
-        &format!(
-            "imap-login: Disconnected (auth failed, 1 attempts in 2 secs): user=<wrong{number}>, rip={SOURCE}, TLS"
-        ),
-    )
+    mailbox(second, &format!("wrong{number}"))
 }
 
 fn mail_login(second: usize, number: usize) -> String {

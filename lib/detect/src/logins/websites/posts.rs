@@ -22,6 +22,9 @@ use std::time::Duration;
 const MONITORING: Duration = Duration::from_secs(25);
 const MONITORING_LEAD: Duration = Duration::from_secs(150);
 const SHORTEST_TIMER: Duration = Duration::from_secs(55);
+/// Logins that are redirected, and after which nothing is served, may come at this pace. A class may be ahead by 60.
+const REDIRECTED: Duration = Duration::from_secs(5);
+const REDIRECTED_LEAD: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Default)]
 pub(super) struct Posts {
@@ -33,6 +36,7 @@ pub(super) struct Posts {
     pages: u8,
     is_unclear: bool,
     unclear: Allowance,
+    redirects: Allowance,
     timer: Timer,
     /// The latest accounts that were accepted.
     accounts: [u32; 4],
@@ -49,6 +53,11 @@ fn answer_to_post(request: &LoggedRequest<'_>) -> Option<Answer> {
     Answer::of(request).filter(|_| *request.user != *POSSIBLE_USER || request.status != 401)
 }
 
+/// The forms of Laravel, Symfony and Spring redirect after every password.
+fn may_refuse_by_redirect(request: &LoggedRequest<'_>) -> bool {
+    matches!(request.status, 302 | 303) && memmem::find(&request.target, b"wp-login.php").is_none()
+}
+
 fn path_digest(request: &LoggedRequest<'_>) -> u32 {
     stored_digest(path_of(&request.target))
 }
@@ -57,11 +66,22 @@ impl LoginHistory {
     /// Returns the class and the account of a request that is a login.
     pub fn classify_login(&mut self, request: &LoggedRequest<'_>, at: Timestamp) -> Option<(Class, u32)> {
         let key = (request.source, None);
-        let answer = answer_to_post(request).filter(|answer| *answer != Answer::Accepted);
+        let answer = match answer_to_post(request) {
+            Some(Answer::Accepted) if may_refuse_by_redirect(request) => {
+                let redirects = &mut self.web_client(key, at)?.posts.redirects;
+                redirects.is_exceeded(REDIRECTED, REDIRECTED_LEAD, at).then_some(Answer::Unclear)
+            }
+            Some(Answer::Accepted) => None,
+            answer => answer,
+        };
         let has_user = !request.user.is_empty() && *request.user != *POSSIBLE_USER;
         if answer.is_some() || request.status == 401 && has_user {
             let posts = &mut self.web_client(key, at)?.posts;
             posts.path = path_digest(request);
+            if !may_refuse_by_redirect(request) {
+                // This site has another answer for refusals.
+                posts.redirects = Allowance::default();
+            }
             return Some((posts.on_refused(answer, at)?, NO_ACCOUNT));
         }
         let slot = self.websites.find(&key)?;
@@ -89,10 +109,13 @@ impl Posts {
     }
 
     fn on_other(&mut self, request: &LoggedRequest<'_>, account: u32) -> Option<(Class, u32)> {
+        let is_elsewhere = matches!(request.status, 200..=299) && !prepares_login(request);
+        if is_elsewhere || request.status == 304 {
+            self.redirects = Allowance::default();
+        }
         if self.unanswered == 0 || !matches!(request.status, 200..=299 | 302..=304) {
             return None;
         }
-        let is_elsewhere = request.status < 300 && !prepares_login(request);
         self.pages = self.pages.saturating_add((is_elsewhere && is_page(&request.target)).into());
         // WordPress redirects after its other forms whatever they contain, and servers log a user without checking it.
         let is_post =
