@@ -68,7 +68,7 @@ impl Search {
                 decision.write_text(self.has_address, text);
                 if text.is_ascii() { text.make_ascii_lowercase() } else { *text = text.to_lowercase() }
             }
-            text.contains(&word.lowercase) || (word.may_be_place && word.names(&decision.location()))
+            word.is_in(text) || (word.may_be_place && word.names(&decision.location()))
         })
     }
 }
@@ -82,6 +82,14 @@ impl Word {
         let may_be_place =
             prefix.is_none() && !is_service_name(&lowercase) && text.contains(char::is_alphabetic);
         Self { lowercase, prefix, id: id.map(|value| (value, text.len())), may_be_place }
+    }
+
+    /// An account has to be there with its whole name.
+    fn is_in(&self, text: &str) -> bool {
+        match self.lowercase.strip_prefix("account:") {
+            None | Some("") => text.contains(&self.lowercase),
+            Some(_) => text.split([' ', '\n', ',', ';']).any(|word| word == self.lowercase),
+        }
     }
 
     /// Returns whether the word is the code of a country, a network such as `as64500`, or a part of its name.
@@ -112,5 +120,15 @@ mod tests {
             Location { country: Some("NL".into()), asn: Some(64_500), as_name: Some("Acme Hosting".into()) };
         let found = ["nl", "AS64500", "hosting", "AS6450", "de"].map(|word| Word::new(word).names(&location));
         assert_eq!(found, [true, true, true, false, false]);
+    }
+
+    #[test]
+    fn an_account_is_found_only_by_its_whole_name() {
+        let is_found =
+            |word| Word::new(word).is_in("6 refused logins, account:anna, account:bob.k; see journal");
+        assert_eq!(
+            ["account:Anna", "account:bob.k", "account:ann", "account:bob", "ann"].map(is_found),
+            [true, true, false, false, true]
+        );
     }
 }
