@@ -359,6 +359,8 @@ impl<B: Backend> Enforcer<B> {
         failing.retain(|it| {
             !self.challenged.contains(&it.decision) || self.exclusion_reason(&it.element).is_some()
         });
+        // Any other failure of the same element replaces that of its hole.
+        failing.splice(..0, self.with_holes().filter(|found| layout.covers(&found.element)));
         let absent = missing
             .iter()
             .map(|element| (*element, "it is not in the firewall after the transaction".to_owned()));

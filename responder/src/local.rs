@@ -70,7 +70,7 @@ pub struct Address {
 #[derive(Debug, clap::Args)]
 #[group(skip)]
 pub struct Unblock {
-    /// IP address; the block of a network that contains it is lifted as a whole
+    /// IP address; the rest of a blocked network stays blocked
     address: IpAddr,
     /// Enforce them again
     #[arg(long)]
@@ -170,9 +170,10 @@ impl Request {
             say!("{rule}, for another {}", format_rounded(expires_at.since(crate::clock::now())));
             say!(
                 "  state     {}",
-                why_not
-                    .as_ref()
-                    .map_or("enforced".to_owned(), |why| format!("not enforced: {}", escape::one_line(why)))
+                why_not.as_ref().map_or("enforced".to_owned(), |why| format!(
+                    "not enforced for {address}: {}",
+                    escape::one_line(why)
+                ))
             );
             say!(
                 "  reason    {}",
@@ -185,7 +186,7 @@ impl Request {
         if matches!(self, Self::Lift(_)) && !found.is_empty() {
             if found.iter().any(|it| it.rule.contains('/')) {
                 say!(
-                    "The whole network is lifted, on this host only, and --undo takes that back. To free just this address on all hosts, run \
+                    "The rest of its network stays blocked. It passes on this host only, and --undo takes that back. To free it on all hosts, run \
                      `netguard allowlist add {address}` on a coordinator."
                 );
             } else {

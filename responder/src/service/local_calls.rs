@@ -5,7 +5,7 @@ use crate::{
     backend::Backend,
     clock::now,
     emergency_stop::EmergencyStop,
-    enforcer::lifts::{LIFTED, Lifts, concerns},
+    enforcer::lifts::{HAS_HOLE, LIFTED, Lifts, concerns},
     local::{Answer, Call, Found, Message, Request, TEST_BLOCK_TIME},
 };
 use netguard_core::plan::Element;
@@ -89,7 +89,7 @@ impl<B: Backend> Service<B> {
         let (address, before) = (request.address(), self.find(request.address()));
         match request {
             Request::Lift(_) if !before.is_empty() => drop(self.enforcer.lifts.insert(address, None)),
-            Request::Restore(_) => self.enforcer.end_lifts_for(address),
+            Request::Restore(_) => drop(self.enforcer.lifts.remove(&address)),
             Request::Lift(_) | Request::Explain(_) => return Ok(before),
         }
         tracing::warn!(?request, "root has changed the blocks of this host");
@@ -116,11 +116,18 @@ impl<B: Backend> Service<B> {
         let mut found: Vec<_> = entries
             .filter(|(element, expires_at, _)| *expires_at > now() && concerns(element, address))
             // An allowed address is a hole in the block of its network.
-            .filter(|(element, ..)| desired.parts_of(*element).any(|part| concerns(&part, address)))
+            .filter(|(element, ..)| {
+                self.enforcer.is_lifted_for(element, address)
+                    || desired.parts_of(*element).any(|part| concerns(&part, address))
+            })
             .collect();
         if found.is_empty() {
             found.extend(rules.iter().map(|(element, expires_at)| (*element, *expires_at, None)));
         }
+        let no_rule = match self.enforcer.mirror.position() {
+            Some(_) => "the firewall has no rule for this address",
+            None => "the firewall gets no rule for this address until a coordinator answers",
+        };
         found
             .into_iter()
             .map(|(element, expires_at, id)| {
@@ -128,7 +135,9 @@ impl<B: Backend> Service<B> {
                 let why_not = self
                     .enforcer
                     .ineffective_reason(&element)
-                    .or(rules.is_empty().then_some("the firewall has no rule for this address"));
+                    .filter(|why| *why != HAS_HOLE)
+                    .or(self.enforcer.is_lifted_for(&element, address).then_some(LIFTED))
+                    .or(rules.is_empty().then_some(no_rule));
                 Found {
                     rule: element.to_string(),
                     reason: decision.as_ref().and_then(|id| self.notes.reasons.get(id)).cloned(),

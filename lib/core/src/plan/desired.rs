@@ -95,6 +95,8 @@ pub struct Desired {
     cluster_never_block: NeverBlockList,
     /// What must not be blocked on this host, including the built-in entries.
     host_never_block: NeverBlock,
+    /// The addresses that this host leaves out of single decisions.
+    host_holes: BTreeMap<DecisionId, Vec<Prefix>>,
     throttle_per_minute: u32,
     horizon: Timestamp,
     holds: CanaryHolds,
@@ -109,6 +111,7 @@ impl Default for Desired {
             lengths: BTreeMap::new(),
             cluster_never_block: NeverBlockList::default(),
             host_never_block: NeverBlock::with_builtin([]),
+            host_holes: BTreeMap::new(),
             throttle_per_minute: Policy::default().throttle_per_minute,
             horizon: Timestamp::MAX_SANE,
             holds: CanaryHolds::default(),
@@ -273,18 +276,49 @@ impl Desired {
             .or_else(|| self.cluster_never_block.prefixes().find_around(source))
     }
 
-    /// Returns whether the cluster allows a part of the element's network.
+    /// Sets the addresses that this host leaves out of the networks of single decisions.
+    pub fn set_host_holes(&mut self, holes: BTreeMap<DecisionId, Vec<Prefix>>) {
+        self.host_holes = holes;
+    }
+
+    fn host_holes_of(&self, element: &Element) -> &[Prefix] {
+        if self.host_holes.is_empty() {
+            return &[];
+        }
+        self.entry(element).and_then(|entry| self.host_holes.get(&entry.decision)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns whether an element stops an address that this host leaves out of another decision.
+    pub(super) fn fills_hole(&self, element: &Element) -> bool {
+        self.host_holes.values().flatten().any(|hole| {
+            element.target.source().is_some_and(|source| source.overlaps(hole))
+                && !self.host_holes_of(element).contains(hole)
+        })
+    }
+
+    fn holes_of(&self, element: Element) -> impl Iterator<Item = Prefix> {
+        let network = element.target.source().filter(|source| !source.is_host());
+        network.into_iter().flat_map(move |network| {
+            self.cluster_never_block
+                .prefixes()
+                .inside(network)
+                .chain(self.host_holes_of(&element).iter().copied())
+        })
+    }
+
+    /// Returns whether the cluster or this host allows a part of the element's network.
     #[must_use]
     pub fn has_holes(&self, element: &Element) -> bool {
-        let network = element.target.source().filter(|source| !source.is_host());
-        network.is_some_and(|network| self.cluster_never_block.prefixes().inside(network).next().is_some())
+        self.holes_of(*element).next().is_some()
     }
 
     /// Iterates over the elements that enforce this one: itself, or the parts of its network around the holes.
     pub fn parts_of(&self, element: Element) -> impl Iterator<Item = Element> + use<> {
         let network = element.target.source().filter(|_| self.has_holes(&element));
-        let parts =
-            network.map(|network| self.cluster_never_block.prefixes().rest_of(network)).into_iter().flatten();
+        let parts = network
+            .map(|network| network.without(&Vec::from_iter(self.holes_of(element))))
+            .into_iter()
+            .flatten();
         let parts = parts
             .map(move |part| Element { target: Target::of_source(part, element.target.ports()), ..element });
         parts.chain(network.is_none().then_some(element))

@@ -192,7 +192,7 @@ impl<'a, F: Fn(&Element) -> Option<String>> EnforcementCheck<'a, F> {
             let element = Element::from_entry(&entry);
             while around.pop_if(|(wider, _)| !wider.contains(&element)).is_some() {}
             let covered = around.last().map(|&(_, expires_at)| expires_at).max(covered_until);
-            if covered >= Some(expires_at) {
+            if covered >= Some(expires_at) && !self.desired.fills_hole(&element) {
                 // The wider element passed all checks. So this entry is enforced, even if it could not be by
                 // itself.
                 return None;
