@@ -54,10 +54,7 @@ pub(crate) fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyh
             coordinator::run_with_raft_threads(options.coordinator.clone(), drain.clone()).await?;
         let components = coordinator.pipeline.agents().components().clone();
         components.set_settings_file(std::path::absolute(&options.file)?.display().to_string());
-        tokio::select! {
-            () = coordinator.readiness.ready() => {}
-            reason = coordinator.consensus.wait_for_failure() => return Err(store_failed(&reason)),
-        }
+        crate::leader::wait_for(&coordinator, &options, &drain).await?;
         // In a fleet, a channel for this host does not get the alerts of all others.
         let channels = if options.is_in_fleet { &mut [] } else { options.relay.alerts.as_mut_slice() };
         crate::host_name::adopt(&coordinator, &options.host_name, channels).await?;
@@ -264,6 +261,6 @@ impl Running {
     }
 }
 
-fn store_failed(reason: &str) -> anyhow::Error {
+pub(crate) fn store_failed(reason: &str) -> anyhow::Error {
     anyhow::anyhow!("stopped because the store failed: {reason}")
 }

@@ -65,7 +65,7 @@ enum Command {
     /// Remove this host from its fleet, with its firewall rules and its data
     #[command(after_help = "Example:\n  netguard leave")]
     Leave(Leave),
-    /// Make this host the first of the fleet in a backup, after all coordinators were lost
+    /// Go back to a backup, on this host or on a new machine; present data is moved aside
     #[command(after_help = "Example:\n  netguard restore netguard.backup")]
     Restore(Box<Restore>),
     /// Remove every block from this host at once, and block nothing until `resume`; needs no network

@@ -14,6 +14,7 @@ mod leave;
 mod mail;
 mod migrate;
 mod processes;
+mod question;
 mod restore;
 mod service;
 mod services;

@@ -15,6 +15,7 @@ mod first_host;
 mod fleet;
 mod forwarding;
 mod host_name;
+mod leader;
 mod mode;
 mod options;
 mod owner;

@@ -133,16 +133,24 @@ pub(crate) fn load(file: &std::path::Path) -> anyhow::Result<Backup> {
     )?)
 }
 
-/// Returns the name of the cluster in a backup, the addresses of its coordinators for agents, and its mode.
-///
+/// What a backup has, without its keys.
+#[derive(Debug)]
+pub struct Content {
+    pub ledger: Ledger,
+    /// The addresses of its coordinators for agents.
+    pub addresses: Vec<String>,
+    /// The certificate of the authority for agents.
+    pub ca_pem: String,
+}
+
 /// Errors: the backup cannot be used.
-pub fn inspect(file: &std::path::Path) -> anyhow::Result<(String, Vec<String>, netguard_core::policy::Mode)> {
-    let ClusterState { ledger, addresses, .. } = load(file)?.cluster_state;
-    Ok((
-        ledger.cluster().to_owned(),
-        addresses.into_values().map(|(_, agents)| agents).collect(),
-        ledger.policy().mode,
-    ))
+pub fn inspect(file: &std::path::Path) -> anyhow::Result<Content> {
+    let Backup { cluster_state, authorities, .. } = load(file)?;
+    Ok(Content {
+        ledger: cluster_state.ledger,
+        addresses: cluster_state.addresses.into_values().map(|(_, agents)| agents).collect(),
+        ca_pem: authorities.current.agents.certificate_pem().to_owned(),
+    })
 }
 
 /// Verifies the checksums, and decodes all but the keys.

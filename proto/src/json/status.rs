@@ -215,10 +215,15 @@ fn find_notices(status: &v1::Status) -> Vec<String> {
         _ => "while the policy turns the kind `compromised` off: see `netguard-admin policy show`",
     };
     let signs = status.collects_no_signs.then(|| format!("compromised hosts are not reported {cause}"));
+    let voters = status.coordinators.iter().filter(|coordinator| coordinator.membership == "voter").count();
+    let pair = (voters == 2).then(|| {
+        "with two coordinators, the failure of either one stops all new decisions: `netguard-admin token create --role coordinator` prints the command that adds a third".to_owned()
+    });
     status
         .no_alert_channel
         .then(notice)
         .into_iter()
+        .chain(pair)
         .chain(strict)
         .chain(signs)
         .chain((more > 0).then(cut))
@@ -243,7 +248,7 @@ fn find_coordinator_problems(status: &v1::Status) -> Vec<String> {
         let cause = if live * 2 > status.coordinators.len() {
             "The others do not reach it, or an election is under way. If its address has changed, run `netguard join --address NEW` on it"
         } else {
-            "If the others are down, no new decisions are made: start them, since a majority has to run"
+            "If the others are down, no new decisions are made: start them, since a majority has to run. If they are lost, `netguard-coordinator recover` rebuilds the cluster: see docs/recovery.md"
         };
         found.push(format!("there is no leader in contact with coordinator {own}, so the state of hosts and relays is unknown. {cause}"));
     }

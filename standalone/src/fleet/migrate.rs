@@ -2,6 +2,7 @@
 
 use super::{
     host::{Host, Place},
+    question::is_agreed,
     service::POLL_EVERY,
     settings_file,
     status::Format,
@@ -10,13 +11,12 @@ use crate::admin::Admin;
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
 use netguard_core::identity::Role;
-use netguard_daemon::{remark, say};
+use netguard_daemon::say;
 use netguard_fail2ban::{Cluster, Plan, ThisHost};
 use netguard_sensor::logs::LogsConfig;
 use serde::Serialize;
 use std::{
-    fs,
-    io::{self, IsTerminal as _},
+    fs, io,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
@@ -82,6 +82,11 @@ impl Migration {
     async fn run(&self) -> anyhow::Result<Report> {
         if let Some(out) = &self.out {
             let plan = self.show_plan(&Cluster::default())?;
+            anyhow::ensure!(
+                !plan.packs.iter().any(|pack| out.join(&pack.name).join("scenarios").exists()),
+                "{} has these packs in the form of 0.4.0, and both would count: name a new directory",
+                out.display()
+            );
             write(out, plan.pack_files())?;
             let results = vec![format!(
                 "Packs written to {}: {}. Nothing else was changed.",
@@ -131,19 +136,20 @@ impl Migration {
     }
 
     fn is_confirmed(&self) -> io::Result<bool> {
-        if self.yes || self.output == Format::Json || !io::stdin().is_terminal() {
-            return Ok(self.yes);
-        }
-        remark!("Carry this plan out? New logs restart the sensor. [y/N]");
-        let mut answer = String::new();
-        io::stdin().read_line(&mut answer)?;
-        Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+        Ok(self.yes
+            || self.output == Format::Table
+                && is_agreed("Carry this plan out? New logs restart the sensor.")?)
     }
 }
 
 impl Report {
     async fn carry_out(&mut self, host: &Host, admin: Option<&Admin>) -> anyhow::Result<()> {
         let directory = host.data_dir.join("fail2ban");
+        for earlier in
+            self.plan.packs.iter().map(|pack| directory.join(&pack.name)).filter(|pack| pack.exists())
+        {
+            fs::remove_dir_all(&earlier).with_context(|| format!("cannot replace {}", earlier.display()))?;
+        }
         write(&directory, self.plan.files())?;
         if let Some(admin) = admin {
             for command in self.plan.commands(&directory) {
@@ -192,6 +198,7 @@ async fn add_logs(host: &Host, plan: &Plan) -> anyhow::Result<String> {
     }
     service.stop().await?;
     service.start().await?;
+    service.remark_background();
     let started = Instant::now();
     while let Err(why) = host.check(Role::Sensor).await {
         anyhow::ensure!(

@@ -1,10 +1,17 @@
 //! `netguard restore`: recovers the coordinator of a backup, and then sets the host up as `init` does.
 
-use super::{Init, address, host::Host, settings_file, setup::Setup};
+mod summary;
+
+use super::{Init, address, host::Host, question::is_agreed, settings_file, setup::Setup};
 use crate::options::DATA_DIR;
 use anyhow::Context as _;
 use clap::Args;
-use netguard_cluster::{backup, node::HostPort, recover::RESTORED_CHANNELS_FILE};
+use netguard_client::known_coordinators::KnownCoordinators;
+use netguard_cluster::{
+    backup,
+    node::{HostPort, Node},
+    recover::RESTORED_CHANNELS_FILE,
+};
 use netguard_coordinator::{backups::read_channels, single_host};
 use netguard_core::{identity::Role, policy::Mode};
 use netguard_daemon::{ownership, remark, replace, say};
@@ -20,6 +27,12 @@ use std::{
 pub(crate) struct Restore {
     /// A file of `netguard-admin snapshot save`, or from `backups` in a coordinator's data directory
     backup: PathBuf,
+    /// Only show the date of the backup, and the hosts and people that it trusts
+    #[arg(long)]
+    dry_run: bool,
+    /// Replace the present data without a question, and accept an --address that leads here through NAT
+    #[arg(short, long)]
+    yes: bool,
     #[command(flatten)]
     init: Init,
 }
@@ -27,19 +40,41 @@ pub(crate) struct Restore {
 impl Restore {
     pub(crate) async fn run(self) -> anyhow::Result<()> {
         let host = Host::find(&self.init.options.place, None)?;
-        let (cluster, former, mode) = backup::inspect(&self.backup)
+        let content = backup::inspect(&self.backup)
             .with_context(|| format!("{} cannot be used", self.backup.display()))?;
-        anyhow::ensure!(
-            host.identity(Role::Coordinator)?.is_none(),
-            "this host has a coordinator, and nothing was changed: `netguard init` completes an earlier restore, and `netguard leave --force` gives up its present data, except for the backups"
-        );
-        if cluster == single_host::CLUSTER && former.iter().all(|address| address.starts_with("127.")) {
-            return self.restore_single_host(mode).await;
+        let summary = summary::describe(&content.ledger, &host).await;
+        if self.dry_run {
+            say!(
+                "{summary}
+Nothing was changed."
+            );
+            return Ok(());
+        }
+        remark!("{summary}");
+        let former = content.addresses;
+        let present = host.identity(Role::Coordinator)?;
+        let is_single = content.ledger.cluster() == single_host::CLUSTER
+            && former.iter().all(|address| address.starts_with("127."))
+            && (present.is_none() || host.is_alone());
+        self.check_address(&former)?;
+        if let Some(present) = present {
+            anyhow::ensure!(
+                is_single || present.ca_pem.contains(content.ca_pem.trim()),
+                "the backup is of another fleet, or from before a `ca rotate`, and nothing was changed: `netguard leave --force` gives up the present data, except for the backups"
+            );
+            check_others_are_stopped(&host).await?;
+            anyhow::ensure!(
+                self.yes || is_agreed("Move the present data aside, and restore this backup?")?,
+                "nothing was changed: --yes restores this backup in place of the present data"
+            );
+        }
+        if is_single {
+            return self.restore_single_host(host, content.ledger.policy().mode).await;
         }
         let mut setup = Setup::begin(host, &self.init.options)?;
         let own = former.iter().filter_map(|address| address.parse().ok()).find(address::is_own);
         let addresses = setup.choose_addresses(own.or_else(address::guess)).await?;
-        self.recover(&setup.host.directory(Role::Coordinator)?, &addresses)?;
+        self.replace_coordinator(&setup.host, &addresses).await?;
         drop(setup);
         let [agents, _] = addresses;
         if !former.contains(&agents.to_string()) {
@@ -57,11 +92,54 @@ impl Restore {
         Ok(())
     }
 
-    async fn restore_single_host(self, mode: Mode) -> anyhow::Result<()> {
+    /// Errors: the hosts would be sent to an address that may not lead here.
+    fn check_address(&self, former: &[String]) -> anyhow::Result<()> {
+        let Some(named) = &self.init.options.address else { return Ok(()) };
+        let is_former = former
+            .iter()
+            .filter_map(|known| known.parse::<HostPort>().ok())
+            .any(|known| known.host() == named.host());
+        anyhow::ensure!(
+            self.yes || is_former || address::is_own(named),
+            "{} is no address of this machine, nor of a coordinator in the backup, and nothing was changed. If it leads here through NAT, add --yes",
+            named.host()
+        );
+        Ok(())
+    }
+
+    /// Recovers the coordinator of a host. One that ran is started again after a failure.
+    async fn replace_coordinator(&self, host: &Host, addresses: &[HostPort; 2]) -> anyhow::Result<()> {
+        let service = host.service(Role::Coordinator);
+        let directory = host.directory(Role::Coordinator)?;
+        let had_data = host.identity(Role::Coordinator)?.is_some();
+        let was_running = service.pid().is_some();
+        service.stop().await?;
+        let recovered = self.recover(&directory, addresses);
+        match recovered {
+            Ok(()) if had_data => {
+                remark!("The former data is kept in {}.", newest_aside(&directory).display())
+            }
+            Err(_) if was_running => service.start().await?,
+            _ => {}
+        }
+        recovered
+    }
+
+    async fn restore_single_host(self, mut host: Host, mode: Mode) -> anyhow::Result<()> {
         let place = &self.init.options.place;
-        let data_dir = place.data_dir.clone().unwrap_or_else(|| DATA_DIR.into());
-        self.recover(&data_dir.join("coordinator"), &["127.0.0.1:7443".parse()?, "127.0.0.1:7444".parse()?])?;
-        let mut host = Host::find(place, None)?;
+        let addresses = ["127.0.0.1:7443".parse()?, "127.0.0.1:7444".parse()?];
+        if let Some(single) = &host.single {
+            let own = Node::load(&single.options.coordinator.data_dir)
+                .map(|node| [node.advertise_agents, node.advertise_peers]);
+            self.replace_coordinator(&host, &own.unwrap_or(addresses)).await?;
+            crate::first_host::remove(&single.options.data_dir);
+        } else {
+            self.recover(
+                &place.data_dir.clone().unwrap_or_else(|| DATA_DIR.into()).join("coordinator"),
+                &addresses,
+            )?;
+            host = Host::find(place, None)?;
+        }
         host.single
             .as_mut()
             .context("the settings name another data directory: give it with --data-dir")?
@@ -73,6 +151,7 @@ impl Restore {
         if mode == Mode::Enforce || self.init.enforce {
             setup.host.admin().await?.run(&["policy", "apply", "--mode", "enforce"]).await?;
         }
+        setup.host.service(Role::Sensor).remark_background();
         say!("This host is protected again, with the decisions and alert channels of the backup.");
         Ok(())
     }
@@ -88,6 +167,27 @@ impl Restore {
         anyhow::ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
         Ok(())
     }
+}
+
+fn newest_aside(data_dir: &Path) -> PathBuf {
+    let entries = fs::read_dir(data_dir).into_iter().flatten().flatten();
+    let aside = entries.filter(|entry| entry.file_name().as_encoded_bytes().starts_with(b"before-"));
+    let newest = aside.max_by_key(|entry| entry.metadata().and_then(|found| found.modified()).ok());
+    newest.map_or_else(|| data_dir.to_owned(), |entry| entry.path())
+}
+
+/// Errors: another coordinator runs, and would go on beside the restored one.
+async fn check_others_are_stopped(host: &Host) -> anyhow::Result<()> {
+    let config = host.coordinator()?;
+    let own = config.advertise.agents.unwrap_or(Node::load(&config.data_dir)?.advertise_agents).to_string();
+    let mut others = KnownCoordinators::beside_identity(&config.data_dir).addresses();
+    others.retain(|address| *address != own && !host.is_alone());
+    if let Ok((other, _)) = address::reach(&others).await {
+        anyhow::bail!(
+            "the coordinator at {other} still runs, and nothing was changed: run `netguard stop` on the other coordinators first"
+        );
+    }
+    Ok(())
 }
 
 impl Setup<'_> {

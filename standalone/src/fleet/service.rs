@@ -88,6 +88,16 @@ impl Service {
         Ok(())
     }
 
+    /// Says where a program is that may have run in a terminal before its restart.
+    pub(super) fn remark_background(&self) {
+        if let Self::Process { log, .. } = self {
+            netguard_daemon::remark!(
+                "NetGuard now runs in the background, and writes to {}. `netguard stop` ends it.",
+                log.display()
+            );
+        }
+    }
+
     /// Stops the program if it runs, and waits for its end.
     pub(super) async fn stop(&self) -> anyhow::Result<()> {
         if let Self::Unit(unit) = self {

@@ -86,7 +86,17 @@ mod long {
             let history = || first.run("admin events --since 1h").ok().filter(|events| events.contains(ATTACKER));
             eventually("the history", &alone, history).await?;
             second.set_up(&format!("join {} --coordinator", fleet["coordinator_token"]))?;
-            second.blocks().await
+            second.blocks().await?;
+
+            second.run("stop")?;
+            first.run("stop")?;
+            first.network.run("nft", &["flush", "ruleset"])?;
+            let without_leader = Process::start(first.network, world.scratch(), "booted", NETGUARD, &arguments)?;
+            first.blocks().await?;
+            second.set_up("join")?;
+            wait_for_output(&without_leader, "NetGuard watches").await?;
+            second.run(&format!("admin unblock {ATTACKER}"))?;
+            first.wait_until("no rule", || !first.has_rule()).await
         })
         .await
     }

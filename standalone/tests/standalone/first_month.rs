@@ -70,8 +70,15 @@ mod long {
             host.wait_until("no rule", || !host.has_rule()).await?;
             host.run("block 192.0.2.0/24")?;
             host.shows("explain 192.0.2.1 --local", "state     enforced").await?;
-            assert!(host.run("unblock 192.0.2.1 --local")?.contains("The whole network"));
-            host.run("unblock 192.0.2.2 --undo")?;
+            assert!(host.run("unblock 192.0.2.1 --local")?.contains("stays blocked"));
+            assert!(host.run("explain 192.0.2.1 --local")?.contains("root has lifted it"));
+            assert!(host.run("explain 192.0.2.2 --local")?.contains("state     enforced"));
+            host.shows("explain 192.0.2.1 --verbose", "for single addresses").await?;
+            host.run("block 192.0.2.1 --ttl 10m")?;
+            host.shows("explain 192.0.2.1 --local", "state     enforced").await?;
+            host.run("unblock 192.0.2.1 --local")?;
+            assert!(!host.run("explain 192.0.2.1 --local")?.contains("state     enforced"));
+            host.run("unblock 192.0.2.1 --undo")?;
             host.shows("explain 192.0.2.1 --local", "state     enforced").await?;
             host.run("allowlist add 192.0.2.3")?;
             host.shows("explain 192.0.2.3 --local", "is not blocked").await?;
@@ -135,6 +142,7 @@ mod long {
             web.set_up(&format!("join {}", tokens["host_token"]))?;
             let backup = world.scratch().join("fleet.backup");
             first.run(&format!("admin snapshot save {backup:?}"))?;
+            first.refuses(&format!("restore {backup:?} --yes"), "netguard stop");
             for lost in [&first, &second] {
                 lost.run("stop")?;
                 fs::remove_dir_all(&lost.directory)?;
@@ -145,6 +153,7 @@ mod long {
             assert!(first.output("hosts replace web-1").contains("for one host"));
             second.set_up(&format!("join {} --coordinator", first.run("hosts replace c2")?.trim()))?;
             first.shows("admin status", "2 of 2 live").await?;
+            first.shows("admin status", "with two coordinators").await?;
 
             second.run("leave")?;
             first.shows("admin alerts list", "host_left").await

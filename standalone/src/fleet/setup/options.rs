@@ -21,7 +21,7 @@ pub(in crate::fleet) struct SetupOptions {
     pub(super) name: Option<String>,
     /// Name or address at which other hosts reach this coordinator; coordinators use the next port [default: its own address, port 7443]
     #[arg(long, value_name = "HOST[:PORT]", value_parser = address::parse)]
-    pub(super) address: Option<HostPort>,
+    pub(in crate::fleet) address: Option<HostPort>,
     /// Interface to watch; can be given several times [default: as in sensor.yaml, or else those with an address]
     #[arg(long = "interface", value_name = "NAME")]
     pub(super) interfaces: Vec<String>,
