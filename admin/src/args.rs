@@ -564,6 +564,9 @@ pub enum Command {
         /// Limit the rate of new connections instead of dropping all packets
         #[arg(long)]
         throttle: bool,
+        /// Close only one service: web, mail, ssh, or the number of a port [default: all ports]
+        #[arg(long, conflicts_with = "throttle")]
+        ports: Option<Ports>,
         /// Show what would be refused and why, and change nothing
         #[arg(long)]
         dry_run: bool,

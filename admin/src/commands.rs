@@ -195,11 +195,23 @@ pub(crate) async fn execute(
         Command::Bouncers { command } => {
             bouncers::execute(command.unwrap_or(BouncerCommand::List), cluster, output).await
         }
-        Command::Import { file, format, column, duration, reason, kind, throttle, dry_run, strict } => {
+        Command::Import {
+            file,
+            format,
+            column,
+            duration,
+            reason,
+            kind,
+            throttle,
+            ports,
+            dry_run,
+            strict,
+        } => {
             let options = import::ImportOptions {
                 format,
                 column,
                 ttl: duration,
+                ports,
                 reason,
                 kind,
                 throttle,

@@ -3,8 +3,11 @@
 //! Invariant: the cluster has previewed every step before the first one is carried out.
 
 mod current;
+mod defaults;
+mod fields;
 mod file;
 mod plan;
+mod short_forms;
 
 use super::{content, request::new_request_id};
 use crate::{
@@ -31,6 +34,7 @@ struct Report {
     changes: Vec<Step>,
     /// The number of entries that only `--prune` removes.
     undeclared: usize,
+    undeclared_entries: Vec<Step>,
 }
 
 impl View for Report {
@@ -55,6 +59,11 @@ impl View for Report {
                 format!("entries that the file lacks, and that --prune removes: {}", self.undeclared)
             }),
         );
+        lines.extend(
+            self.undeclared_entries
+                .iter()
+                .map(|entry| format!("    {} {}", entry.section, escape::one_line(&entry.name))),
+        );
         lines.join("\n")
     }
 }
@@ -71,7 +80,9 @@ pub(super) async fn execute(
             let text = if output.format == Format::Json {
                 json(&exported, serde_json::to_string_pretty)?
             } else {
-                serde_norway::to_string(&exported).map_err(std::io::Error::other)?
+                defaults::shortened(&exported)
+                    .and_then(|short| serde_norway::to_string(&short))
+                    .map_err(std::io::Error::other)?
             };
             match file.filter(|file| file.as_os_str() != "-") {
                 Some(file) if file.is_file() => Err(Failure::usage(format!(
@@ -107,7 +118,8 @@ async fn compare(ConfigFile { file, prune }: &ConfigFile, cluster: &mut Cluster)
     let source = Source::read(file)?;
     let wanted = source.parse()?;
     let mut steps = plan::steps(&source, wanted, &Current::read(cluster).await?)?;
-    let undeclared = steps.extract_if(.., |step| !prune && step.action == Action::Remove).count();
+    let undeclared_entries: Vec<Step> =
+        steps.extract_if(.., |step| !prune && step.action == Action::Remove).collect();
     let mut changes = Vec::new();
     for mut step in steps {
         match preview(&mut step, &changes, cluster).await {
@@ -118,15 +130,22 @@ async fn compare(ConfigFile { file, prune }: &ConfigFile, cluster: &mut Cluster)
             Err(other) => return Err(other),
         }
     }
-    Ok(Report { applied: false, changed: !changes.is_empty(), changes, undeclared })
+    Ok(Report {
+        applied: false,
+        changed: !changes.is_empty(),
+        changes,
+        undeclared: undeclared_entries.len(),
+        undeclared_entries,
+    })
 }
 
 /// Returns whether a step would change something.
 async fn preview(step: &mut Step, earlier: &[Step], cluster: &mut Cluster) -> Result<bool, Failure> {
     let change = match &step.operation {
         Operation::Pack(content_type, bundle) => {
-            step.details =
-                content::upload(step.name.clone(), content_type.clone(), bundle, true, cluster).await?.notes;
+            step.details.extend(
+                content::upload(step.name.clone(), content_type.clone(), bundle, true, cluster).await?.notes,
+            );
             return Ok(true);
         }
         Operation::Changes(changes) => changes.first().cloned(),

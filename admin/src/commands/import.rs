@@ -9,9 +9,10 @@ use crate::{
     output::{Output, View, table},
 };
 use netguard_client::progress::Progress;
+use netguard_core::decision::Ports;
 use netguard_proto::{
     json::{ImportResult, RefusedEntry},
-    v1::{ImportEntry, ImportRequest, Verb},
+    v1::{GetStatusRequest, ImportEntry, ImportRequest, Verb},
 };
 use serde::Serialize;
 use std::{fmt::Write as _, io::Read, path::Path, time::Duration};
@@ -33,6 +34,7 @@ pub(super) struct ImportOptions {
     pub(super) reason: String,
     pub(super) kind: String,
     pub(super) throttle: bool,
+    pub(super) ports: Option<Ports>,
     pub(super) dry_run: bool,
     pub(super) strict: bool,
 }
@@ -140,6 +142,9 @@ pub(super) async fn import(
     let list = lists::read_for(lists::Purpose::Block, options.format, options.column.clone(), &bytes, now)
         .map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
     drop(bytes);
+    if options.ports.is_some() {
+        require_ports(cluster).await?;
+    }
     if options.strict {
         let preview = import_all(&list, &options, true, cluster).await?;
         if preview.refused > 0 {
@@ -166,6 +171,19 @@ pub(super) async fn import(
     }
     if imported.refused > 0 && imported.made + imported.prolonged + imported.unchanged == 0 {
         return Err(Failure::Refused("no entry of the list could be imported".to_owned()));
+    }
+    Ok(())
+}
+
+/// Errors: a coordinator may be of an earlier release, which would close all ports.
+async fn require_ports(cluster: &mut Cluster) -> Result<(), Failure> {
+    let status = cluster
+        .call(Retry::Safe, async |mut client| client.get_status(GetStatusRequest::default()).await)
+        .await?;
+    if status.cluster_version < 7 {
+        return Err(Failure::Refused(
+            "--ports needs a completed upgrade: see `netguard-admin cluster status`".to_owned(),
+        ));
     }
     Ok(())
 }
@@ -216,6 +234,7 @@ async fn send(
         ttl_seconds: options.ttl.filter(|ttl| *ttl != FOREVER).unwrap_or(0),
         reason: options.reason.clone(),
         kind: options.kind.clone(),
+        ports: options.ports.map(|ports| ports.to_string()).unwrap_or_default(),
         verb: if options.throttle { Verb::Throttle } else { Verb::Block }.into(),
         dry_run: imported.dry_run,
         request_id: new_request_id()?,

@@ -74,7 +74,7 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         | Command::UnblockDecisions { reason, .. } => return decisions::lifted(outcome, reason),
         Command::Release { reason, .. } => return decisions::released(outcome, reason),
         Command::Expire => return decisions::expired(outcome, changes),
-        Command::Import(import) => {
+        Command::Import(import) | Command::ImportAt { import, .. } => {
             return decisions::imported(Origin::Import, &import.reason, outcome, changes);
         }
         Command::AllowlistAdd { prefix, reason, expires_at } => {

@@ -178,6 +178,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         Command::Initialise { .. } => &Topic::ALL,
         Command::Propose { .. }
         | Command::Import(_)
+        | Command::ImportAt { .. }
         | Command::UnblockPrefix { .. }
         | Command::UnblockDecision { .. }
         | Command::UnblockDecisions { .. }

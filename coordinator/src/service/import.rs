@@ -10,9 +10,8 @@ use super::{
 };
 use crate::caller::Caller;
 use netguard_core::{
-    decision::{DecisionId, Target, Verb},
+    decision::{DecisionId, Ports, Target, Verb},
     kind::Kind,
-    net::Prefix,
     time::Timestamp,
 };
 use netguard_ledger::{Applied, Command, Import, ImportEntry, Imported, Ledger, MAX_IMPORT, Outcome};
@@ -29,6 +28,8 @@ const ENTRY_BYTES: usize = 32;
 pub(crate) struct BlocklistImport {
     pub(crate) entries: Vec<ListEntry>,
     pub(crate) verb: Verb,
+    /// `None`: all ports.
+    pub(crate) ports: Option<Ports>,
     pub(crate) kind: Option<Kind>,
     /// The reason and the duration of entries that have none of their own. `None`: as long as the policy says.
     pub(crate) reason: String,
@@ -107,6 +108,9 @@ impl Service {
                 "at most {MAX_ENTRIES} entries in one request: send the list in several"
             )));
         }
+        if list.ports.is_some_and(|ports| ports == Ports::Outgoing || list.verb != Verb::Block) {
+            return Err(ServiceError::invalid("ports are web, mail, ssh or a number, and only for blocks"));
+        }
         let service = if list.dry_run { self.on_copy() } else { self.clone() };
         let writer = service.writer("import", by);
         let ledger = service.ledger();
@@ -126,7 +130,8 @@ impl Service {
         };
         let mut shortened = entries_to_shorten(&list.entries, &common);
         let readable = parse_all(list.entries, &common, &mut result.refused);
-        let sources: Vec<Prefix> = readable.iter().map(|(_, entry)| entry.prefix).collect();
+        let sources: Vec<Target> =
+            readable.iter().map(|(_, entry)| Target::of_source(entry.prefix, list.ports)).collect();
         let chunks = split_into_chunks(readable, MAX_IMPORT, |entry| {
             ENTRY_BYTES + entry.reason.as_ref().map_or(0, String::len)
         });
@@ -140,7 +145,11 @@ impl Service {
                 reason: common.reason.clone(),
                 entries: std::mem::take(&mut chunk.entries),
             };
-            let applied = writer.commit_chunk(number, Command::Import(Box::new(import))).await?;
+            let command = match list.ports {
+                Some(ports) => Command::ImportAt { ports, import: Box::new(import) },
+                None => Command::Import(Box::new(import)),
+            };
+            let applied = writer.commit_chunk(number, command).await?;
             result.add_chunk(&chunk, applied)?;
         }
         result.refused.sort_unstable_by_key(|refused| refused.place);
@@ -212,9 +221,9 @@ fn entries_to_shorten(entries: &[ListEntry], common: &ImportSettings) -> BTreeSe
 }
 
 /// Returns the earliest and the latest end of the decisions about these sources, if there are any.
-fn first_and_last_end(ledger: &Ledger, verb: Verb, sources: &[Prefix]) -> Option<(Timestamp, Timestamp)> {
+fn first_and_last_end(ledger: &Ledger, verb: Verb, sources: &[Target]) -> Option<(Timestamp, Timestamp)> {
     let ends = sources.iter().filter_map(|source| {
-        let decision = ledger.decision_on(Target::Source(*source), verb)?;
+        let decision = ledger.decision_on(*source, verb)?;
         (!decision.is_simulated()).then_some(decision.expires_at)
     });
     ends.fold(None, |ends, end| {

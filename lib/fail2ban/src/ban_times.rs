@@ -1,90 +1,80 @@
-//! Turns the ban times of jails into settings of the policy.
+//! Turns the ban times of jails into settings of the kinds that replace them.
+//!
+//! Invariants: the ladder never changes, and neither does a time that the policy has for a built-in kind.
 
-use crate::jail::{Jail, whole};
-use anyhow::{Context as _, Result};
+use crate::{
+    cluster::Cluster,
+    jail::{Jail, whole},
+};
+use anyhow::Result;
+use netguard_core::time::format_duration;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Most steps of the policy's ladder.
-const MAX_STEPS: usize = 16;
-/// The default of `bantime`, which is also the first step of the default ladder.
-const USUAL_SECONDS: u32 = 600;
+pub(crate) const GUESSING: &str = "brute_force";
+const FIXED: &str = "ttl_seconds";
+const LEAST: &str = "min_ttl_seconds";
 
-/// The seconds of a source's first ban, its second, and so on.
-pub(crate) type Ladder = Vec<u64>;
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct BanTime {
+    seconds: u64,
+    grows: bool,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct BanTimes {
-    pub(crate) default: Ladder,
-    /// The ladders of the jails that each kind replaces.
-    pub(crate) kinds: BTreeMap<String, Vec<Ladder>>,
-    /// The number of the ban from which the jail `recidive` applies, and its seconds.
-    pub(crate) recidive: Option<(u64, u64)>,
+    pub(crate) of_built_in: Vec<BanTime>,
+    /// By the kind of each pack.
+    pub(crate) of_packs: BTreeMap<String, BanTime>,
+    pub(crate) has_recidive: bool,
 }
 
-/// Returns the ladder of a jail, with no step above `max_ttl`.
-pub(crate) fn ladder(jail: Jail<'_>, max_ttl: u64, notes: &mut Vec<String>) -> Result<Ladder> {
-    let or_forever = |seconds: f64| if seconds < 0.0 { f64::MAX } else { seconds };
-    let first = or_forever(jail.number("bantime", USUAL_SECONDS.into())?);
-    let mut steps = vec![whole(first)];
-    if jail.is_on("bantime.increment")? {
-        let listed: Result<Vec<f64>, _> =
-            jail.get("bantime.multipliers")?.split_whitespace().map(str::parse).collect();
-        let mut multipliers = listed.ok().context("`bantime.multipliers` is no list of numbers")?;
-        if multipliers.is_empty() {
-            multipliers.extend((0..MAX_STEPS).map(|step| f64::from(1 << step)));
+impl BanTime {
+    pub(crate) fn of(jail: Jail<'_>, max_ttl: u64, notes: &mut Vec<String>) -> Result<Self> {
+        let written = jail.number("bantime", 600.0)?;
+        let seconds = if written < 0.0 { u64::MAX } else { whole(written) };
+        if seconds > max_ttl {
+            notes.push(format!(
+                "bantime: it is shortened to {}, the policy's max_ttl_seconds",
+                format_duration(max_ttl)
+            ));
         }
-        let (factor, longest) =
-            (jail.number("bantime.factor", 1.0)?, or_forever(jail.number("bantime.maxtime", -1.0)?));
-        for multiplier in multipliers.iter().take(MAX_STEPS).skip(1) {
-            steps.push(whole((first * factor * multiplier).min(longest).max(first)));
-        }
+        Ok(Self { seconds: seconds.min(max_ttl), grows: jail.is_on("bantime.increment")? })
     }
-    if steps.iter().any(|step| *step > max_ttl) {
-        notes.push(format!(
-            "ban times above {max_ttl} seconds: they are shortened to the policy's max_ttl_seconds"
-        ));
-    }
-    Ok(tidy(steps.into_iter().map(|step| step.min(max_ttl)).collect()))
-}
-
-/// Sorts the steps, and removes repetitions of the last.
-fn tidy(mut steps: Ladder) -> Ladder {
-    steps.sort_unstable();
-    while matches!(steps.as_slice(), [.., before, last] if before == last) {
-        steps.pop();
-    }
-    steps
 }
 
 impl BanTimes {
     /// Returns the settings of the policy by their keys.
-    pub(crate) fn settings(&self, notes: &mut Vec<String>) -> BTreeMap<String, Value> {
-        // The policy has one ladder, and a kind can only have a fixed time instead.
-        let growing = self.kinds.values().flatten().find(|ladder| ladder.len() > 1);
-        let is_used =
-            self.default.len() > 1 && self.kinds.values().flatten().any(|ladder| *ladder == self.default);
-        let common = growing.filter(|_| !is_used).unwrap_or(&self.default);
+    pub(crate) fn settings(&self, cluster: &Cluster, notes: &mut Vec<String>) -> BTreeMap<String, Value> {
         let mut settings = BTreeMap::new();
-        for (kind, ladders) in self.kinds.iter().filter(|(_, ladders)| ladders.iter().any(|it| it != common))
-        {
-            let Some(&seconds) = ladders.iter().filter_map(|ladder| ladder.first()).max() else { continue };
-            if self.recidive.is_some() || ladders.iter().any(|ladder| *ladder != [seconds]) {
-                notes.push(format!(
-                    "different or growing ban times for {kind}: all its decisions last {seconds} seconds"
-                ));
+        for (kind, time) in &self.of_packs {
+            let key = if time.grows || self.has_recidive { LEAST } else { FIXED };
+            settings.insert(format!("kinds.{kind}.{key}"), json!(time.seconds));
+            if key == LEAST && cluster.seconds_of(kind, FIXED).is_some() {
+                settings.insert(format!("kinds.{kind}.{FIXED}"), Value::Null);
             }
-            settings.insert(format!("kinds.{kind}.ttl_seconds"), json!(seconds));
         }
-        let mut steps = common.clone();
-        if let Some(((from, seconds), &last)) = self.recidive.zip(common.last()) {
-            steps.resize(MAX_STEPS, last);
-            let later = (1..).zip(&mut steps).filter(|(number, _)| *number >= from.min(MAX_STEPS as u64));
-            later.for_each(|(_, step)| *step = seconds.max(*step));
-        }
-        if !steps.is_empty() && steps != [u64::from(USUAL_SECONDS)] {
-            settings.insert("ttl_ladder_seconds".to_owned(), json!(tidy(steps)));
+        let least = self.least_for_guessing(cluster, notes);
+        settings.extend(least.map(|seconds| (format!("kinds.{GUESSING}.{LEAST}"), json!(seconds))));
+        if self.has_recidive || self.of_packs.values().chain(&self.of_built_in).any(|time| time.grows) {
+            let steps: Vec<_> = cluster.ladder().into_iter().map(format_duration).collect();
+            notes.push(format!("the times of bantime.increment and recidive: a source that returns gets the policy's steps, {}", steps.join(", ")));
         }
         settings
+    }
+
+    /// One kind replaces these jails on all hosts, so the shortest time applies.
+    fn least_for_guessing(&self, cluster: &Cluster, notes: &mut Vec<String>) -> Option<u64> {
+        let shortest = self.of_built_in.iter().map(|time| time.seconds).min()?;
+        let first_step = cluster.ladder().first().copied().unwrap_or_default();
+        let present = cluster.seconds_of(GUESSING, FIXED).or(cluster.seconds_of(GUESSING, LEAST));
+        let seconds = present.unwrap_or(shortest.max(first_step));
+        if self.of_built_in.iter().any(|time| time.seconds != seconds) {
+            notes.push(format!(
+                "other ban times of built-in jails: blocks for {GUESSING} begin at {} on all hosts",
+                format_duration(seconds)
+            ));
+        }
+        (present.is_none() && seconds > first_step).then_some(seconds)
     }
 }

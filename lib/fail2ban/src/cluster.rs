@@ -32,6 +32,15 @@ impl Cluster {
         self.policy["policy"]["max_ttl_seconds"].as_u64().unwrap_or(Policy::default().max_ttl_seconds)
     }
 
+    pub(crate) fn ladder(&self) -> Vec<u64> {
+        let steps = serde_json::from_value(self.policy["policy"]["ttl_ladder_seconds"].clone());
+        steps.unwrap_or(Policy::default().ttl_ladder_seconds)
+    }
+
+    pub(crate) fn seconds_of(&self, kind: &str, key: &str) -> Option<u64> {
+        self.policy["policy"]["kinds"][kind][key].as_u64()
+    }
+
     /// Removes the entries and bans that are in force, and the bans that the cluster would refuse.
     pub(crate) fn subtract_from(&self, plan: &mut Plan) {
         let entries = || rows(&self.allowlist["entries"], "prefix");
@@ -45,11 +54,15 @@ impl Cluster {
             .retain(|name| !listed.iter().any(|row| row["prefix"] == **name && row["expires_at_us"] == 0));
         let allowed: Vec<_> = entries().map(|(network, _)| network).chain(plan.allowlist.clone()).collect();
         let decisions = rows(&self.blocklist["decisions"], "target");
-        let blocks: BTreeMap<_, _> =
-            decisions.filter(|(_, row)| row["verb"] == "block" && row["simulated"] == false).collect();
+        let blocks: BTreeMap<_, _> = decisions
+            .filter(|(_, row)| row["verb"] == "block" && row["simulated"] == false)
+            .map(|(source, row)| ((source, row["ports"].as_str().map(str::to_owned)), row))
+            .collect();
         // A source that several jails have banned keeps its longest ban.
-        plan.bans.sort_by(|one, other| (&one.source, other.ends_at).cmp(&(&other.source, one.ends_at)));
-        plan.bans.dedup_by(|one, other| one.source == other.source);
+        plan.bans.sort_by(|one, other| {
+            (&one.source, &one.ports, other.ends_at).cmp(&(&other.source, &other.ports, one.ends_at))
+        });
+        plan.bans.dedup_by(|one, other| one.source == other.source && one.ports == other.ports);
         plan.bans.retain(|ban| {
             let source =
                 parse_network(&ban.source).filter(|source| !allowed.iter().any(|it| it.contains(source)));
@@ -58,7 +71,7 @@ impl Cluster {
                 plan.not_taken.entry(ban.jail.clone()).or_default().push(note);
                 return false;
             };
-            blocks.get(&source).is_none_or(|block| {
+            blocks.get(&(source, ban.ports.clone())).is_none_or(|block| {
                 let end = block["expires_at_us"].as_u64().unwrap_or_default() / 1_000_000;
                 block["reason"] != reason(ban) && end + TOLERANCE_SECONDS < ban.ends_at
             })

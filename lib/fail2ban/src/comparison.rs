@@ -4,13 +4,13 @@ use crate::{
     filter::Filter,
     installation::Installation as _,
     pack::Pack,
-    sources::{OWN_LOG, Sources, program_of},
+    sources::{Sources, program_of},
     this_host::{ThisHost, run},
 };
 use anyhow::{Context as _, Result, anyhow};
 use netguard_core::{logs::Program, time::Timestamp};
 use netguard_detect::logs::{AccessFormat, LocalClock, LogReader, SyslogMessage};
-use netguard_rules::logs::{LineInput, LogRuleEngine, LogRules};
+use netguard_rules::logs::{LineInput, LogRuleEngine, LogRules, OWN_LOG};
 use serde::Serialize;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -80,28 +80,24 @@ impl Comparison {
         let mut sources = Sources::default();
         sources.files.push("/log".to_owned());
         let filter = Filter::read(&ThisHost(settings.to_owned()), reference, false);
-        let pack =
-            match filter.and_then(|filter| Pack::new("test", (1, 1), &filter, &sources, &mut Vec::new())) {
-                Ok(pack) => pack,
-                Err(why) => {
-                    self.refused.insert(reference.to_owned(), format!("{why:#}"));
-                    return Ok(());
-                }
-            };
+        let pack = match filter
+            .and_then(|filter| Pack::new("test", (1, 1), Vec::new(), &filter, &sources, &mut Vec::new()))
+        {
+            Ok(pack) => pack,
+            Err(why) => {
+                self.refused.insert(reference.to_owned(), format!("{why:#}"));
+                return Ok(());
+            }
+        };
         self.converted += 1;
         let mut lines: Vec<_> =
             log.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
-        let file = tempfile_of(&lines)?;
-        let mut peer = Command::new("fail2ban-regex");
-        // With --raw, it resolves no host names.
-        peer.arg("-c")
-            .arg(settings)
-            .args(["--raw", "--encoding=utf-8", "--out=<ip> <msg>"])
-            .arg(&file)
-            .arg(reference);
-        let printed = run(&mut peer, "");
-        fs::remove_file(file)?;
-        let printed = printed?;
+        let mut printed = run_peer(settings, reference, &lines)?;
+        // Sensors recognise that header by themselves.
+        if !reference.contains('[') && lines.iter().any(|line| line.starts_with('<') && line.contains(">1 "))
+        {
+            printed += &run_peer(settings, &format!("{reference}[logtype=rfc5424]"), &lines)?;
+        }
         let rows = printed.lines().filter_map(|row| row.split_once(' '));
         let expected: BTreeMap<&str, IpAddr> =
             rows.filter_map(|(address, line)| Some((line, address.parse().ok()?))).collect();
@@ -134,6 +130,21 @@ impl Comparison {
             .then(|| "a fifth of the lines is missed".to_owned());
         self.wrong.iter().cloned().chain(few_filters).chain(few_lines).collect()
     }
+}
+
+/// Returns a row with the address and the line for each failure that `fail2ban-regex` finds.
+fn run_peer(settings: &Path, reference: &str, lines: &[&str]) -> Result<String> {
+    let file = tempfile_of(lines)?;
+    let mut peer = Command::new("fail2ban-regex");
+    // With --raw, it resolves no host names.
+    peer.arg("-c")
+        .arg(settings)
+        .args(["--raw", "--encoding=utf-8", "--out=<ip> <msg>"])
+        .arg(&file)
+        .arg(reference);
+    let printed = run(&mut peer, "");
+    fs::remove_file(file)?;
+    printed
 }
 
 /// Writes lines to a new temporary file, since `fail2ban-regex` reads no pipe.

@@ -13,6 +13,7 @@ const DEFINITION: &str = "Definition";
 pub(crate) struct Filter {
     /// Empty for a jail without a filter.
     pub(crate) name: String,
+    pub(crate) is_journal: bool,
     settings: Settings,
     pub(crate) given: Options,
 }
@@ -23,7 +24,7 @@ impl Filter {
         let (name, options) = reference.split_once('[').unwrap_or((reference, "]"));
         let name = name.trim().to_owned();
         if name.is_empty() {
-            return Ok(Self::default());
+            return Ok(Self { is_journal, ..Self::default() });
         }
         let mut given =
             parse_options(options).context("the options of `filter` are not of the form [name=value, …]")?;
@@ -35,13 +36,13 @@ impl Filter {
         if let Some(logtype) = given.get_mut("logtype").filter(|logtype| *logtype == "rfc5424") {
             *logtype = "file".into();
         }
-        Ok(Self { name, settings, given })
+        Ok(Self { name, is_journal, settings, given })
     }
 
     /// Returns the filter without its `.local` file.
     pub(crate) fn as_shipped(&self, from: &dyn Installation) -> Result<Self> {
         let settings = Settings::read_files(from, &[format!("filter.d/{}.conf", self.name).into()])?;
-        Ok(Self { name: self.name.clone(), settings, given: self.given.clone() })
+        Ok(Self { name: self.name.clone(), is_journal: self.is_journal, settings, given: self.given.clone() })
     }
 
     /// Returns an option, or an empty text.

@@ -12,6 +12,8 @@ pub struct Ban {
     /// An address or prefix, unless the jail bans other things, such as user names.
     pub source: String,
     pub jail: String,
+    /// The service that it closes. `None`: all ports.
+    pub ports: Option<String>,
     /// Seconds since the Unix epoch.
     pub ends_at: u64,
 }
@@ -26,6 +28,9 @@ pub trait Installation {
 
     /// Returns the first line of a log, or an empty text if it cannot be read.
     fn first_line(&self, log: &Path) -> String;
+
+    /// Whether a log is known not to exist.
+    fn is_missing(&self, log: &Path) -> bool;
 
     /// Whether a DNS name has an address.
     fn resolves(&self, name: &str) -> bool;

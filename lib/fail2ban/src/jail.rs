@@ -1,11 +1,32 @@
 //! One section of the settings for jails.
 
-use crate::{filter::Filter, ini::Options, installation::Installation, settings::Settings};
+use crate::{
+    filter::Filter,
+    ini::Options,
+    installation::Installation,
+    settings::{Settings, lines},
+};
 use anyhow::{Context as _, Result};
 
 /// The options of a filter that a jail can replace.
 const FILTER_OPTIONS: [&str; 7] =
     ["prefregex", "failregex", "ignoreregex", "datepattern", "journalmatch", "maxlines", "usedns"];
+
+/// The beginnings of the names of actions that ban nobody.
+const NOTIFYING: [&str; 12] = [
+    "abuseipdb",
+    "apprise",
+    "blocklist_de",
+    "complain",
+    "dshield",
+    "dummy",
+    "mail",
+    "ntfy",
+    "sendmail",
+    "smtp",
+    "telegram",
+    "xarf",
+];
 
 /// Units of time: the shortest form, the longest, and the seconds. A year has 365.25 days.
 const UNITS: [(&str, &str, f64); 7] = [
@@ -47,14 +68,55 @@ impl Jail<'_> {
         parse_number(&text).with_context(|| format!("`{key} = {text}` is no number or duration"))
     }
 
-    pub(crate) fn is_journal(&self) -> Result<bool> {
-        Ok(self.get("backend")?.starts_with("systemd"))
+    pub(crate) fn only_notifies(&self) -> bool {
+        let actions = self.get("action").unwrap_or_default();
+        !actions.is_empty()
+            && lines(&actions)
+                .all(|action| NOTIFYING.iter().any(|name| action.trim_start().starts_with(name)))
     }
 
     /// Returns its filter as the files define it.
     pub(crate) fn filter(&self, from: &dyn Installation) -> Result<Filter> {
-        let reference = self.settings.get(self.name, "filter", &Options::new())?;
-        Filter::read(from, &reference.unwrap_or_default(), self.is_journal()?)
+        let reference = self.settings.get(self.name, "filter", &Options::new())?.unwrap_or_default();
+        let backend = self.get("backend")?;
+        let filter = Filter::read(from, &reference, backend.starts_with("systemd"))?;
+        // fail2ban 1.1.1 turns to the journal if no log file exists.
+        if backend == "auto"
+            && !(filter.get("journalmatch")?.is_empty() && self.get("journalmatch")?.is_empty())
+            && self.log_paths()?.iter().all(|path| from.is_missing(path.as_ref()))
+        {
+            return Filter::read(from, &reference, true);
+        }
+        Ok(filter)
+    }
+
+    pub(crate) fn log_paths(&self) -> Result<Vec<String>> {
+        let path = |line: &str| line.trim_end_matches(" tail").trim_end_matches(" head").trim().to_owned();
+        Ok(lines(&self.get("logpath")?).map(path).collect())
+    }
+
+    /// Returns the entries of `ignoreip`, with the content of those that name a file.
+    pub(crate) fn ignored_sources(&self, from: &dyn Installation) -> Result<Vec<String>> {
+        let words = |text: &str| {
+            text.split([',', ' ', '\t', '\n'])
+                .filter(|word| !word.is_empty())
+                .map(str::to_owned)
+                .collect::<Vec<_>>()
+        };
+        let mut entries = Vec::new();
+        for entry in words(&self.get("ignoreip")?) {
+            let Some(file) = entry.strip_prefix("file:") else {
+                entries.push(entry);
+                continue;
+            };
+            let content = from
+                .read(file.as_ref())
+                .and_then(|found| Ok(String::from_utf8(found.context("it is missing")?)?));
+            let content = content.with_context(|| format!("ignoreip {entry}"))?;
+            let rows = content.trim_start_matches('\u{feff}').split(['\r', '\n']);
+            entries.extend(rows.filter_map(|row| row.split(['#', ';']).next()).flat_map(words));
+        }
+        Ok(entries)
     }
 
     /// Replaces the options of the filter that the jail sets itself.

@@ -1,19 +1,13 @@
 //! The rule pack that replaces a jail.
 
-use crate::{
-    filter::Filter,
-    parser::{Parser, in_state},
-    sources::Sources,
-};
-use anyhow::{Result, bail};
+use crate::{filter::Filter, settings::lines, sources::Sources};
+use anyhow::{Result, bail, ensure};
 use netguard_core::content::Bundle;
-use netguard_rules::logs::LogPack;
+use netguard_rules::logs::{JailEntry, LogPack};
 use serde::Serialize;
-use serde_json::json;
 
 /// Most characters of a jail's name in that of its pack.
 const MAX_NAME: usize = 40;
-const SCENARIO: &str = "failures";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Pack {
@@ -21,9 +15,11 @@ pub struct Pack {
     pub jail: String,
     pub maxretry: u64,
     pub findtime_seconds: u64,
+    /// The services that its blocks close. None stands for all ports.
+    pub ports: Vec<String>,
     /// The path and the text of each file.
     #[serde(skip)]
-    pub files: Vec<(&'static str, String)>,
+    pub files: Vec<(String, String)>,
 }
 
 impl Pack {
@@ -31,6 +27,7 @@ impl Pack {
     pub(crate) fn new(
         jail: &str,
         (maxretry, findtime_seconds): (u64, u64),
+        ports: Vec<String>,
         filter: &Filter,
         sources: &Sources,
         notes: &mut Vec<String>,
@@ -38,49 +35,31 @@ impl Pack {
         let plain =
             jail.chars().map(|c| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' });
         let name = format!("fail2ban-{}", plain.take(MAX_NAME).collect::<String>());
-        let field = name.replace('-', "_");
-        let Parser { definitions, mut nodes } = Parser::new(filter, sources, notes)?;
-        let address = "evt.Parsed.jail_address";
-        nodes.push(json!({ "statics": [{ "parsed": field, "value": "-" }] }));
-        nodes.push(json!({
-            "filter": format!("{} && IsIP({address})", in_state("matched")),
-            "nodes": [{ "filter": "evt.Meta.source_ip == ''", "statics": [{ "meta": "source_ip", "expression": address }] },
-                { "statics": [{ "parsed": field, "expression": address }] }],
-        }));
-        let parser = |onsuccess: &str| {
-            json!({
-                "name": format!("{name}/filter"),
-                "filter": format!("evt.Parsed.{field} == '' && ({})", sources.condition()),
-                "onsuccess": onsuccess,
-                "pattern_syntax": definitions,
-                "nodes": [{ "nodes": nodes }],
-            })
+        let host = if filter.get("usedns")? == "no" { "<ADDR>" } else { "<HOST>" };
+        let option = |key| {
+            anyhow::Ok(lines(&filter.get(key)?).map(|line| line.replace("<HOST>", host)).collect::<Vec<_>>())
         };
-        let scenario = json!({
-            "type": if maxretry > 1 { "leaky" } else { "trigger" },
-            "name": SCENARIO,
-            "description": format!("A source exceeds the limit of the jail {jail}."),
-            // A built-in reader or another parser may have found another source, which must not be blamed.
-            "filter": format!("evt.Parsed.{field} != '' && evt.Parsed.{field} == evt.Meta.source_ip"),
-            "groupby": "evt.Meta.source_ip",
-            "capacity": maxretry - 1,
-            "leakspeed": format!("{}ms", findtime_seconds.saturating_mul(1_000).div_ceil(maxretry)),
-            "labels": { "remediation": true },
-        });
-        let files = vec![
-            ("parsers/s01-parse/filter.yaml", serde_norway::to_string(&parser("next_stage"))?),
-            // The first parser that matches ends that stage, but every jail has to see the line.
-            ("parsers/s02-all-jails/filter.yaml", serde_norway::to_string(&parser("continue"))?),
-            ("scenarios/failures.yaml", serde_norway::to_string(&scenario)?),
-        ];
-        let pack = Self { name, jail: jail.to_owned(), maxretry, findtime_seconds, files };
-        pack.compile()?;
-        Ok(pack)
+        let mut prefixes = option("prefregex")?;
+        ensure!(prefixes.len() <= 1, "prefregex has several lines");
+        let entry = JailEntry {
+            jail: jail.to_owned(),
+            logs: sources.for_pack(),
+            maxretry,
+            findtime_seconds,
+            ports: ports.clone(),
+            datepattern: option("datepattern")?,
+            prefregex: prefixes.pop(),
+            failregex: option("failregex")?,
+            ignoreregex: option("ignoreregex")?,
+        };
+        check(&entry, filter, notes)?;
+        let files = vec![(format!("{name}.yaml"), serde_norway::to_string(&entry)?)];
+        Ok(Self { name, jail: jail.to_owned(), maxretry, findtime_seconds, ports, files })
     }
 
     /// Returns the name of its scenario in the policy.
     pub(crate) fn kind(&self) -> String {
-        format!("{}/{SCENARIO}", self.name)
+        format!("{}/{}", self.name, JailEntry::RULE)
     }
 
     /// Reads the pack as sensors do.
@@ -95,4 +74,31 @@ impl Pack {
         }
         Ok(pack)
     }
+}
+
+/// Names the patterns that count fewer lines than in fail2ban.
+///
+/// Errors: one is not valid, or none counts any line.
+fn check(entry: &JailEntry, filter: &Filter, notes: &mut Vec<String>) -> Result<()> {
+    let has_several_lines = !matches!(filter.get("maxlines")?.as_str(), "" | "1");
+    if has_several_lines {
+        notes.push("maxlines: packs match each line by itself".to_owned());
+    }
+    let mut is_usable = false;
+    for ((number, text), has_address) in (1..).zip(&entry.failregex).zip(entry.with_addresses()?) {
+        if text.contains("<SKIPLINES>") || has_several_lines && text.contains(r"\n") {
+            notes.push(format!("failregex {number}: it spans several lines"));
+        } else if !has_address {
+            notes.push(format!("failregex {number}: it has no <HOST> or <ADDR>"));
+        } else {
+            // Outside of any group, the tag is part of every match.
+            let is_in_group = |before: &str| before.matches('(').count() > before.matches(')').count();
+            is_usable |= text.split_once("<F-NOFAIL>").is_none_or(|(before, _)| is_in_group(before));
+        }
+        if text.contains("<F-ID") || text.contains("<SUBNET>") {
+            notes.push(format!("failregex {number}: lines with a name or a network in place of an address"));
+        }
+    }
+    ensure!(is_usable, "it has no failregex that a pack can use");
+    Ok(())
 }

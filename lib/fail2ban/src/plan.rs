@@ -1,7 +1,7 @@
 //! What a migration takes over, and the files, commands and settings that carry it out.
 
 use crate::{installation::Ban, pack::Pack};
-use netguard_core::escape::one_line;
+use netguard_core::{decision::only_at, escape::one_line, time::format_duration};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::{
@@ -10,7 +10,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-const BANS_FILE: &str = "bans.csv";
 /// The year 2100. Permanent bans end in 9999, and `import` would take that number for milliseconds.
 const LATEST_END: u64 = 4_102_444_800;
 
@@ -49,8 +48,20 @@ impl Plan {
                 reason(ban).replace('"', "\"\"")
             )
         };
-        let rows: String = self.bans.iter().map(row).collect();
-        [self.pack_files(), vec![(BANS_FILE.into(), format!("address,expires,reason\n{rows}"))]].concat()
+        let lists = self.ban_files().into_iter().map(|(ports, file)| {
+            let rows: String =
+                self.bans.iter().filter(|ban| ban.ports.as_deref() == ports).map(row).collect();
+            (file.into(), format!("address,expires,reason\n{rows}"))
+        });
+        self.pack_files().into_iter().chain(lists).collect()
+    }
+
+    /// Returns the name of the file with the bans for each service, and for all ports.
+    fn ban_files(&self) -> BTreeMap<Option<&str>, String> {
+        let ports = self.bans.iter().map(|ban| ban.ports.as_deref());
+        ports
+            .map(|ports| (ports, ports.map_or("bans.csv".to_owned(), |ports| format!("bans-{ports}.csv"))))
+            .collect()
     }
 
     fn allowed(&self) -> impl Iterator<Item = String> {
@@ -67,8 +78,11 @@ impl Plan {
         }
         self.packs.iter().for_each(|pack| add(&["content", "add", &path(&pack.name)]));
         self.policy.iter().for_each(|(key, value)| add(&["policy", "set", &format!("{key}={value}")]));
-        if !self.bans.is_empty() {
-            add(&["import", &path(BANS_FILE)]);
+        for (ports, file) in self.ban_files() {
+            match ports {
+                Some(ports) => add(&["import", &path(&file), "--ports", ports]),
+                None => add(&["import", &path(&file)]),
+            }
         }
         commands
     }
@@ -117,11 +131,20 @@ impl fmt::Display for Plan {
             rows.iter().try_for_each(|row| writeln!(out, "  {}", one_line(row)))
         };
         let pack = |it: &Pack| {
-            format!("{}: {}, {} failures in {} seconds", it.jail, it.name, it.maxretry, it.findtime_seconds)
+            let ports = if it.ports.is_empty() { "all ports".to_owned() } else { it.ports.join(" or ") };
+            format!(
+                "{}: {}, {} failures in {} close {ports}",
+                it.jail,
+                it.name,
+                it.maxretry,
+                format_duration(it.findtime_seconds)
+            )
         };
         let files = self.log_files.iter().map(|(path, program)| format!("{path} (program: {program})"));
-        let mut bans = BTreeMap::<&str, usize>::new();
-        self.bans.iter().for_each(|ban| *bans.entry(&ban.jail).or_default() += 1);
+        let mut bans = BTreeMap::<String, usize>::new();
+        self.bans.iter().for_each(|ban| {
+            *bans.entry(format!("{}{}", ban.jail, only_at(ban.ports.as_ref()))).or_default() += 1
+        });
         let notes = self
             .not_taken
             .iter()
@@ -138,7 +161,12 @@ impl fmt::Display for Plan {
         )?;
         section(
             "Policy of all hosts",
-            self.policy.iter().map(|(key, value)| format!("{key} = {value}")).collect(),
+            self.policy
+                .iter()
+                .map(|(key, value)| {
+                    format!("{key} = {}", value.as_u64().map_or(value.to_string(), format_duration))
+                })
+                .collect(),
         )?;
         section("Logs of this host", files.chain(self.log_units.iter().cloned()).collect())?;
         section("Not taken over", notes.collect())

@@ -1,15 +1,16 @@
 //! Decides what becomes of each enabled jail.
 
 use crate::{
-    ban_times::{BanTimes, ladder},
+    ban_times::{BanTime, BanTimes, GUESSING},
     cluster::Cluster,
     filter::Filter,
-    installation::{Installation, parse_network},
+    installation::{Ban, Installation, parse_network},
     jail::{Jail, whole},
     pack::Pack,
     plan::Plan,
+    ports::ports_of,
     settings::{DEFAULT, Settings, lines},
-    sources::{OWN_LOG, Sources, is_usual, program_of},
+    sources::{Sources, is_usual, program_of},
 };
 use anyhow::{Result, ensure};
 use netguard_core::{
@@ -17,13 +18,13 @@ use netguard_core::{
     net::dns_name,
 };
 use netguard_detect::logs::{AccessFormat, LogReader};
+use netguard_rules::logs::OWN_LOG;
 use std::path::Path;
 
-const GUESSING: &str = "brute_force";
 /// The jail of contrib/fail2ban, whose bans are copies of NetGuard's blocks.
 const MIRROR: &str = "netguard";
 /// Options without a counterpart: the key, the beginnings of values that lose nothing, and what applies instead.
-const LOST: [(&str, &[&str], &str); 6] = [
+const LOST: [(&str, &[&str], &str); 5] = [
     ("action", &["%(action_)s"], "responders block in the firewall, and alerts send mail"),
     (
         "banaction",
@@ -31,7 +32,6 @@ const LOST: [(&str, &[&str], &str); 6] = [
         "responders block in the firewall",
     ),
     ("ignorecommand", &[], "NetGuard runs no commands, so add those addresses to the allowlist"),
-    ("bantime.formula", &[], "each step of the ladder doubles"),
     ("bantime.rndtime", &[], "decisions have no random extra time"),
     ("logencoding", &["auto", "utf-8", "UTF-8"], "sensors read UTF-8"),
 ];
@@ -59,7 +59,6 @@ pub fn plan(from: &dyn Installation, cluster: &Cluster) -> Result<Plan> {
     };
     let defaults = Jail { name: DEFAULT, settings };
     planner.add_options(defaults)?;
-    planner.times.default = planner.ladder(defaults).unwrap_or_default();
     planner.finish(DEFAULT);
     for name in settings.0.keys().filter(|name| ![DEFAULT, MIRROR].contains(&name.as_str())) {
         if let Err(error) = planner.add_jail(Jail { name, settings }) {
@@ -69,10 +68,8 @@ pub fn plan(from: &dyn Installation, cluster: &Cluster) -> Result<Plan> {
     }
     if planner.plan.built_in.is_empty() && planner.plan.packs.is_empty() {
         planner.notes.push("jails: none is enabled that NetGuard can replace".to_owned());
-    } else {
-        planner.notes.push("port: a block closes all ports".to_owned());
     }
-    planner.plan.policy = planner.times.settings(&mut planner.notes);
+    planner.plan.policy = planner.times.settings(cluster, &mut planner.notes);
     planner.finish(DEFAULT);
     cluster.subtract_from(&mut planner.plan);
     Ok(planner.plan)
@@ -88,14 +85,28 @@ impl Planner<'_> {
         }
     }
 
-    fn ladder(&mut self, jail: Jail<'_>) -> Option<Vec<u64>> {
-        ladder(jail, self.max_ttl, &mut self.notes)
-            .map_err(|why| self.notes.push(format!("ban times: {why:#}")))
-            .ok()
+    /// Takes over the bans that are in force, and returns the ports of the jail.
+    fn add_bans(&mut self, jail: Jail<'_>) -> Vec<String> {
+        let ports = ports_of(jail, self.from).unwrap_or_else(|why| {
+            self.notes.push(format!("port: {why:#}, so its blocks close all ports"));
+            Vec::new()
+        });
+        match self.from.bans(jail.name) {
+            Ok(bans) if ports.is_empty() => self.plan.bans.extend(bans),
+            Ok(bans) => {
+                for service in &ports {
+                    self.plan
+                        .bans
+                        .extend(bans.iter().map(|ban| Ban { ports: Some(service.clone()), ..ban.clone() }));
+                }
+            }
+            Err(why) => self.notes.push(format!("current bans, for which fail2ban has to run: {why:#}")),
+        }
+        ports
     }
 
     fn add_options(&mut self, jail: Jail<'_>) -> Result<()> {
-        for entry in jail.get("ignoreip")?.replace(',', " ").split_whitespace() {
+        for entry in &jail.ignored_sources(self.from)? {
             match parse_network(entry) {
                 // These are never blocked.
                 Some(network) if network.addr().is_loopback() => {}
@@ -130,16 +141,18 @@ impl Planner<'_> {
         let action = action.to_lowercase().replace(['"', '\'', ' '], "");
         let admits = action.contains("blocktype=return") || action.contains("blocktype=accept");
         ensure!(!admits, "its blocktype admits sources instead of blocking them");
-        self.add_options(jail)?;
-        match self.from.bans(jail.name) {
-            Ok(bans) => self.plan.bans.extend(bans),
-            Err(why) => self.notes.push(format!("current bans, for which fail2ban has to run: {why:#}")),
+        ensure!(!jail.only_notifies(), "its actions only notify, and a pack would block");
+        if jail.get("protocol")?.eq_ignore_ascii_case("udp") {
+            self.notes.push("protocol: a block closes its ports for both TCP and UDP".to_owned());
         }
-        let ladder = self.ladder(jail);
+        self.add_options(jail)?;
+        let ports = self.add_bans(jail);
+        let time = BanTime::of(jail, self.max_ttl, &mut self.notes);
+        let time = time.map_err(|why| self.notes.push(format!("ban times: {why:#}"))).ok();
         let limit = (whole(jail.number("maxretry", 5.0)?), whole(jail.number("findtime", 600.0)?));
         let mut filter = jail.filter(self.from)?;
         if filter.name == "recidive" {
-            self.times.recidive = ladder.and_then(|steps| Some((limit.0, *steps.first()?)));
+            self.times.has_recidive = true;
             self.plan.built_in.insert(jail.name.to_owned(), "ttl_ladder_seconds");
             return Ok(());
         }
@@ -151,7 +164,7 @@ impl Planner<'_> {
         let sources = Sources::read(self.from, jail, &filter, &mut self.notes)?;
         if let Some(shipped) = shipped {
             self.plan.built_in.insert(jail.name.to_owned(), GUESSING);
-            self.times.kinds.entry(GUESSING.to_owned()).or_default().extend(ladder.clone());
+            self.times.of_built_in.extend(time);
             for path in sources.files.iter().filter(|path| !is_usual(path)) {
                 self.add_log(path, &filter);
             }
@@ -159,15 +172,15 @@ impl Planner<'_> {
                 return Ok(());
             }
         }
-        let kind = self.add_pack(jail, limit, &filter, &sources)?;
-        self.times.kinds.entry(kind).or_default().extend(ladder);
+        let kind = self.add_pack(jail, limit, ports, &filter, &sources)?;
+        self.times.of_packs.extend(time.map(|time| (kind, time)));
         Ok(())
     }
 
     /// Reduces a built-in filter to the patterns that the operator has added. Returns whether there are any.
     fn keep_added_patterns(&mut self, filter: &mut Filter, shipped: &Filter) -> Result<bool> {
         self.notes.push(format!(
-            "maxretry, findtime and mode: {GUESSING} counts only refused logins, by its own thresholds"
+            "maxretry, findtime, mode and port: {GUESSING} counts refused logins by its own limits, and closes the attacked service, or all ports to a fast guesser"
         ));
         if filter.get("ignoreregex")? != shipped.get("ignoreregex")? {
             self.notes.push(format!("ignoreregex: it does not apply to {GUESSING}"));
@@ -183,6 +196,7 @@ impl Planner<'_> {
         &mut self,
         jail: Jail<'_>,
         limit: (u64, u64),
+        ports: Vec<String>,
         filter: &Filter,
         sources: &Sources,
     ) -> Result<String> {
@@ -194,7 +208,7 @@ impl Planner<'_> {
             !sources.files.is_empty() || !sources.units.is_empty(),
             "it needs a logpath, or with `backend = systemd` a _SYSTEMD_UNIT in journalmatch"
         );
-        let pack = Pack::new(jail.name, limit, filter, sources, &mut self.notes)?;
+        let pack = Pack::new(jail.name, limit, ports, filter, sources, &mut self.notes)?;
         ensure!(
             self.plan.packs.iter().all(|other| other.name != pack.name),
             "another jail becomes {} too: rename one",

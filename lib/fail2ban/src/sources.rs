@@ -1,17 +1,12 @@
-//! The logs of a jail: how sensors have to read them, and how a parser recognises their lines.
+//! The logs of a jail: how sensors have to read them, and how a pack recognises their lines.
 
-use crate::{filter::Filter, installation::Installation, jail::Jail, settings::lines};
+use crate::{filter::Filter, installation::Installation, jail::Jail};
 use anyhow::Result;
-use netguard_core::logs::services::SERVICES;
-use serde_json::json;
-
-/// The `program` of an application's own log. No header has this name, so sensors leave its lines whole.
-pub(crate) const OWN_LOG: &str = "jail-log";
-pub(crate) const PROGRAM: &str = "evt.Line.Labels.type";
+use netguard_rules::logs::{JailLogs, OWN_LOG};
 
 /// Returns the beginnings of the programs that sensors know.
 fn known_programs() -> Vec<&'static str> {
-    let names = || SERVICES.iter().flat_map(|service| service.names).copied();
+    let names = netguard_rules::logs::known_programs;
     names().filter(|name| !names().any(|other| other != *name && name.starts_with(other))).collect()
 }
 
@@ -42,7 +37,7 @@ impl Sources {
         notes: &mut Vec<String>,
     ) -> Result<Self> {
         let mut sources = Self { has_only_headers: true, ..Self::default() };
-        if jail.is_journal()? {
+        if filter.is_journal {
             for condition in filter.get("journalmatch")?.replace(['"', '\''], "").split_whitespace() {
                 match condition.split_once('=') {
                     Some(("_SYSTEMD_UNIT", unit)) if unit.contains('.') => {
@@ -56,8 +51,7 @@ impl Sources {
             }
             return Ok(sources);
         }
-        for line in lines(&jail.get("logpath")?) {
-            let path = line.trim_end_matches(" tail").trim_end_matches(" head").trim();
+        for path in &jail.log_paths()? {
             if path.starts_with('/') && !path.starts_with("/dev/") && !path.contains(['?', '[', '#']) {
                 sources.has_only_headers &=
                     program_of(path, &filter.name, &from.first_line(path.as_ref())) == "syslog";
@@ -71,25 +65,18 @@ impl Sources {
         Ok(sources)
     }
 
-    /// Returns the condition for the lines of these logs. Those of `logs explain` have no path.
-    pub(crate) fn condition(&self) -> String {
-        let paths: Vec<_> =
-            self.files.iter().map(|path| regex::escape(path).replace(r"\*", "[^/]*")).collect();
-        let in_files = format!("evt.Line.Src matches {}", json!(format!("^(?:|{})$", paths.join("|"))));
+    pub(crate) fn for_pack(&self) -> JailLogs {
         let units = self.units.iter().filter_map(|unit| unit.split(['.', '@']).next());
-        let mut names: Vec<_> =
-            units.chain(self.programs.iter().map(String::as_str)).map(regex::escape).collect();
-        names.extend(self.files.iter().filter_map(|path| syslog_programs(path)).map(str::to_owned));
-        names.retain(|name| !name.is_empty());
-        if names.is_empty() {
-            return in_files;
+        let of_syslog =
+            self.files.iter().filter_map(|path| syslog_programs(path)).flat_map(|names| names.split('|'));
+        let mut names: Vec<&str> = of_syslog.collect();
+        names.extend(units.chain(self.programs.iter().map(String::as_str)));
+        names.extend(self.has_unknown_program().then_some("*"));
+        JailLogs {
+            files: self.files.clone(),
+            syslog: self.has_only_headers,
+            journal: names.into_iter().filter(|name| !name.is_empty()).map(str::to_owned).collect(),
         }
-        let begins_with = |names: String| format!("{PROGRAM} matches {}", json!(format!("^(?:{names})")));
-        let mut in_journal = begins_with(names.join("|"));
-        if self.has_unknown_program() {
-            in_journal += &format!(" || !({})", begins_with(known_programs().join("|")));
-        }
-        format!("{in_files} || evt.Line.Src == 'journal' && ({in_journal})")
     }
 
     /// Whether only a unit is named, whose program may have any name. Parsers do not see the unit of a line.

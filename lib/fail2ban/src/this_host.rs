@@ -41,6 +41,11 @@ impl Installation for ThisHost {
         String::from_utf8_lossy(&start).lines().next().unwrap_or_default().to_owned()
     }
 
+    fn is_missing(&self, log: &Path) -> bool {
+        let fixed = log.ancestors().find(|path| !path.to_string_lossy().contains(['*', '?', '[']));
+        fixed.is_some_and(|path| matches!(path.try_exists(), Ok(false)))
+    }
+
     fn resolves(&self, name: &str) -> bool {
         std::net::ToSocketAddrs::to_socket_addrs(&(name, 0)).is_ok()
     }
@@ -55,7 +60,7 @@ impl Installation for ThisHost {
         // The ends are in local time, and daylight saving time may begin before them.
         let ends = run(Command::new("date").args(["-f", "-", "+%s"]), &ends.join("\n"))?;
         let ban = |(source, end): (&str, &str)| {
-            Ok(Ban { source: source.to_owned(), jail: jail.to_owned(), ends_at: end.parse()? })
+            Ok(Ban { source: source.to_owned(), jail: jail.to_owned(), ports: None, ends_at: end.parse()? })
         };
         sources.into_iter().zip(ends.lines()).map(ban).collect()
     }

@@ -80,6 +80,11 @@ pub(super) fn evaluate(
     measurements.retain(|it| {
         it.statement.as_ref().is_none_or(|statement| statement.balance.is_charged_by(case.record))
     });
+    // The source of a jail may go on using other services, which must not renew its block.
+    if case.record.rules.is_empty() {
+        measurements
+            .retain(|it| rulebook.packs().get(it.rule.row.kind).is_none_or(|rule| rule.ports.is_empty()));
+    }
     // A visitor who has solved the challenge goes on browsing. Only further attacks renew that block.
     if case.policy.has_challenges
         && case.record.rules.is_empty()
@@ -306,11 +311,10 @@ pub(super) fn propose(
 
 /// Returns the length of a first decision. A kind's own TTL is binding, and so is the last step of the ladder.
 fn ttl_of(leading: &Measurement, policy: &Policy) -> Duration {
-    let step = |before| policy.ladder_ttl(&[leading.rule.row.kind], before);
-    let statement = leading.statement.as_ref().filter(|_| step(0) == Some(leading.rule.ttl));
+    let statement = leading.statement.as_ref().filter(|_| !leading.rule.has_fixed_ttl);
     statement
         .map(|statement| statement.block_length().0)
-        .min(step(usize::MAX))
+        .min(policy.ladder_ttl(&[leading.rule.row.kind], usize::MAX))
         .unwrap_or_default()
         .max(leading.rule.ttl)
 }

@@ -27,7 +27,8 @@ pub(super) fn narrow(
     measurements.retain(|it| !it.rule.row.measure.is_strict() || standing < Standing::User);
     for measurement in measurements {
         let measure = measurement.rule.row.measure;
-        let own = measurement.statement.as_ref().map(|statement| statement.balance.ports);
+        // Balances and jails name their service.
+        let own = measurement.ports_to_close.take();
         let ports = own.or_else(|| attacked_ports(measure, state));
         if standing == Standing::Shared && (ports == Some(Ports::Web) || is_of_requests(measure)) {
             measurement.rule.mode = measurement.rule.mode.min(Mode::Simulate);

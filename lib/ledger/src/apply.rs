@@ -162,6 +162,7 @@ impl Ledger {
             }
             Command::NotEnrolled(_) => Ok(Outcome::Done),
             Command::Import(import) => self.import(context, import, Origin::Import, None),
+            Command::ImportAt { ports, import } => self.import(context, import, Origin::Import, Some(*ports)),
             Command::Feed(command) => self.change_feed(context, command),
             Command::Decoy(command) => self.change_decoys(context, command),
             Command::Model(command) => self.change_models(context, command),

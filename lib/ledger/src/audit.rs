@@ -178,7 +178,7 @@ impl Command {
             Self::AgentRevoke { .. } => "agent.revoke",
             Self::MembershipChanged { .. } => "membership",
             Self::NotEnrolled(_) => "enrol.refused",
-            Self::Import(_) => "import",
+            Self::Import(_) | Self::ImportAt { .. } => "import",
             Self::Forget { .. } => "forget",
             Self::Host { command, .. } => command.action(),
             Self::Access(command) => command.action(),
@@ -294,6 +294,9 @@ impl Command {
                 entries => format!("{} entries", entries.len()),
             },
             Self::Import(import) => format!("{} of {} entries", import.verb, import.entries.len()),
+            Self::ImportAt { ports, import } => {
+                format!("block of {} entries at {ports}", import.entries.len())
+            }
             Self::Host { name, command } => command.describe(name),
             Self::Forget { address } => address.to_string(),
             Self::BouncerAdd { name, .. }

@@ -295,6 +295,11 @@ pub enum Command {
     BackupFetched,
     /// Since version 6.
     Access(Box<crate::AccessCommand>),
+    /// As `Import`, with blocks that close only one service. Since version 7.
+    ImportAt {
+        ports: Ports,
+        import: Box<Import>,
+    },
     /// Adds signs that a host is compromised. Since version 6.
     Signs(Box<netguard_suspects::Report>),
     /// Marks a peer as expected for a host, or for all if that is empty. Without a reason, removes the mark. Since version 6.

@@ -2,8 +2,8 @@
 //! lines.
 //!
 //! Invariants: an invalid item of a pack is disabled and reported with its file and line, and all others run; a
-//! pack reads no files but its own; the time to judge a line is linear in its length; the memory for counting is
-//! bounded.
+//! pack reads no files but its own; the time to judge a line is linear in its length, or for a jail limited in
+//! steps; the memory for counting is bounded.
 
 mod data;
 mod document;
@@ -12,6 +12,7 @@ mod engine;
 mod event;
 mod expression;
 mod grok;
+mod jail;
 mod line;
 mod live_buckets;
 mod pack;
@@ -29,6 +30,7 @@ pub use engine::{ExplainedLine, LogRuleEngine, LogRules, SourceCounts};
 pub use event::{Alert, Event};
 pub use expression::{Expression, Scope};
 pub use grok::Patterns;
+pub use jail::{JailEntry, JailLogs, OWN_LOG, known_programs};
 pub use line::{LineInput, LogMatch, MatchScope};
 pub use pack::LogPack;
 pub use pack_fields::PackFields;

@@ -56,7 +56,20 @@ async fn a_file_is_applied_once_and_an_invalid_one_not_at_all() -> anyhow::Resul
             assert_eq!(config("diff --prune", same)?.trim(), "nothing changes");
         }
 
-        assert!(config("apply", "allowlist:\n")?.contains("nothing changes"));
+        let changed = config(
+            "apply",
+            &FILE
+                .replace("role: owner", "role: viewer")
+                .replace("name: plain,", "name: plain, reliability: 70,"),
+        )?;
+        assert!(
+            changed.contains("~ people admin\n    role: owner → viewer\n")
+                && changed.contains("~ feeds plain\n    reliability: 100 → 70\n~"),
+            "{changed}"
+        );
+
+        let kept = config("apply", "allowlist:\n")?;
+        assert!(kept.contains("nothing changes") && kept.contains("allowlist 192.0.2.77"), "{kept}");
         config("apply --prune", "allowlist:\n")?;
         let left = host.run("admin config export")?;
         assert!(!left.contains("192.0.2.77") && left.contains("edge"), "{left}");

@@ -10,6 +10,7 @@ const JAIL: &str = "[shop]
 enabled = true
 ignoreip = 192.0.2.77 office.example
 bantime = 2h
+port = http,https
 failregex = ^ refused <HOST>$
 ";
 
@@ -50,6 +51,11 @@ async fn a_jail_is_taken_over_once() -> anyhow::Result<()> {
             explained.ok().filter(|text| text.contains("fail2ban-shop/failures by 203.0.113.7"))
         })
         .await?;
+
+        let bans = format!("{from}/bans.txt");
+        fs::write(&bans, "198.51.100.7\n")?;
+        run_admin(world, host, &["import", &bans, "--ports", "web"])?;
+        assert!(run_admin(world, host, &["blocklist"])?.contains("198.51.100.7 (only web)"));
 
         let again = host.run(PROGRAM, &command)?;
         assert!(again.contains("logs: nothing changes"), "{again}");

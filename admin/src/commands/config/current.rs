@@ -12,6 +12,7 @@ use netguard_core::{
     content::{Bundle, LOG_RULES, WEB_PATTERNS},
     net::Prefix,
     policy::Labels,
+    time::format_duration,
 };
 use netguard_proto::v1;
 use std::collections::BTreeMap;
@@ -96,7 +97,8 @@ impl Current {
             }
             packs.push(Pack { name, r#type: Some(content_type), source: None, files });
         }
-        let feeds: Vec<Feed> = self.feeds.into_values().map(Feed::from).collect();
+        let feeds: Vec<Feed> =
+            self.feeds.into_values().map(|feed| Feed::from(feed).without_defaults()).collect();
         for feed in feeds.iter().filter(|feed| feed.url.is_empty()) {
             output.remark(&format!("the feed {} is an upload, or its URL may contain a key: for another fleet, add `file`, `url` or `url_file`", feed.name));
         }
@@ -162,9 +164,7 @@ impl From<v1::Feed> for Feed {
             secret: settings.secret.filter(|name| !name.is_empty()),
             provider: settings.provider,
             format: settings.format,
-            every: settings.every_seconds.map(|seconds| {
-                if seconds % 60 == 0 { format!("{}m", seconds / 60) } else { format!("{seconds}s") }
-            }),
+            every: settings.every_seconds.map(format_duration),
             confidence: settings.confidence,
             reliability: settings.reliability,
             action: settings.action,

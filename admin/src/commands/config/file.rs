@@ -1,5 +1,6 @@
 //! The file that declares a fleet. Comments on its fields are the descriptions in its JSON Schema.
 
+use super::short_forms::{self, NameOr};
 use crate::{Failure, commands::import::read_up_to};
 use netguard_client::yaml;
 use netguard_core::policy::{Labels, Policy};
@@ -22,10 +23,12 @@ pub(super) struct FleetFile {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) policy: Option<Policy>,
     /// The addresses that are never blocked. Entries with an end are not managed here.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "short_forms::list")]
+    #[schemars(with = "Option<Vec<NameOr<Allowed>>>")]
     pub(super) allowlist: Option<Vec<Allowed>>,
     /// Lists of addresses and names that others know to be bad.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "short_forms::list")]
+    #[schemars(with = "Option<Vec<NameOr<Feed>>>")]
     pub(super) feeds: Option<Vec<Feed>>,
     /// Rule packs for sensors.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -233,5 +236,43 @@ mod tests {
             std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/fleet.yaml"));
         let source = Source::read(file).unwrap();
         assert_eq!(serde_norway::to_string(&source.parse().unwrap()).unwrap(), source.text);
+    }
+
+    fn read(text: &str) -> Result<String, String> {
+        let parsed = Source { path: "fleet.yaml".into(), text: text.to_owned() }
+            .parse()
+            .map_err(|why| why.to_string())?;
+        Ok(serde_norway::to_string(&parsed).unwrap())
+    }
+
+    #[test]
+    fn short_forms_mean_the_same_as_long_ones() {
+        let short = read(
+            "{allowlist: [192.0.2.77], feeds: spamhaus-drop, policy: {ttl_ladder_seconds: [10m, 1h30m]}}",
+        );
+        let long = read(
+            "{allowlist: [prefix: 192.0.2.77], feeds: [name: spamhaus-drop], policy: {ttl_ladder_seconds: [600, 5400]}}",
+        );
+        assert_eq!(short.unwrap(), long.unwrap());
+        for mistake in
+            ["allowlist:\n- prefx: a", "policy:\n  act_score: 1m", "policy:\n  max_ttl_seconds: 1M"]
+        {
+            assert!(read(mistake).unwrap_err().starts_with("fleet.yaml:2:"), "{mistake}");
+        }
+    }
+
+    #[test]
+    fn an_export_leaves_out_the_defaults_of_the_policy_and_nothing_else() {
+        let export = |text: &str| {
+            let parsed = Source { path: PathBuf::new(), text: text.to_owned() }.parse().unwrap();
+            serde_norway::to_string(&super::super::defaults::shortened(&parsed).unwrap()).unwrap()
+        };
+        assert_eq!(
+            export("policy: {act_score: 80, canary: {percent: 50}}"),
+            "policy:\n  mode: simulate\n  canary:\n    percent: 50\n"
+        );
+        let whole = include_str!("../../../tests/fixtures/0.4.0/fleet.yaml");
+        assert_eq!(read(&export(whole)).unwrap(), whole);
+        assert!(!export(whole).contains(": null"));
     }
 }

@@ -2,6 +2,7 @@
 
 use super::{
     current::Current,
+    fields::{Fields, compare},
     file::{Allowed, Bouncer, Feed, FleetFile, Pack, Person, Source},
 };
 use crate::{
@@ -18,6 +19,7 @@ use netguard_core::{
 };
 use netguard_proto::v1::{self, FeedChange, preview_request::Change};
 use serde::Serialize;
+use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
@@ -77,10 +79,8 @@ impl From<Change> for Operation {
 type Planned = Result<Option<Operation>, Failure>;
 
 /// An entry of a list in the file.
-trait Entry: Sized {
+trait Entry: Fields + Sized {
     const SECTION: &str;
-    /// The form in which the cluster lists it.
-    type Known;
     fn name(&self) -> String;
     fn plan(self, known: Option<&Self::Known>, source: &Source) -> Planned;
     fn removal(name: String) -> Change;
@@ -129,8 +129,12 @@ fn section<E: Entry>(
             return Err(source.fault(&place, format!("{name} is listed twice")));
         }
         let action = if known.contains_key(&name) { Action::Change } else { Action::Add };
+        let details = known.get(&name).map(|known| entry.changes(known)).unwrap_or_default();
         let planned = entry.plan(known.get(&name), source).map_err(|why| source.fault(&place, why))?;
-        steps.extend(planned.map(|operation| Step::new(action, E::SECTION, &name, &place, operation)));
+        steps.extend(
+            planned
+                .map(|operation| Step { details, ..Step::new(action, E::SECTION, &name, &place, operation) }),
+        );
     }
     let undeclared = known.keys().filter(|name| !names.contains(*name));
     steps.extend(
@@ -166,8 +170,12 @@ fn labels(wanted: &BTreeMap<String, Labels>, known: &BTreeMap<String, Labels>) -
         )
     };
     let set = wanted.iter().filter(|(label, value)| known.get(label) != Some(value));
-    let set = set.map(|(label, value)| {
-        step(if known.contains_key(label) { Action::Change } else { Action::Add }, label, value)
+    let set = set.map(|(label, value)| match known.get(label) {
+        Some(old) => Step {
+            details: compare(&json!({ &label.1: old }), &json!({ &label.1: value })),
+            ..step(Action::Change, label, value)
+        },
+        None => step(Action::Add, label, value),
     });
     set.chain(
         known.keys().filter(|label| !wanted.contains_key(label)).map(|label| step(Action::Remove, label, "")),
@@ -181,7 +189,6 @@ fn require(holds: bool, otherwise: &str) -> Result<(), Failure> {
 
 impl Entry for Allowed {
     const SECTION: &str = "allowlist";
-    type Known = String;
 
     fn name(&self) -> String {
         self.prefix.parse::<Prefix>().map_or_else(
@@ -205,7 +212,6 @@ impl Entry for Allowed {
 
 impl Entry for Feed {
     const SECTION: &str = "feeds";
-    type Known = v1::Feed;
 
     fn name(&self) -> String {
         self.name.clone()
@@ -279,7 +285,6 @@ impl Entry for Feed {
 
 impl Entry for Pack {
     const SECTION: &str = "packs";
-    type Known = (String, Vec<u8>);
 
     fn name(&self) -> String {
         self.name.clone()
@@ -314,7 +319,6 @@ impl Entry for Pack {
 
 impl Entry for Person {
     const SECTION: &str = "people";
-    type Known = v1::Person;
 
     fn name(&self) -> String {
         self.name.to_lowercase()
@@ -348,7 +352,6 @@ impl Entry for Person {
 
 impl Entry for Bouncer {
     const SECTION: &str = "bouncers";
-    type Known = v1::Bouncer;
 
     fn name(&self) -> String {
         self.name.clone()

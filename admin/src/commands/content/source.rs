@@ -16,10 +16,11 @@ use std::{
 const MAX_DEPTH: usize = 16;
 /// Keys that only packs of web patterns have, and those of parsers, scenarios and Sigma rules.
 const WEB_KEYS: [&str; 2] = ["patterns", "rules"];
-const LOG_KEYS: [&str; 9] = [
+const LOG_KEYS: [&str; 10] = [
     "collections",
     "correlation",
     "detection",
+    "failregex",
     "filter",
     "grok",
     "nodes",

@@ -119,13 +119,17 @@ fn block_verb(verb: i32) -> Result<Verb, ServiceError> {
     if verb == 0 { Ok(Verb::Block) } else { Ok(convert::verb(verb)?) }
 }
 
+fn parse_ports(text: &str) -> Result<Option<Ports>, ServiceError> {
+    let ports = (!text.is_empty()).then(|| text.parse::<Ports>());
+    ports.transpose().map_err(|error| ServiceError::invalid(error.to_string()))
+}
+
 impl TryFrom<v1::BlockRequest> for Block {
     type Error = ServiceError;
 
     fn try_from(request: v1::BlockRequest) -> Result<Self, ServiceError> {
-        let ports = (!request.ports.is_empty()).then(|| request.ports.parse::<Ports>());
         Ok(Self {
-            ports: ports.transpose().map_err(|error| ServiceError::invalid(error.to_string()))?,
+            ports: parse_ports(&request.ports)?,
             prefix: parse_prefix(&request.prefix)?,
             verb: block_verb(request.verb)?,
             ttl_seconds: seconds(request.ttl_seconds),
@@ -220,6 +224,7 @@ impl TryFrom<v1::ImportRequest> for BlocklistImport {
         };
         Ok(Self {
             verb: block_verb(request.verb)?,
+            ports: parse_ports(&request.ports)?,
             kind,
             ttl_seconds: seconds(request.ttl_seconds),
             reason: request.reason,

@@ -90,6 +90,7 @@ pub(super) fn evicted(command: &Command, changes: &[Change]) -> Vec<Event> {
                 | Command::AdminBlock { .. }
                 | Command::AdminBlockAt { .. }
                 | Command::Import(_)
+                | Command::ImportAt { .. }
         )
     {
         return Vec::new();

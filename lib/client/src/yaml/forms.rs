@@ -4,6 +4,7 @@ use super::{
     mismatch::Mismatch,
     tree::{Content, Node},
 };
+use crate::duration::parse_seconds;
 use serde::de::{
     DeserializeSeed, Deserializer, Error as _, IntoDeserializer, MapAccess, SeqAccess, Unexpected, Visitor,
     value::{MapAccessDeserializer, MapDeserializer},
@@ -30,11 +31,13 @@ pub(super) struct Reader<'a> {
     taken: Names,
     /// The section that has this value, and the keys that its type reads.
     parent: Option<(&'a Node, Names)>,
+    /// The key of this value, or of its list.
+    key: &'a str,
 }
 
 impl<'a> Reader<'a> {
     pub(super) const fn new(node: &'a Node) -> Self {
-        Self { node, taken: &[], parent: None }
+        Self { node, taken: &[], parent: None, key: "" }
     }
 
     fn read<'de, S: DeserializeSeed<'de>>(self, seed: S) -> Result<S::Value, Mismatch> {
@@ -67,6 +70,11 @@ impl<'a> Reader<'a> {
             Content::Scalar(Value::Number(number), _) if !number.is_f64() => number.to_string(),
             _ => self.text()?.trim().replace('_', ""),
         };
+        if self.key.ends_with("_seconds")
+            && let Ok(seconds) = parse_seconds(&digits)
+        {
+            return seconds.to_string().parse().ok();
+        }
         // Ansible reads `010` as eight, and people as ten.
         let is_ambiguous =
             matches!(digits.trim_start_matches(['+', '-']).as_bytes(), [b'0', b'0'..=b'9', ..]);
@@ -83,7 +91,7 @@ impl<'a> Reader<'a> {
             }
             _ => slice::from_ref(self.node),
         };
-        Ok(Items(items.iter()))
+        Ok(Items(items.iter(), self.key))
     }
 
     fn entries(self, fields: Names) -> Result<Entries<'a>, Mismatch> {
@@ -96,7 +104,7 @@ impl<'a> Reader<'a> {
                 return Err(self.expected(&format!("a section with settings, such as `{key}: …`")));
             }
         };
-        Ok(Entries { section: self, fields, rest: entries.iter(), value: self.node })
+        Ok(Entries { section: self, fields, rest: entries.iter(), key: "", value: self.node })
     }
 
     /// Returns the variant that the text means, or else the text.
@@ -209,7 +217,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         names: Names,
         visitor: V,
     ) -> Result<V::Value, Mismatch> {
-        let rest = self.parent.map_or(self, |(node, taken)| Self { node, taken, parent: None });
+        let rest = self.parent.map_or(self, |(node, taken)| Self { taken, ..Self::new(node) });
         let variant = MapDeserializer::<_, Mismatch>::new(iter::once((self.variant(names)?, rest)));
         visitor.visit_enum(MapAccessDeserializer::new(variant))
     }
@@ -237,13 +245,13 @@ impl IntoDeserializer<'_, Mismatch> for Reader<'_> {
     }
 }
 
-struct Items<'a>(slice::Iter<'a, Node>);
+struct Items<'a>(slice::Iter<'a, Node>, &'a str);
 
 impl<'de> SeqAccess<'de> for Items<'_> {
     type Error = Mismatch;
 
     fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, Mismatch> {
-        self.0.next().map(|item| Reader::new(item).read(seed)).transpose()
+        self.0.next().map(|item| Reader { key: self.1, ..Reader::new(item) }.read(seed)).transpose()
     }
 }
 
@@ -251,7 +259,8 @@ struct Entries<'a> {
     section: Reader<'a>,
     fields: Names,
     rest: slice::Iter<'a, (Node, Node)>,
-    /// The value of the last key.
+    /// The last key, and its value.
+    key: &'a str,
     value: &'a Node,
 }
 
@@ -262,6 +271,7 @@ impl<'de> MapAccess<'de> for Entries<'_> {
         for (key, value) in self.rest.by_ref() {
             let key = Reader::new(key);
             if !key.text().is_some_and(|key| self.section.taken.contains(&key)) {
+                self.key = key.text().unwrap_or_default();
                 self.value = value;
                 return key.read(seed).map(Some);
             }
@@ -270,6 +280,7 @@ impl<'de> MapAccess<'de> for Entries<'_> {
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, Mismatch> {
-        Reader { parent: Some((self.section.node, self.fields)), ..Reader::new(self.value) }.read(seed)
+        Reader { parent: Some((self.section.node, self.fields)), key: self.key, ..Reader::new(self.value) }
+            .read(seed)
     }
 }

@@ -102,6 +102,7 @@ impl Policy {
             // The second in which the window begins is counted in full, so a window has up to one more.
             let threshold = limit?.saturating_mul(unit * (WINDOW_SECONDS + 1));
             (mode > Mode::Off).then_some(Rule {
+                has_fixed_ttl: false,
                 row: row.into(),
                 mode,
                 threshold,

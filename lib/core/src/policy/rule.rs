@@ -43,6 +43,8 @@ pub struct Rule {
     /// The most severe verb to which the rule may lead.
     pub max_verb: Verb,
     pub ttl: Duration,
+    /// Whether the operator has set that length, so that no evidence extends it.
+    pub has_fixed_ttl: bool,
 }
 
 impl Rule {
@@ -96,7 +98,8 @@ impl Policy {
         };
         let half_life = settings.half_life_seconds.unwrap_or(self.half_life_seconds);
         let first_step = self.ttl_ladder_seconds.first().copied().unwrap_or(1);
-        let ttl = Duration::from_secs(settings.ttl_seconds.or(row.ttl_seconds).unwrap_or(first_step));
+        let least = row.ttl_seconds.unwrap_or(first_step).max(settings.min_ttl_seconds.unwrap_or_default());
+        let ttl = Duration::from_secs(settings.ttl_seconds.unwrap_or(least));
         let mut traits = RuleTraits::from(row);
         if row.kind == Kind::WebScan && !row.measure.is_report_only() {
             // Otherwise a stronger kind that only reports would keep the scanner from being blocked.
@@ -113,6 +116,7 @@ impl Policy {
             half_life: Duration::from_secs(u64::from(half_life.max(1))),
             max_verb: settings.verb.unwrap_or(Verb::Block),
             ttl: ttl.min(self.max_ttl()),
+            has_fixed_ttl: settings.ttl_seconds.is_some(),
         })
     }
 
@@ -128,6 +132,7 @@ impl Policy {
             half_life_seconds: over.half_life_seconds.or(own.half_life_seconds),
             verb: over.verb.or(own.verb),
             ttl_seconds: over.ttl_seconds.or(own.ttl_seconds),
+            min_ttl_seconds: over.min_ttl_seconds.or(own.min_ttl_seconds),
         }
     }
 

@@ -207,6 +207,9 @@ pub struct KindSettings {
     pub verb: Option<Verb>,
     /// How long decisions of this kind last, in seconds. Replaces the ladder.
     pub ttl_seconds: Option<u64>,
+    /// How long they last at least, in seconds. Longer steps of the ladder still apply. `ttl_seconds` takes precedence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub min_ttl_seconds: Option<u64>,
 }
 
 impl Default for Policy {
@@ -443,6 +446,11 @@ pub(super) fn validate_kinds(
                     verb <= severest && (verb == Verb::Shield) == (severest == Verb::Shield)
                 }),
                 "a milder verb than the kind's own in docs/reference/detection.md",
+            ),
+            (
+                "min_ttl_seconds",
+                settings.min_ttl_seconds.is_none_or(|v| (1..=max_ttl).contains(&v)),
+                "1 to max_ttl_seconds",
             ),
             (
                 "ttl_seconds",

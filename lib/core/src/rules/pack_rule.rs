@@ -2,7 +2,7 @@
 
 use super::{BucketSettings, PackError};
 use crate::{
-    decision::{Proof, Verb},
+    decision::{Ports, Proof, Verb},
     kind::{Kind, RuleId},
     policy::{Family, KindRow, Measure},
 };
@@ -67,6 +67,9 @@ pub struct PackRule {
     /// Which built-in kinds detect the same behaviour. Of one family only the strongest kind counts.
     #[serde(default)]
     pub family: Family,
+    /// For a jail: the services of which a block closes one. If there are none, it can close all ports.
+    #[serde(skip)]
+    pub ports: Vec<Ports>,
 }
 
 /// The type of subject that a rule judges.
@@ -103,6 +106,7 @@ impl Default for PackRule {
             report_only: false,
             subject: RuleSubject::default(),
             family: Family::default(),
+            ports: Vec::new(),
         }
     }
 }

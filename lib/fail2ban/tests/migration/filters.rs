@@ -52,3 +52,30 @@ c x at @;c x at y at @;d XY @:1;d xx @:1;d z @:;e "x" @;e x @;f 1@;g ax @;h ]%{&
         "{comparison:#?}"
     );
 }
+
+#[test]
+fn the_filters_of_applications_find_what_fail2ban_finds() {
+    if !has_programs(&["fail2ban-regex"]) {
+        return;
+    }
+    let settings = tempfile::tempdir().unwrap();
+    fs::create_dir(settings.path().join("filter.d")).unwrap();
+    for section in include_str!("applications.txt").split("\n== ").skip(1) {
+        let (name, rest) = section.split_once('\n').unwrap();
+        let (lines, options): (Vec<_>, Vec<_>) = rest.lines().partition(|line| line.starts_with(['+', '-']));
+        fs::write(
+            settings.path().join(format!("filter.d/{name}.conf")),
+            format!("[Definition]\n{}\n", options.join("\n")),
+        )
+        .unwrap();
+        let log: String = lines.iter().flat_map(|line| [&line[2..], "\n"]).collect();
+        let log = ["192.0.2.7", "2001:db8::7"].map(|client| log.replace('@', client)).concat();
+
+        let mut comparison = Comparison::default();
+        comparison.add(settings.path(), name, &log).unwrap();
+
+        let failures = 2 * lines.iter().filter(|line| line.starts_with('+')).count();
+        let found = (comparison.found_lines, comparison.expected_lines, comparison.wrong.len());
+        assert_eq!(found, (failures, failures, 0), "{name}: {comparison:#?}");
+    }
+}

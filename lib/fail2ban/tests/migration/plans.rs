@@ -1,7 +1,7 @@
 //! Plans for installations in memory.
 
 use netguard_fail2ban::{
-    Ban, Cluster, Installation, Plan,
+    Ban, Cluster, Installation, Pack, Plan,
     comparison::{engine, sources_in},
     plan,
 };
@@ -40,12 +40,16 @@ impl Installation for InMemory {
         String::new()
     }
 
+    fn is_missing(&self, log: &Path) -> bool {
+        log.starts_with("/gone")
+    }
+
     fn resolves(&self, name: &str) -> bool {
         name == "home.example"
     }
 
     fn bans(&self, jail: &str) -> anyhow::Result<Vec<Ban>> {
-        Ok(vec![Ban { source: "203.0.113.5".into(), jail: jail.into(), ends_at: 1_000 }])
+        Ok(vec![Ban { source: "203.0.113.5".into(), jail: jail.into(), ports: None, ends_at: 1_000 }])
     }
 }
 
@@ -118,20 +122,77 @@ fn a_built_in_jail_gets_a_pack_only_for_added_patterns() {
 }
 
 #[test]
-fn ban_times_become_the_ladder() {
-    for (settings, ladder) in [
-        ("bantime = 10m", json!(null)),
-        ("bantime = -1", json!([2_592_000])),
-        ("bantime = 2*60\nbantime.increment = true\nbantime.maxtime = 5m", json!([120, 240, 300])),
-        ("bantime.increment = true\nbantime.multipliers = 1 5 30", json!([600, 3_000, 18_000])),
-        ("[recidive]\nenabled = true\nbantime = 1w", json!([600, 600, 604_800])),
+fn a_ban_time_applies_only_to_what_replaces_its_jail() {
+    const FIXED: &str = "kinds.fail2ban-shop/failures.ttl_seconds";
+    const LEAST: &str = "kinds.fail2ban-shop/failures.min_ttl_seconds";
+    const SSHD: &str = "[sshd]\nenabled = true\nbantime = 1h";
+    for (local, policy) in [
+        ("[DEFAULT]\nbantime = -1", json!({ FIXED: 2_592_000 })),
+        ("[DEFAULT]\nbantime = 20*60\nbantime.increment = true", json!({ LEAST: 1_200 })),
+        ("[recidive]\nenabled = true\nbantime = 1w", json!({ LEAST: 600 })),
+        ("[sshd]\nenabled = true", json!({ FIXED: 600 })),
+        (SSHD, json!({ FIXED: 600, "kinds.brute_force.min_ttl_seconds": 3_600 })),
     ] {
-        assert_eq!(
-            json!(planned(&format!("[DEFAULT]\n{settings}")).policy.get("ttl_ladder_seconds")),
-            ladder,
-            "{settings}"
-        );
+        assert_eq!(json!(planned(local).policy), policy, "{local}");
     }
+    assert!(planned("[DEFAULT]\nbantime = -1").to_string().contains("ttl_seconds = 30d"));
+
+    let policy = json!({ "policy": { "kinds": { "brute_force": { "min_ttl_seconds": 900 } } } });
+    let second_host =
+        plan(&with(&[("jail.local", SSHD)]), &Cluster { policy, ..Cluster::default() }).unwrap();
+    assert_eq!(json!(second_host.policy), json!({ FIXED: 600 }));
+    assert!(second_host.to_string().contains("begin at 15m"));
+}
+
+#[test]
+fn rules_and_current_bans_keep_the_ports_of_their_jail() {
+    for (options, expected) in [
+        ("port = http,https", "web"),
+        ("port = 80, 8081:8082,imaps", "web mail 8081 8082"),
+        ("port = 0:65535", ""),
+        ("port = http\nbanaction = nftables[type=allports]", ""),
+        ("port = ssh\naction = iptables-multiport[name=router, port=\"http,https\"]", "web"),
+    ] {
+        let plan = planned(&format!("[shop]\n{options}"));
+        let pack = plan.packs[0].compile().unwrap();
+        let (_, rule) = pack.rules().unwrap().rules().next().unwrap();
+        assert_eq!(
+            Vec::from_iter(rule.ports.iter().map(ToString::to_string)).join(" "),
+            expected,
+            "{options}"
+        );
+        assert_eq!(plan.shell_commands().concat().matches("--ports").count(), rule.ports.len(), "{options}");
+    }
+}
+
+#[test]
+fn a_missing_log_stands_for_the_journal_and_a_file_for_its_addresses() {
+    let local = "[shop]\nbackend = auto\nlogpath = /gone/a.log\njournalmatch = _SYSTEMD_UNIT=shop.service\nignoreip = file:/etc/ours";
+    let files = with(&[
+        ("jail.local", local),
+        ("/etc/ours", "\u{feff}# offices\r\n192.0.2.1, 192.0.2.2 # 192.0.2.3\r\n"),
+    ]);
+    let plan = plan(&files, &Cluster::default()).unwrap();
+    assert_eq!((plan.log_files.len(), plan.log_units.len(), plan.allowlist.len()), (0, 1, 2));
+}
+
+#[test]
+fn a_search_that_would_not_end_blames_nobody() {
+    let plan = planned("[shop]\nignoreregex = ^ (a|aa)+\\1(?!b)c");
+    let after = |letters| matches(&plan, "/srv/a.log", &format!("{} c refused", "a".repeat(letters)));
+    assert_eq!([after(5), after(200)], [1, 0]);
+}
+
+#[test]
+fn a_pack_of_0_4_0_counts_beside_a_new_one() {
+    let mut plan = planned("");
+    let directory = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/fail2ban-old"));
+    let files =
+        ["parsers/s01-parse/filter.yaml", "parsers/s02-all-jails/filter.yaml", "scenarios/failures.yaml"];
+    let files =
+        files.map(|file| (file.to_owned(), std::fs::read_to_string(directory.join(file)).unwrap())).into();
+    plan.packs.push(Pack { name: "fail2ban-old".into(), files, ..plan.packs[0].clone() });
+    assert_eq!(["refused", "accepted"].map(|text| matches(&plan, "/srv/a.log", text)), [2, 0]);
 }
 
 #[test]
@@ -160,9 +221,12 @@ fn faults_are_named() {
         (&format!("[shop]\n{bomb}a9 =\nfailregex = %(a0)s"), "too much text"),
         (&format!("[shop]\nfailregex = {}", "(".repeat(999)), "nested"),
         ("[shop]\nfailregex = (a{999}){999}<HOST>", "too large"),
-        ("[shop]\nfailregex = (?<=a)<HOST>", "lookbehind"),
+        ("[shop]\nfailregex = (?x)<HOST>", "a flag other than"),
+        ("[shop]\nignoreip = file:/none", "file:/none: it is missing"),
+        ("[shop]\nport = 1:999", "close all ports"),
         ("[shop]\nfilter = gone", "filter.d/gone.conf is missing"),
         ("[shop]\naction = nftables[blocktype=\"accept\"]", "admits sources"),
+        ("[shop]\naction = sendmail-whois[name=shop]", "only notify"),
         ("[shop]\nbantime = soon", "no number or duration"),
     ] {
         let result = plan(&with(&[("jail.local", local)]), &Cluster::default());

@@ -19,6 +19,7 @@ pub(crate) fn measure_balances(
             sensors: found.reporters(view, EvidenceFilter::Anything),
             is_proven: true,
             first_packet: statement.first_at().unwrap_or(now),
+            ports_to_close: Some(statement.balance.ports),
             statement: Some(Box::new(statement)),
             ..Measurement::new(rule, rule.threshold, rule.window, found)
         }

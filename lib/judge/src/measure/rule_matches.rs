@@ -11,6 +11,7 @@ use crate::{
     window::SubjectWindows,
 };
 use netguard_core::{
+    decision::Ports,
     kind::KindSet,
     logs::LeakyBucket,
     policy::{Measure, Rule},
@@ -50,7 +51,10 @@ pub(crate) fn measure_rule_matches(
             }
             None => measure(&rule, rule_key, subject, &view, &mut windows)?,
         };
-        Some(Measurement { unit: rulebook.unit_of(rule_key), ..measurement })
+        let ports = &rulebook.packs().find(rule_key)?.ports;
+        let attacked = state.rare().attacked.map(|service| Ports::around(service.port));
+        let ports_to_close = attacked.filter(|attacked| ports.contains(attacked)).or(ports.first().copied());
+        Some(Measurement { ports_to_close, unit: rulebook.unit_of(rule_key), ..measurement })
     });
     measured.collect()
 }

@@ -2,6 +2,7 @@
 
 use super::*;
 use netguard_core::{
+    decision::Ports::{Mail, Web},
     evidence::LogSummary,
     logs::{BucketLevel, LeakyBucket},
     policy::{Family, KindSettings},
@@ -221,4 +222,29 @@ fn an_endless_attack_takes_bounded_memory() {
     fixture.advance(Duration::from_secs(30 * 3600));
     fixture.judge.tick(fixture.now);
     assert_eq!((fixture.judge.len(), fixture.judge.bytes()), (0, 0));
+}
+
+#[test]
+fn the_rule_of_a_jail_closes_only_one_of_its_services() {
+    for (ports, attacked, closed) in
+        [(vec![], 22, None), (vec![Web, Mail], 993, Some(Mail)), (vec![Web], 22, Some(Web))]
+    {
+        let mut test = judge_with(PackRule { ports, ..ssh_bf(0, 10) });
+        let now = test.now;
+        let failure = |record: &mut EvidenceRecord| {
+            record.add_rule_match_at(RULE, true, None, now);
+            record.add_attacked(Protocol::TCP, attacked);
+        };
+        assert_eq!(test.observe("host", failure, SCANNER)[0].target.ports(), closed);
+    }
+}
+
+#[test]
+fn only_a_further_failure_renews_the_block_of_a_jail() {
+    let mut test = judge_with(PackRule { ports: vec![Web], ttl_seconds: Some(40), ..ssh_bf(1, 300) });
+    test.now = at(0);
+    assert_eq!(test.observe_record("web-1", &matches(1, [(at(0), 0); 2])).len(), 1);
+    test.now = at(30);
+    assert_eq!(test.observe("web-1", |record| record.counters.add(Fact::LoggedLogin, 1), SCANNER), []);
+    assert_eq!(test.observe_record("web-1", &matches(1, [(at(30), 0)])).len(), 1);
 }

@@ -134,6 +134,8 @@ fn strictness_and_the_settings_of_a_kind_move_the_limit() {
         ("strictness: strict", Some((3, 2_880))),
         ("strictness: gentle", Some((8, 10_080))),
         ("kinds: {brute_force: {threshold: 12, ttl_seconds: 90}}", Some((8, 90))),
+        ("kinds: {brute_force: {min_ttl_seconds: 2h}}", Some((4, 7_200))),
+        ("kinds: {brute_force: {min_ttl_seconds: 1h}}", Some((4, 4_320))),
         ("ttl_ladder_seconds: [60, 300]", Some((4, 300))),
         ("strict_thresholds: 'off'", Some((12, 600))),
         ("kinds: {brute_force: {mode: simulate}}", None),

@@ -1,6 +1,7 @@
 //! Runs the parsers and rules of all packs on lines.
 
 mod index;
+mod jails;
 mod programs;
 mod sample;
 mod whitelists;
@@ -34,6 +35,8 @@ const TEXT_COPIES: usize = 3;
 #[derive(Debug)]
 pub struct LogRules {
     parsers: Parsers,
+    /// Their last stages, whose whitelists apply to jails too.
+    enrichers: Parsers,
     /// For each pack, its parsers that accept only the lines of certain programs.
     program_parsers: Vec<(String, Vec<Arc<Parser>>)>,
     whitelists: Whitelists,
@@ -130,6 +133,7 @@ impl LogRules {
         let digests = ValueDigests::new(cluster);
         let sigma = SigmaRules::new(packs.iter().map(|pack| &pack.sigma))?.with_digests(digests.clone());
         Ok(Self {
+            enrichers: Parsers::enriching(parsers.clone()),
             parsers: Parsers::new(parsers),
             program_parsers: packs
                 .iter()
@@ -214,18 +218,23 @@ impl LogRuleEngine {
             return;
         }
         sigma.on_line(line, event.source(), matches);
-        if !is_parsed {
+        let failures = rules.failures_of_jails(line, &event, &mut counting.parsing);
+        if !is_parsed && failures.is_empty() {
             return;
         }
         let event_bytes = EVENT_BYTES + TEXT_COPIES * line.text.len();
         let mut found = Found { matches, overflows: Vec::new(), event_bytes, needs_source: false };
-        for number in rules.index.of_line(event.meta("log_type")) {
+        for number in if is_parsed { rules.index.of_line(event.meta("log_type")) } else { &[] } {
             counting.count(rules, *number, &event, &mut found);
         }
         if found.needs_source && event.source().is_some() {
             counting.sources = SourceCounts { has_source: true, sourceless_lines: 0 };
         } else if found.needs_source {
             counting.sources.sourceless_lines += 1;
+        }
+        for (number, failure) in &failures {
+            counting.count(rules, *number, failure, &mut found);
+            counting.sources = SourceCounts { has_source: true, sourceless_lines: 0 };
         }
         for _ in 0..MAX_REPROCESSED {
             for overflow in std::mem::take(&mut found.overflows) {
@@ -261,6 +270,10 @@ impl LogRuleEngine {
             if !scenarios.contains(&scenario.name) {
                 scenarios.push(scenario.name.clone());
             }
+        }
+        for (number, failure) in rules.failures_of_jails(line, &event, &mut counting.parsing) {
+            scenarios.extend(rules.scenarios.get(number as usize).map(|jail| jail.rule.name().to_owned()));
+            event = failure;
         }
         ExplainedLine { parsers, scenarios, event }
     }

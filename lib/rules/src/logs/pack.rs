@@ -3,7 +3,8 @@
 mod layout;
 
 use super::{
-    DataFiles, Document, ItemError, MatchScope, PackFields, Parser, Patterns, Problem, decode, documents,
+    DataFiles, Document, ItemError, JailEntry, MatchScope, PackFields, Parser, Patterns, Problem, decode,
+    documents,
     scenario::{Scenario, ScenarioEntry},
 };
 use crate::{
@@ -87,7 +88,9 @@ impl LogPack {
                     let (data, _) = data.named_by(document);
                     let scenario = Scenario::compile(&entry, (rule, is_ordinary), scope, &data);
                     let scenario = scenario.map_err(|error| document.problem(&error))?;
-                    fields.add_scenario(document, &scenario);
+                    if scenario.jail.is_none() {
+                        fields.add_scenario(document, &scenario);
+                    }
                     scenarios.push(scenario);
                 }
             }
@@ -248,8 +251,17 @@ fn read_item<'a>(
     match section.item(document) {
         Item::Parser(stage) => Ok(Some(ReadItem::Parser(stage))),
         Item::Postoverflow(stage) => Ok(Some(ReadItem::Postoverflow(stage))),
-        Item::Scenario => {
-            let entry: Box<ScenarioEntry> = document.read()?;
+        item @ (Item::Scenario | Item::Jail) => {
+            let entry: Box<ScenarioEntry> = if item == Item::Jail {
+                Box::new(
+                    document
+                        .read::<JailEntry>()?
+                        .into_scenario()
+                        .map_err(|error| document.problem(&error))?,
+                )
+            } else {
+                document.read()?
+            };
             let id = unique_name(entry.name(), names);
             let (rule, scope) = entry.rule(pack, &id).map_err(|error| document.problem(&error))?;
             let invalid = |_| document.problem(&ItemError::new("name", "the name is too long"));

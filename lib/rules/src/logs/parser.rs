@@ -30,7 +30,7 @@ use std::{
 
 /// From this stage on, parsers only add to lines whose fields are already known.
 const FIRST_ENRICHING_STAGE: &str = "s02";
-/// The stage in which each converted jail sees a line. Parsers of other packs need no `next_stage` because of it.
+/// The stage in which each jail that 0.4.0 has converted sees a line. Parsers of other packs need no `next_stage` because of it.
 const JAILS_STAGE: &str = "s02-all-jails";
 /// Most programs for which the selected parsers are remembered.
 const MAX_PROGRAMS: usize = 256;
@@ -143,6 +143,11 @@ impl Parsers {
                 .hash(&mut names);
         }
         Self { id: names.finish(), stages }
+    }
+
+    /// Keeps only the stages that add to lines whose fields are known.
+    pub(super) fn enriching(mut stages: BTreeMap<String, Vec<Arc<Parser>>>) -> Self {
+        Self::new(stages.split_off(FIRST_ENRICHING_STAGE))
     }
 
     /// Runs the parsers. Returns whether the event passed all stages, and no whitelist excludes it.

@@ -4,10 +4,10 @@ mod entry;
 
 pub(super) use entry::ScenarioEntry;
 
-use super::{DataFiles, Expression, ItemError, MatchScope};
+use super::{DataFiles, Expression, ItemError, MatchScope, jail::Jail};
 use entry::Counting;
 use netguard_core::{kind::RuleId, logs::LeakyBucket, rules::BucketSettings};
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 /// Most events that a bucket stores. The conditions of `CrowdSec`'s hub read the last four.
 const MAX_REMEMBERED: usize = 100;
@@ -21,6 +21,8 @@ pub(super) struct Scenario {
     /// The name that its author chose, such as `crowdsecurity/ssh-bf`.
     pub(super) name: String,
     pub(super) filter: Expression,
+    /// Finds its lines in place of the parsers.
+    pub(super) jail: Option<Arc<Jail>>,
     /// The value by which events are grouped. Without one, all events share a bucket.
     pub(super) group_by: Option<Expression>,
     /// Whether the events of each source are counted by themselves.
@@ -84,6 +86,7 @@ impl Scenario {
             rule,
             name: entry.name.clone(),
             filter: Expression::compile_condition(&entry.filter, data)?,
+            jail: entry.jail.as_ref().map(Jail::compile).transpose()?.map(Arc::new),
             group_by,
             separates_sources: names_source || entry.counting == Counting::Trigger,
             distinct: value(&entry.distinct)?,

@@ -55,6 +55,7 @@ stored! {
         verb: Option<Verb>,
         ttl_seconds: Option<u64>,
     }
+    without { min_ttl_seconds = None::<u64> }
 }
 
 stored! {

@@ -107,6 +107,7 @@ stored! {
         Expect { host: String, peer: String, reason: Option<String> },
         Access(command: Box<super::AccessCommand>),
     }
+    without { ImportAt }
 }
 
 stored! { pub enum BouncerScope for ledger::BouncerScope { EveryBlock, AllPorts, Closing(ports: Ports) } }

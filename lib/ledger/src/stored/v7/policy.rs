@@ -1,12 +1,12 @@
-//! The policy with its strictness.
+//! The policy with its strictness, and with a least length for the decisions of a kind.
 
 use crate::{
     self as ledger,
     stored::{
         Map,
-        v3::{CanarySettings, KindSettings, Mode, Suppression, Timestamp},
+        v3::{CanarySettings, Limits, Mode, Prefix, Suppression, Timestamp, Verb},
         v5::ModelSettings,
-        v6::{AccessRule, HostGroup, Site, Trusted},
+        v6::{AccessRule, Site, Trusted},
     },
 };
 use netguard_core::policy;
@@ -57,3 +57,29 @@ stored! {
 }
 
 stored! { pub enum Strictness for policy::Strictness { Gentle, Normal, Strict } }
+
+stored! {
+    pub struct HostGroup for policy::HostGroup {
+        hosts: Vec<Prefix>,
+        names: Vec<String>,
+        labels: BTreeMap<String, String>,
+        application: Option<bool>,
+        mode: Option<Mode>,
+        kinds: BTreeMap<String, KindSettings>,
+        limits: Limits,
+    }
+    derived { members }
+}
+
+stored! {
+    pub struct KindSettings for policy::KindSettings {
+        mode: Option<Mode>,
+        threshold: Option<u64>,
+        window_seconds: Option<u64>,
+        weight: Option<u32>,
+        half_life_seconds: Option<u32>,
+        verb: Option<Verb>,
+        ttl_seconds: Option<u64>,
+        min_ttl_seconds: Option<u64>,
+    }
+}

@@ -107,5 +107,6 @@ stored! {
         Signs(report: Box<Report>),
         Expect { host: String, peer: String, reason: Option<String> },
         Access(command: Box<AccessCommand>),
+        ImportAt { ports: Ports, import: Box<Import> },
     }
 }

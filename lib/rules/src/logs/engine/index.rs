@@ -14,6 +14,7 @@ pub(super) struct ScenarioIndex {
     others: Vec<u32>,
     /// The scenarios that count overflows of other scenarios.
     of_overflows: Vec<u32>,
+    pub(super) of_jails: Vec<u32>,
 }
 
 impl ScenarioIndex {
@@ -21,6 +22,10 @@ impl ScenarioIndex {
         let mut index = Self::default();
         let mut wanted: Vec<(String, u32)> = Vec::new();
         for (number, scenario) in (0..).zip(scenarios) {
+            if scenario.jail.is_some() {
+                index.of_jails.push(number);
+                continue;
+            }
             if scenario.reads_overflows {
                 index.of_overflows.push(number);
                 continue;

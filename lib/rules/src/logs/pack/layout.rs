@@ -40,6 +40,7 @@ pub(super) enum Item<'a> {
     /// A whitelist for overflows, of this stage.
     Postoverflow(&'a str),
     Scenario,
+    Jail,
     /// Nothing that sensors use.
     Nothing,
     Unknown,
@@ -76,6 +77,7 @@ impl<'a> Section<'a> {
             Self::Postoverflows(stage) => Item::Postoverflow(stage),
             Self::Scenarios => Item::Scenario,
             Self::Other => Item::Nothing,
+            Self::Unknown if has(&["failregex"]) => Item::Jail,
             Self::Unknown if document.has_key("filter") && document.has_key("type") => Item::Scenario,
             Self::Unknown if has(&["grok", "nodes", "statics"]) => Item::Parser(PARSING),
             Self::Unknown if has(&["whitelist"]) => Item::Parser(ENRICHING),

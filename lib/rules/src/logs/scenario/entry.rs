@@ -1,9 +1,10 @@
 //! The YAML form of a scenario in `CrowdSec`'s hub.
 
 use crate::{
-    logs::{ItemError, MatchScope, duration::GoDuration},
+    logs::{ItemError, JailEntry, MatchScope, duration::GoDuration},
     technique::first_technique,
 };
+use netguard_core::decision::Ports;
 use netguard_core::rules::{BucketSettings, PackRule, RuleLabels, RulePack, RuleSubject};
 use serde::{Deserialize, de::IgnoredAny};
 use serde_norway::Value;
@@ -35,6 +36,11 @@ pub(in crate::logs) struct ScenarioEntry {
     /// Whether decisions are only shown and not enforced.
     #[serde(default)]
     simulated: bool,
+    /// For the scenario of a jail: its filter, and what its blocks close.
+    #[serde(skip)]
+    pub(in crate::logs) jail: Option<JailEntry>,
+    #[serde(skip)]
+    pub(in crate::logs) ports: Vec<Ports>,
     /// Files for the expressions. They are part of the pack, and never downloaded.
     #[serde(rename = "data")]
     _data: Option<IgnoredAny>,
@@ -156,6 +162,7 @@ impl ScenarioEntry {
             description: if description.is_empty() { self.name.clone() } else { description.join(" ") },
             distinct: self.distinct.is_some(),
             technique: self.technique(),
+            ports: self.ports.clone(),
             subject: if self.is_about_source() { RuleSubject::Source } else { RuleSubject::Host },
             ..rule
         };

@@ -1,12 +1,6 @@
-//! Translates `datepattern`. fail2ban cuts the date out of a line before it applies a filter.
+//! Compiles `datepattern`. fail2ban cuts the date out of a line before it applies a filter.
 
-use super::{
-    parse::parse,
-    tree::{Group, Node},
-    write::{Definitions, plain},
-};
-use crate::settings::lines;
-use anyhow::{Context as _, Result, ensure};
+use super::{dialect::rewrite, pattern::Pattern};
 
 const LINE_START: &str = "{^LN-BEG}";
 const EPOCH: &str = r"\d{10,11}\b(?:\.\d{3,6})?";
@@ -22,8 +16,8 @@ const USUAL: [&str; 5] = [
     r"\d{6} {1,2}%T",
 ];
 
-/// Returns patterns that store the text around the date in `jail_before` and `jail_after`. The first match counts.
-pub(crate) fn date_patterns(setting: &str, definitions: &mut Definitions) -> Result<Vec<String>> {
+/// Returns patterns whose first group is the date. The first match counts.
+pub(super) fn date_patterns(setting: &[String]) -> Result<Vec<Pattern>, String> {
     let usual = format!("(?:{})", USUAL.join("|"));
     let leading = [
         format!(
@@ -33,7 +27,7 @@ pub(crate) fn date_patterns(setting: &str, definitions: &mut Definitions) -> Res
     ];
     let audit = format!(r"audit\(({EPOCH}):\d+\)");
     let mut formats = Vec::new();
-    for line in lines(if setting.trim().is_empty() { "{DEFAULT}" } else { setting }).map(str::trim) {
+    for line in setting.iter().map(|line| line.trim()).chain(setting.is_empty().then_some("{DEFAULT}")) {
         match line.to_uppercase().trim_start_matches(LINE_START).trim_start_matches('^') {
             "" => formats.extend(leading.clone()),
             "{DEFAULT}" => formats.extend(leading.iter().chain([&usual, &audit]).cloned()),
@@ -41,48 +35,51 @@ pub(crate) fn date_patterns(setting: &str, definitions: &mut Definitions) -> Res
             "EPOCH" => formats.extend([format!("{LINE_START}{EPOCH}"), audit.clone()]),
             "LEPOCH" => formats.push(format!("{LINE_START}{LONG_EPOCH}")),
             "TAI64N" => formats.push(format!("{LINE_START}{TAI64N}")),
-            _ => formats.push(
-                line.replace("{DATE}", &usual).replace("{EPOCH}", EPOCH).replace("{LEPOCH}", LONG_EPOCH),
-            ),
+            _ => formats.push(with_epoch(&line.replace("{DATE}", &usual))),
         }
     }
-    formats.iter().map(|format| translate(format, definitions)).collect()
+    formats.iter().map(|format| compile(format)).collect()
 }
 
-fn translate(format: &str, definitions: &mut Definitions) -> Result<String> {
+/// Replaces `{EPOCH}` or `{LEPOCH}`, in any letter case.
+fn with_epoch(format: &str) -> String {
+    let mut format = format.to_owned();
+    for (name, meaning) in [("{EPOCH}", EPOCH), ("{LEPOCH}", LONG_EPOCH)] {
+        if let Some(start) = format.to_ascii_uppercase().find(name) {
+            format.replace_range(start..start + name.len(), meaning);
+        }
+    }
+    format
+}
+
+fn compile(format: &str) -> Result<Pattern, String> {
     let bare = format.trim_start_matches("{UNB}").trim_start_matches(LINE_START);
     let is_bounded = !format.starts_with("{UNB}");
     let start = match () {
-        () if format.starts_with(LINE_START) => r"\W{0,2}",
-        () if bare.starts_with('^') => "",
-        () if is_bounded && bare.starts_with(|c: char| c.is_alphanumeric() || "%(".contains(c)) => r".*?\b",
-        () => ".*?",
+        () if format.starts_with(LINE_START) => r"^\W{0,2}",
+        () if is_bounded && bare.starts_with(|c: char| c.is_alphanumeric() || "%(".contains(c)) => {
+            r"(?:^|\W)"
+        }
+        () => "",
     };
     let end = if is_bounded && !bare.ends_with("**") { r"(?:\b|\W|$)" } else { "" };
-    let mut branches =
-        parse(&without_directives(bare.trim_start_matches("**").trim_end_matches("**"))?, false)?;
-    let nodes = if branches.len() == 1 { branches.remove(0) } else { vec![Node::group(branches)] };
-    // If the format has a group, only that is cut out.
-    let is_cut = |node: &Node| matches!(node, Node::Group(Group::Capture { name, .. }, _) if name.is_empty());
-    let (before, date, after) = match nodes.iter().position(|node| node.find(&is_cut).is_some()) {
-        Some(place) => {
-            let (before, rest) = nodes.split_at(place);
-            let (date, after) = rest.split_at(1);
-            ensure!(date.iter().all(is_cut), "its first group is optional, or within another");
-            (plain(before, true), plain(date, true), plain(after, true))
-        }
-        None => (String::new(), plain(&nodes, true), String::new()),
+    let bare = bare.trim_start_matches("**").trim_end_matches("**");
+    let plain = without_directives(bare, "(?:")?;
+    // If the format has a group, fail2ban cuts out only the first one, and each directive counts as one.
+    let date = if rewrite(&plain)?.1.iter().any(String::is_empty) {
+        format!("(?:{})", without_directives(bare, "(")?)
+    } else {
+        format!("({plain})")
     };
-    let before = definitions.capture(&format!("{start}{before}"), "before");
-    Ok(format!("^{before}{date}{}", definitions.capture(&format!("{after}{end}.*"), "after")))
+    Pattern::new(&format!("{start}{date}{end}"))
 }
 
 /// Replaces the directives of strptime(3) by regular expressions.
-fn without_directives(format: &str) -> Result<String> {
+fn without_directives(format: &str, group_start: &str) -> Result<String, String> {
     let (mut text, mut rest) = (String::new(), format);
     while let Some((before, after)) = rest.split_once('%') {
         let mut after = after.trim_start_matches("Ex").chars();
-        let meaning = match after.next().context("it ends with `%`")? {
+        let meaning = match after.next().ok_or("it ends with `%`")? {
             'Y' => r"\d{4}",
             'y' => r"\d\d",
             'm' | 'I' => "1[0-2]|0?[1-9]",
@@ -93,16 +90,16 @@ fn without_directives(format: &str) -> Result<String> {
             'T' => r"[0-2]?\d:[0-5]?\d:[0-6]?\d",
             'f' => r"\d{1,6}",
             'j' => r"\d{1,3}",
-            'a' => "(?i)mon|tue|wed|thu|fri|sat|sun",
-            'b' => "(?i)jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec",
+            'a' => "(?i:mon|tue|wed|thu|fri|sat|sun)",
+            'b' => "(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)",
             'A' | 'B' => "[A-Za-z]{3,9}",
-            'p' => "(?i)[ap]m",
+            'p' => "(?i:[ap]m)",
             'z' => r"[-+][01]\d(?::?\d\d)?|GMT|UTC|Z",
             'Z' => "[A-Z]{3,5}|Z",
             '%' => "%",
-            other => anyhow::bail!("`%{other}` is not supported"),
+            other => return Err(format!("`%{other}` is not supported")),
         };
-        text.extend([before, "(?:", meaning, ")"]);
+        text.extend([before, group_start, meaning, ")"]);
         rest = after.as_str();
     }
     Ok(text + rest)
