@@ -1,4 +1,4 @@
-//! Says what a backup has, and whom the fleet would trust again.
+//! Describes a backup, with the hosts and people that the fleet would trust again.
 
 use crate::fleet::host::Host;
 use netguard_core::{escape::one_line, identity::Role, time::format_rounded};
