@@ -97,9 +97,11 @@ impl PeerGuard {
         Err(Status::permission_denied(format!("node {node} is not a member of this cluster")))
     }
 
-    /// Returns whether this node belongs to no cluster yet and waits for a leader to add it.
+    /// Returns whether this node belongs to no cluster yet and waits for a leader to add it. While it catches up, it has
+    /// earlier configurations, whose members may all be gone.
     pub(super) fn has_no_cluster(&self) -> bool {
-        self.metrics.borrow().membership_config.nodes().next().is_none()
+        let metrics = self.metrics.borrow();
+        metrics.membership_config.nodes().all(|(id, _)| *id != metrics.id)
     }
 
     /// Stores a member's answer if its configuration is newer than the stored one.

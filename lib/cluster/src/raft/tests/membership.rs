@@ -228,3 +228,26 @@ async fn a_term_from_an_unauthorised_sender_is_ignored() {
     cluster.block(cluster.node(1), 1).await;
     assert_eq!(cluster.node(1).cluster().borrow().term, term);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_is_added_although_all_members_of_its_snapshot_are_gone() {
+    let mut cluster = Cluster::with_one_node(StoreKind::Redb, Timing::default()).await;
+    cluster.block(cluster.node(1), 1).await;
+    let raft = cluster.node(1).inner.raft.clone();
+    raft.trigger().snapshot().await.unwrap();
+    let snapshot = until("a snapshot", async || raft.metrics().borrow().snapshot).await;
+    raft.trigger().purge_log(snapshot.index).await.unwrap();
+    until("the log is purged", async || raft.metrics().borrow().purged).await;
+    let second = cluster.enrol().await;
+    cluster.start(second).await;
+    cluster.add(second).await;
+    change_members(|| cluster.node(second).remove_member(Actor::Leader(1), 1)).await;
+    cluster.kill(1).await;
+    wait_for(&mut cluster.node(second).cluster(), |view| view.leader == Some(second)).await;
+
+    let third = cluster.enrol().await;
+    cluster.start(third).await;
+    cluster.add(third).await;
+    cluster.block(cluster.node(third), 2).await;
+    cluster.assert_equal_ledgers().await;
+}
