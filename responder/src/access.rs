@@ -6,6 +6,7 @@
 mod kernel;
 mod lock_out;
 mod rule;
+pub(crate) mod stored;
 
 pub(crate) use kernel::Kernel;
 pub(crate) use lock_out::LockOuts;
@@ -55,6 +56,15 @@ impl Access {
 
     pub(crate) fn is_in_use(&self) -> bool {
         self.settings.as_ref().is_some_and(|it| !it.rules.is_empty() || !it.sites.is_empty())
+    }
+
+    /// Returns the settings with all their addresses, unless they have neither rules nor sites.
+    pub(crate) fn whole_settings(&self) -> Option<v1::AccessSettings> {
+        let ranges = self.ranges.0.iter().map(|(source, set)| (source.to_string(), set.to_bytes().into()));
+        self.settings
+            .clone()
+            .filter(|_| self.is_in_use())
+            .map(|settings| v1::AccessSettings { ranges: ranges.collect(), ..settings })
     }
 
     /// Takes the cluster's settings. Returns whether they have to be applied.

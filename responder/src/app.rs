@@ -88,7 +88,9 @@ pub(crate) fn create_backend(config: &ResponderConfig) -> Firewall {
         BackendKind::Auto | BackendKind::Nftables => {
             Firewall::StoredNftables(Box::new(Persistent::new(Nftables::new(treatment), state_dir)))
         }
-        BackendKind::Iptables => Firewall::Iptables(Box::new(Iptables::new(treatment))),
+        BackendKind::Iptables => {
+            Firewall::StoredIptables(Box::new(Persistent::new(Iptables::new(treatment), state_dir)))
+        }
         BackendKind::Firewalld => Firewall::Firewalld(Box::new(Firewalld::new(treatment, state_dir))),
         BackendKind::Ufw => Firewall::Ufw(Box::new(Ufw::new(treatment, state_dir))),
         BackendKind::Memory => Firewall::Memory(Box::default()),
@@ -177,7 +179,7 @@ pub async fn run_with<B: Backend + 'static>(
     let service = Service::new(enforcer, inputs, resume_sender, responder_metrics, dropped, blocker)
         .with_commit_confirm(settings)
         .with_local(local)
-        .with_access(access)
+        .with_access(access, &config.data_dir)
         .with_cluster_time(!config.beside_coordinator)
         .with_stored_decisions(&config.data_dir)
         .with_known_peers_file(known_peers_file);

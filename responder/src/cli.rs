@@ -196,10 +196,10 @@ impl Restore {
 
 /// Loads the given configuration file, or the default one if it exists.
 fn load_config(named: Option<&Path>) -> anyhow::Result<ResponderConfig> {
-    let Some(path) = config::chosen_file(named, CONFIG) else {
-        return Ok(ResponderConfig::default());
+    let loaded: ResponderConfig = config::layers::load_for_role(named, CONFIG)?;
+    let Some(path) = config::chosen_file(named, CONFIG).filter(|path| path.exists()) else {
+        return Ok(loaded);
     };
-    let loaded: ResponderConfig = config::load(path)?;
     Ok(ResponderConfig { renamed: config::find_renamed::<ResponderConfig>(path)?, ..loaded })
 }
 

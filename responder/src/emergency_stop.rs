@@ -20,6 +20,7 @@ use std::{
 
 /// The file in the data directory with a copy of the cluster's decisions, which `uninstall` removes.
 pub(crate) const DECISIONS_FILE: &str = "decisions";
+pub(crate) const ACCESS_FILE: &str = "access";
 /// The file with the access rules that this host withholds.
 pub(crate) const WITHHELD_FILE: &str = "withheld-rules";
 /// Name of the file that serves as a mark.
@@ -199,8 +200,9 @@ pub fn remove_state(data_dir: &Path, run_dir: &Path, purge: bool) -> anyhow::Res
         }
         _ => Ok(()),
     };
-    for file in [DECISIONS_FILE, WITHHELD_FILE, crate::local::NOTES_FILE, crate::local::SOCKET_FILE]
-        .map(|name| data_dir.join(name))
+    for file in
+        [ACCESS_FILE, DECISIONS_FILE, WITHHELD_FILE, crate::local::NOTES_FILE, crate::local::SOCKET_FILE]
+            .map(|name| data_dir.join(name))
     {
         check_removed(file.clone(), remove(&file, fs::remove_file))?;
     }

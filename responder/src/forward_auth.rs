@@ -4,8 +4,8 @@
 //! Invariants:
 //! * Its entries are exactly the planned ones: never-block lists, canaries, known peers and rollbacks apply
 //!   as they do for the firewall. It does not wait for the firewall, and works even if the firewall fails.
-//! * It refuses a client only because of a current decision, an access rule or a busy site. Every client passes before the first snapshot,
-//!   after all decisions were removed, and while enforcement is switched off.
+//! * It refuses a client only because of a current decision, an access rule or a busy site. Before the first snapshot, it
+//!   refuses those in the firewall. Every client passes after all decisions were removed, and while enforcement is switched off.
 //! * Updates block answers only for the time of a few entries, and never copy all entries.
 //! * It runs on its own threads, so neither a large plan nor a slow firewall delays an answer.
 
@@ -123,6 +123,17 @@ impl ForwardAuth {
         }
         let stale = self.read().stale_elements(layout);
         self.write_in_chunks(&stale, |sources, element| sources.remove(element));
+        self.set_open_reason(OpenReason::Closed);
+    }
+
+    /// Replaces all entries, without a plan.
+    pub(crate) fn replace(&self, entries: impl Iterator<Item = (Element, SourceDecision)>, per_minute: u32) {
+        let mut sources = DecidedSources::default();
+        for (element, decision) in entries.filter(|(element, _)| element.verb != Verb::Shield) {
+            sources.insert(&element, decision);
+        }
+        self.0.per_minute.store(per_minute, Ordering::Relaxed);
+        std::mem::swap(&mut *self.write(), &mut sources);
         self.set_open_reason(OpenReason::Closed);
     }
 

@@ -40,6 +40,7 @@ pub enum Request {
 pub(crate) enum Message {
     /// Blocks the clients of `netguard services --test` for [`TEST_BLOCK_TIME`].
     BlockTestClients,
+    List,
     #[serde(untagged)]
     About(Request),
 }
@@ -59,6 +60,13 @@ pub async fn while_test_clients_are_blocked<T>(
     let [client, _] = netguard_core::net::test_clients::numbered(0);
     exchange(Message::About(Request::Explain(client)), data_dir).await?;
     Ok(result)
+}
+
+/// Returns what the firewall of the responder with this data directory holds.
+///
+/// Errors: the responder does not run.
+pub async fn list(data_dir: &Path) -> anyhow::Result<Vec<Found>> {
+    exchange(Message::List, data_dir).await
 }
 
 #[derive(Debug, clap::Args)]
@@ -93,12 +101,12 @@ impl Unblock {
 
 /// A decision about the address, as this host knows it.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Found {
-    pub(crate) rule: String,
-    pub(crate) decision: Option<String>,
-    pub(crate) reason: Option<String>,
-    pub(crate) expires_at: Timestamp,
-    pub(crate) why_not: Option<String>,
+pub struct Found {
+    pub rule: String,
+    pub decision: Option<String>,
+    pub reason: Option<String>,
+    pub expires_at: Timestamp,
+    pub why_not: Option<String>,
 }
 
 pub(crate) type Answer = Result<Vec<Found>, String>;

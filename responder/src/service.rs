@@ -198,6 +198,8 @@ impl<B: Backend> Service<B> {
 
     /// Runs until the process drains. The rules stay in force until their own timeouts.
     pub(crate) async fn run(mut self, drain: Drain) {
+        self.enforcer.answer_from_firewall(self.stored.unconfirmed.as_ref());
+        self.follow_access();
         self.run_loop(drain).await;
         for written in [self.save_known_peers(), self.save_decisions()].into_iter().flatten() {
             let _ = written.await;

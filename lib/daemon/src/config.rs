@@ -6,6 +6,7 @@
 
 mod duration;
 mod file;
+pub mod layers;
 mod renamed;
 mod size;
 

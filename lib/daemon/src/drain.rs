@@ -74,7 +74,8 @@ impl Drain {
         self.before_drain.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
-    async fn start_after_task(&self) {
+    /// Starts draining after the task of [`run_before_drain`](Self::run_before_drain), as a signal does.
+    pub async fn start_after_task(&self) {
         if let Some(first) = self.take_task_before_drain() {
             first.await;
         }

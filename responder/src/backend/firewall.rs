@@ -19,6 +19,8 @@ pub enum Firewall {
     /// nftables, whose elements return after a reboot.
     StoredNftables(Box<Persistent<Nftables>>),
     Iptables(Box<Iptables>),
+    /// iptables, likewise.
+    StoredIptables(Box<Persistent<Iptables>>),
     Firewalld(Box<Firewalld>),
     Ufw(Box<Ufw>),
     Memory(Box<Memory>),
@@ -42,6 +44,7 @@ macro_rules! delegate {
             Firewall::Nftables($backend) => $call,
             Firewall::StoredNftables($backend) => $call,
             Firewall::Iptables($backend) => $call,
+            Firewall::StoredIptables($backend) => $call,
             Firewall::Firewalld($backend) => $call,
             Firewall::Ufw($backend) => $call,
             Firewall::Memory($backend) => $call,

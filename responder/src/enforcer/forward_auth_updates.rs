@@ -1,9 +1,11 @@
 //! Updates forward authentication with each plan, before the firewall and independently of what the firewall
 //! supports.
 
-use super::Enforcer;
+use super::{Enforcer, Mirror};
 use crate::{backend::Backend, forward_auth::ForwardAuth};
 use netguard_core::{
+    decision::DecisionId,
+    forward_auth::SourceDecision,
     plan::{Element, Layout, Scope},
     time::Timestamp,
 };
@@ -32,6 +34,21 @@ impl<B: Backend> Enforcer<B> {
         if let Some(updates) = &mut self.forward_auth {
             updates.updates_all = true;
         }
+    }
+
+    /// Lets proxies refuse the sources in the firewall until the first snapshot. The `stored` decisions may be older, and only name them.
+    pub(crate) fn answer_from_firewall(&self, stored: Option<&Mirror>) {
+        let Some(ForwardAuthUpdates { forward_auth, .. }) = &self.forward_auth else { return };
+        let is_new = stored.is_none() && self.actual.elements.is_empty() && forward_auth.entries() == 0;
+        if is_new || self.mirror.position().is_some() {
+            return;
+        }
+        let desired = stored.unwrap_or(&self.mirror).desired();
+        let entries = self.rules().map(|(element, expires_at)| {
+            let decision = desired.entry_behind(&element).map_or(DecisionId(0), |entry| entry.decision);
+            (element, SourceDecision::new(decision, expires_at))
+        });
+        forward_auth.replace(entries, desired.throttle_per_minute());
     }
 
     /// Lets all clients pass after everything was removed.

@@ -69,10 +69,14 @@ impl<B: Backend> Enforcer<B> {
         })
     }
 
+    /// Iterates over the elements of the firewall, with their ends.
+    pub(crate) fn rules(&self) -> impl Iterator<Item = (Element, Timestamp)> {
+        self.actual.elements.iter().map(|(element, expires_at)| (*element, *expires_at))
+    }
+
     /// Returns the elements of the firewall that stop an address.
     pub(crate) fn rules_for(&self, address: IpAddr, now: Timestamp) -> Vec<(Element, Timestamp)> {
-        let all = self.actual.elements.iter().map(|(element, expires_at)| (*element, *expires_at));
-        all.filter(|(element, expires_at)| *expires_at > now && concerns(element, address)).collect()
+        self.rules().filter(|(element, expires_at)| *expires_at > now && concerns(element, address)).collect()
     }
 
     /// Cuts the address out of these elements without a plan, which a responder lacks until it has reached a coordinator.

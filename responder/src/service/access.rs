@@ -1,7 +1,13 @@
 //! Keeps the access rules current with the cluster's settings, the never-block lists and the time.
 
 use super::Service;
-use crate::{access::Access, backend::Backend, clock::now, host::SessionsSeen};
+use crate::{
+    access::{Access, stored},
+    backend::Backend,
+    clock::now,
+    emergency_stop::ACCESS_FILE,
+    host::SessionsSeen,
+};
 use netguard_core::{
     change::SetDigest,
     decision::{DecisionId, Ports},
@@ -9,12 +15,19 @@ use netguard_core::{
     time::Timestamp,
 };
 use netguard_proto::v1;
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
+use tokio::time::Instant;
 
 /// The rules in the firewall last for a day, and are renewed four times within it.
 const LEASE_SECONDS: u64 = 86_400;
 const RENEWAL_SECONDS: u64 = LEASE_SECONDS / 4;
 /// New counts are reported at this interval, and all other changes at once.
 const COUNTS_EVERY_SECONDS: u64 = 5;
+/// The stored rules need the allowlist, which is stored with the decisions.
+const STORE_ALLOWLIST_AFTER: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
 pub(super) struct AccessState {
@@ -24,11 +37,17 @@ pub(super) struct AccessState {
     until: Timestamp,
     pub(super) report: v1::AccessReport,
     reported_at: Timestamp,
+    file: Option<PathBuf>,
 }
 
 impl<B: Backend> Service<B> {
-    pub(crate) fn with_access(mut self, rules: Access) -> Self {
+    pub(crate) fn with_access(mut self, rules: Access, directory: &Path) -> Self {
         self.access.rules = rules;
+        let file = self.access.file.insert(directory.join(ACCESS_FILE));
+        if let Some((settings, until)) = stored::read(file, now()) {
+            self.access.rules.receive(settings);
+            self.access.until = until;
+        }
         self.access.report = self.access.rules.report(false);
         self
     }
@@ -45,7 +64,7 @@ impl<B: Backend> Service<B> {
 
     pub(super) fn follow_access(&mut self) {
         self.enforcer.follow_challenges();
-        if self.enforcer.mirror.position().is_none() {
+        if self.stored.unconfirmed.as_ref().unwrap_or(&self.enforcer.mirror).position().is_none() {
             return;
         }
         let now = now();
@@ -62,12 +81,20 @@ impl<B: Backend> Service<B> {
                 Timestamp::from_secs(now.as_secs() / RENEWAL_SECONDS * RENEWAL_SECONDS + LEASE_SECONDS);
             state.until = lease.min(self.commit_confirm.max_expiry(now).unwrap_or(lease));
         }
-        let (host, allowed) =
-            (self.host.borrow().clone(), self.enforcer.mirror.desired().cluster_never_block());
+        let host = self.host.borrow().clone();
+        let allowed =
+            self.stored.unconfirmed.as_ref().unwrap_or(&self.enforcer.mirror).desired().cluster_never_block();
         let needed: AddressSet =
             host.never_block.iter().chain(&builtin_never_block()).map(|it| it.prefix).collect();
         let inputs = Some((allowed.digest(), needed.clone(), state.until));
         if state.applied != inputs {
+            let is_stored = state.applied.as_ref().is_some_and(|(.., until)| *until == state.until);
+            if let Some(file) = state.file.as_ref().filter(|_| !is_stored) {
+                stored::write(file, state.rules.whole_settings(), state.until);
+            }
+            if state.rules.is_in_use() {
+                self.save_peers_at = self.save_peers_at.min(Instant::now() + STORE_ALLOWLIST_AFTER);
+            }
             state.applied = inputs;
             let peers = &self.enforcer.peer_protection.peers;
             // Where logins cannot be recognised, each open connection to SSH may be one.

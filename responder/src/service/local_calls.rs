@@ -75,6 +75,7 @@ impl<B: Backend> Service<B> {
     pub(super) async fn take_call(&mut self, (message, caller): Call) {
         match message {
             Message::About(request) => drop(caller.send(self.answer(request).await)),
+            Message::List => drop(caller.send(Ok(self.list()))),
             // No verification may run in between, since it would report these elements as another program's.
             Message::BlockTestClients => {
                 let blocked = self.enforcer.block_test_clients(now()).await;
@@ -102,7 +103,28 @@ impl<B: Backend> Service<B> {
             return Ok(self.find(address));
         }
         self.enforcer.remove_rules_for(address, now()).await.map_err(|error| error.to_string())?;
+        self.enforcer.answer_from_firewall(self.stored.unconfirmed.as_ref());
         Ok(before.into_iter().map(|found| Found { why_not: Some(LIFTED.to_owned()), ..found }).collect())
+    }
+
+    /// Lists the elements of the firewall.
+    fn list(&mut self) -> Vec<Found> {
+        if self.local.emergency_stop.as_mut().is_some_and(EmergencyStop::is_stopped) {
+            return Vec::new();
+        }
+        let desired = self.stored.unconfirmed.as_ref().unwrap_or(&self.enforcer.mirror).desired();
+        let current = self.enforcer.rules().filter(|(_, expires_at)| *expires_at > now());
+        let describe = |(element, expires_at): (Element, _)| {
+            let decision = desired.entry_behind(&element).map(|entry| entry.decision.to_string());
+            Found {
+                rule: element.to_string(),
+                reason: decision.as_ref().and_then(|id| self.notes.reasons.get(id)).cloned(),
+                decision,
+                expires_at,
+                why_not: self.enforcer.ineffective_reason(&element).map(str::to_owned),
+            }
+        };
+        current.map(describe).collect()
     }
 
     fn find(&self, address: IpAddr) -> Vec<Found> {
