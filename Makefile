@@ -200,6 +200,7 @@ package-test:
 	$(CARGO) build --locked --workspace --bins
 	which debootstrap systemd-nspawn ip ansible-playbook >/dev/null || \
 		scripts/as-root.sh apt-get install -y -qq debootstrap systemd-container iproute2 ansible-core
+	scripts/released.sh 0.4.0
 	scripts/as-root.sh scripts/package-test.sh debug
 
 # SERVERS selects some directories of scripts/servers-test.

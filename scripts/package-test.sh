@@ -6,14 +6,15 @@
 # is not modified. The network and the firewall of this machine are not changed.
 # Five more hosts form the fleet of the README, and go through its first month.
 # NETGUARD_LAB_BIN names a directory with programs that are built already, and further
-# arguments select some of the stages first_day, role_by_role and single_host.
+# arguments select some of the stages first_day, role_by_role, single_host, operations and upgrade. SEED selects
+# the order of the operations.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 profile=${1:-debug}
 out=$PWD/target/package
 base=${DEBIAN_ROOT:-$out/debian}
 shared=$out/shared
-packages=(nftables openssh-server nginx apache2 rsyslog)
+packages=(nftables openssh-server nginx libnginx-mod-http-lua apache2 rsyslog)
 # The hosts reach no mirror, so they already have what the package recommends.
 packages+=(libloc-database dovecot-imapd)
 # For Ansible.
@@ -56,17 +57,24 @@ start() {
 # shellcheck source=scripts/package-test/month.sh
 . scripts/package-test/month.sh
 
-first_day() {
-    local outside name host hosts=()
+# Starts these hosts in one network with another one, and sets `hosts` and `outside`.
+start_network() {
+    local name
+    hosts=()
     start outside
     outside=$leader
     printf '%s\n' 'link add fleet up type bridge' 'address add 10.2.0.25/24 dev fleet' | nsenter --target "$outside" --net ip -batch -
-    for name in first second third web-1 mail-1 web-2; do
+    for name in "$@"; do
         start "$name"
         hosts+=("$leader")
-        nsenter --target "$outside" --net ip link add "$name" up master fleet type veth peer name eth0 netns "$leader"
+        nsenter --target "$outside" --net ip link add name "$name" up master fleet type veth peer name eth0 netns "$leader"
         printf '%s\n' "address add 10.2.0.${#hosts[@]}/24 dev eth0" 'link set eth0 up' | nsenter --target "$leader" --net ip -batch -
     done
+}
+
+first_day() {
+    local host
+    start_network first second third web-1 mail-1 web-2
     on "$outside" first-day.sh mail-server
     on "${hosts[0]}" first-day.sh init
     for host in "${hosts[@]:1:2}"; do on "$host" first-day.sh coordinator; done
@@ -100,7 +108,19 @@ single_host() {
     on "$leader" ordinary.sh
 }
 
-stages=(first_day role_by_role single_host)
+operations() {
+    start_network a b c d
+    nsenter --target "$outside" --net python3 -B scripts/package-test/operations.py "${SEED:-$RANDOM}" "${hosts[@]}"
+}
+
+upgrade() {
+    NETGUARD_LAB_BIN=$(scripts/released.sh 0.4.0) NETGUARD_PACKAGE_DIR=$out NETGUARD_QUICK_PACKAGES=1 \
+        target/released/0.4.0/source/scripts/package.sh static
+    start_network a b c d
+    nsenter --target "$outside" --net python3 -B scripts/package-test/upgrade.py "${hosts[@]}"
+}
+
+stages=(first_day role_by_role single_host operations upgrade)
 [ $# -le 1 ] || stages=("${@:2}")
 for stage in "${stages[@]}"; do
     "$stage"

@@ -144,10 +144,7 @@ impl Run {
 
     /// Returns the configuration file's settings, overridden by the flags.
     fn merged_config(self) -> anyhow::Result<ConsoleConfig> {
-        let mut merged = match config::chosen_file(self.config.as_deref(), CONFIG) {
-            Some(path) => config::load(path)?,
-            None => ConsoleConfig::default(),
-        };
+        let mut merged: ConsoleConfig = config::layers::load_for_role(self.config.as_deref(), CONFIG)?;
         if !self.coordinators.is_empty() {
             merged.coordinators = self.coordinators;
         }

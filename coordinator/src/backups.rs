@@ -16,7 +16,12 @@ use netguard_daemon::{
     ownership, replace,
 };
 use netguard_ledger::NEWEST_VERSION;
-use netguard_proto::{convert::Condition, json::format_iso, peer::GetLocalStateRequest, v1::ChannelBackup};
+use netguard_proto::{
+    convert::Condition,
+    json::format_iso,
+    peer::GetLocalStateRequest,
+    v1::{ChannelBackup, FleetChannels},
+};
 use prost::Message as _;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -24,7 +29,10 @@ use std::{
     fs,
     io::Write,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 use tokio::{task::spawn_blocking, time::sleep};
@@ -69,6 +77,8 @@ pub(crate) struct Backups {
     pub(crate) components: Components,
     data_dir: PathBuf,
     config: BackupConfig,
+    /// `received_at` of the channels on the disk, or 0 before they were read.
+    channels_stored_at: Arc<AtomicU64>,
 }
 
 impl Backups {
@@ -84,6 +94,7 @@ impl Backups {
             components: pipeline.agents().components().clone(),
             data_dir: retention.data_dir.clone(),
             config: retention.backups,
+            channels_stored_at: Arc::default(),
         }
     }
 
@@ -187,8 +198,8 @@ impl Backups {
         backup::write_to(out, state, &self.ring.set(), &self.data_dir, with_history)
     }
 
-    /// Stores the newest alert channels that a relay has sent to any coordinator.
-    pub(crate) async fn gather_channels(&self) -> anyhow::Result<()> {
+    /// Stores and returns the newest alert channels that a relay has sent to any coordinator.
+    pub(crate) async fn gather_channels(&self) -> anyhow::Result<FleetChannels> {
         let answers = query_peers(&self.consensus, |mut client| async move {
             client
                 .get_local_state(GetLocalStateRequest {
@@ -198,18 +209,33 @@ impl Backups {
                 })
                 .await
         });
-        let of_others = answers.await.into_iter().filter_map(|(_, state)| state?.channels);
-        let Some(newest) = of_others.chain(self.components.channels()).max_by_key(|it| it.received_at) else {
-            return Ok(());
-        };
-        let file = self.data_dir.join(CHANNELS_FILE);
-        spawn_blocking(move || {
-            if !read_channels(&file).is_ok_and(|stored| stored.received_at >= newest.received_at) {
-                replace::file(&file, &protect(newest.encode_to_vec())?, 0o600)?;
+        let mut ranks = Vec::from_iter(self.components.first_relay_rank().map(i32::from));
+        for state in answers.await.into_iter().filter_map(|(_, state)| state) {
+            ranks.extend(state.first_relay_rank);
+            if let Some(channels) = state.channels {
+                self.components.set_channels(channels);
             }
-            Ok(())
-        })
-        .await?
+        }
+        let backups = self.clone();
+        let channels = spawn_blocking(move || backups.store_channels()).await??;
+        Ok(FleetChannels { channels, first_rank: ranks.into_iter().min() })
+    }
+
+    fn store_channels(&self) -> anyhow::Result<Option<ChannelBackup>> {
+        let file = self.data_dir.join(CHANNELS_FILE);
+        let stored_at = &self.channels_stored_at;
+        if stored_at.load(Ordering::Relaxed) == 0
+            && let Ok(stored) = read_channels(&file)
+        {
+            stored_at.store(stored.received_at, Ordering::Relaxed);
+            self.components.set_channels(stored);
+        }
+        let Some(newest) = self.components.channels() else { return Ok(None) };
+        if newest.received_at > stored_at.load(Ordering::Relaxed) {
+            replace::file(&file, &protect(newest.encode_to_vec())?, 0o600)?;
+            stored_at.store(newest.received_at, Ordering::Relaxed);
+        }
+        Ok(Some(newest))
     }
 
     /// Describes what is missing for a restore, or returns an empty text.

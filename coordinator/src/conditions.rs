@@ -118,6 +118,14 @@ pub(crate) fn explain(agent: &mut AgentStatus, ledger: &Ledger) {
     }
 }
 
+/// Describes the problems of an agent for its own host.
+pub(crate) fn describe_own(mut agent: AgentStatus, ledger: &Ledger) -> Vec<String> {
+    explain(&mut agent, ledger);
+    let logs = agent.logs.iter().filter(|log| log.state.is_problem());
+    let logs = logs.map(|log| format!("the log {}: {} ({})", log.log, log.why, log.remedy));
+    agent.explained.iter().map(|condition| condition.what.clone()).chain(logs).collect()
+}
+
 /// Returns the problems in the report of a decoy.
 pub(crate) fn of_decoy(agent: &AgentStatus) -> Vec<Condition> {
     const LISTENER_OFF: &str = "decoy.listener_off";

@@ -161,11 +161,7 @@ impl Config {
     ///
     /// Errors: what is wrong in the file, with the line.
     pub fn load(file: Option<&Path>) -> Result<Self, config::ConfigError> {
-        match file {
-            Some(file) => config::load(file),
-            None if Path::new(DEFAULT_FILE).exists() => config::load(Path::new(DEFAULT_FILE)),
-            None => Ok(Self::default()),
-        }
+        config::layers::load_for_role(file, DEFAULT_FILE)
     }
 
     /// Returns the limit that the settings or the system have set.

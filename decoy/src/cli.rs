@@ -159,8 +159,7 @@ impl Run {
 
     /// Returns the configuration file's settings, overridden by the flags.
     fn merged_config(&self) -> anyhow::Result<DecoyConfig> {
-        let file = config::chosen_file(self.config.as_deref(), CONFIG);
-        let mut merged: DecoyConfig = file.map(config::load).transpose()?.unwrap_or_default();
+        let mut merged: DecoyConfig = config::layers::load_for_role(self.config.as_deref(), CONFIG)?;
         if !self.coordinators.is_empty() {
             merged.coordinators.clone_from(&self.coordinators);
         }

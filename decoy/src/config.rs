@@ -92,7 +92,7 @@ pub struct Decoys {
     pub listen: Vec<Listener>,
     /// Ports that no real service needs. The decoy opens those that the fleet sees attacked, and those that an admin requests.
     pub spare_ports: BTreeSet<u16>,
-    /// Whether blocked sources still reach `listen`, and nothing else. A fleet sets this in `responder.yaml`.
+    /// Whether blocked sources still reach `listen`, and nothing else. With files for single roles, it belongs in `responder.yaml`.
     pub open_to_blocked: bool,
     /// Whether dropped files are stored, and not only their digests.
     pub keep_files: KeepFiles,

@@ -6,7 +6,7 @@
 #coordinators:
 #  - coordinator.example:7443
 
-# auto, nftables, iptables, firewalld or ufw. With auto, NetGuard uses nftables wherever it works.
+# auto, nftables, iptables, firewalld or ufw. With auto, NetGuard uses the same firewall as this host.
 backend: auto
 
 # auto, on or off. With auto, an eBPF program also enforces at interfaces whose packets may bypass the firewall.

@@ -11,7 +11,7 @@ interfaces: ["auto"]
 # for a while before you do that, or set this to true. The mode that the command sets stays after a restart.
 enforce: false
 
-# auto, nftables, iptables, firewalld or ufw. With auto, NetGuard uses nftables wherever it works.
+# auto, nftables, iptables, firewalld or ufw. With auto, NetGuard uses the same firewall as this host.
 backend: auto
 
 # auto, on or off. With auto, an eBPF program also enforces at interfaces whose packets may bypass the firewall.

@@ -1,8 +1,13 @@
 //! Assembles the relay. This is the only file that depends on all its components.
 
 use crate::{
-    alert, config::RelayConfig, coordinators::Coordinators, installation::Installation, lease::LeaseKeeper,
+    alert,
+    config::RelayConfig,
+    coordinators::Coordinators,
+    fleet_channels,
+    installation::Installation,
     metrics::RelayMetrics,
+    sender::{Duty, Sender},
 };
 use anyhow::Context as _;
 use netguard_client::{endpoints::Endpoints, enrolment::keep_renewed};
@@ -62,9 +67,6 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
         shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
 
         let (ready, coordinators) = (Readiness::new(), Coordinators::new(endpoints, identity));
-        if let Some(file) = config.file.filter(|_| !config.private_channels && !config.alerts.is_empty()) {
-            drain.spawn_until_drain(crate::backup::keep_sending(file, coordinators.clone()));
-        }
         let installation = Installation::stored_in(&config.data_dir);
         installation.set_console_url(config.console_url.as_deref().unwrap_or_default());
         let last_message = alert::LastMessage::new(
@@ -72,31 +74,26 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
             (cluster.clone(), name.clone()),
             installation.clone(),
         );
-        if config.outputs.is_empty() && config.alerts.is_empty() && config.heartbeat.is_none() {
+        let sender = Sender {
+            config: config.clone(),
+            coordinators,
+            cluster,
+            name,
+            installation,
+            metrics: relay_metrics,
+            ready: ready.clone(),
+        };
+        if config.fleet_channels && !config.private_channels {
+            fleet_channels::start(sender, &drain);
+        } else if config.outputs.is_empty() && config.alerts.is_empty() && config.heartbeat.is_none() {
             tracing::warn!("there are no `outputs` and no `alerts` in the configuration, so nothing is sent");
         } else {
-            let starting = ready.block("coordinator");
-            let configured = (config.outputs.clone(), config.alerts.clone());
-            let metrics = relay_metrics.clone();
-            let keeper = LeaseKeeper::new(coordinators.clone(), configured, relay_metrics, starting);
-            let conditions = keeper.conditions();
-            drain.spawn_until_drain(conditions.clone().check_files(config.outputs, config.alerts.clone()));
-            for channel in &config.alerts {
-                drain.spawn_until_drain(conditions.clone().check_server(channel.clone()));
+            if let Some(alerts) =
+                config.written_alerts.filter(|_| !config.private_channels && !config.alerts.is_empty())
+            {
+                drain.spawn_until_drain(crate::backup::keep_sending(alerts, sender.coordinators.clone()));
             }
-            let keeper = keeper.recording(installation.clone());
-            let relay =
-                alert::Relay { cluster, name, installation, may_send: keeper.sends(), metrics, conditions };
-            // Alerts stop first, while the relay still has the lease to record what it sent.
-            let first = drain.child();
-            let alerts = alert::run(config.alerts, config.heartbeat, coordinators, relay, first.clone());
-            let alerts = drain.spawn(alerts);
-            drain.run_before_drain(async move {
-                first.start();
-                // This task has a time limit of its own.
-                let _ = alerts.await;
-            });
-            drain.spawn(keeper.run(drain.clone()));
+            sender.start(Duty::default(), &drain);
         }
         let metrics =
             metrics::serve_until(config.metrics, shown.into_shared(), ready.clone(), drain.signal())

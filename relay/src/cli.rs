@@ -131,10 +131,9 @@ impl Run {
 
     /// Returns the configuration file's settings, overridden by the flags.
     fn merged_config(self) -> anyhow::Result<RelayConfig> {
-        let mut merged = match config::chosen_file(self.config.as_deref(), CONFIG) {
-            Some(path) => RelayConfig { file: Some(path.to_owned()), ..config::load(path)? },
-            None => RelayConfig::default(),
-        };
+        let mut merged: RelayConfig = config::layers::load_for_role(self.config.as_deref(), CONFIG)?;
+        let file = self.config.unwrap_or_else(|| CONFIG.into());
+        merged.written_alerts = config::layers::written_for_role::<RelayConfig>(&file)?.remove("alerts");
         if !self.coordinators.is_empty() {
             merged.coordinators = self.coordinators;
         }

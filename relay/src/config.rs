@@ -44,9 +44,13 @@ pub struct RelayConfig {
     pub console_url: Option<String>,
     /// Whether `alerts` and the credentials in its files are kept out of the coordinators and their backups.
     pub private_channels: bool,
-    /// The file from which `alerts` was read.
+    /// Whether this relay shares its channels with those of the other coordinators, as on each host of `netguard init` and `join`.
+    pub fleet_channels: bool,
+    /// The names of shared channels to end, after the host that declared them is gone.
+    pub removed_channels: Vec<String>,
+    /// `alerts` as it is written.
     #[serde(skip)]
-    pub file: Option<PathBuf>,
+    pub written_alerts: Option<serde_json::Value>,
     /// Whether the program gives up the rights that it does not need while it runs.
     pub sandbox: Sandbox,
     /// Logs and traces.
@@ -64,7 +68,9 @@ impl Default for RelayConfig {
             heartbeat: None,
             console_url: None,
             private_channels: false,
-            file: None,
+            fleet_channels: false,
+            removed_channels: Vec::new(),
+            written_alerts: None,
             sandbox: Sandbox::default(),
             telemetry: TelemetryConfig::default(),
         }

@@ -24,8 +24,8 @@ use netguard_daemon::{drain::Drain, readiness::Blocker};
 use netguard_proto::{
     report::REPORT_PREFIX,
     v1::{
-        OutputStart, RelayInstructions, RelayReport, RelayRequest, relay_request::Action,
-        relay_service_client::RelayServiceClient,
+        OutputStart, RelayCondition, RelayInstructions, RelayRank, RelayReport, RelayRequest,
+        relay_request::Action, relay_service_client::RelayServiceClient,
     },
 };
 use report::{OutputReports, Reported};
@@ -38,6 +38,8 @@ use tokio::{
 
 /// Interval of the reports, which also renew the lease.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+/// Reports after which a relay that stood in has given the lease back.
+const IDLE_AFTER_REPORTS: u32 = 20;
 /// Time limit for a coordinator's answer.
 const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 /// Time before the end of the lease at which the relay stops sending: clocks run at different speeds, and a request
@@ -67,6 +69,11 @@ pub(crate) struct LeaseKeeper {
     unconfirmed: Option<(RelayReport, Reported)>,
     /// Keeps the process from being ready until a coordinator has answered.
     starting: Option<Blocker>,
+    rank: RelayRank,
+    /// The answers in a row by which another relay has the lease.
+    refusals: u32,
+    /// A condition that holds as long as this keeper runs.
+    standing: Option<RelayCondition>,
 }
 
 impl LeaseKeeper {
@@ -91,12 +98,20 @@ impl LeaseKeeper {
             until: 0,
             unconfirmed: None,
             starting: Some(starting),
+            rank: RelayRank::Unspecified,
+            standing: None,
+            refusals: 0,
         }
     }
 
     /// Makes the keeper record the id of the installation there.
     pub(crate) fn recording(self, installation: Installation) -> Self {
         Self { installation, ..self }
+    }
+
+    /// Makes the keeper report a rank, and a condition that comes with it.
+    pub(crate) fn ranked(self, rank: RelayRank, standing: Option<RelayCondition>) -> Self {
+        Self { rank, standing, ..self }
     }
 
     /// Returns whether this relay has the lease, for other tasks that only one relay may perform.
@@ -161,7 +176,21 @@ impl LeaseKeeper {
             let reports = self.running.iter().map(|(name, output)| (name.clone(), output.progress.report()));
             let mut conditions = self.conditions.current();
             conditions.extend(self.stalls.update(reports.collect()));
-            (RelayReport { request_id, ends: false, outputs, answers, conditions }, reported)
+            conditions.extend(self.standing.clone());
+            let idle = self.outputs.iter().filter(|_| self.refusals > IDLE_AFTER_REPORTS);
+            let idle_outputs = idle.map(|output| output.name().to_owned()).collect();
+            (
+                RelayReport {
+                    request_id,
+                    ends: false,
+                    outputs,
+                    answers,
+                    conditions,
+                    idle_outputs,
+                    rank: self.rank.into(),
+                },
+                reported,
+            )
         })
     }
 
@@ -178,6 +207,7 @@ impl LeaseKeeper {
     fn follow(&mut self, instructions: RelayInstructions, requested_at: i64) -> bool {
         let RelayInstructions { sends, holder, lease_ms, outputs, requests, installation } = instructions;
         self.installation.set(&installation);
+        self.refusals = if sends { 0 } else { self.refusals.saturating_add(1) };
         if !sends {
             if *self.sends.borrow() {
                 self.stop_sending(&format!("the relay {holder} sends now"));

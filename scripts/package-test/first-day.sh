@@ -11,7 +11,7 @@ token() { sed -n "s/^ *$1\(ngj1[^ ]*\)\$/\1/p" /shared/init; }
 twice() {
     run_documented "$@"
     [[ $(run_documented "$@") == *'already protected'* ]] || fail "the repeated command has changed something"
-    if dpkg --verify netguard | grep -v relay.yaml | grep /etc/; then fail "a file of the package was changed"; fi
+    if dpkg --verify netguard | grep -v netguard.yaml | grep /etc/; then fail "a file of the package was changed"; fi
 }
 has_rule() { [[ $(nft list table inet netguard | sed -n '/set block/,/^\t}/p') == *"$guesser"* ]]; }
 is_complete() { [[ $(netguard status) == *'3 of 3 live'*'5 of 5'* ]]; }

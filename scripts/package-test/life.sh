@@ -36,7 +36,7 @@ eventually admin explain 203.0.113.7
 
 say "a cluster is recovered from one disk, by the user of the service"
 # The other coordinator is still alive, so `recover` needs --force.
-run_documented 'recover --from' 's/$/ --force/'
+run_documented 'coordinator recover$' 's/$/ --force/'
 run_documented 'issue-admin'
 eventually admin explain 203.0.113.7
 connected() { [[ $(admin responders) == *'connected to'* ]]; }
@@ -61,7 +61,7 @@ grep -q '# mine' /etc/netguard/sensor.yaml || fail "removing the package has cha
 
 say "a single host without a cluster"
 run_documented 'apt install'
-systemctl disable --now --quiet "${roles[@]}"
+netguard leave --force
 run_documented 'enable --now netguard$'
 run_documented journalctl 's/-fu/-u/'
 netguard-admin --identity /var/lib/netguard/standalone/admin status

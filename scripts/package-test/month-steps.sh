@@ -104,7 +104,7 @@ move() {
 recover() {
     shows 'no leader in contact*unknown'
     if prints 'no relay' netguard status; then fail "a running relay is called missing"; fi
-    run_documented 'recover --from /var'
+    run_documented 'coordinator recover$'
     run_documented 'netguard init --tokens$' >/dev/null
     shows 'second, third: sensor and responder not connected'
 }

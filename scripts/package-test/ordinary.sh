@@ -128,7 +128,7 @@ eventually own status
 [[ $(own status) == *'mode '*enforce* && $(own status) != *'simulate:'* ]] || fail "$(own status)"
 
 say "a single host writes records, becomes the first of a fleet, and keeps its decisions"
-echo 'records: [{ format: eve, to: file, path: /var/log/netguard/eve.json }]' >>/etc/netguard/standalone.yaml
+echo 'records: [{ format: eve, to: file, path: /var/log/netguard/eve.json }]' >>/etc/netguard/netguard.yaml
 token=$(run_documented 'netguard init$' | sed -n 's/^ *sudo netguard join \(ngj1[^ ]*\)$/\1/p')
 eventually test -e /var/log/netguard/eve.json
 systemctl is-active --quiet netguard || fail "the service does not run any more"

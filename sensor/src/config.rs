@@ -238,10 +238,7 @@ impl SensorConfig {
     ///
     /// Errors: the file cannot be read, or has an invalid value.
     pub fn load_or_default(path: Option<&Path>) -> anyhow::Result<Self> {
-        match config::chosen_file(path, DEFAULT_FILE) {
-            Some(path) => Ok(config::load(path)?),
-            None => Ok(Self::default()),
-        }
+        Ok(config::layers::load_for_role(path, DEFAULT_FILE)?)
     }
 
     /// Returns how frames are captured. If payloads are parsed and no snap length is configured, it is long enough for

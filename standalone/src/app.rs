@@ -2,8 +2,9 @@
 
 use crate::{
     console, event_lines, mode,
-    options::{DATA_DIR, Options, from_this_host},
+    options::{Options, from_this_host},
     owner,
+    sources::DATA_DIR,
 };
 use anyhow::Context as _;
 use netguard_cluster::{node::DataDir, setup};
@@ -54,10 +55,11 @@ pub(crate) fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyh
             coordinator::run_with_raft_threads(options.coordinator.clone(), drain.clone()).await?;
         let components = coordinator.pipeline.agents().components().clone();
         components.set_settings_file(std::path::absolute(&options.file)?.display().to_string());
-        crate::leader::wait_for(&coordinator, &options, &drain).await?;
-        // In a fleet, a channel for this host does not get the alerts of all others.
-        let channels = if options.is_in_fleet { &mut [] } else { options.relay.alerts.as_mut_slice() };
-        crate::host_name::adopt(&coordinator, &options.host_name, channels).await?;
+        tokio::select! {
+            () = coordinator.readiness.ready() => {}
+            reason = coordinator.consensus.wait_for_failure() => return Err(store_failed(&reason)),
+        }
+        crate::host_name::adopt(&coordinator, &options.host_name, &mut options.relay.alerts).await?;
         let mode = mode::set(&coordinator, &options).await?;
         options.connect_to(coordinator.agents);
 
@@ -81,13 +83,13 @@ pub(crate) fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyh
         if options.needs_relay() {
             // The task before a drain belongs to the coordinator.
             last_message = Some(start_relay(&coordinator, options.relay, drain.child()).await?);
-        } else if !options.is_in_fleet {
+        } else {
             components.expect_no_relay();
         }
 
         let identity = coordinator.local_identity(Role::Sensor, AGENT_ID).await?;
         identity.store(&options.sensor.data_dir.join("identity"))?;
-        options.sensor.logs.is_only_sensor = !options.is_in_fleet;
+        options.sensor.logs.is_only_sensor = true;
         options.sensor.logs.decoy_ports = decoys.iter().map(|listener| listener.address.port()).collect();
         let sensor = sensor::run(options.sensor, drain.clone()).await?;
         Ok(Running {
@@ -120,7 +122,7 @@ fn prepare_cluster(options: &Options, coordinator_dir: &Path, admin_dir: &Path) 
         setup::create_cluster(CLUSTER, coordinator_dir, [agents.parse()?, peers.parse()?])?;
     }
     // The second check names the remedy.
-    if options.is_in_fleet || netguard_daemon::ownership::keep_spare_space(&options.data_dir).is_err() {
+    if netguard_daemon::ownership::keep_spare_space(&options.data_dir).is_err() {
         netguard_daemon::ownership::check_writing(coordinator_dir)?;
     }
     owner::issue(coordinator_dir, admin_dir)?;
@@ -261,6 +263,6 @@ impl Running {
     }
 }
 
-pub(crate) fn store_failed(reason: &str) -> anyhow::Error {
+fn store_failed(reason: &str) -> anyhow::Error {
     anyhow::anyhow!("stopped because the store failed: {reason}")
 }

@@ -2,7 +2,7 @@
 
 use crate::{
     cleanup::Cleanup,
-    fleet::{Init, Join, Leave, Migrate, Place, Restore, Services, Status},
+    fleet::{InFleet, Init, Join, Leave, Migrate, Place, Restore, Services, Status, UnitStep},
     forwarding,
     pages::{self, PagesArgs},
     run::Run,
@@ -44,7 +44,7 @@ enum Command {
         after_help = "Examples:\n  netguard init\n  netguard init --enforce --mail ops@example.org --smtp smtps://mail.example"
     )]
     Init(Box<Init>),
-    /// Protect this host as a member of the fleet that created the token
+    /// Protect this host as a member of the fleet that created the token; it keeps its settings
     #[command(
         after_help = "Examples:\n  netguard join                  # prompts for the token\n  netguard join --token-file token.txt --name web-3\n  netguard join --coordinator"
     )]
@@ -80,6 +80,9 @@ enum Command {
     /// Remove NetGuard from the nodes of Kubernetes, for the chart
     #[command(hide = true, subcommand)]
     Cleanup(Cleanup),
+    /// Start or stop the roles of a host in a fleet, for netguard.service
+    #[command(hide = true, subcommand)]
+    Unit(UnitStep),
 }
 
 /// Runs a command of `netguard` itself, and returns its exit code.
@@ -90,7 +93,9 @@ pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
     let command = match Cli::try_parse_from(&arguments).map(|cli| cli.command) {
         // A workstation has an identity, but no role whose state could be shown.
         Ok(Command::Status(status))
-            if !status.place.has_responder() && forwarding::has_identity(&arguments) =>
+            if !status.place.has_responder()
+                && status.place.mistake().is_none()
+                && forwarding::has_identity(&arguments) =>
         {
             return forward(arguments);
         }
@@ -107,6 +112,9 @@ pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
     };
     match command {
         Command::Run(mut run) => {
+            if let Some(host) = InFleet::find(&run) {
+                return on_one_thread(host.run(&run));
+            }
             run.restrict();
             program::run("netguard", Builder::new_multi_thread().worker_threads(2), run.run())
         }
@@ -125,6 +133,7 @@ pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
         Command::Panic(place) => netguard_responder::cli::main(place.responder_command("panic")),
         Command::Resume(place) => netguard_responder::cli::main(place.responder_command("resume")),
         Command::Cleanup(step) => on_one_thread(step.run()),
+        Command::Unit(step) => on_one_thread(step.run()),
         Command::Pages(args) => on_one_thread(async { pages::run(&args) }),
     }
 }

@@ -1,7 +1,7 @@
-//! `/etc/netguard/standalone.yaml`: the options of `netguard run`, for a host that starts it as a service.
+//! `/etc/netguard/netguard.yaml`: the settings of a host, alone or in a fleet.
 
-use netguard_cluster::store::StoreKind;
-use netguard_console::config::{AssistantConfig, ConsoleConfig, TlsFiles};
+use netguard_cluster::{node::Advertise, store::StoreKind};
+use netguard_console::config::{AssistantConfig, TlsFiles};
 use netguard_coordinator::{
     api::bouncers,
     audit_heads::AuditConfig,
@@ -39,18 +39,17 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use std::{net::SocketAddr, path::PathBuf};
 
-/// The file that is read if no other one is given. It may be missing.
-pub const DEFAULT_FILE: &str = "/etc/netguard/standalone.yaml";
-
-/// The settings of a single host. Options of the command line take precedence.
+/// The settings of a host. Options of the command line take precedence.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct StandaloneConfig {
-    /// The name of this host in lists, events and alerts. The default is that of the machine, without its domain.
+    /// The name of this host in lists, events and alerts. The default is that of the machine, without its domain. In a fleet,
+    /// `netguard hosts rename` changes it.
     pub host_name: Option<String>,
     /// Interfaces to watch: names, patterns such as `veth*`, and exceptions such as `!veth-mgmt`.
     pub interfaces: Vec<String>,
-    /// Whether automatic decisions are enforced. Otherwise they are only shown until an admin sets the mode of the policy.
+    /// Whether automatic decisions are enforced. Otherwise they are only shown until an admin sets the mode of the policy. A host that
+    /// has joined a fleet has the mode of that fleet.
     pub enforce: bool,
     /// The firewall that enforces decisions. The default is `nftables`.
     pub backend: Option<BackendKind>,
@@ -59,47 +58,52 @@ pub struct StandaloneConfig {
     /// Data paths that may bypass the firewall without being reported as a problem: `cilium`, `calico`, or the name of an
     /// interface with an XDP program or a filter.
     pub accept_bypass: Vec<String>,
-    /// Answers reverse proxies that check each request, as in `responder.yaml`.
+    /// Answers reverse proxies that check each request.
     pub forward_auth: Option<ForwardAuthConfig>,
-    /// Directory for all data. The default is `/var/lib/netguard/standalone`.
+    /// Directory for all data. The default is `/var/lib/netguard/standalone`, or `/var/lib/netguard` on a host that began in a fleet. It
+    /// cannot change while the host is in a fleet.
     pub data_dir: Option<PathBuf>,
     /// Logs of this host, which show what happened inside TLS and behind a refused login.
     pub logs: LogsConfig,
     /// Destinations for events, in addition to standard output.
     pub events: EventsConfig,
-    /// The systems that get all events, as in `relay.yaml`.
+    /// The systems that get all events.
     pub outputs: Vec<OutputConfig>,
-    /// The channels through which people are notified of alerts, as in `relay.yaml`.
+    /// The channels through which people are notified of alerts. The coordinators of a fleet share theirs.
     pub alerts: Vec<ChannelConfig>,
+    /// The names of shared channels to end, after the coordinator that declared them is gone.
+    pub removed_channels: Vec<String>,
     /// A web address that is called every minute, so that an external service detects an outage of this host.
     pub heartbeat: Option<HeartbeatConfig>,
     /// Events stored on disk, for `netguard-admin watch --since` and for log servers that were away.
     pub history: HistoryConfig,
     /// The backups of each day and each upgrade.
     pub backups: netguard_coordinator::backups::BackupConfig,
-    /// Whether `alerts` and the credentials in its files are kept out of the backups.
+    /// Whether `alerts` and the credentials in its files are kept out of the backups, and from other coordinators.
     pub private_channels: bool,
-    /// Files with the countries and networks of sources, as in `coordinator.yaml`. Those named `*.mmdb` are the default of `logs.geoip`.
+    /// Files with the countries and networks of sources. Those named `*.mmdb` are the default of `logs.geoip`.
     #[schemars(with = "Vec<PathBuf>")]
     pub geoip: Geoip,
-    /// Lists of addresses and names that others know to be bad, as in `coordinator.yaml`.
+    /// Lists of addresses and names that others know to be bad.
     pub feeds: FeedsConfig,
     /// Whether payloads are parsed, for attacks that only show there and for the names and URLs of feeds.
     pub application: Switch,
     /// Whether owners may fetch whole packets of this host, with their payloads, by `netguard-admin capture save`.
     pub save_packets: Switch,
-    /// Services that nobody has a reason to use, as in `decoy.yaml`. A list, such as `[ssh, telnet]`, stands for `listen`.
+    /// Services that nobody has a reason to use. A list, such as `[ssh, telnet]`, stands for `listen`.
     #[serde(deserialize_with = "list_or_settings")]
     pub decoys: Decoys,
     /// The web console.
     pub console: ConsoleOptions,
     /// Addresses of the other listeners.
     pub listen: Listeners,
-    /// Records of the traffic for other tools, as in `sensor.yaml`.
+    /// Addresses at which the hosts of a fleet reach this coordinator through NAT, instead of those of `--address`.
+    pub advertise: Advertise,
+    /// Records of the traffic for other tools.
     pub records: Vec<RecordsConfig>,
-    /// Memory for everything that grows with traffic, as in `sensor.yaml`.
+    /// Memory for everything that grows with traffic.
     pub memory_limit: Option<HumanSize>,
-    /// Disk space for evidence that waits for a coordinator, as in `sensor.yaml`.
+    /// Disk space for evidence that waits for a coordinator.
     pub spool_size: Option<HumanSize>,
     /// How frames are captured from the interfaces.
     pub capture: CaptureConfig,
@@ -116,13 +120,13 @@ pub struct StandaloneConfig {
     pub blocked: Treatment,
     /// Rolls back large changes that cut this host off from its gateway.
     pub confirm: Confirm,
-    /// How long a connection has to exist before its peer becomes a known peer, as in `responder.yaml`.
+    /// How long a connection has to exist before its peer becomes a known peer.
     pub known_peer_after: Option<HumanDuration>,
-    /// How long decisions stay in the firewall without a coordinator, as in `responder.yaml`.
+    /// How long decisions stay in the firewall without a coordinator.
     pub remove_after_disconnect: Option<HumanDuration>,
-    /// Directory for the mark of `panic`, as in `responder.yaml`.
+    /// Directory for the mark of `panic`.
     pub run_dir: Option<PathBuf>,
-    /// Listener for CrowdSec bouncers, as in `coordinator.yaml`.
+    /// Listener for CrowdSec bouncers.
     #[schemars(extend("title" = "address:port"))]
     pub bouncer_listen: Option<SocketAddr>,
     /// Certificate of the bouncers' listener, instead of the coordinator's own.
@@ -133,9 +137,9 @@ pub struct StandaloneConfig {
     pub audit: AuditConfig,
     /// Evidence stored on disk, for `netguard-admin policy test --since`.
     pub evidence_archive: ArchiveConfig,
-    /// Longest lifetime of new certificates, as in `coordinator.yaml`.
+    /// Longest lifetime of new certificates.
     pub longest_certificate: Option<HumanDuration>,
-    /// Library that stores the log, as in `coordinator.yaml`.
+    /// Library that stores the log.
     pub store: Option<StoreKind>,
     /// How soon a leader that does not respond is replaced, once other coordinators have joined.
     pub raft: RaftConfig,
@@ -185,7 +189,7 @@ impl Default for Listeners {
     }
 }
 
-/// The settings of the web console, as in `console.yaml`.
+/// The settings of the web console.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct ConsoleOptions {
@@ -201,21 +205,6 @@ pub struct ConsoleOptions {
     pub assistant: Option<AssistantConfig>,
     /// How widely readers of the TAXII server may share its objects.
     pub tlp: Tlp,
-}
-
-impl ConsoleOptions {
-    pub(crate) fn settings(&self) -> ConsoleConfig {
-        let defaults = ConsoleConfig::default();
-        ConsoleConfig {
-            listen: self.listen.unwrap_or(defaults.listen),
-            tls: self.tls.clone(),
-            public_url: self.public_url.clone(),
-            trusted_proxies: self.trusted_proxies.clone(),
-            assistant: self.assistant.clone(),
-            tlp: self.tlp,
-            ..defaults
-        }
-    }
 }
 
 #[cfg(test)]

@@ -5,6 +5,12 @@
 
 mod address;
 mod any_certificate;
+mod applied;
+mod entering;
+mod fallback;
+mod finding;
+mod first_host;
+mod foreground;
 mod health;
 pub(crate) mod hook;
 mod host;
@@ -12,15 +18,18 @@ mod init;
 mod join;
 mod leave;
 mod mail;
+pub(crate) mod member;
 mod migrate;
 mod processes;
 mod question;
+mod record;
 mod restore;
+mod rights;
 mod service;
 mod services;
 mod settings_file;
 mod setup;
-mod single;
+mod starting;
 mod status;
 
 pub(crate) use address::of_this_host as own_address;
@@ -31,4 +40,5 @@ pub(crate) use leave::Leave;
 pub(crate) use migrate::Migrate;
 pub(crate) use restore::Restore;
 pub(crate) use services::Services;
+pub(crate) use starting::{InFleet, UnitStep};
 pub(crate) use status::Status;

@@ -2,7 +2,7 @@
 
 use crate::{
     cli::Cli,
-    fleet::{Place, hook},
+    fleet::{Place, hook, member},
 };
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use netguard_admin::{EVERYDAY_COMMANDS, Failure, with_groups};
@@ -94,6 +94,13 @@ pub(crate) async fn run(arguments: Vec<OsString>) -> ExitCode {
     }
     let is_local =
         matches.subcommand().is_some_and(|(_, options)| is_set(options, LOCAL) || is_set(options, UNDO));
+    // A person who names a coordinator does not mean this host.
+    let names_server = !cli.connection.server.is_empty() || cli.connection.identity.is_some();
+    let is_shown_here = matches!(matches.subcommand_name(), Some("status" | "blocklist"));
+    let may_be_local = !names_server && (request.is_some() || is_shown_here) && place.has_responder();
+    if is_shown_here && may_be_local && !cli.find_identity() {
+        return netguard_daemon::program::report("netguard", member::show(&matches, place).await);
+    }
     let Some(request) = request.filter(|_| cli.is_plain()) else {
         let result = match is_local {
             true => {
@@ -101,11 +108,18 @@ pub(crate) async fn run(arguments: Vec<OsString>) -> ExitCode {
             }
             false => netguard_admin::execute(cli, &mut stdout(), &mut stderr()).await,
         };
+        match &result {
+            _ if names_server || is_local => {}
+            Err(Failure::Usage(_)) if place.has_responder() && !has_identity(&arguments) => {
+                remark!("This host is no coordinator: run commands for the whole fleet on one.");
+            }
+            Err(Failure::Unreachable(_) | Failure::NeedsAttention(_)) => {
+                place.mistake().iter().for_each(|mistake| remark!("{mistake:#}"))
+            }
+            _ => {}
+        }
         return netguard_admin::report(result, &mut stderr()).into();
     };
-    // A person who names a coordinator does not mean this host.
-    let names_server = !cli.connection.server.is_empty() || cli.connection.identity.is_some();
-    let may_be_local = !names_server && place.has_responder();
     if !is_local && (!may_be_local || cli.find_identity()) {
         match netguard_admin::execute(cli, &mut stdout(), &mut stderr()).await {
             Err(Failure::Unreachable(_)) if may_be_local => {

@@ -11,7 +11,7 @@ use netguard_core::{
 use netguard_ledger::{Actor, Command, PolicyVersion, RequestId};
 
 /// Sets the mode of the policy, and returns it. Without `enforce` it is `simulate`, unless an admin has chosen
-/// another one or a fleet depends on it. All other settings of the policy stay.
+/// another one. All other settings of the policy stay.
 ///
 /// Errors: the policy was refused, or cannot be stored.
 pub(crate) async fn set(coordinator: &coordinator::Running, options: &Options) -> anyhow::Result<Mode> {
@@ -20,7 +20,7 @@ pub(crate) async fn set(coordinator: &coordinator::Running, options: &Options) -
     let versions: Vec<_> = ledger.policy_versions().collect();
     let mode = if options.enforce {
         Mode::Enforce
-    } else if options.is_in_fleet || is_chosen_by_admin(&versions) {
+    } else if is_chosen_by_admin(&versions) {
         current
     } else {
         Mode::Simulate

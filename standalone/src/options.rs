@@ -1,20 +1,25 @@
-//! Divides the settings of a single host among its roles.
+//! The settings of the roles within one process.
 
-use crate::{config::StandaloneConfig, first_host::FirstHost, host_name};
+use crate::{
+    host_name, shares,
+    sources::{DATA_DIR, Sources, insert},
+};
 use netguard_console::config::ConsoleConfig;
-use netguard_coordinator::config::{Config, Listen};
-use netguard_daemon::{privileges::Sandbox, telemetry::TelemetryConfig};
+use netguard_coordinator::config::Config;
+use netguard_core::identity::Role;
+use netguard_daemon::{
+    config::layers::{Written, typed},
+    privileges::Sandbox,
+    telemetry::TelemetryConfig,
+};
 use netguard_decoy::config::DecoyConfig;
-use netguard_intel::Geoip;
 use netguard_relay::config::RelayConfig;
 use netguard_responder::config::{BackendKind, ResponderConfig};
-use netguard_sensor::{config::SensorConfig, logs::LogsConfig};
+use netguard_sensor::config::SensorConfig;
 use std::{
     net::{Ipv4Addr, SocketAddr},
     path::PathBuf,
 };
-
-pub(crate) const DATA_DIR: &str = "/var/lib/netguard/standalone";
 
 /// The settings that the operator chose.
 #[derive(Debug, Clone)]
@@ -24,8 +29,6 @@ pub(crate) struct Options {
     pub(crate) data_dir: PathBuf,
     /// The configuration file, which need not exist.
     pub(crate) file: PathBuf,
-    /// Whether `netguard init` has made this host the first of a fleet.
-    pub(crate) is_in_fleet: bool,
     pub(crate) sandbox: Sandbox,
     pub(crate) telemetry: TelemetryConfig,
     pub(crate) coordinator: Config,
@@ -38,45 +41,41 @@ pub(crate) struct Options {
 
 impl Options {
     /// Errors: an invalid setting, and how to correct it.
-    pub(crate) fn new(settings: StandaloneConfig, file: PathBuf) -> anyhow::Result<Self> {
+    pub(crate) fn new(sources: &Sources) -> anyhow::Result<Self> {
+        let written = sources.read()?;
+        let settings = sources.load()?;
+        let file = sources.file.clone();
         let data_dir = settings.data_dir.clone().unwrap_or_else(|| DATA_DIR.into());
+        let share = |role: Role| {
+            let mut share = shares::of(role, &written, &settings, &Written::new());
+            insert(&mut share, "data_dir", data_dir.join(role.name()).to_string_lossy().into());
+            // A host that is alone is reached at its listeners.
+            share.remove("advertise");
+            share
+        };
         let mut options = Self {
-            coordinator: coordinator(settings.clone(), data_dir.join("coordinator")),
-            sensor: sensor(settings.clone(), data_dir.join("sensor")),
-            responder: responder(settings.clone(), data_dir.join("responder")),
+            coordinator: typed(&file, share(Role::Coordinator))?,
+            sensor: typed(&file, share(Role::Sensor))?,
+            responder: ResponderConfig {
+                backend: settings.backend.unwrap_or(BackendKind::Nftables),
+                beside_coordinator: true,
+                ..typed(&file, share(Role::Responder))?
+            },
             relay: RelayConfig {
-                data_dir: data_dir.join("relay"),
-                metrics: settings.listen.relay_metrics,
-                outputs: settings.outputs,
-                alerts: settings.alerts,
-                heartbeat: settings.heartbeat,
-                private_channels: settings.private_channels,
-                file: Some(file.clone()),
-                ..RelayConfig::default()
+                written_alerts: written.get("alerts").cloned(),
+                ..typed(&file, share(Role::Relay))?
             },
-            console: ConsoleConfig {
-                data_dir: data_dir.join("console"),
-                metrics: settings.listen.console_metrics,
-                ..settings.console.settings()
-            },
-            decoy: DecoyConfig {
-                data_dir: data_dir.join("decoy"),
-                metrics: settings.listen.decoy_metrics,
-                decoys: settings.decoys,
-                ..DecoyConfig::default()
-            },
+            console: typed(&file, share(Role::Console))?,
+            decoy: DecoyConfig { decoys: settings.decoys.clone(), ..typed(&file, share(Role::Decoy))? },
             host_name: host_name::choose(settings.host_name)?,
             enforce: settings.enforce,
-            is_in_fleet: false,
             sandbox: settings.sandbox,
             telemetry: settings.telemetry,
             data_dir,
             file,
         };
-        if let Some(first) = FirstHost::load(&options.data_dir)? {
-            first.open(&mut options.coordinator);
-            options.is_in_fleet = true;
-        }
+        options.coordinator.listen.agents = settings.listen.agents;
+        options.coordinator.listen.peers = settings.listen.peers;
         options.connect_to(options.coordinator.listen.agents);
         options.check()?;
         Ok(options)
@@ -124,96 +123,10 @@ pub(crate) fn from_this_host(listener: SocketAddr) -> SocketAddr {
     if listener.ip().is_unspecified() { (Ipv4Addr::LOCALHOST, listener.port()).into() } else { listener }
 }
 
-/// Leaves the default port to a container that publishes it, as Portainer does. That container could not start otherwise.
-fn health_listener(configured: SocketAddr) -> SocketAddr {
-    const OTHER_PORT: u16 = 19_443;
-    let is_default = configured == crate::config::Listeners::default().health;
-    if is_default && netguard_sensor::logs::is_port_of_container(configured.port()) {
-        return SocketAddr::new(configured.ip(), OTHER_PORT);
-    }
-    configured
-}
-
-fn coordinator(settings: StandaloneConfig, data_dir: PathBuf) -> Config {
-    let (listen, defaults) = (settings.listen, Config::default());
-    Config {
-        data_dir,
-        listen: Listen { agents: listen.agents, peers: listen.peers, health: health_listener(listen.health) },
-        store: settings.store,
-        raft: settings.raft,
-        per_address: settings.per_address,
-        evidence_archive: settings.evidence_archive,
-        history: settings.history,
-        backups: settings.backups,
-        geoip: settings.geoip,
-        feeds: settings.feeds,
-        never_block: settings.never_block,
-        events: settings.events,
-        bouncer_listen: settings.bouncer_listen,
-        bouncer_tls: settings.bouncer_tls,
-        audit: settings.audit,
-        sign_in: settings.sign_in,
-        longest_certificate: settings.longest_certificate.unwrap_or(defaults.longest_certificate),
-        ..defaults
-    }
-}
-
-fn sensor(settings: StandaloneConfig, data_dir: PathBuf) -> SensorConfig {
-    let defaults = SensorConfig::default();
-    let named = Some(settings.interfaces).filter(|names| !names.is_empty());
-    SensorConfig {
-        data_dir,
-        interfaces: named
-            .unwrap_or_else(|| vec![netguard_sensor::capture::InterfaceSelection::AUTO.to_owned()]),
-        metrics: settings.listen.sensor_metrics,
-        logs: sensor_logs(settings.logs, &settings.geoip),
-        memory_limit: settings.memory_limit,
-        spool_size: settings.spool_size.unwrap_or(defaults.spool_size),
-        capture: settings.capture,
-        flows: settings.flows,
-        records: settings.records,
-        application: settings.application,
-        save_packets: settings.save_packets,
-        flow_summaries: settings.flow_summaries.unwrap_or(defaults.flow_summaries),
-        ..defaults
-    }
-}
-
-/// Returns the settings of the sensor's logs. Their rules read only the format of MaxMind.
-fn sensor_logs(mut logs: LogsConfig, geoip: &Geoip) -> LogsConfig {
-    if logs.geoip.is_empty() && logs != LogsConfig::off() {
-        logs.geoip = geoip.paths();
-        // The coordinator reports a missing file already.
-        logs.geoip.retain(|file| file.extension().is_some_and(|end| end == "mmdb") && file.is_file());
-    }
-    logs
-}
-
-fn responder(settings: StandaloneConfig, data_dir: PathBuf) -> ResponderConfig {
-    let defaults = ResponderConfig::default();
-    ResponderConfig {
-        data_dir,
-        backend: settings.backend.unwrap_or(BackendKind::Nftables),
-        metrics: settings.listen.responder_metrics,
-        never_block: settings.never_block.iter().map(|entry| entry.0).collect(),
-        management: settings.management,
-        blocked: settings.blocked,
-        ebpf: settings.ebpf,
-        accept_bypass: settings.accept_bypass,
-        confirm: settings.confirm,
-        forward_auth: settings.forward_auth,
-        run_dir: settings.run_dir.unwrap_or(defaults.run_dir),
-        known_peer_after: settings.known_peer_after.unwrap_or(defaults.known_peer_after),
-        remove_after_disconnect: settings.remove_after_disconnect.unwrap_or(defaults.remove_after_disconnect),
-        beside_coordinator: true,
-        ..defaults
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::ConsoleOptions;
+    use crate::config::{ConsoleOptions, StandaloneConfig};
     use schemars::{JsonSchema, schema_for};
     use std::collections::BTreeSet;
 
@@ -237,7 +150,7 @@ mod tests {
         // `metrics` is in `listen`, `console_url` is `public_url`, and the others say where a cluster is.
         assert_eq!(
             missing,
-            BTreeSet::from(["advertise", "console_url", "coordinators", "kubernetes", "metrics"])
+            BTreeSet::from(["console_url", "coordinators", "fleet_channels", "kubernetes", "metrics"])
         );
     }
 }

@@ -41,6 +41,7 @@ fn can_read_files(options: &Options) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sources::Sources;
     use std::{net::SocketAddr, path::Path};
 
     #[test]
@@ -48,7 +49,8 @@ mod tests {
         let text =
             "{interfaces: [lo], backend: memory, data_dir: /nonexistent, bouncer_listen: '127.0.0.1:80'}";
         let file = Path::new("standalone.yaml");
-        let options = Options::new(netguard_daemon::config::parse(file, text).unwrap(), file.into()).unwrap();
+        let options = netguard_daemon::config::parse(file, text).unwrap();
+        let options = Options::new(&Sources { options, ..Sources::of_file(file.into()) }).unwrap();
         let mut ports: Vec<u16> = needs(&options).listeners.iter().map(SocketAddr::port).collect();
         ports.sort_unstable();
         assert_eq!(ports, [80, 7443, 7444, 7445, 9443, 9444, 9445, 9448, 9449]);

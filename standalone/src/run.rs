@@ -3,20 +3,24 @@
 use crate::{
     admin::Admin,
     app::{self, Running},
-    config::{DEFAULT_FILE, StandaloneConfig},
     options::Options,
     privileges, self_test,
+    sources::{Sources, insert},
 };
 use anyhow::Context as _;
 use clap::Args;
 use netguard_daemon::{
-    config, drain::Drain, metrics, privileges::Restrictions, remark, self_test::SelfTestOptions,
-    service_manager, telemetry,
+    drain::Drain, metrics, privileges::Restrictions, remark, self_test::SelfTestOptions, service_manager,
+    telemetry,
 };
 use netguard_decoy::config::Listener;
 use netguard_responder::config::BackendKind;
-use netguard_sensor::{capture::InterfaceSelection, config::Switch, interfaces::default_selection};
-use std::{net::SocketAddr, path::PathBuf};
+use netguard_sensor::{capture::InterfaceSelection, interfaces::default_selection};
+use serde_json::json;
+use std::{
+    net::SocketAddr,
+    path::{PathBuf, absolute},
+};
 
 /// The default log filter. Decisions are printed anyway, so the log contains only problems.
 const DEFAULT_LOG: &str = "warn,openraft=error";
@@ -25,7 +29,7 @@ const DEFAULT_LOG: &str = "warn,openraft=error";
 pub(crate) struct Run {
     #[command(flatten)]
     pub(crate) self_test: SelfTestOptions,
-    /// Configuration file [default: /etc/netguard/standalone.yaml, if it exists]
+    /// Configuration file [default: netguard.yaml in the data directory or in /etc/netguard, if it exists]
     #[arg(long, env = "NETGUARD_CONFIG")]
     pub(crate) config: Option<PathBuf>,
     /// Interface to watch; can be given several times [default: those with an address, except loopback and containers]
@@ -38,11 +42,11 @@ pub(crate) struct Run {
     #[arg(long)]
     application: bool,
     /// Honeypots to open, such as telnet,ssh:2222; a source that tries a password there is blocked
-    #[arg(long, value_delimiter = ',', value_name = "SERVICE")]
-    decoys: Vec<Listener>,
+    #[arg(long, value_delimiter = ',', value_name = "SERVICE", value_parser = |text: &str| text.parse::<Listener>().map(|_| text.to_owned()))]
+    decoys: Vec<String>,
     /// Print a link with which this person signs in to the web console once; a new person becomes an owner
     #[arg(long, value_name = "NAME")]
-    sign_in: Option<String>,
+    pub(crate) sign_in: Option<String>,
     /// Firewall that enforces decisions; `memory` does not touch any firewall, to try NetGuard out [default: nftables]
     #[arg(long, value_enum)]
     backend: Option<BackendKind>,
@@ -92,7 +96,7 @@ impl Run {
     /// are any.
     pub(crate) fn restrict(&mut self) {
         // `run` reports what is wrong in the configuration.
-        if let Ok(options) = self.clone().options()
+        if let Ok(options) = self.options()
             && !self.self_test.is_requested()
         {
             self.restrictions = privileges::restrict(&options);
@@ -136,44 +140,40 @@ impl Run {
         running.print_events(&interfaces, link).await
     }
 
-    fn options(self) -> anyhow::Result<Options> {
-        let (settings, file) = self.merge_with_file()?;
-        Options::new(settings, file)
+    fn options(&self) -> anyhow::Result<Options> {
+        let mut options = Options::new(&self.sources()?)?;
+        options.telemetry.log.get_or_insert_with(|| DEFAULT_LOG.to_owned());
+        Ok(options)
     }
 
-    /// Merges the configuration file with the options of the command line, which take precedence. Returns its path too.
-    pub(crate) fn merge_with_file(self) -> anyhow::Result<(StandaloneConfig, PathBuf)> {
-        let path = self.config.clone().unwrap_or_else(|| DEFAULT_FILE.into());
-        let is_read = self.config.is_some() || path.exists();
-        let mut file = if is_read { config::load(&path)? } else { StandaloneConfig::default() };
-        if !self.interfaces.is_empty() {
-            file.interfaces = self.interfaces;
-        }
-        if !self.decoys.is_empty() {
-            file.decoys.listen = self.decoys;
-        }
-        if self.application {
-            file.application = Switch::On;
-        }
-        file.enforce |= self.enforce;
-        file.backend = self.backend.or(file.backend);
-        file.data_dir = self.data_dir.or(file.data_dir);
-        file.console.listen = self.listen_console.or(file.console.listen);
-        file.telemetry.otlp_endpoint = self.otlp_endpoint.or(file.telemetry.otlp_endpoint);
-        file.telemetry.log = self.log.or(file.telemetry.log).or_else(|| Some(DEFAULT_LOG.to_owned()));
-        for (setting, option) in [
-            (&mut file.listen.agents, self.listen_agents),
-            (&mut file.listen.peers, self.listen_peers),
-            (&mut file.listen.health, self.listen_health),
-            (&mut file.listen.sensor_metrics, self.listen_sensor_metrics),
-            (&mut file.listen.responder_metrics, self.listen_responder_metrics),
-            (&mut file.listen.decoy_metrics, self.listen_decoy_metrics),
-            (&mut file.listen.console_metrics, self.listen_console_metrics),
-            (&mut file.listen.relay_metrics, self.listen_relay_metrics),
+    /// Returns the configuration files, and the options of the command line as settings.
+    pub(crate) fn sources(&self) -> anyhow::Result<Sources> {
+        let data_dir = self.data_dir.as_ref().map(absolute).transpose()?;
+        let mut sources =
+            Sources::choose(self.config.as_ref().map(absolute).transpose()?, data_dir.as_deref())?;
+        let list = |entries: &[String]| json!(Some(entries).filter(|entries| !entries.is_empty()));
+        for (name, value) in [
+            ("interfaces", list(&self.interfaces)),
+            ("decoys.listen", list(&self.decoys)),
+            ("application", json!(self.application.then_some("on"))),
+            ("enforce", json!(self.enforce.then_some(true))),
+            ("backend", json!(self.backend.map(BackendKind::name))),
+            ("data_dir", serde_json::to_value(data_dir)?),
+            ("console.listen", json!(self.listen_console)),
+            ("telemetry.otlp_endpoint", json!(self.otlp_endpoint)),
+            ("telemetry.log", json!(self.log)),
+            ("listen.agents", json!(self.listen_agents)),
+            ("listen.peers", json!(self.listen_peers)),
+            ("listen.health", json!(self.listen_health)),
+            ("listen.sensor_metrics", json!(self.listen_sensor_metrics)),
+            ("listen.responder_metrics", json!(self.listen_responder_metrics)),
+            ("listen.decoy_metrics", json!(self.listen_decoy_metrics)),
+            ("listen.console_metrics", json!(self.listen_console_metrics)),
+            ("listen.relay_metrics", json!(self.listen_relay_metrics)),
         ] {
-            *setting = option.unwrap_or(*setting);
+            insert(&mut sources.options, name, value);
         }
-        Ok((file, path))
+        Ok(sources)
     }
 }
 

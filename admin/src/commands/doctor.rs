@@ -96,9 +96,15 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     let mut found = Findings::default();
     let directory = identity_directory(connection.identity.as_deref());
-    if !directory.exists() && connection.server.is_empty() && host::is_only_protected() {
-        let remedy = "run `netguard status` here, and this command on a coordinator";
-        found.add(Grade::Notice, "cluster", "not checked, since this host is no coordinator", remedy);
+    let host = host::Host::at(connection.data_dir.as_deref());
+    if !directory.exists() && host.is_only_protected() {
+        found.add(
+            Grade::Notice,
+            "cluster",
+            "not checked, since this host is no coordinator",
+            "run this command on a coordinator too",
+        );
+        host.check_status(&mut found).await;
     } else {
         match load_identity(&directory) {
             Ok(identity) => check_identity(&identity, SystemTime::now(), &mut found),
@@ -110,7 +116,7 @@ pub(crate) async fn run(
         }
     }
     check_lists(Timestamp::from_micros(moment::now()), &mut found);
-    host::check(&mut found).await;
+    host.check(&mut found).await;
     output.show(&found)?;
     match found.faults() {
         0 => Ok(()),

@@ -38,7 +38,7 @@ impl View for Outputs {
         match &self.relay {
             Some(_) => table,
             None if self.outputs.is_empty() => {
-                format!("{table}\nno relay is sending: see `outputs` in /etc/netguard/relay.yaml")
+                format!("{table}\nno relay is sending: see `outputs` in /etc/netguard/netguard.yaml")
             }
             None => format!("{table}\nno relay is sending, so nothing is sent: start netguard-relay"),
         }

@@ -19,7 +19,7 @@ const MAX_READ: u32 = 1_000;
 /// Rows of a direction, and how far back they reach.
 const MAX_LISTED: usize = 8;
 const FLOWS_SINCE_SECONDS: u64 = 86_400;
-const NO_FLOWS: &str = "Sensors send summaries every 10 s, unless `sensor.yaml` has `flow_summaries: off`.";
+const NO_FLOWS: &str = "Sensors send summaries every 10 s, unless `netguard.yaml` has `flow_summaries: off`.";
 
 /// Returns the request for the conversations of the last day, without a filter.
 pub(crate) fn recent_flows() -> ListFlowsRequest {

@@ -18,6 +18,7 @@ use crate::{
     api::refusal::{propose_status, status_of},
     caller::{Caller, CertificateDetails},
     departures::Departures,
+    enforcement::agents::Agents,
 };
 use error::EnrolmentError;
 use netguard_client::pacing::SMALL_FLEET;
@@ -74,6 +75,7 @@ pub struct EnrolmentService {
     notices: RotationNotices,
     reviewer: Option<Reviewer>,
     departures: Option<Departures>,
+    agents: Option<Agents>,
     refusals: Refusals,
     count: Box<dyn Fn(&'static str) + Send + Sync>,
 }
@@ -103,6 +105,7 @@ impl EnrolmentService {
             notices: RotationNotices::until(stop),
             reviewer: None,
             departures: None,
+            agents: None,
             refusals,
             count: Box::new(count),
         }
@@ -117,6 +120,11 @@ impl EnrolmentService {
     /// Also lets ephemeral agents leave.
     pub(crate) fn with_departures(self, departures: Departures) -> Self {
         Self { departures: Some(departures), ..self }
+    }
+
+    /// Also gives hosts their own problems.
+    pub(crate) fn with_agents(self, agents: Agents) -> Self {
+        Self { agents: Some(agents), ..self }
     }
 
     /// Sets how many attempts of one address may be in progress or have failed recently.
@@ -471,6 +479,34 @@ impl EnrollService for EnrolmentService {
             departures.stop(role, &id).await.map_err(|error| propose_status(&error))?;
         }
         Ok(Response::new(v1::LeaveResponse::default()))
+    }
+
+    async fn get_own_problems(
+        &self,
+        request: Request<v1::GetOwnProblemsRequest>,
+    ) -> Result<Response<v1::OwnProblems>, Status> {
+        let host = Caller::of(&request)?.spiffe.id;
+        let agents =
+            self.agents.as_ref().ok_or_else(|| Status::unavailable("this coordinator knows no agents"))?;
+        let found = agents
+            .query_named(&self.consensus, &[Role::Sensor, Role::Responder, Role::Decoy], vec![host.clone()])
+            .await;
+        let own = found.agents.into_values().filter(|agent| agent.id == host && agent.connected);
+        let ledger = self.consensus.ledger();
+        Ok(Response::new(v1::OwnProblems {
+            problems: own.flat_map(|agent| crate::conditions::describe_own(agent, &ledger)).collect(),
+        }))
+    }
+
+    async fn set_decoy(
+        &self,
+        request: Request<v1::SetDecoyRequest>,
+    ) -> Result<Response<v1::SetDecoyResponse>, Status> {
+        let caller = Caller::of(&request)?.spiffe;
+        let pin = self.ring.presented().agents.spki_sha256();
+        Ok(Response::new(
+            crate::service::hosts::set_decoy(&self.consensus, caller, request.into_inner(), pin).await?,
+        ))
     }
 
     async fn renew(&self, request: Request<RenewRequest>) -> Result<Response<EnrollResponse>, Status> {

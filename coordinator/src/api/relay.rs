@@ -61,6 +61,13 @@ impl relay_service_server::RelayService for RelayApi {
         Ok(Response::new(v1::StoreChannelsResponse {}))
     }
 
+    async fn read_channels(
+        &self,
+        _: Request<v1::ReadChannelsRequest>,
+    ) -> Result<Response<v1::FleetChannels>, Status> {
+        Ok(Response::new(self.service.fleet_channels().await?))
+    }
+
     async fn read_events(
         &self,
         request: Request<v1::ReadEventsRequest>,
@@ -190,6 +197,8 @@ fn read_report(report: v1::RelayReport) -> Result<Report, ConvertError> {
     Ok(Report {
         request_id: request_id("request_id", &report.request_id)?,
         ends: report.ends,
+        rank: report.rank(),
+        idle_outputs: report.idle_outputs.into_iter().filter(|name| is_name(name)).collect(),
         conditions: report.conditions.into_iter().filter_map(read_condition).collect(),
         outputs: report.outputs.into_iter().map(read_output).collect(),
         answers: report

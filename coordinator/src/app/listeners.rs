@@ -147,6 +147,7 @@ impl Components<'_> {
         Ok(service
             .with_reviewer(reviewer)
             .with_attempts_per_address(self.config.per_address.enrolments.get())
+            .with_agents(self.pipeline.agents().clone())
             .with_departures(self.departures()))
     }
 }

@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, Args)]
 pub(super) struct RecoverArgs {
     /// Data directory of a stopped coordinator, or a file of `netguard-admin snapshot save`. NETGUARD_KEY_FILE names the key of an
-    /// encrypted one
-    #[arg(long, value_name = "DIR|FILE", required_unless_present = "at_next_start")]
+    /// encrypted one [default: the data directory of this host's coordinator]
+    #[arg(long, value_name = "DIR|FILE")]
     from: Option<PathBuf>,
     /// Recover when this coordinator starts the next time, from its own disk unless --from is given: for pods, in which no
     /// command can run while the coordinator is stopped
@@ -61,7 +61,7 @@ pub(super) async fn execute(args: RecoverArgs) -> anyhow::Result<()> {
     }
     let own = Recovery::from_own_data(&config.data_dir, &config.advertise, config.store);
     let recover = Recovery {
-        from: args.from.unwrap_or_default(),
+        from: args.from.unwrap_or(own.from),
         store: args.store.unwrap_or(own.store),
         advertise_agents: args.advertise_agents.or(own.advertise_agents),
         advertise_peers: args.advertise_peers.or(own.advertise_peers),
@@ -85,6 +85,7 @@ pub(super) async fn execute(args: RecoverArgs) -> anyhow::Result<()> {
     let node = plan.execute().await?;
     say!("This is now coordinator {} of cluster {}, and the only one.\n", node.node_id, node.cluster);
     let is_single = node.cluster == single_host::CLUSTER
+        && node.advertise_agents.address().is_some_and(|address| address.is_loopback())
         && config.data_dir.ends_with("coordinator")
         && config.data_dir != Path::new(DEFAULT_DATA_DIR);
     if is_single && let Some(directory) = std::path::absolute(&config.data_dir)?.parent() {

@@ -17,6 +17,9 @@ pub(super) async fn execute(args: NodeArgs) -> anyhow::Result<()> {
     let mut identity = identity_directory(None);
     if !root_admin::is_valid(&identity, data_dir) {
         identity = root_admin::identity(data_dir).await?;
+    } else if identity.parent() == data_dir.parent() && std::env::var_os("SUDO_USER").is_some() {
+        // The identity of `netguard run` names no person, but also works on a full disk.
+        identity = root_admin::identity(data_dir).await.unwrap_or(identity);
     }
     let mut listener = config.listen.agents;
     if listener.ip().is_unspecified() {

@@ -1,6 +1,6 @@
 //! The systemd service of this host: `recover` stops it and starts it again.
 
-use crate::config::DEFAULT_DATA_DIR;
+use crate::config::Config;
 use anyhow::Context as _;
 use std::{
     path::Path,
@@ -22,7 +22,8 @@ impl StoppedService {
     ///
     /// Errors: the service does not stop.
     pub(super) fn stop(data_dir: &Path) -> anyhow::Result<Option<Self>> {
-        let is_ours = data_dir == Path::new(DEFAULT_DATA_DIR) && Path::new(SYSTEMD_RUNTIME_DIR).is_dir();
+        let is_ours = data_dir == Config::load(None).unwrap_or_default().data_dir
+            && Path::new(SYSTEMD_RUNTIME_DIR).is_dir();
         if !is_ours || !systemctl_succeeds("cat") {
             return Ok(None);
         }

@@ -183,6 +183,7 @@ impl Agents {
         peer::LocalState {
             node: self.node,
             channels: request.with_channels.then(|| self.components.channels()).flatten(),
+            first_relay_rank: self.components.first_relay_rank().map(Into::into),
             evidence: request.with_evidence.then(|| self.evidence(&request.moved)),
             changes: request.changes_only.then(|| self.changes(&request.known)),
             agents: agents.into_iter().map(Into::into).collect(),

@@ -13,13 +13,16 @@ use netguard_core::{
     identity::{Role, SpiffeId},
     trace::TraceParent,
 };
-use netguard_ledger::{Actor, Command, HostCommand, Outcome, RequestId};
+use netguard_daemon::identity::JoinToken;
+use netguard_ledger::{Actor, Command, DecoyCommand, HostCommand, Outcome, RequestId, TokenId};
 use netguard_proto::v1;
 use std::time::Duration;
 use tokio::time::timeout;
 
 /// Longest wait until this coordinator learns of a change of the members: several elections.
 const MEMBERS_KNOWN_WITHIN: Duration = Duration::from_secs(5);
+/// The tokens for its decoy that a host can have in the ledger, which has a limit for all tokens.
+const MAX_DECOY_TOKENS: usize = 16;
 
 impl Service {
     pub(crate) async fn remove_host(&self, by: ChangeContext, name: String) -> Result<Written, ServiceError> {
@@ -27,7 +30,7 @@ impl Service {
         if coordinators.is_empty() && self.ledger().generation(&name) == 0 {
             self.check_exists(&name)?;
         }
-        self.refuse_single_host(&name).await?;
+        self.refuse_single_host(&name)?;
         // A refusal must come before a coordinator is removed.
         self.on_copy().change_host(by.clone(), &name, HostCommand::Remove).await?;
         for id in coordinators {
@@ -70,7 +73,7 @@ impl Service {
         if !is_repeated {
             self.check_exists(&name)?;
         }
-        self.refuse_single_host(&name).await?;
+        self.refuse_single_host(&name)?;
         for agent in ledger.agents_named(&name).filter(|agent| agent.revoked.is_none()) {
             let why = match fleet.get(agent.role, &name).filter(|live| live.connected) {
                 _ if crate::deleted_nodes::joined_as_pod(&ledger, agent) => {
@@ -95,7 +98,7 @@ impl Service {
     ) -> Result<NewToken, ServiceError> {
         let v1::ReplaceHostRequest { name, ttl_seconds, agents_only } = request;
         self.check_exists(&name)?;
-        self.refuse_single_host(&name).await?;
+        self.refuse_single_host(&name)?;
         let order = TokenOrder {
             role: TokenRole::Host,
             name: Some(name.clone()),
@@ -177,10 +180,9 @@ impl Service {
     }
 
     /// Errors: `netguard run` runs there, and would enrol its agents again at its next start.
-    async fn refuse_single_host(&self, name: &str) -> Result<(), ServiceError> {
-        if single_host::own_name(&self.ledger()) == Some(name)
-            && self.fleet().await.get(Role::Sensor, name).is_some_and(|it| it.connected)
-        {
+    fn refuse_single_host(&self, name: &str) -> Result<(), ServiceError> {
+        let is_alone = self.shared.pipeline.agents().components().settings_file().is_some();
+        if is_alone && single_host::own_name(&self.ledger()) == Some(name) {
             return Err(ServiceError::precondition(format!(
                 "{name} runs all programs as `netguard run`: `host_name` in its settings renames it, and `netguard leave` removes it"
             )));
@@ -224,4 +226,43 @@ pub(crate) async fn leave(
         .await?
         .outcome?;
     Ok(v1::LeaveResponse { is_removed: true })
+}
+
+/// Creates a token for a decoy on the host of a responder, or removes that decoy. The token of the host has allowed one too.
+pub(crate) async fn set_decoy(
+    consensus: &Consensus,
+    caller: SpiffeId,
+    request: v1::SetDecoyRequest,
+    pin: [u8; 32],
+) -> Result<v1::SetDecoyResponse, ServiceError> {
+    let ledger = consensus.ledger();
+    let decoy = caller.id.clone();
+    let mut response = v1::SetDecoyResponse::default();
+    let command = if request.is_wanted {
+        let creator = caller.to_string();
+        if ledger.tokens().filter(|token| token.created_by == creator).count() >= MAX_DECOY_TOKENS {
+            return Err(ServiceError::precondition(
+                "this host has added a decoy too often: enrol it with a token of `netguard-admin token create --role decoy`",
+            ));
+        }
+        let token = JoinToken::generate(pin)
+            .ok_or_else(|| ServiceError::internal("the operating system returned no random numbers"))?;
+        response.token = token.to_string();
+        Command::TokenCreate {
+            id: TokenId(token.id),
+            secret_sha256: token.secret_hash(),
+            role: Role::Decoy,
+            name: Some(decoy),
+            ttl_seconds: 60,
+        }
+    } else if ledger.agent(Role::Decoy, &decoy).is_some_and(|agent| agent.revoked.is_none()) {
+        Command::Decoy(Box::new(DecoyCommand::Remove { decoy }))
+    } else {
+        return Ok(response);
+    };
+    consensus
+        .propose(RequestId(rand::random()), Actor::Identity(caller), TraceParent::default(), command)
+        .await?
+        .outcome?;
+    Ok(response)
 }

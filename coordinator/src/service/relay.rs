@@ -22,6 +22,7 @@ use netguard_ledger::{
     Actor, COORDINATOR_OUTPUTS, Command, Outcome, OutputProgress, OutputState, RELAY_LEASE, RelayCommand,
     RelayRequest, RequestId,
 };
+use netguard_proto::{convert::Condition, v1::RelayRank};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -43,6 +44,9 @@ pub(crate) struct Report {
     pub(crate) answers: Vec<(u64, String, bool)>,
     /// All that does not work in the relay now.
     pub(crate) conditions: Vec<ComponentCondition>,
+    pub(crate) rank: RelayRank,
+    /// All outputs of a relay that waits for the lease.
+    pub(crate) idle_outputs: Vec<String>,
 }
 
 /// Instructions for a relay.
@@ -73,7 +77,9 @@ impl Service {
     /// Errors: no majority was reached, the cluster's version does not support relays yet, or the report is invalid.
     pub(crate) async fn report(&self, caller: &Caller, report: Report) -> Result<Instructions, ServiceError> {
         let holder = caller.spiffe.id.clone();
-        let Report { request_id, ends, outputs, answers, conditions } = report;
+        let Report { request_id, ends, outputs, answers, mut conditions, rank, idle_outputs } = report;
+        conditions.extend(self.differing_outputs(&holder, &idle_outputs));
+        self.shared.pipeline.agents().components().record_relay(rank);
         self.shared.pipeline.agents().components().report(&holder, conditions);
         if !self.renew_lease(caller, &holder, ends).await? {
             return Ok(self.instructions(&holder));
@@ -90,6 +96,27 @@ impl Service {
             self.commit_for_relay(caller, None, RelayCommand::EndLease { holder: holder.clone() }).await?;
         }
         Ok(self.instructions(&holder))
+    }
+
+    /// Returns a condition if the relay that sends has other outputs than one that waits.
+    fn differing_outputs(&self, waiting: &str, names: &[String]) -> Option<ComponentCondition> {
+        let ledger = self.ledger();
+        let relay = ledger.relay();
+        let holder = &relay.lease(now()).filter(|lease| lease.holder != waiting)?.holder;
+        let foreign = relay.outputs().filter(|(name, _)| {
+            !name.starts_with(COORDINATOR_OUTPUTS) && names.iter().all(|own| own != name)
+        });
+        let foreign_at = foreign.map(|(_, output)| output.reported_at).max();
+        let is_sent = |name: &str| {
+            relay
+                .output(name)
+                .is_some_and(|own| relay.may_serve(name, own, now()) && Some(own.reported_at) >= foreign_at)
+        };
+        let name = names.iter().find(|name| !is_sent(name))?;
+        let what = format!(
+            "only {holder} sends events now, and {waiting} has other outputs: give both the same `outputs`, and restart them"
+        );
+        Some((format!("output {name}"), Condition { name: "output.waiting".to_owned(), what }))
     }
 
     /// Returns whether the caller has the lease. A relay that `ends` only keeps the one it has.

@@ -3,7 +3,7 @@
 use super::{Service, error::ServiceError, writer::ChangeContext};
 use netguard_cluster::wall_clock::now;
 use netguard_ledger::Command;
-use netguard_proto::v1::{BackupPart, ChannelBackup};
+use netguard_proto::v1::{BackupPart, ChannelBackup, FleetChannels};
 use prost::Message as _;
 use std::{io, net::UdpSocket};
 use tokio::sync::mpsc;
@@ -59,11 +59,24 @@ impl Service {
         if channels.encoded_len() > MAX_CHANNEL_BYTES {
             return Err(ServiceError::invalid("the alert channels with their files have more than 256 KiB"));
         }
+        let components = &self.shared.backups.components;
+        // They replace the known ones also after the clock was set back.
+        let received_at =
+            now().as_micros().max(components.channels().map_or(0, |known| known.received_at + 1));
+        components.set_channels(ChannelBackup { received_at, ..channels });
+        Ok(())
+    }
+
+    pub(crate) async fn fleet_channels(&self) -> Result<FleetChannels, ServiceError> {
+        // An earlier coordinator does not pass on which relays report to it.
+        if self.ledger().version() < 7 {
+            return Ok(FleetChannels::default());
+        }
         self.shared
             .backups
-            .components
-            .set_channels(ChannelBackup { received_at: now().as_micros(), ..channels });
-        Ok(())
+            .gather_channels()
+            .await
+            .map_err(|error| ServiceError::internal(format!("{error:#}")))
     }
 }
 

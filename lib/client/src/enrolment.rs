@@ -15,7 +15,10 @@ use anyhow::Context as _;
 use netguard_core::identity::Role;
 use netguard_proto::{
     NEEDS_UPGRADE_METADATA,
-    v1::{EnrollRequest, EnrollResponse, RenewRequest, enroll_service_client::EnrollServiceClient},
+    v1::{
+        EnrollRequest, EnrollResponse, GetOwnProblemsRequest, RenewRequest, SetDecoyRequest,
+        enroll_service_client::EnrollServiceClient,
+    },
 };
 use std::{path::Path, sync::Arc, time::Duration};
 use tokio::{
@@ -145,6 +148,48 @@ fn request_enrolment<'a>(
 /// Errors: the coordinator's refusal.
 pub async fn request_renewal(channel: Channel, csr: Vec<u8>) -> Result<EnrollResponse, EnrollError> {
     Ok(EnrollServiceClient::new(channel).renew(RenewRequest { csr }).await?.into_inner())
+}
+
+/// Reports whether the host of a responder has a decoy. Returns the coordinator that answered, and a token for a wanted decoy.
+///
+/// Errors: no coordinator has confirmed that.
+pub fn set_decoy(
+    responder: Identity,
+    endpoints: Endpoints,
+    is_wanted: bool,
+) -> BoxFuture<'static, anyhow::Result<(String, String)>> {
+    Box::pin(async move {
+        let (server, channel) = endpoints.connect(&responder).await?;
+        let answer = timeout(
+            ANSWER_TIMEOUT,
+            EnrollServiceClient::new(channel).set_decoy(SetDecoyRequest { is_wanted }),
+        )
+        .await;
+        match answer.ok().with_context(|| format!("{server} gave no answer"))? {
+            Err(refusal) if refusal.code() == tonic::Code::Unimplemented => {
+                anyhow::bail!("{server} needs an upgrade for this")
+            }
+            answer => Ok((server, answer.map_err(EnrollError)?.into_inner().token)),
+        }
+    })
+}
+
+/// Returns the problems that the agents on the host of a responder have reported.
+///
+/// Errors: no coordinator answers, or it is older than 0.5.0.
+pub fn own_problems(
+    responder: Identity,
+    endpoints: Endpoints,
+) -> BoxFuture<'static, anyhow::Result<Vec<String>>> {
+    Box::pin(async move {
+        let (_, channel) = endpoints.connect(&responder).await?;
+        let answer = timeout(
+            ANSWER_TIMEOUT,
+            EnrollServiceClient::new(channel).get_own_problems(GetOwnProblemsRequest {}),
+        )
+        .await?;
+        Ok(answer.map_err(EnrollError)?.into_inner().problems)
+    })
 }
 
 /// Returns whether the coordinator at `server` still accepts an identity.

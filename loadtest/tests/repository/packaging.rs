@@ -43,6 +43,8 @@ fn parse_with_and_without_optional_settings<T: DeserializeOwned>(name: &str) -> 
     let path = packaging().join("etc").join(name);
     // A host knows its coordinators once it has joined.
     let text = fs::read_to_string(&path).unwrap().replace("#coordinators:\n#", "coordinators:\n");
+    // A file needs one setting.
+    let text = text + "sandbox: on\n";
     let uncommented: String = text
         .lines()
         .map(|line| match line.strip_prefix('#') {
@@ -79,6 +81,8 @@ fn configuration_files_are_valid_with_and_without_their_optional_settings() {
     assert!(installed.listen.ip().is_loopback(), "a new installation must serve this host only");
     let [installed, _]: [StandaloneConfig; 2] = parse_with_and_without_optional_settings("standalone.yaml");
     assert!(!installed.enforce, "a new installation must not block anything");
+    let [installed, _]: [StandaloneConfig; 2] = parse_with_and_without_optional_settings("netguard.yaml");
+    assert!(!installed.enforce && installed.backend.is_none(), "it must not hide the former file");
 }
 
 /// A disk may be full for hours. Nobody should have to start the services of all hosts by hand afterwards.

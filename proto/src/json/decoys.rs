@@ -75,8 +75,7 @@ pub struct FrequentSource {
 
 impl Decoys {
     /// How to get a first decoy.
-    pub const FIRST: &str = "There is no decoy yet. On a single host, add `decoys: [ssh, telnet, mysql]` to /etc/netguard/standalone.yaml \
-        and restart netguard. In a fleet, run `netguard-admin token create --role decoy`, and then `netguard-decoy enroll` on its host.";
+    pub const FIRST: &str = "There is no decoy yet. Add `decoys: [ssh, telnet, mysql]` to /etc/netguard/netguard.yaml on any host, and restart netguard there.";
 }
 
 impl FrequentSource {

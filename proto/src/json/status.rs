@@ -194,9 +194,8 @@ const SINGLE_HOST: &str = "standalone";
 /// Lists what is worth knowing although it is no problem.
 fn find_notices(status: &v1::Status) -> Vec<String> {
     let remedy = match status.settings_file.as_str() {
-        "" if status.cluster == SINGLE_HOST => "add one to `alerts` in standalone.yaml, and restart netguard",
         "" => {
-            "run `netguard init --mail ADDRESS`, or add one to `alerts` in relay.yaml and restart netguard-relay. With Helm, set `relay.alerts`"
+            "run `netguard init --mail ADDRESS`, or add one to `alerts` in netguard.yaml and restart netguard. With Helm, set `relay.alerts`"
         }
         file => &format!("add one to `alerts` in {file}, and restart netguard"),
     };
@@ -403,7 +402,7 @@ mod tests {
 
     #[test]
     fn a_missing_channel_is_a_notice_and_no_problem() {
-        for (cluster, file) in [("prod", "relay.yaml"), (SINGLE_HOST, "standalone.yaml")] {
+        for (cluster, file) in [("prod", "netguard.yaml"), (SINGLE_HOST, "netguard.yaml")] {
             let with = v1::Status { cluster: cluster.to_owned(), leader: 1, ..v1::Status::default() };
             let without = Status::from(v1::Status { no_alert_channel: true, ..with.clone() });
             let with = Status::from(with);

@@ -173,6 +173,13 @@ fn caller<T>(request: &Request<T>) -> String {
 impl RelayService for Service {
     type ReadEventsStream = ReceiverStream<Result<v1::EventBatch, Status>>;
 
+    async fn read_channels(
+        &self,
+        _: Request<v1::ReadChannelsRequest>,
+    ) -> Result<Response<v1::FleetChannels>, Status> {
+        Ok(Response::new(v1::FleetChannels::default()))
+    }
+
     async fn store_channels(
         &self,
         _: Request<v1::ChannelBackup>,

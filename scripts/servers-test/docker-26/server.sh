@@ -29,7 +29,7 @@ after_remedies() { systemctl restart docker; }
 
 connect_over_bridge() {
     local lines
-    printf '%s\n' 'forward_auth: {listen: 172.17.0.1:9446, trusted_proxies: [172.17.0.0/16], nginx_config: off}' >>/etc/netguard/standalone.yaml
+    printf '%s\n' 'forward_auth: {listen: 172.17.0.1:9446, trusted_proxies: [172.17.0.0/16], nginx_config: off}' >>/etc/netguard/netguard.yaml
     systemctl restart netguard
     wait_for_netguard
     lines=$(netguard proxy-config nginx --responder 172.17.0.1:9446 -o json)

@@ -5,7 +5,7 @@ use netguard_cluster::node::{HostPort, InvalidHostPort};
 use netguard_console::config::ConsoleConfig;
 use netguard_daemon::host::{Files, gateways_v4};
 use std::{
-    net::{IpAddr, SocketAddr},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
     time::Duration,
 };
 use tokio::{net::TcpStream, time::timeout};
@@ -49,7 +49,16 @@ pub(crate) fn of_this_host() -> Option<IpAddr> {
     best.map(|network| network.ip())
 }
 
-/// Returns that address without a port.
+/// Returns the address to listen on, so that both this host and the clients of `advertised` can connect.
+pub(super) fn listener_for(advertised: &HostPort) -> IpAddr {
+    match advertised.address() {
+        Some(address) if address.is_loopback() => address,
+        Some(IpAddr::V6(_)) => Ipv6Addr::UNSPECIFIED.into(),
+        _ => Ipv4Addr::UNSPECIFIED.into(),
+    }
+}
+
+/// Returns the address of this host without a port.
 pub(super) fn guess() -> Option<HostPort> {
     parse(&of_this_host()?.to_string()).ok()
 }

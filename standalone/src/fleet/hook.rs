@@ -9,7 +9,7 @@ mod web_server;
 
 use super::{
     host::{Host, Place},
-    service::{POLL_EVERY, Service, systemctl},
+    service::{POLL_EVERY, Service},
     settings_file,
 };
 use anyhow::{Context as _, bail, ensure};
@@ -38,11 +38,11 @@ pub(crate) async fn change(args: &ProxyConfigArgs, place: &Place) -> anyhow::Res
     if args.remove {
         remove(&server, place, &signals).await
     } else {
-        install(&server, &Host::find(place, None)?, &signals).await
+        install(&server, &mut Host::find(place, None)?, &signals).await
     }
 }
 
-async fn install(server: &WebServer, host: &Host, signals: &Drain) -> anyhow::Result<()> {
+async fn install(server: &WebServer, host: &mut Host, signals: &Drain) -> anyhow::Result<()> {
     let name = server.proxy.name();
     host.require_roles()?;
     server.test().context("its configuration has an error already, so nothing was changed")?;
@@ -57,19 +57,21 @@ async fn install(server: &WebServer, host: &Host, signals: &Drain) -> anyhow::Re
     if let Some(config) = host.responder()?.forward_auth {
         connect(server, &config, signals).await?;
     } else {
-        let file = host.settings_file(Role::Responder);
-        let Service::Unit(unit) = host.service(Role::Responder) else {
+        let file = host.file_with(Role::Responder, "forward_auth");
+        if matches!(host.alone, Some(Service::Process { .. })) {
             bail!("add `forward_auth: {{}}` to {}, restart NetGuard, and repeat this", file.display());
-        };
+        }
         let before = SavedFile::of(&file)?;
-        settings_file::set(&file, "forward_auth", &json!({}))?;
+        if settings_file::get(&file, "forward_auth")?.is_null() {
+            settings_file::set(&file, "forward_auth", &json!({}))?;
+        }
         let connecting = async {
-            systemctl(&["restart", &unit])?;
-            connect(server, &ForwardAuthConfig::default(), signals).await
+            host.reload(Role::Responder).await?;
+            connect(server, &host.responder()?.forward_auth.unwrap_or_default(), signals).await
         };
         if let Err(error) = connecting.await {
             before.restore()?;
-            systemctl(&["restart", &unit])?;
+            host.reload(Role::Responder).await?;
             return Err(error);
         }
         say!("Added `forward_auth` to {}, and restarted NetGuard.", file.display());

@@ -1,16 +1,21 @@
 //! Where the roles of this host have their settings and data, and what runs them.
 
 use super::{
-    health,
-    service::{Service, has_units},
+    foreground, health,
+    processes::Invocation,
+    record::Record,
+    service::{PLACE_VARIABLES, Service, UNIT},
     settings_file,
-    single::Single,
 };
-use crate::{admin::Admin, first_host::Invocation};
+use crate::{admin::Admin, options::Options};
 use anyhow::Context as _;
 use clap::Args;
 use netguard_client::{endpoints::Endpoints, known_coordinators, machine};
-use netguard_cluster::{backup, node::DataDir, root_admin};
+use netguard_cluster::{
+    backup,
+    node::{DataDir, HostPort, Node},
+    root_admin,
+};
 use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::config::Config;
 use netguard_core::{
@@ -18,6 +23,7 @@ use netguard_core::{
     identity::Role,
 };
 use netguard_daemon::{
+    config::layers,
     identity::{Identity, IdentityDir},
     ownership::check_only_root_writes,
     remark, say,
@@ -25,15 +31,18 @@ use netguard_daemon::{
 use netguard_relay::config::RelayConfig;
 use netguard_responder::{config::ResponderConfig, emergency_stop::EmergencyStop};
 use netguard_sensor::config::SensorConfig;
+use serde::de::DeserializeOwned;
 use std::{
-    ffi::OsString,
-    net::SocketAddr,
-    path::{Path, PathBuf},
+    collections::BTreeMap, ffi::OsString, fs::File, net::SocketAddr, os::unix::fs::OpenOptionsExt as _,
+    path::PathBuf,
 };
 
 /// The roles of a host, in the order of their start.
 pub(super) const ROLES: [Role; 6] =
     [Role::Coordinator, Role::Responder, Role::Sensor, Role::Relay, Role::Console, Role::Decoy];
+
+/// A file beside an identity from the time in which the host was alone.
+pub(super) const FORMER_MARK: &str = "former";
 
 pub(super) const IS_COPY: &str = "this machine has the identity of another one: run `netguard join TOKEN --name NAME`, with a token from \
     `netguard-admin token create`, or from `netguard-admin hosts replace` if the other one is gone";
@@ -53,9 +62,18 @@ impl Place {
 
     /// Returns whether this is root on a host that enforces decisions.
     pub(crate) fn has_responder(&self) -> bool {
-        Host::find(self, None)
-            .and_then(|host| host.roles())
-            .is_ok_and(|roles| roles.contains(&Role::Responder))
+        self.roles().is_ok_and(|roles| roles.contains(&Role::Responder))
+    }
+
+    fn roles(&self) -> anyhow::Result<Vec<Role>> {
+        Host::find(self, None)?.roles()
+    }
+
+    /// Returns a mistake in the settings that keeps this host from starting.
+    pub(crate) fn mistake(&self) -> Option<anyhow::Error> {
+        let may_look = rustix::process::geteuid().is_root()
+            && self.data_dir.iter().all(|named| check_only_root_writes(named).is_ok());
+        self.roles().err().filter(|_| may_look)
     }
 
     /// Returns the command line with which the responder runs `panic` or `resume` for this host. Settings that cannot be read must not
@@ -74,87 +92,138 @@ impl Place {
         let host = Host::find(&self, None)?;
         host.require_roles()?;
         host.stop().await?;
-        let again = if host.is_alone() { "" } else { " `netguard join` starts it again." };
-        say!("NetGuard is stopped on this host, and its blocks stay until they end.{again}");
+        say!(
+            "NetGuard is stopped on this host, and its blocks stay until they end. `{}` starts it again.",
+            host.restart_command()
+        );
         Ok(())
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Host {
+    /// The directory of the record and of logs.
+    pub(super) home: PathBuf,
+    /// The directory of the files for single roles.
     pub(super) settings_dir: PathBuf,
-    pub(super) data_dir: PathBuf,
-    /// `None` if each role is a program of its own.
-    pub(super) single: Option<Single>,
-    has_units: bool,
+    pub(super) record: Record,
+    pub(super) has_units: bool,
+    /// The one program of all roles, while the host is in no fleet (ADR 39).
+    pub(super) alone: Option<Service>,
+    /// The variables of that program, which its successors get too.
+    pub(super) environment: BTreeMap<String, String>,
 }
 
 impl Host {
-    /// Looks at this host, and changes nothing. `config` is the file of a single host that does not run.
-    pub(super) fn find(place: &Place, config: Option<&Path>) -> anyhow::Result<Self> {
-        anyhow::ensure!(rustix::process::geteuid().is_root(), "this command needs root: run it with sudo");
-        place.data_dir.as_deref().map(check_only_root_writes).transpose()?;
-        let named = place
-            .data_dir
-            .as_ref()
-            .map(|path| path.canonicalize().or_else(|_| std::path::absolute(path)))
-            .transpose()?;
-        let mut host = Self {
-            settings_dir: named.clone().unwrap_or_else(|| "/etc/netguard".into()),
-            data_dir: named.clone().unwrap_or_else(|| "/var/lib/netguard".into()),
-            single: Single::running(named.as_deref())?,
-            has_units: named.is_none() && has_units(),
-        };
-        if host.single.is_none() && host.roles()?.is_empty() {
-            host.single = Single::stopped(named.as_deref(), config)?;
-        }
-        Ok(host)
+    pub(super) const fn is_alone(&self) -> bool {
+        self.alone.is_some()
     }
 
-    /// Returns whether this is a single host that no others can join.
-    pub(super) fn is_alone(&self) -> bool {
-        self.single.as_ref().is_some_and(|single| !single.options.is_in_fleet)
+    /// Returns the command that applies the settings, and starts what does not run.
+    pub(super) const fn restart_command(&self) -> &'static str {
+        match self.alone {
+            Some(Service::Process { .. }) => "netguard run",
+            None if !self.has_units => "netguard join",
+            _ => "systemctl restart netguard",
+        }
     }
 
-    pub(super) fn settings_file(&self, role: Role) -> PathBuf {
-        match &self.single {
-            Some(single) => single.options.file.clone(),
-            None => self.settings_dir.join(format!("{role}.yaml")),
-        }
+    /// Waits for other commands that change this host. They wait in turn until the file is closed.
+    pub(super) fn lock(&self) -> anyhow::Result<File> {
+        let file = self.home.join("setup.lock");
+        let lock = File::options().append(true).create(true).mode(0o600).open(&file);
+        let lock = lock.with_context(|| format!("cannot write {}", file.display()))?;
+        lock.lock()?;
+        Ok(lock)
+    }
+
+    /// Returns the file with settings for only one role, which need not exist.
+    pub(super) fn role_file(&self, role: Role) -> PathBuf {
+        self.settings_dir.join(format!("{role}.yaml"))
     }
 
     /// Returns the data directory of a role.
     pub(super) fn directory(&self, role: Role) -> anyhow::Result<PathBuf> {
-        if let Some(single) = &self.single {
-            return Ok(single.options.data_dir.join(role.name()));
-        }
-        let setting = settings_file::get(&self.settings_file(role), "data_dir")?;
-        Ok(setting.as_str().map_or_else(|| self.data_dir.join(role.name()), PathBuf::from))
+        let setting = if self.is_alone() {
+            None
+        } else {
+            settings_file::get(&self.role_file(role), "data_dir")?.as_str().map(PathBuf::from)
+        };
+        // Up to 0.4.0, a decoy could be enrolled beside the one process of a host.
+        let beside = Some(self.home.join(role.name())).filter(|place| {
+            role == Role::Decoy
+                && self.record.data_dir.join(super::first_host::FILE).exists()
+                && place.join("identity").exists()
+        });
+        Ok(setting.or(beside).unwrap_or_else(|| self.record.data_dir.join(role.name())))
+    }
+
+    /// Returns whether the coordinator of this host waits for the others to admit it.
+    pub(super) fn is_joining(&self) -> bool {
+        self.directory(Role::Coordinator).is_ok_and(|directory| directory.join("joining").exists())
+    }
+
+    pub(super) fn has_former_identity(&self, role: Role) -> bool {
+        self.directory(role).is_ok_and(|directory| directory.join("identity").join(FORMER_MARK).exists())
     }
 
     /// Returns the identity of a role, if it is enrolled.
     pub(super) fn identity(&self, role: Role) -> anyhow::Result<Option<Identity>> {
+        Ok(self.identity_dir(role)?.map(|stored| stored.load()).transpose()?)
+    }
+
+    fn identity_dir(&self, role: Role) -> anyhow::Result<Option<IdentityDir>> {
         let directory = self.directory(role)?;
         let stored = match (role, DataDir::at(&directory)) {
             (Role::Coordinator, node) if !node.node_file().exists() => return Ok(None),
             (Role::Coordinator, node) => IdentityDir::at(node.agents_identity()),
             _ => IdentityDir::at(directory.join("identity")),
         };
-        Ok(stored.exists().then(|| stored.load()).transpose()?)
+        Ok(Some(stored).filter(IdentityDir::exists))
     }
 
     /// Returns the roles that are set up.
     pub(super) fn roles(&self) -> anyhow::Result<Vec<Role>> {
+        let common = self.is_alone().then(|| Options::new(&self.record.sources)).transpose()?;
         let mut roles = Vec::new();
         for role in ROLES {
-            let is_set_up = match &self.single {
-                Some(single) if role == Role::Decoy => !single.options.decoy.decoys.is_empty(),
-                Some(single) => role != Role::Relay || single.options.needs_relay(),
-                None => self.settings_file(role).exists() && self.identity(role)?.is_some(),
+            let is_set_up = match &common {
+                Some(options) if role == Role::Decoy => !options.decoy.decoys.is_empty(),
+                Some(options) => role != Role::Relay || options.needs_relay(),
+                None if role == Role::Decoy && self.has_ended_decoy() => false,
+                None if matches!(role, Role::Console | Role::Relay) && self.service(role).is_masked() => {
+                    false
+                }
+                None => self.identity_dir(role)?.is_some(),
             };
             roles.extend(is_set_up.then_some(role));
         }
         Ok(roles)
+    }
+
+    fn declares_decoy(&self) -> bool {
+        self.applied(Role::Decoy).is_some_and(|share| share.contains_key("decoys"))
+    }
+
+    pub(super) fn has_ended_decoy(&self) -> bool {
+        self.record.has_declared_decoy && !self.declares_decoy()
+    }
+
+    /// Returns the roles without which a host of a fleet is protected, as far as it has them or is meant to.
+    pub(super) fn optional_roles(&self) -> anyhow::Result<Vec<Role>> {
+        let roles = self.roles()?;
+        let is_meant = |role| {
+            if role == Role::Decoy {
+                self.declares_decoy()
+            } else {
+                roles.contains(&Role::Coordinator)
+                    && self.applied(Role::Relay).is_some_and(|share| !share.is_empty())
+            }
+        };
+        let is_wanted = |role: &Role| {
+            roles.contains(role) || !self.is_alone() && is_meant(*role) && !self.service(*role).is_masked()
+        };
+        Ok([Role::Relay, Role::Console, Role::Decoy].into_iter().filter(is_wanted).collect())
     }
 
     pub(super) fn require_roles(&self) -> anyhow::Result<Vec<Role>> {
@@ -162,7 +231,7 @@ impl Host {
         anyhow::ensure!(
             !roles.is_empty(),
             "NetGuard is not set up in {}: run `netguard init` or `netguard join TOKEN`, or name its directory with --data-dir. A single host starts with `systemctl enable --now netguard`",
-            self.data_dir.display()
+            self.home.display()
         );
         Ok(roles)
     }
@@ -175,50 +244,91 @@ impl Host {
     }
 
     pub(super) fn service(&self, role: Role) -> Service {
-        match &self.single {
-            Some(single) => single.service(),
+        match &self.alone {
+            Some(common) => common.clone(),
             None if self.has_units => Service::Unit(format!("netguard-{role}")),
             None => {
-                let mut invocation = Invocation::of(&[role.name(), "run"]);
-                invocation.add("--config", &self.settings_file(role));
-                Service::Process { invocation, log: self.data_dir.join(format!("{role}.log")) }
+                let mut invocation = Invocation {
+                    environment: self.environment.clone(),
+                    ..Invocation::of(&[role.name(), "run"])
+                };
+                invocation.environment.retain(|name, _| !PLACE_VARIABLES.contains(&name.as_str()));
+                invocation.add("--config", &self.role_file(role));
+                Service::Process { invocation, log: self.home.join(format!("{role}.log")) }
             }
         }
     }
 
+    /// Stops the roles, and first the programs that would start them again.
     pub(super) async fn stop(&self) -> anyhow::Result<()> {
+        if self.has_units {
+            Service::Unit(UNIT.to_owned()).stop().await?;
+        }
+        if let Some(common) = &self.alone {
+            return common.stop().await;
+        }
+        let running = foreground::find(Some(&self.record.data_dir));
+        let is_plain = |(_, found): &(_, Invocation)| {
+            found.arguments == ["run"] && self.home.as_os_str() == super::finding::HOME
+        };
+        if let Some((_, invocation)) = running.or_else(|| foreground::find(None).filter(is_plain)) {
+            Service::Process { invocation, log: PathBuf::new() }.stop().await?;
+        }
+        self.stop_roles().await
+    }
+
+    pub(super) async fn stop_roles(&self) -> anyhow::Result<()> {
         for role in ROLES.into_iter().rev() {
             self.service(role).stop().await?;
         }
         Ok(())
     }
 
-    pub(super) fn coordinator(&self) -> anyhow::Result<Config> {
-        match &self.single {
-            Some(single) => Ok(single.options.coordinator.clone()),
-            None => settings_file::load(&self.settings_file(Role::Coordinator)),
+    /// Returns the settings with which a role starts.
+    fn config<T: DeserializeOwned>(&self, role: Role, among_all: fn(Options) -> T) -> anyhow::Result<T> {
+        if self.is_alone() {
+            return Options::new(&self.record.sources).map(among_all);
         }
+        let file = self.role_file(role);
+        Ok(layers::typed(&file, layers::written_for_role::<T>(&file)?)?)
+    }
+
+    pub(super) fn coordinator(&self) -> anyhow::Result<Config> {
+        self.config(Role::Coordinator, |all| all.coordinator)
     }
 
     pub(super) fn console(&self) -> anyhow::Result<ConsoleConfig> {
-        match &self.single {
-            Some(single) => Ok(single.options.console.clone()),
-            None => settings_file::load(&self.settings_file(Role::Console)),
-        }
+        self.config(Role::Console, |all| all.console)
     }
 
     pub(super) fn relay(&self) -> anyhow::Result<RelayConfig> {
-        match &self.single {
-            Some(single) => Ok(single.options.relay.clone()),
-            None => settings_file::load(&self.settings_file(Role::Relay)),
-        }
+        self.config(Role::Relay, |all| all.relay)
     }
 
     pub(super) fn responder(&self) -> anyhow::Result<ResponderConfig> {
-        match &self.single {
-            Some(single) => Ok(single.options.responder.clone()),
-            None => settings_file::load(&self.settings_file(Role::Responder)),
-        }
+        self.config(Role::Responder, |all| all.responder)
+    }
+
+    pub(super) fn sensor(&self) -> anyhow::Result<SensorConfig> {
+        self.config(Role::Sensor, |all| all.sensor)
+    }
+
+    /// Returns the address at which hosts reach this coordinator.
+    pub(super) fn own_address(&self) -> anyhow::Result<HostPort> {
+        Ok(self
+            .coordinator()?
+            .advertise
+            .agents
+            .unwrap_or(Node::load(&self.directory(Role::Coordinator)?)?.advertise_agents))
+    }
+
+    pub(super) fn other_coordinators(&self) -> anyhow::Result<Vec<String>> {
+        let own = self.own_address()?.to_string();
+        let mut others =
+            known_coordinators::KnownCoordinators::beside_identity(&self.directory(Role::Coordinator)?)
+                .addresses();
+        others.retain(|address| *address != own && !self.is_alone());
+        Ok(others)
     }
 
     pub(super) fn emergency_stop(&self) -> anyhow::Result<EmergencyStop> {
@@ -235,8 +345,8 @@ impl Host {
 
     /// Returns whether the identities were enrolled on another machine.
     pub(super) fn is_copy(&self) -> anyhow::Result<bool> {
-        Ok(self.single.is_none()
-            && self.identity(Role::Responder)?.is_some()
+        Ok(!self.is_alone()
+            && self.identity_dir(Role::Responder)?.is_some()
             && machine::is_copy(&self.directory(Role::Responder)?.join("identity")))
     }
 
@@ -286,16 +396,12 @@ impl Host {
 
     /// Returns the listener of a role for health and metrics.
     pub(super) fn health_listener(&self, role: Role) -> anyhow::Result<SocketAddr> {
-        let file = self.settings_file(role);
-        Ok(match (role, &self.single) {
-            (Role::Coordinator, _) => self.coordinator()?.listen.health,
-            (Role::Console, _) => self.console()?.metrics,
-            (Role::Sensor, Some(single)) => single.options.sensor.metrics,
-            (Role::Sensor, None) => settings_file::load::<SensorConfig>(&file)?.metrics,
-            (Role::Responder, Some(single)) => single.options.responder.metrics,
-            (Role::Responder, None) => settings_file::load::<ResponderConfig>(&file)?.metrics,
-            (Role::Decoy, Some(single)) => single.options.decoy.metrics,
-            (Role::Decoy, None) => settings_file::load::<netguard_decoy::config::DecoyConfig>(&file)?.metrics,
+        Ok(match role {
+            Role::Coordinator => self.coordinator()?.listen.health,
+            Role::Console => self.console()?.metrics,
+            Role::Sensor => self.sensor()?.metrics,
+            Role::Responder => self.responder()?.metrics,
+            Role::Decoy => self.config(role, |all| all.decoy)?.metrics,
             _ => self.relay()?.metrics,
         })
     }

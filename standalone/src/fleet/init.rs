@@ -2,12 +2,13 @@
 
 use super::{
     address,
+    entering::Caller,
     host::Host,
     setup::{Setup, SetupOptions},
 };
 use anyhow::Context as _;
 use clap::Args;
-use netguard_cluster::{node::Node, setup::create_cluster};
+use netguard_cluster::setup::create_cluster;
 use netguard_coordinator::single_host;
 use netguard_core::identity::Role;
 use serde_json::json;
@@ -31,7 +32,7 @@ pub(crate) struct Init {
     /// Print a sign-in link for this person; a new person becomes an owner [default: admin, until somebody has an account]
     #[arg(long, value_name = "NAME")]
     sign_in: Option<String>,
-    /// Configuration file of a single host that does not run now [default: /etc/netguard/standalone.yaml]
+    /// Configuration file of a single host that does not run now [default: /etc/netguard/netguard.yaml]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// Never block this address or network, such as your own; can be given several times
@@ -46,8 +47,10 @@ pub(crate) struct Init {
 
 impl Init {
     pub(crate) async fn run(self) -> anyhow::Result<()> {
-        let mut setup =
-            Setup::begin(Host::find(&self.options.place, self.config.as_deref())?, &self.options)?;
+        let mut setup = Setup::begin(
+            Host::settled(&self.options.place, self.config.as_deref(), Caller::Command).await?,
+            &self.options,
+        )?;
         self.check(&setup.host)?;
         let addresses = setup.choose_addresses(address::guess()).await?;
         setup.prepare(Role::Sensor).await?;
@@ -57,7 +60,7 @@ impl Init {
             create_cluster(self.cluster.as_deref().unwrap_or("netguard"), &data_dir, addresses.clone())?;
         }
         setup.restore_channels().await?;
-        setup.start_coordinator(Node::load(&data_dir)?.first).await?;
+        setup.start_coordinator().await?;
 
         let admin = setup.host.admin().await?;
         let mut enforces = admin.json(&["status"]).await?["mode"] == "enforce";
@@ -154,7 +157,7 @@ impl Init {
     fn check(&self, host: &Host) -> anyhow::Result<()> {
         anyhow::ensure!(!host.is_copy()?, super::host::IS_COPY);
         anyhow::ensure!(
-            self.config.is_none() || host.single.is_some(),
+            self.config.is_none() || !host.roles()?.is_empty(),
             "--config is for a single host that has run before, but its data was not found: name it with --data-dir"
         );
         if let Some(coordinator) = host.identity(Role::Coordinator)? {

@@ -1,11 +1,12 @@
 //! `netguard join`: makes this host a member of a fleet.
 
+mod from_alone;
+
 use super::{
     address,
+    entering::Caller,
     host::{Host, ROLES},
-    service::systemctl,
     setup::{Setup, SetupOptions},
-    single,
 };
 use anyhow::Context as _;
 use clap::Args;
@@ -40,13 +41,16 @@ pub(crate) struct Join {
     /// A coordinator to join at [default: those that the token names]
     #[arg(long, value_name = "HOST[:PORT]", value_parser = address::parse)]
     server: Option<HostPort>,
+    /// On a host that is protected alone, join without a question at a terminal
+    #[arg(short, long)]
+    yes: bool,
     #[command(flatten)]
     options: SetupOptions,
 }
 
 impl Join {
     pub(crate) async fn run(self) -> anyhow::Result<()> {
-        let mut host = Host::find(&self.options.place, None)?;
+        let host = Host::settled(&self.options.place, None, Caller::Command).await?;
         let mut text = self.token_file.as_deref().map(read_group_secret).transpose()?.or(self.token.clone());
         let role = if self.coordinator { Role::Coordinator } else { Role::Responder };
         let needs_token =
@@ -60,7 +64,7 @@ impl Join {
         let token: Option<EnrolmentCredential> =
             text.filter(|text| !text.is_empty()).map(|text| text.parse()).transpose()?;
         match &token {
-            Some(token) => self.check_fleet(&mut host, token)?,
+            Some(token) => Self::check_fleet(&host, token)?,
             None if host.is_copy()? => anyhow::bail!(super::host::IS_COPY),
             None => anyhow::ensure!(!host.is_alone() && !host.roles()?.is_empty(), NO_TOKEN),
         }
@@ -70,12 +74,18 @@ impl Join {
             None => token.iter().flat_map(|token| token.servers().to_vec()).collect(),
         };
         let is_former = token.is_some() && is_former_coordinator(&host, &servers).await?;
-        let is_coordinator = self.coordinator || (host.identity(Role::Coordinator)?.is_some() && !is_former);
+        let is_coordinator = self.coordinator
+            || (host.identity(Role::Coordinator)?.is_some() && !is_former && !host.is_alone());
         anyhow::ensure!(
             is_coordinator || !self.options.need_coordinator(),
             "--address, --listen-console and --mail are for coordinators: add --coordinator, or give them to `netguard init`"
         );
         let mut setup = Setup::begin(host, &self.options)?;
+        if setup.host.is_alone() {
+            setup.prepare(Role::Sensor).await?;
+            self.enrol_beside(&mut setup, token.clone().context(NO_TOKEN)?, &servers).await?;
+        }
+        setup.enter().await?;
         setup.prepare(Role::Sensor).await?;
         setup.prepare(Role::Responder).await?;
         if is_coordinator {
@@ -84,13 +94,24 @@ impl Join {
             } else {
                 join_coordinator(&mut setup, token, &servers).await?;
             }
-            setup.start_coordinator(false).await?;
+            if let Err(error) = setup.start_coordinator().await {
+                if setup.host.is_joining() && setup.add_agents_through(&servers).await.is_ok() {
+                    netguard_daemon::remark!(
+                        "Until it is a coordinator, this host is protected as an ordinary host of the fleet."
+                    );
+                }
+                return Err(error);
+            }
             return setup.finish(" It is one of its coordinators.", json!({})).await;
         }
         self.join_agents(&mut setup, token, &servers, is_former).await?;
-        for role in setup.host.roles()? {
+        setup.enter().await?;
+        setup.enable();
+        setup.launch_all().await?;
+        for role in [Role::Responder, Role::Sensor] {
             setup.start(role).await?;
         }
+        setup.add_roles(&setup.host.optional_roles()?).await;
         setup.finish("", json!({})).await
     }
 
@@ -130,21 +151,9 @@ impl Join {
         }
     }
 
-    /// Errors: this host belongs to another fleet than the token, or protects itself alone.
-    fn check_fleet(&self, host: &mut Host, token: &EnrolmentCredential) -> anyhow::Result<()> {
-        // The data of a single host that was given up stays where it is.
-        if let Some(single) = host.single.take_if(|single| !single.options.is_in_fleet) {
-            let is_enabled = single.is_unit && systemctl(&["is-enabled", single::UNIT]).is_ok();
-            anyhow::ensure!(
-                !is_enabled && single.service().pid().is_none(),
-                "this host runs NetGuard alone, and cannot take its decisions into another fleet: end that by `systemctl disable --now netguard` or `netguard stop`, or make it the first of a fleet by `netguard init`"
-            );
-            anyhow::ensure!(
-                self.options.place.data_dir.is_none(),
-                "--data-dir has the data of a single host: choose another directory"
-            );
-        }
-        for role in ROLES {
+    /// Errors: this host belongs to another fleet than the token.
+    fn check_fleet(host: &Host, token: &EnrolmentCredential) -> anyhow::Result<()> {
+        for role in ROLES.into_iter().filter(|role| !host.is_alone() && !host.has_former_identity(*role)) {
             if let Some(identity) = host.identity(role)?
                 && identity.ca_spki_sha256()? != token.ca_spki_sha256()
             {
@@ -178,7 +187,7 @@ fn with_remedies(refusal: anyhow::Error) -> anyhow::Error {
 
 /// Returns whether this host has a coordinator that is a copy, or that the fleet at `servers` has removed or replaced.
 async fn is_former_coordinator(host: &Host, servers: &[String]) -> anyhow::Result<bool> {
-    if host.single.is_some() || host.identity(Role::Coordinator)?.is_none() {
+    if host.is_alone() || host.identity(Role::Coordinator)?.is_none() {
         return Ok(false);
     }
     let (data_dir, mut admin) = (host.directory(Role::Coordinator)?, host.admin().await?);
@@ -191,8 +200,7 @@ async fn is_former_coordinator(host: &Host, servers: &[String]) -> anyhow::Resul
             .is_some_and(|leader| leader / IDS_PER_INCARNATION >= id / IDS_PER_INCARNATION)
             && super::setup::member(&status, id).is_none()
     };
-    Ok(host.is_copy()?
-        || (!data_dir.join("joining").exists() && admin.json(&["status"]).await.is_ok_and(has_left)))
+    Ok(host.is_copy()? || (!host.is_joining() && admin.json(&["status"]).await.is_ok_and(has_left)))
 }
 
 /// Joins in place of such a coordinator. Its files are kept, and are in use again after a refusal.
@@ -222,7 +230,7 @@ async fn rejoin_coordinator(
         setup.give_up(&[Role::Relay, Role::Console, Role::Decoy]).await?;
     }
     // The agents may be connected to other former coordinators.
-    setup.host.stop().await
+    setup.host.stop_roles().await
 }
 
 async fn join_coordinator(

@@ -1,9 +1,13 @@
 //! `netguard leave`: removes this host from its fleet first, and then its rules and data.
 
-use super::host::{Host, Place, ROLES};
+use super::{
+    entering::Caller,
+    host::{Host, Place, ROLES},
+    service::{Service, UNIT},
+};
 use anyhow::Context as _;
 use clap::Args;
-use netguard_client::{endpoints::Endpoints, known_coordinators::KnownCoordinators, leaving};
+use netguard_client::{endpoints::Endpoints, leaving};
 use netguard_cluster::node::Node;
 use netguard_core::identity::Role;
 use netguard_daemon::{remark, say};
@@ -20,10 +24,27 @@ pub(crate) struct Leave {
 
 impl Leave {
     pub(crate) async fn run(self) -> anyhow::Result<()> {
-        let host = Host::find(&self.place, None)?;
+        let host = Host::settled(&self.place, None, Caller::Command).await?;
         if host.roles()?.is_empty() {
             say!("This host is in no fleet.");
             return Ok(());
+        }
+        remark!(
+            "Leaving ends all protection of this host: its blocks, access rules and decoys, and the answers to its proxies."
+        );
+        if host.relay().is_ok_and(|relay| {
+            !relay.outputs.is_empty() || relay.heartbeat.is_some() || relay.private_channels
+        }) {
+            remark!(
+                "Its outputs, its heartbeat and its private channels end too, unless another coordinator has the same settings."
+            );
+        }
+        if host.coordinator().is_ok_and(|config| {
+            config.bouncer_listen.is_some()
+                || config.sign_in.oidc.is_some()
+                || config.events != Default::default()
+        }) {
+            remark!("The other coordinators do not take over its `bouncer_listen`, `sign_in` and `events`.");
         }
         // A copy would remove its original.
         if !host.is_copy()?
@@ -35,6 +56,9 @@ impl Leave {
             );
         }
         host.stop().await?;
+        if host.has_units {
+            Service::Unit(UNIT.to_owned()).disable().await?;
+        }
         let removed = host.emergency_stop()?.uninstall(Path::new("/")).await;
         anyhow::ensure!(
             removed.failures.is_empty(),
@@ -45,11 +69,10 @@ impl Leave {
         for role in ROLES.into_iter().rev() {
             host.remove(role).await?;
         }
-        if let Some(single) = &host.single {
-            crate::first_host::remove(&single.options.data_dir);
-        }
+        host.forget_fleet()?;
+        let start = if host.has_units { "systemctl enable --now netguard" } else { "netguard run" };
         say!(
-            "This host has left its fleet. Its programs are stopped, and its rules and data are removed; its settings stay."
+            "This host has left its fleet. Its programs are stopped, and its rules and data are removed; its settings stay. `{start}` starts NetGuard for this host alone, which at first only simulates its decisions."
         );
         Ok(())
     }
@@ -58,16 +81,14 @@ impl Leave {
 async fn deregister(host: &Host) -> anyhow::Result<()> {
     let identity =
         host.identity(Role::Responder)?.context("only a host with a responder can remove itself")?;
-    if host.identity(Role::Coordinator)?.is_none() {
+    if host.identity(Role::Coordinator)?.is_none() || host.is_joining() {
         return leaving::remove_host(identity, host.endpoints()?).await;
     }
-    let (config, mut admin) = (host.coordinator()?, host.admin().await?);
-    let node = Node::load(&config.data_dir)?;
-    let own = config.advertise.agents.unwrap_or(node.advertise_agents).to_string();
-    let mut others = KnownCoordinators::beside_identity(&config.data_dir).addresses();
-    others.retain(|address| *address != own);
+    let mut admin = host.admin().await?;
+    let node = Node::load(&host.directory(Role::Coordinator)?)?;
+    let others = host.other_coordinators()?;
     anyhow::ensure!(
-        !others.is_empty() && !host.is_alone(),
+        !others.is_empty(),
         "this is the only coordinator, and has all decisions and keys of the fleet"
     );
     admin.server = others.join(",");
@@ -76,14 +97,17 @@ async fn deregister(host: &Host) -> anyhow::Result<()> {
     if super::setup::member(&status, node.node_id).is_some() {
         let (name, id) = (identity.spiffe.id.as_str(), node.node_id.to_string());
         admin.run(&["hosts", "label", name, "--coordinator", &id]).await?;
-        if host.single.is_none() {
-            // It is refused if no majority would be left.
-            admin.run(&["hosts", "remove", name, "--preview"]).await?;
+        // It is refused if no majority would be left.
+        admin.run(&["hosts", "remove", name, "--preview"]).await?;
+        for prefix in host.coordinator()?.never_block.iter().map(|entry| entry.0.to_string()) {
+            // This setting has protected the address on all hosts.
+            let reason = format!("never_block of the former coordinator {name}");
+            match admin.run(&["allowlist", "add", &prefix, "--reason", &reason]).await {
+                Ok(_) => remark!("{prefix} of `never_block` is now on the allowlist of the fleet."),
+                Err(error) => remark!("Warning: the fleet can now block {prefix}: {error:#}"),
+            }
         }
         admin.run(&["cluster", "remove", &id]).await?;
-        if host.single.is_some() {
-            host.stop().await?;
-        }
     }
     // The responder makes the request, so that people are notified as for any other host.
     leaving::remove_host(identity, Endpoints::new(others)?).await

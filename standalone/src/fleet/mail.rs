@@ -61,11 +61,7 @@ impl Mail {
             super::restore::store_secret(&copy, read_group_secret(file)?.as_bytes())?;
         }
         let password = self.smtp_password_file.is_some().then_some(copy.as_path());
-        let mut channels = match alerts {
-            Value::Array(channels) => channels,
-            Value::Null => Vec::new(),
-            only => vec![only],
-        };
+        let mut channels = config::layers::entries(alerts);
         match channels.iter_mut().find(|known| known.get("name").unwrap_or(&known["to"]) == CHANNEL) {
             Some(known) => *known = self.apply(known, password),
             None => channels.push(self.apply(&Value::Null, password)),

@@ -104,7 +104,9 @@ impl Migration {
             Err(why) => report
                 .results
                 .push(format!("Nothing was changed, and the plan cannot be carried out yet: {why:#}")),
-            Ok((host, admin, _)) if self.is_confirmed()? => report.carry_out(&host, admin.as_ref()).await?,
+            Ok((mut host, admin, _)) if self.is_confirmed()? => {
+                report.carry_out(&mut host, admin.as_ref()).await?
+            }
             Ok(_) => report.results.push("Nothing was changed. Add --yes to carry this plan out.".to_owned()),
         }
         Ok(report)
@@ -143,8 +145,8 @@ impl Migration {
 }
 
 impl Report {
-    async fn carry_out(&mut self, host: &Host, admin: Option<&Admin>) -> anyhow::Result<()> {
-        let directory = host.data_dir.join("fail2ban");
+    async fn carry_out(&mut self, host: &mut Host, admin: Option<&Admin>) -> anyhow::Result<()> {
+        let directory = host.home.join("fail2ban");
         for earlier in
             self.plan.packs.iter().map(|pack| directory.join(&pack.name)).filter(|pack| pack.exists())
         {
@@ -180,8 +182,8 @@ impl Report {
 }
 
 /// Lists the logs of the plan in the sensor's settings, and restarts a running sensor if any is new.
-async fn add_logs(host: &Host, plan: &Plan) -> anyhow::Result<String> {
-    let file = host.settings_file(Role::Sensor);
+async fn add_logs(host: &mut Host, plan: &Plan) -> anyhow::Result<String> {
+    let file = host.file_with(Role::Sensor, "logs");
     let Some(logs) = plan.added_to(&settings_file::get(&file, "logs")?) else {
         return Ok("nothing changes".to_owned());
     };
@@ -190,14 +192,12 @@ async fn add_logs(host: &Host, plan: &Plan) -> anyhow::Result<String> {
         "this host has no sensor: `netguard join` adds one"
     );
     serde_json::from_value::<LogsConfig>(logs.clone())?.check()?;
-    file.parent().map(fs::create_dir_all).transpose()?;
     settings_file::set(&file, "logs", &logs)?;
     let service = host.service(Role::Sensor);
     if service.pid().is_none_or(|pid| pid.is_init()) {
         return Ok(format!("added to {}; they are read from the next start", file.display()));
     }
-    service.stop().await?;
-    service.start().await?;
+    host.reload(Role::Sensor).await?;
     service.remark_background();
     let started = Instant::now();
     while let Err(why) = host.check(Role::Sensor).await {

@@ -1,8 +1,34 @@
 //! Finds the running processes of `netguard`. Unlike a file with a process id, this is never out of date.
 
-use crate::first_host::Invocation;
 use rustix::process::Pid;
-use std::{env, fs, os::unix::fs::MetadataExt as _, path::Path};
+use serde::Deserialize;
+use std::{
+    collections::BTreeMap,
+    env, fs,
+    os::unix::fs::MetadataExt as _,
+    path::{Path, PathBuf},
+};
+
+/// How a process of `netguard` is started.
+#[derive(Debug, Clone, Deserialize)]
+pub(super) struct Invocation {
+    pub(super) arguments: Vec<String>,
+    pub(super) directory: PathBuf,
+    /// It is never stored, since it may contain secrets.
+    #[serde(skip)]
+    pub(super) environment: BTreeMap<String, String>,
+}
+
+impl Invocation {
+    pub(super) fn of(arguments: &[&str]) -> Self {
+        let arguments = arguments.iter().map(|&argument| argument.to_owned()).collect();
+        Self { arguments, directory: "/".into(), environment: BTreeMap::new() }
+    }
+
+    pub(super) fn add(&mut self, option: &str, path: &Path) {
+        self.arguments.extend([option.to_owned(), path.display().to_string()]);
+    }
+}
 
 /// Lists the processes that have the network and the root directory of this one. Only root's count, since their arguments are used
 /// to start them again.

@@ -2,11 +2,10 @@
 
 mod summary;
 
-use super::{Init, address, host::Host, question::is_agreed, settings_file, setup::Setup};
-use crate::options::DATA_DIR;
+use super::{Init, address, entering::Caller, host::Host, question::is_agreed, settings_file, setup::Setup};
+use crate::sources::DATA_DIR;
 use anyhow::Context as _;
 use clap::Args;
-use netguard_client::known_coordinators::KnownCoordinators;
 use netguard_cluster::{
     backup,
     node::{HostPort, Node},
@@ -14,8 +13,7 @@ use netguard_cluster::{
 };
 use netguard_coordinator::{backups::read_channels, single_host};
 use netguard_core::{identity::Role, policy::Mode};
-use netguard_daemon::{ownership, remark, replace, say};
-use serde_json::Value;
+use netguard_daemon::{config::layers::entries, ownership, remark, replace, say};
 use std::{
     fs,
     os::unix::fs::{MetadataExt as _, chown},
@@ -51,6 +49,7 @@ Nothing was changed."
             return Ok(());
         }
         remark!("{summary}");
+        let host = Host::settled(&self.init.options.place, None, Caller::Command).await?;
         let former = content.addresses;
         let present = host.identity(Role::Coordinator)?;
         let is_single = content.ledger.cluster() == single_host::CLUSTER
@@ -69,6 +68,9 @@ Nothing was changed."
             );
         }
         if is_single {
+            if let Some(member) = host.identity(Role::Responder)?.filter(|_| !host.is_alone()) {
+                return Err(host.belongs_to(&member.spiffe.cluster));
+            }
             return self.restore_single_host(host, content.ledger.policy().mode).await;
         }
         let mut setup = Setup::begin(host, &self.init.options)?;
@@ -128,24 +130,27 @@ Nothing was changed."
     async fn restore_single_host(self, mut host: Host, mode: Mode) -> anyhow::Result<()> {
         let place = &self.init.options.place;
         let addresses = ["127.0.0.1:7443".parse()?, "127.0.0.1:7444".parse()?];
-        if let Some(single) = &host.single {
-            let own = Node::load(&single.options.coordinator.data_dir)
+        if host.is_alone() {
+            let own = Node::load(&host.directory(Role::Coordinator)?)
                 .map(|node| [node.advertise_agents, node.advertise_peers]);
             self.replace_coordinator(&host, &own.unwrap_or(addresses)).await?;
-            crate::first_host::remove(&single.options.data_dir);
+            host.forget_owner();
         } else {
             self.recover(
-                &place.data_dir.clone().unwrap_or_else(|| DATA_DIR.into()).join("coordinator"),
+                &place
+                    .data_dir
+                    .clone()
+                    .or(host.record.sources.load()?.data_dir)
+                    .unwrap_or_else(|| DATA_DIR.into())
+                    .join("coordinator"),
                 &addresses,
             )?;
             host = Host::find(place, None)?;
         }
-        host.single
-            .as_mut()
-            .context("the settings name another data directory: give it with --data-dir")?
-            .name_places()?;
+        anyhow::ensure!(host.is_alone(), "the settings name another data directory: give it with --data-dir");
         let mut setup = Setup::begin(host, &self.init.options)?;
         setup.restore_channels().await?;
+        setup.enable();
         setup.start(Role::Sensor).await?;
         // The lost host may have had its mode from its settings, which are not in the backup.
         if mode == Mode::Enforce || self.init.enforce {
@@ -178,10 +183,7 @@ fn newest_aside(data_dir: &Path) -> PathBuf {
 
 /// Errors: another coordinator runs, and would go on beside the restored one.
 async fn check_others_are_stopped(host: &Host) -> anyhow::Result<()> {
-    let config = host.coordinator()?;
-    let own = config.advertise.agents.unwrap_or(Node::load(&config.data_dir)?.advertise_agents).to_string();
-    let mut others = KnownCoordinators::beside_identity(&config.data_dir).addresses();
-    others.retain(|address| *address != own && !host.is_alone());
+    let others = host.other_coordinators()?;
     if let Ok((other, _)) = address::reach(&others).await {
         anyhow::bail!(
             "the coordinator at {other} still runs, and nothing was changed: run `netguard stop` on the other coordinators first"
@@ -191,28 +193,36 @@ async fn check_others_are_stopped(host: &Host) -> anyhow::Result<()> {
 }
 
 impl Setup<'_> {
-    /// Gives the relay the alert channels of a recovery, unless it has some. Their files go to `secrets`, wherever they were.
+    /// Gives this host the alert channels of a recovery that it lacks. Their files go to `secrets`, wherever they were.
     pub(super) async fn restore_channels(&mut self) -> anyhow::Result<()> {
-        let (stored, settings) = (
-            self.host.directory(Role::Coordinator)?.join(RESTORED_CHANNELS_FILE),
-            self.host.settings_file(Role::Relay),
-        );
+        let stored = self.host.directory(Role::Coordinator)?.join(RESTORED_CHANNELS_FILE);
         if !stored.exists() {
             return Ok(());
         }
-        let present = settings_file::get(&settings, "alerts")?;
-        if present.is_null() || present.as_array().is_some_and(Vec::is_empty) {
-            let (channels, secrets) = (read_channels(&stored)?, settings.with_file_name("secrets"));
-            let mut alerts: Value = serde_json::from_str(&channels.alerts)?;
-            for (number, path) in (1..).zip(netguard_relay::backup::paths_in(&mut alerts)) {
-                let copy = secrets.join(format!("restored-{number}"));
+        let channels = read_channels(&stored)?;
+        let present = self.host.relay()?;
+        let mut known = present.removed_channels;
+        known.extend(present.alerts.iter().map(|channel| channel.name().to_owned()));
+        let mut missing = entries(serde_json::from_str(&channels.alerts)?);
+        missing.retain(|channel| {
+            let name = channel.get("name").unwrap_or(&channel["to"]).as_str().unwrap_or_default();
+            !known.contains(&name.to_lowercase())
+        });
+        // The channels of a single relay are an earlier state of this host's own.
+        if !missing.is_empty() && (channels.is_shared || present.alerts.is_empty()) {
+            let settings = self.host.file_with(Role::Relay, "alerts");
+            let copies =
+                (1..=u32::MAX).map(|number| settings.with_file_name(format!("secrets/restored-{number}")));
+            let paths = missing.iter_mut().flat_map(netguard_relay::backup::paths_in);
+            for (path, copy) in paths.zip(copies.filter(|copy| !copy.exists())) {
                 match channels.files.get(path) {
                     Some(content) => store_secret(&copy, content)?,
                     None => remark!("The backup lacks {path:?}: copy it to {}.", copy.display()),
                 }
                 *path = copy.display().to_string();
             }
-            self.set(Role::Relay, "alerts", alerts).await?;
+            let alerts = [entries(settings_file::get(&settings, "alerts")?), missing].concat();
+            self.set_in(&settings, Role::Relay, "alerts", alerts.into()).await?;
             remark!("The alert channels are restored to {}.", settings.display());
         }
         Ok(fs::remove_file(stored)?)

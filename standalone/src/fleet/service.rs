@@ -1,7 +1,6 @@
 //! Starts and stops a program: as a unit of systemd, or else as a process in the background.
 
-use super::processes;
-use crate::first_host::Invocation;
+use super::processes::{self, Invocation};
 use anyhow::Context as _;
 use rustix::process::{Pid, Signal, kill_process};
 use std::{
@@ -15,6 +14,11 @@ use std::{
 };
 use tokio::time::{Instant, sleep};
 
+/// The unit that starts all roles of a host.
+pub(super) const UNIT: &str = "netguard";
+/// These are options of the running command, and mean something else to a role.
+pub(super) const PLACE_VARIABLES: [&str; 5] =
+    ["NETGUARD_TOKEN", "NETGUARD_TOKEN_FILE", "NETGUARD_DATA_DIR", "NETGUARD_CONFIG", "NOTIFY_SOCKET"];
 /// Pause between two looks at a program that starts or stops.
 pub(super) const POLL_EVERY: Duration = Duration::from_millis(100);
 /// Time after which a program that does not stop is killed, as in the units.
@@ -35,7 +39,11 @@ pub(super) fn has_units() -> bool {
 }
 
 pub(super) fn systemctl(arguments: &[&str]) -> anyhow::Result<String> {
-    let output = Command::new("systemctl").args(arguments).output().context("cannot run systemctl")?;
+    let output = Command::new("systemctl")
+        .env_remove("NOTIFY_SOCKET")
+        .args(arguments)
+        .output()
+        .context("cannot run systemctl")?;
     anyhow::ensure!(
         output.status.success(),
         "`systemctl {}` failed: {}",
@@ -59,10 +67,43 @@ impl Service {
         }
     }
 
-    /// Starts the program unless it runs. A unit starts at each boot too.
+    /// Returns whether an admin has switched the unit off for good.
+    pub(super) fn is_masked(&self) -> bool {
+        let Self::Unit(unit) = self else { return false };
+        fs::read_link(format!("/etc/systemd/system/{unit}.service"))
+            .is_ok_and(|target| target == Path::new("/dev/null"))
+    }
+
+    /// Starts the program without waiting until it is ready, which may need the others.
+    pub(super) async fn launch(&self) -> anyhow::Result<()> {
+        match self {
+            Self::Unit(_) if self.is_masked() => Ok(()),
+            Self::Unit(unit) => systemctl(&["start", "--no-block", unit]).map(drop),
+            Self::Process { .. } => self.start().await,
+        }
+    }
+
+    /// Returns whether a program that was launched has ended. A unit may still be testing itself, which is awaited.
+    pub(super) async fn has_failed(&self) -> bool {
+        match self {
+            Self::Unit(_) => !self.is_masked() && self.start().await.is_err(),
+            Self::Process { .. } => self.pid().is_none(),
+        }
+    }
+
+    /// Errors: the program is the command of a container.
+    pub(super) fn check_stoppable(&self) -> anyhow::Result<()> {
+        anyhow::ensure!(
+            !self.pid().is_some_and(Pid::is_init),
+            "this container would end with `netguard run`: start it with `netguard init --foreground` instead"
+        );
+        Ok(())
+    }
+
+    /// Starts the program unless it runs.
     pub(super) async fn start(&self) -> anyhow::Result<()> {
         let (invocation, log) = match self {
-            Self::Unit(unit) => return systemctl(&["enable", "--quiet", "--now", unit]).map(drop),
+            Self::Unit(unit) => return systemctl(&["start", unit]).map(drop),
             Self::Process { .. } if self.pid().is_some() => return Ok(()),
             Self::Process { invocation, log } => (invocation, log),
         };
@@ -71,8 +112,7 @@ impl Service {
         netguard_daemon::ownership::create_anew(log, 0o600).with_context(|| log.display().to_string())?;
         let output = File::options().append(true).open(log)?;
         let mut command = Command::new(env::current_exe()?);
-        // These are options of the running command, and mean something else to a role.
-        for variable in ["NETGUARD_TOKEN", "NETGUARD_TOKEN_FILE", "NETGUARD_DATA_DIR", "NETGUARD_CONFIG"] {
+        for variable in PLACE_VARIABLES {
             command.env_remove(variable);
         }
         command.args(&invocation.arguments).envs(&invocation.environment).current_dir(&invocation.directory);
@@ -104,10 +144,7 @@ impl Service {
             return systemctl(&["stop", unit]).map(drop);
         }
         let Some(pid) = self.pid() else { return Ok(()) };
-        anyhow::ensure!(
-            !pid.is_init(),
-            "this container would end with `netguard run`: start it with `netguard init --foreground` instead"
-        );
+        self.check_stoppable()?;
         for signal in [Signal::TERM, Signal::KILL] {
             // It may have ended by itself meanwhile.
             let _ = kill_process(pid, signal);
@@ -125,6 +162,7 @@ impl Service {
     /// Stops the program, also for the next boot.
     pub(super) async fn disable(&self) -> anyhow::Result<()> {
         match self {
+            Self::Unit(_) if self.is_masked() => Ok(()),
             Self::Unit(unit) => systemctl(&["disable", "--quiet", "--now", unit]).map(drop),
             Self::Process { .. } => self.stop().await,
         }
@@ -135,13 +173,16 @@ impl Service {
         let (place, bytes) = match self {
             Self::Unit(unit) => {
                 let own = format!("_SYSTEMD_UNIT={unit}.service");
-                let read = Command::new("journalctl").args(["--output=cat", "--lines", &own]).output();
+                let read = Command::new("journalctl").args(["--output=cat", "--lines=200", &own]).output();
                 (format!("`journalctl -u {unit}`"), read.map(|output| output.stdout))
             }
             Self::Process { log, .. } => (log.display().to_string(), read_end(log)),
         };
         let text = String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned();
-        let lines: Vec<_> = text.lines().skip(text.lines().count().saturating_sub(SHOWN_LINES)).collect();
+        // The library for Raft logs each message that a missing coordinator does not answer.
+        let mut lines: Vec<_> =
+            text.lines().rev().filter(|line| !line.contains("openraft")).take(SHOWN_LINES).collect();
+        lines.reverse();
         format!("The end of {place}:\n  {}", lines.join("\n  "))
     }
 }
@@ -150,5 +191,8 @@ fn read_end(log: &Path) -> std::io::Result<Vec<u8>> {
     let (mut file, mut bytes) = (File::open(log)?, Vec::new());
     file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(SHOWN_BYTES)))?;
     file.take(SHOWN_BYTES).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 == SHOWN_BYTES {
+        bytes.drain(..bytes.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1));
+    }
     Ok(bytes)
 }

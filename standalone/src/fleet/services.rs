@@ -6,6 +6,7 @@ mod trial;
 
 use super::{
     host::{Host, Place},
+    rights,
     service::{Service, systemctl},
     status::Format,
 };
@@ -15,17 +16,6 @@ use netguard_core::{escape::into_one_line, identity::Role, logs::Protection};
 use netguard_daemon::say;
 use netguard_proto::json::{self, ListeningService, ServiceOnHost};
 use netguard_sensor::logs::ServicesFile;
-use std::{fs, path::Path};
-
-const READING: &str =
-    "# Written by `netguard services --allow-reading`. Delete this file to take the right back.
-[Service]
-AmbientCapabilities=CAP_DAC_READ_SEARCH
-CapabilityBoundingSet=CAP_DAC_READ_SEARCH
-SystemCallFilter=capset
-ProtectHome=read-only
-ProtectProc=default
-";
 
 #[derive(Debug, Args)]
 pub(crate) struct Services {
@@ -105,11 +95,8 @@ fn allow_reading(host: &Host) -> anyhow::Result<()> {
     let Service::Unit(unit) = host.service(Role::Sensor) else {
         anyhow::bail!("systemd does not run the sensor, so it has the rights of the user who starts it");
     };
-    let directory = Path::new("/etc/systemd/system").join(format!("{unit}.service.d"));
-    let file = directory.join("allow-reading.conf");
-    fs::create_dir_all(&directory)
-        .and_then(|()| fs::write(&file, READING))
-        .with_context(|| format!("cannot write {}", file.display()))?;
+    let lines = rights::reading(host, Role::Sensor)? + "ProtectHome=read-only\nProtectProc=default\n";
+    let file = rights::write_drop_in(&unit, rights::ALLOW_READING, &lines)?;
     systemctl(&["daemon-reload"])?;
     systemctl(&["try-restart", &unit])?;
     say!("{unit} may now read every file of this host. To take that back, delete {}.", file.display());

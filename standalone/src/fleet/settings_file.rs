@@ -2,18 +2,17 @@
 
 use anyhow::Context as _;
 use netguard_daemon::{config, replace};
-use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 
 /// Reads a file that may be missing.
-pub(super) fn load<T: DeserializeOwned + Default>(file: &Path) -> anyhow::Result<T> {
-    Ok(if file.exists() { config::load(file)? } else { T::default() })
+fn load(file: &Path) -> anyhow::Result<Map<String, Value>> {
+    Ok(config::layers::read::<Map<String, Value>>(file)?)
 }
 
 /// Returns a setting as it is written, or `null`.
 pub(super) fn get(file: &Path, key: &str) -> anyhow::Result<Value> {
-    Ok(load::<Map<String, Value>>(file)?.remove(key).unwrap_or_default())
+    Ok(load(file)?.remove(key).unwrap_or_default())
 }
 
 /// Errors: the file cannot be written, or has a layout in which the change would affect other settings.
@@ -25,6 +24,7 @@ pub(super) fn set(file: &Path, key: &str, value: &Value) -> anyhow::Result<()> {
     let remedy = || format!("cannot change {}: set `{key}: {value}` there yourself", file.display());
     anyhow::ensure!(config::parse(file, &new).ok() == Some(expected), remedy());
     let mode = fs::metadata(file).map_or(0o644, |found| found.permissions().mode());
+    file.parent().map(fs::create_dir_all).transpose().with_context(remedy)?;
     replace::foreign_file(file, new.as_bytes(), mode).with_context(remedy)
 }
 

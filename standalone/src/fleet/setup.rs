@@ -1,6 +1,7 @@
 //! The steps that `init` and `join` share: settings, identities, and the start of each role.
 
 mod coordinator;
+mod further_roles;
 mod membership;
 mod moving;
 mod options;
@@ -9,21 +10,26 @@ pub(super) use membership::member;
 pub(super) use options::SetupOptions;
 
 use super::{
+    entering::Caller,
     host::Host,
-    service::{POLL_EVERY, Service},
-    settings_file, single,
+    record::Record,
+    service::{POLL_EVERY, Service, UNIT, systemctl},
+    settings_file,
     status::Format,
 };
 use crate::console::check_port;
 use anyhow::Context as _;
 use netguard_core::identity::Role;
-use netguard_daemon::{drain::Drain, ownership, remark, say};
-use netguard_sensor::{capture::InterfaceSelection, config::SensorConfig, interfaces::default_selection};
+use netguard_daemon::{
+    config::layers::{Written, applied_file},
+    drain::Drain,
+    ownership, remark, say,
+};
+use netguard_sensor::{capture::InterfaceSelection, interfaces::default_selection};
 use serde_json::{Value, json};
 use std::{
     fs::{self, File},
     os::unix::fs::DirBuilderExt as _,
-    os::unix::fs::OpenOptionsExt as _,
     path::Path,
     time::Duration,
 };
@@ -40,6 +46,8 @@ pub(super) struct Setup<'a> {
     options: &'a SetupOptions,
     /// Failures of what the host is protected without.
     warnings: Vec<String>,
+    /// The shares that the roles had at the beginning.
+    former: Vec<(Role, Written)>,
     lock: File,
 }
 
@@ -47,52 +55,96 @@ impl<'a> Setup<'a> {
     /// Checks the options, and waits for any other `init` or `join` on this host.
     pub(super) fn begin(mut host: Host, options: &'a SetupOptions) -> anyhow::Result<Self> {
         options.mail.check().context("the options for mail")?;
-        let name = options.name_of(&host)?;
-        let locked = match &host.single {
-            Some(single) => single.options.data_dir.clone(),
-            None => {
-                ownership::check_writing(&host.data_dir)?;
-                for directory in [&mut host.data_dir, &mut host.settings_dir] {
-                    fs::DirBuilder::new()
-                        .recursive(true)
-                        .mode(0o755)
-                        .create(&directory)
-                        .with_context(|| format!("cannot create {}", directory.display()))?;
-                    // Another user may have made it first, for instance in /tmp.
-                    ownership::check_only_root_writes(directory)?;
-                    // Processes are found by the paths in their arguments.
-                    *directory = directory.canonicalize()?;
-                }
-                host.data_dir.clone()
+        if !host.home.join("setup.lock").exists() {
+            ownership::check_writing(&host.home)?;
+        }
+        let settings_dir = (!host.is_alone()).then_some(&mut host.settings_dir);
+        for directory in settings_dir.into_iter().chain([&mut host.home]) {
+            let created = fs::DirBuilder::new().recursive(true).mode(0o755).create(&directory);
+            created.with_context(|| format!("cannot create {}", directory.display()))?;
+            // Another user may have made it first, for instance in /tmp.
+            ownership::check_only_root_writes(directory)?;
+            // Processes are found by the paths in their arguments.
+            if !host.has_units {
+                *directory = directory.canonicalize()?;
             }
-        };
-        let lock = File::options().append(true).create(true).mode(0o600).open(locked.join("setup.lock"))?;
-        lock.lock()?;
-        Ok(Self { host, name, has_changed: false, options, warnings: Vec::new(), lock })
+        }
+        let lock = host.lock()?;
+        host.load_record()?;
+        let name = options.name_of(&host)?;
+        let mut roles = host.roles()?;
+        roles.retain(|role| !host.is_alone() && applied_file(&host.role_file(*role)).exists());
+        let former = roles.into_iter().filter_map(|role| Some((role, host.applied(role)?))).collect();
+        Ok(Self { former, host, name, has_changed: false, options, warnings: Vec::new(), lock })
     }
 
-    /// Changes a setting, and returns whether it had another value. The role is stopped first, so that it cannot go on with the old one
-    /// after an interruption.
+    /// Makes this a host of a fleet, and applies its settings.
+    pub(super) async fn enter(&mut self) -> anyhow::Result<()> {
+        self.host.forget_refusal();
+        if self.host.has_units {
+            super::rights::inherit()?;
+        }
+        let entered = self.host.enter(Caller::Command).await;
+        if entered.is_err() && !self.former.is_empty() {
+            self.launch_all().await?;
+        }
+        self.has_changed |= entered?;
+        Ok(())
+    }
+
+    /// Returns the share with which a role ran before it got another one.
+    fn former_share(&self, role: Role) -> Option<Written> {
+        let (_, former) = self.former.iter().find(|(known, _)| *known == role)?;
+        Some(former.clone()).filter(|former| self.host.applied(role).as_ref() != Some(former))
+    }
+
+    /// Lets all roles that have stopped with new settings run with their former ones, and returns the error to report.
+    async fn after_failure(&self, error: anyhow::Error) -> anyhow::Error {
+        let mut messages = Vec::new();
+        for (role, _) in &self.former {
+            let service = self.host.service(*role);
+            if let Some(former) = self.former_share(*role)
+                && service.has_failed().await
+            {
+                messages
+                    .push(self.host.fall_back(*role, former).await.unwrap_or_else(|why| format!("{why:#}")));
+            }
+        }
+        if messages.is_empty() { error } else { anyhow::anyhow!(messages.join("\n")) }
+    }
+
+    /// Changes a setting of a role in the host's file, and returns whether it had another value.
     pub(super) async fn set(&mut self, role: Role, key: &str, value: Value) -> anyhow::Result<bool> {
-        let (file, service) = (self.host.settings_file(role), self.host.service(role));
-        if settings_file::get(&file, key)? == value {
+        self.host.record.sources.options.remove(key);
+        self.set_in(&self.host.record.sources.file.clone(), role, key, value).await
+    }
+
+    pub(super) async fn set_in(
+        &mut self,
+        file: &Path,
+        role: Role,
+        key: &str,
+        value: Value,
+    ) -> anyhow::Result<bool> {
+        if settings_file::get(file, key)? == value {
             return Ok(false);
         }
-        let was_running = service.pid().is_some();
-        service.stop().await?;
-        let written = settings_file::set(&file, key, &value);
-        if was_running {
-            service.start().await?;
-        }
-        written?;
-        if let Some(single) = &mut self.host.single {
-            single.options = single::options_of(&single.invocation)?;
-        }
+        settings_file::set(file, key, &value)?;
+        self.host.reload(role).await?;
         self.has_changed = true;
         Ok(true)
     }
 
-    /// Gives a role its directory and its configuration file, and checks what would keep it from starting before a token is used.
+    /// Lets NetGuard start at each boot.
+    pub(super) fn enable(&mut self) {
+        if self.host.has_units
+            && let Err(error) = systemctl(&["enable", "--quiet", UNIT])
+        {
+            self.warnings.push(format!("NetGuard does not start at boot: {error:#}"));
+        }
+    }
+
+    /// Gives a role its directory, and checks what would keep it from starting before a token is used.
     pub(super) async fn prepare(&mut self, role: Role) -> anyhow::Result<()> {
         if role == Role::Sensor && !self.options.interfaces.is_empty() {
             let present: Vec<_> = pnet_datalink::interfaces().into_iter().map(|found| found.name).collect();
@@ -105,26 +157,20 @@ impl<'a> Setup<'a> {
             }
             self.set(role, "interfaces", json!(self.options.interfaces)).await?;
         }
-        if self.host.single.is_some() {
+        if self.host.is_alone() || self.host.identity(role)?.is_some() {
             return Ok(());
         }
-        let (file, directory) = (self.host.settings_file(role), self.host.directory(role)?);
+        let directory = self.host.directory(role)?;
         ownership::create_private_dir(&directory)
             .with_context(|| format!("cannot create {}", directory.display()))?;
-        if role == Role::Coordinator && !file.exists() {
-            self.set(role, "listen", json!({ "health": "127.0.0.1:9443" })).await?;
-        }
-        if !file.exists() || directory.parent() != Some(Path::new("/var/lib/netguard")) {
-            self.set(role, "data_dir", serde_json::to_value(&directory)?).await?;
-        }
-        if role == Role::Sensor && self.options.interfaces.is_empty() && self.host.identity(role)?.is_none() {
-            self.select_interfaces(&file).await?;
+        if role == Role::Sensor && self.options.interfaces.is_empty() {
+            self.select_interfaces().await?;
         }
         if self.host.service(role).pid().is_none() {
             check_port(self.host.health_listener(role)?).with_context(|| {
                 format!(
-                    "another program has a port of the {role}: stop it, or choose another port in {}",
-                    file.display()
+                    "another program has a port of the {role}: stop it, or choose another port under `listen` in {}",
+ self.host.record.sources.file.display()
                 )
             })?;
         }
@@ -132,9 +178,9 @@ impl<'a> Setup<'a> {
     }
 
     /// Selects the interfaces with an address, unless the settings select one that is up.
-    async fn select_interfaces(&mut self, file: &Path) -> anyhow::Result<()> {
-        let selection = InterfaceSelection::new(&settings_file::load::<SensorConfig>(file)?.interfaces)?
-            .among(&pnet_datalink::interfaces());
+    async fn select_interfaces(&mut self) -> anyhow::Result<()> {
+        let selection =
+            InterfaceSelection::new(&self.host.sensor()?.interfaces)?.among(&pnet_datalink::interfaces());
         let mut present = pnet_datalink::interfaces().into_iter().filter(|found| found.is_running());
         if !present.any(|found| selection.selects(&found.name, found.is_loopback())) {
             let found = default_selection();
@@ -147,8 +193,26 @@ impl<'a> Setup<'a> {
         Ok(())
     }
 
+    /// Starts all roles before any is awaited, since the stored decisions need no coordinator.
+    pub(super) async fn launch_all(&mut self) -> anyhow::Result<()> {
+        let mut roles = self.host.roles()?;
+        roles.retain(|role| self.host.service(*role).pid().is_none());
+        for role in roles {
+            self.has_changed = true;
+            self.host.service(role).launch().await?;
+        }
+        Ok(())
+    }
+
     /// Starts a role unless it runs, and waits until it works.
     pub(super) async fn start(&mut self, role: Role) -> anyhow::Result<()> {
+        match self.try_start(role).await {
+            Ok(()) => Ok(()),
+            Err(error) => Err(self.after_failure(error).await),
+        }
+    }
+
+    async fn try_start(&mut self, role: Role) -> anyhow::Result<()> {
         let service = self.host.service(role);
         if service.pid().is_none() {
             remark!("Starting the {role}.");
@@ -195,8 +259,13 @@ impl<'a> Setup<'a> {
 
     /// Prints the result: `text` for people, or `report` for programs. With `--foreground`, returns when the roles have stopped.
     pub(super) async fn finish(self, text: &str, mut report: Value) -> anyhow::Result<()> {
-        let Self { host, name, has_changed, options, warnings, lock } = self;
+        let Self { host, name, has_changed, options, mut warnings, lock, .. } = self;
         drop(lock);
+        if host.has_units
+            && let Err(error) = Service::Unit(UNIT.to_owned()).start().await
+        {
+            warnings.push(format!("{error:#}"));
+        }
         host.check_enforcement()?;
         let drain = Drain::on_signals()?;
         let cluster = host.identity(Role::Sensor)?.context("the sensor has no identity")?.spiffe.cluster;
@@ -207,7 +276,7 @@ impl<'a> Setup<'a> {
             remark!(
                 "NetGuard runs in the background without systemd, with logs in {directory}. Repeat this command after a boot or a crash; `netguard stop` ends it."
             );
-            if options.place.data_dir.is_some() {
+            if host.home == host.settings_dir {
                 remark!("Other commands find it with --data-dir, or with NETGUARD_DATA_DIR={directory}");
             }
         }
@@ -233,12 +302,17 @@ impl<'a> Setup<'a> {
 }
 
 /// Starts the roles again that have ended, and stops all at a signal.
-async fn supervise(host: &Host, drain: &Drain) -> anyhow::Result<()> {
-    let roles = host.roles()?;
+pub(super) async fn supervise(host: &Host, drain: &Drain) -> anyhow::Result<()> {
     while tokio::time::timeout(REPORT_EVERY, drain.started()).await.is_err() {
         // Ended children stay in the process table until they are collected.
         while let Ok(Some(_)) = rustix::process::wait(rustix::process::WaitOptions::NOHANG) {}
-        for &role in &roles {
+        // A command that changes the host stops roles on purpose.
+        let lock = File::open(host.home.join("setup.lock"))?;
+        let Some(record) = lock.try_lock().ok().and(Record::load(&host.home).unwrap_or_default()) else {
+            continue;
+        };
+        let current = Host { record, ..host.clone() };
+        for role in current.roles().unwrap_or_default() {
             let service = host.service(role);
             if service.pid().is_none() {
                 remark!("The {role} has stopped, and is started again. {}", service.end_of_log());
@@ -246,5 +320,5 @@ async fn supervise(host: &Host, drain: &Drain) -> anyhow::Result<()> {
             }
         }
     }
-    host.stop().await
+    host.stop_roles().await
 }

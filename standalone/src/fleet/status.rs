@@ -2,8 +2,10 @@
 
 use super::host::{Host, Place};
 use clap::{Args, ValueEnum};
-use netguard_cluster::node::Node;
-use netguard_core::identity::Role;
+use netguard_core::{
+    escape::{into_one_line, one_line},
+    identity::Role,
+};
 use netguard_daemon::{remark, say, terminal::for_reader};
 use serde_json::json;
 
@@ -19,7 +21,10 @@ pub(crate) struct Status {
     pub(crate) place: Place,
     /// Output format
     #[arg(short, long, value_enum, default_value = "table")]
-    output: Format,
+    pub(super) output: Format,
+    /// Whether a problem of a working role is a failure.
+    #[arg(skip)]
+    pub(super) is_check: bool,
 }
 
 impl Status {
@@ -27,17 +32,11 @@ impl Status {
     pub(crate) async fn run(self) -> anyhow::Result<()> {
         let host = Host::find(&self.place, None)?;
         let roles = host.require_roles()?;
-        let (mut report, mut table, mut failing) = (json!({}), String::new(), None);
-        let mut changed = Vec::new();
+        let (mut report, mut table, mut failing) = (json!({ "alone": host.is_alone() }), String::new(), None);
+        let mut problems = Vec::new();
         for &role in &roles {
             let enforces = if role == Role::Responder { host.check_enforcement() } else { Ok(()) };
             let checked = enforces.and(host.check(role).await);
-            let file = host.settings_file(role);
-            if host.service(role).pid().is_some_and(|pid| super::processes::is_older_than(pid, &file))
-                && !changed.contains(&file)
-            {
-                changed.push(file);
-            }
             let state = match checked {
                 Ok(()) => "working".to_owned(),
                 Err(why) => {
@@ -48,13 +47,25 @@ impl Status {
             table.push_str(&format!("{:<12} {state}\n", role.name()));
             report["roles"][role.name()] = state.into();
         }
+        let restart = host.restart_command();
+        for role in host.optional_roles()?.into_iter().filter(|role| !roles.contains(role)) {
+            table.push_str(&format!("{:<12} not set up\n", role.name()));
+            report["roles"][role.name()] = "not set up".into();
+            problems.push(format!("the {role} of this host is not set up: run `netguard join`"));
+        }
+        let changed = host.changed_files().unwrap_or_else(|error| {
+            problems.push(format!("the former settings stay in effect: {error:#}"));
+            Vec::new()
+        });
         table.extend(
             changed
                 .iter()
-                .map(|file| format!("{} has changed, and needs a restart of its program\n", file.display())),
+                .map(|file| format!("{} has changed, and needs a restart: `{restart}`\n", file.display())),
         );
         report["pending_restart"] = json!(changed);
-        if roles.contains(&Role::Coordinator) {
+        if host.is_joining() {
+            table.push_str("  ! this coordinator is not admitted yet: open TCP 7444 between the coordinators in both directions, and run `netguard join`\n");
+        } else if roles.contains(&Role::Coordinator) {
             table.extend(foreign_address(&host));
             let admin = host.admin().await?;
             let queried = match self.output {
@@ -68,8 +79,22 @@ impl Status {
             });
         } else {
             let unprotected = super::services::unprotected(&host);
-            table.extend(unprotected.iter().map(|line| format!("  ! {line}\n")));
+            let reported = if failing.is_none() { reported_problems(&host).await } else { None };
+            if reported.is_none() {
+                table.push_str("  - The problems that this host has reported are unknown here: see `netguard status` on a coordinator.\n");
+            }
+            let own = [unprotected.clone(), reported.unwrap_or_default()].concat();
+            table.extend(own.iter().map(|line| format!("  ! {}\n", one_line(line))));
+            report["problems"] = json!(own);
+            if !roles.contains(&Role::Relay) {
+                table.extend(
+                    host.describe_coordinator_settings()
+                        .unwrap_or_default()
+                        .map(|line| format!("  - {line}\n")),
+                );
+            }
             report["unprotected"] = json!(unprotected);
+            problems.extend(own.into_iter().map(into_one_line).filter(|_| self.is_check));
         }
         match self.output {
             Format::Table => say!("{}", for_reader(table.trim_end())),
@@ -80,23 +105,33 @@ impl Status {
                 host.check_enforcement()?;
                 check_membership(&host).await?;
             }
-            let is_stopped = host.service(role).pid().is_none() && !host.is_alone();
-            let remedy = if is_stopped { ": `netguard join` starts it" } else { "" };
+            let service = host.service(role);
+            anyhow::ensure!(
+                service.pid().is_some(),
+                "the {role} of this host does not work: `{restart}` starts it. {}",
+                service.end_of_log()
+            );
             anyhow::bail!(
-                "the {role} of this host does not work{remedy}. {}",
-                host.service(role).end_of_log()
+                "the {role} of this host does not work: {}",
+                report["roles"][role.name()].as_str().unwrap_or_default()
             );
         }
         let is_protected = roles.contains(&Role::Sensor) && roles.contains(&Role::Responder);
         anyhow::ensure!(is_protected, "this host lacks a sensor or a responder: `netguard join` adds them");
+        anyhow::ensure!(problems.is_empty(), problems.join("\n"));
         Ok(())
     }
 }
 
+async fn reported_problems(host: &Host) -> Option<Vec<String>> {
+    netguard_client::enrolment::own_problems(host.identity(Role::Responder).ok()??, host.endpoints().ok()?)
+        .await
+        .ok()
+}
+
 /// Describes the coordinator's address if this machine does not have it, which is right only behind NAT.
 fn foreign_address(host: &Host) -> Option<String> {
-    let config = host.coordinator().ok()?;
-    let address = config.advertise.agents.unwrap_or(Node::load(&config.data_dir).ok()?.advertise_agents);
+    let address = host.own_address().ok()?;
     let remedy = "if it has changed, run `netguard join --address NEW`";
     (!super::address::is_own(&address))
         .then(|| format!("hosts connect to {address}, which is no address of this machine: {remedy}\n"))
@@ -104,7 +139,9 @@ fn foreign_address(host: &Host) -> Option<String> {
 
 /// Errors: the fleet cannot be reached, or refuses this host; with the remedy.
 async fn check_membership(host: &Host) -> anyhow::Result<()> {
-    let Some(identity) = host.identity(Role::Responder)?.filter(|_| host.single.is_none()) else {
+    let is_joining = [Role::Sensor, Role::Responder].into_iter().any(|role| host.has_former_identity(role));
+    anyhow::ensure!(!is_joining, "this host has not finished joining its fleet: run `netguard join`");
+    let Some(identity) = host.identity(Role::Responder)?.filter(|_| !host.is_alone()) else {
         return Ok(());
     };
     let servers = host.endpoints()?.addresses();

@@ -56,6 +56,63 @@ mod long {
     }
 
     #[tokio::test]
+    async fn a_protected_host_joins_with_its_settings_and_boots_without_its_fleet() -> anyhow::Result<()> {
+        if !has_root() {
+            return Ok(());
+        }
+        in_world(async |world| {
+            let first = Machine::new(world, &world.coordinators[0], "c1");
+            let web = Machine::new(world, &world.hosts[0], "web-1");
+            fs::create_dir_all(&web.directory)?;
+            let file = web.directory.join("netguard.yaml");
+            fs::write(&file, "host_name: shop\nnever_block: [192.0.2.9]\nforward_auth: {}\n")?;
+            let arguments =
+                ["run", "--decoys", "telnet", "--data-dir", web.directory.to_str().context("no UTF-8")?];
+            let alone = Process::start(web.network, world.scratch(), "alone", NETGUARD, &arguments)?;
+            let fleet = first.set_up("init")?;
+            wait_for_output(&alone, "NetGuard watches").await?;
+            for target in ["192.0.2.0/24", ATTACKER] {
+                first.run(&format!("block {target} --reason guessing"))?;
+            }
+            first.run("policy set 'access.office={ports: [8081], only: [192.0.2.1], mode: enforce}'")?;
+
+            web.refuses(
+                &format!("join {}", fleet["coordinator_token"]),
+                "those of the fleet take their place",
+            );
+            assert!(web.run("status")?.contains("standalone"));
+            assert_eq!(web.set_up(&format!("join {}", fleet["host_token"]))?["name"], "shop");
+            web.shows("blocklist", ATTACKER).await?;
+            assert!(web.run("explain 192.0.2.9")?.contains("is not blocked") && web.network.listens(23));
+            web.run("status --check")?;
+            web.run("doctor")?;
+            let has_access_rule =
+                || web.network.run("nft", &["list", "ruleset"]).is_ok_and(|rules| rules.contains("8081"));
+            web.wait_until("the access rule", has_access_rule).await?;
+
+            first.run("stop")?;
+            web.run("stop")?;
+            web.network.run("nft", &["flush", "ruleset"])?;
+            web.output("join --wait 1s");
+            web.blocks().await?;
+            web.wait_until("the stored access rule", has_access_rule).await?;
+            let query = [
+                "--include",
+                "--header",
+                &format!("X-Forwarded-For: {ATTACKER}"),
+                "http://127.0.0.1:9446/auth",
+            ];
+            assert!(web.network.run("curl", &query)?.contains("403"));
+            assert!(web.output("doctor").contains("FAULT  this host: no coordinator answers"));
+            fs::write(&file, "never_blok: []")?;
+            web.refuses("join", "netguard.yaml:1");
+            assert!(web.network.listens(9446));
+            Ok(())
+        })
+        .await
+    }
+
+    #[tokio::test]
     async fn a_single_host_becomes_the_first_of_a_fleet_and_keeps_what_it_has() -> anyhow::Result<()> {
         if !has_root() {
             return Ok(());

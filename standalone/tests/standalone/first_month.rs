@@ -118,7 +118,7 @@ mod long {
             assert!(!web.has_rule());
 
             first.set_up(&format!("restore {backup:?}"))?;
-            assert!(fs::read_to_string(first.directory.join("relay.yaml"))?.contains("ops@example.org"));
+            assert!(fs::read_to_string(first.directory.join("netguard.yaml"))?.contains("ops@example.org"));
             first.shows("admin events", ATTACKER).await?;
             first.shows(&format!("admin explain {ATTACKER}"), "lifted").await?;
             assert!(!web.has_rule());

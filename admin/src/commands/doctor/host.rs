@@ -3,7 +3,11 @@
 
 use super::{Findings, Grade};
 use serde::Deserialize;
-use std::{path::Path, process::Stdio, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    process::Stdio,
+    time::Duration,
+};
 use tokio::{process::Command, time::timeout};
 
 /// Longest wait for the self-test of a program, which usually takes a second or two.
@@ -11,28 +15,68 @@ const SELF_TEST_TIMEOUT: Duration = Duration::from_secs(20);
 const STATE_DIR: &str = "/var/lib/netguard";
 const SELF_TEST_PASSED: &str = "its self-test found no problem";
 
-/// Returns whether this is a host of a fleet that has no coordinator.
-pub(super) fn is_only_protected() -> bool {
-    let has = |role: &str| Path::new(STATE_DIR).join(role).join("identity").is_dir();
-    has("responder") && !has("coordinator")
+/// Where the roles of this host have their data.
+#[derive(Deserialize)]
+pub(super) struct Host {
+    data_dir: PathBuf,
+    /// The directory of a host without systemd.
+    #[serde(skip)]
+    named: Option<String>,
 }
 
-/// Runs the self-tests of the programs on this host. Roles that this host does not have are left out.
-pub(super) async fn check(found: &mut Findings) {
-    for role in ["coordinator", "sensor", "responder"] {
-        let state = Path::new(STATE_DIR).join(role).join("identity");
-        // A directory that this user may not read looks as if it did not exist.
-        if !state.is_dir() {
-            continue;
-        }
-        let program = format!("netguard-{role}");
-        let part = format!("this host's {role}");
-        match run_self_test(&program).await {
-            Ok(result) => add_self_test(&part, result, found),
-            Err(why) => found.add(Grade::Warning, &part, why, ""),
+impl Host {
+    pub(super) fn at(named: Option<&Path>) -> Self {
+        let record =
+            std::fs::read(named.unwrap_or(Path::new(STATE_DIR)).join("host.json")).unwrap_or_default();
+        match serde_json::from_slice(&record) {
+            Ok(host) => Self { named: named.map(|path| path.display().to_string()), ..host },
+            Err(_) => Self { data_dir: STATE_DIR.into(), named: None },
         }
     }
-    check_firewall(Path::new(STATE_DIR), found).await;
+
+    /// A directory that this user may not read looks as if it did not exist.
+    fn has(&self, role: &str) -> bool {
+        self.data_dir.join(role).join("identity").is_dir()
+    }
+
+    /// Returns whether this is a host of a fleet that has no coordinator.
+    pub(super) fn is_only_protected(&self) -> bool {
+        self.has("responder") && !self.has("coordinator")
+    }
+
+    /// Checks that the roles run and reach their fleet.
+    pub(super) async fn check_status(&self, found: &mut Findings) {
+        let mut arguments = vec!["--check"];
+        arguments.extend(self.named.iter().flat_map(|directory| ["--data-dir", directory]));
+        match run_program("netguard-status", &arguments).await {
+            Ok(output) if output.status.success() => {
+                found.ok("this host", "it is protected, and reaches its fleet")
+            }
+            Ok(output) => {
+                let message = String::from_utf8_lossy(&output.stderr);
+                found.add(
+                    Grade::Fault,
+                    "this host",
+                    message.lines().next().unwrap_or_default().trim_start_matches("netguard: "),
+                    "run `netguard status`",
+                );
+            }
+            Err(_) => found.add(Grade::Warning, "this host", "its state is unknown", "run `netguard status`"),
+        }
+    }
+
+    /// Runs the self-tests of the programs on this host. Roles that this host does not have are left out.
+    pub(super) async fn check(&self, found: &mut Findings) {
+        for role in ["coordinator", "sensor", "responder"].into_iter().filter(|role| self.has(role)) {
+            let part = format!("this host's {role}");
+            let config = self.named.as_ref().map(|directory| format!("--config={directory}/{role}.yaml"));
+            match run_self_test(&format!("netguard-{role}"), config.as_deref()).await {
+                Ok(result) => add_self_test(&part, result, found),
+                Err(why) => found.add(Grade::Warning, &part, why, ""),
+            }
+        }
+        check_firewall(&self.data_dir, found).await;
+    }
 }
 
 /// Checks the firewall if a responder uses it. The program alone proves nothing: the package and the image have all.
@@ -84,8 +128,9 @@ struct SelfTestFinding {
     text: String,
 }
 
-async fn run_self_test(program: &str) -> Result<SelfTest, String> {
-    let output = run_program(program, &["run", "--test", "--output", "json"]).await?;
+async fn run_self_test(program: &str, config: Option<&str>) -> Result<SelfTest, String> {
+    let output =
+        run_program(program, &[&["run", "--test", "--output", "json"], config.as_slice()].concat()).await?;
     if let Ok(report) = serde_json::from_slice(&output.stdout) {
         return Ok(SelfTest::Report(report));
     }

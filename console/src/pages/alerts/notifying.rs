@@ -46,7 +46,7 @@ pub(super) async fn cards(visitor: &Visitor) -> Result<Markup, Problem> {
                         @if channels.is_empty() {
                             p.empty {
                                 "No channel gets alerts, so nobody is notified. Add one to " code { "alerts" } " in "
-                                code { "relay.yaml" } ", or on a single host in " code { "standalone.yaml" } "."
+                                code { "/etc/netguard/netguard.yaml" } " of a coordinator, or with Helm in " code { "relay.alerts" } "."
                             }
                         }
                         ul.lines { @for route in channels { (channel(visitor, route)) } }

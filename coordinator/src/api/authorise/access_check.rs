@@ -278,6 +278,7 @@ mod tests {
             "netguard.v1.ResponderService" => role == Responder,
             "netguard.v1.RelayService" | "netguard.v1.AlertService" => role == Relay,
             "netguard.v1.SessionService" => role == Console && !PERSONAL.contains(&name),
+            "netguard.v1.EnrollService" if matches!(name, "SetDecoy" | "GetOwnProblems") => role == Responder,
             "netguard.v1.EnrollService" => name == "Enroll" || !matches!(role, Coordinator | Bouncer),
             "netguard.v1.AdminService" => match name {
                 "Block" | "Unblock" | "AddAllowlist" | "RemoveAllowlist" | "Import" | "ImportAllowlist"

@@ -5,7 +5,7 @@
 use netguard_core::alert::Problem;
 use netguard_proto::{
     convert::{AgentStatus, Condition},
-    v1::ChannelBackup,
+    v1::{ChannelBackup, RelayRank},
 };
 use std::{
     collections::BTreeMap,
@@ -37,6 +37,8 @@ struct Reports {
     /// Conditions that this coordinator has found, by component, each until a time.
     held: BTreeMap<String, (Instant, Condition)>,
     channels: Option<ChannelBackup>,
+    /// When a relay of each rank reported last.
+    relay_ranks: BTreeMap<RelayRank, Instant>,
     settings_file: Option<String>,
 }
 
@@ -65,13 +67,24 @@ impl Components {
         self.hold(component, Condition { name: kind.to_owned(), what: Problem::describe(kind) }, time);
     }
 
-    /// Returns the alert channels that a relay has sent since this coordinator started.
+    /// Returns the latest alert channels that this coordinator knows.
     pub(crate) fn channels(&self) -> Option<ChannelBackup> {
         self.reports().channels.clone()
     }
 
+    /// Keeps channels, unless later ones are known.
     pub(crate) fn set_channels(&self, channels: ChannelBackup) {
-        self.reports().channels = Some(channels);
+        let known = &mut self.reports().channels;
+        *known = known.take().into_iter().chain([channels]).max_by_key(|found| found.received_at);
+    }
+
+    pub(crate) fn record_relay(&self, rank: RelayRank) {
+        self.reports().relay_ranks.insert(rank, Instant::now());
+    }
+
+    /// Returns the earliest rank among the relays that report to this coordinator.
+    pub(crate) fn first_relay_rank(&self) -> Option<RelayRank> {
+        self.reports().relay_ranks.iter().find(|(_, at)| at.elapsed() < VALID_FOR).map(|(rank, _)| *rank)
     }
 
     /// Records that the settings of a single host need no relay, whatever earlier ones have left in the ledger.

@@ -53,7 +53,7 @@ impl Problem {
         Self {
             kind: "capture.blind",
             meaning: "packets arrive faster than the sensor reads them, so it can miss attacks",
-            remedy: "in `sensor.yaml`, increase `capture.workers`, or exclude bulk traffic with `capture.filter`",
+            remedy: "in `netguard.yaml`, increase `capture.workers`, or exclude bulk traffic with `capture.filter`",
         },
         Self {
             kind: "capture.no_interface",
@@ -208,7 +208,7 @@ impl Problem {
         Self {
             kind: "flow.emergency",
             meaning: "connections arrive faster than the sensor has memory for",
-            remedy: "if there is no attack, double `memory_limit` in `sensor.yaml`",
+            remedy: "if there is no attack, double `memory_limit` in `netguard.yaml`",
         },
         Self {
             kind: "geoip.unreadable",
@@ -393,7 +393,7 @@ impl Problem {
         Self {
             kind: "uplink.shedding",
             meaning: "the sensor drops evidence, proof last, since the coordinators accept less than it has or were away for long",
-            remedy: "give the coordinators more processors, or add some; after an outage, raise `spool_size` in `sensor.yaml`",
+            remedy: "give the coordinators more processors, or add some; after an outage, raise `spool_size` in `netguard.yaml`",
         },
         Self {
             kind: "uplink.spool_failed",

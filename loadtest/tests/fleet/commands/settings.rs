@@ -36,7 +36,7 @@ fn error_of(file: &str, block: &str) -> Option<String> {
         "decoy.yaml" => parse::<DecoyConfig>(path, block).err(),
         "relay.yaml" => parse::<RelayConfig>(path, block).err(),
         "console.yaml" => parse::<ConsoleConfig>(path, block).err(),
-        "standalone.yaml" => parse::<StandaloneConfig>(path, block).err(),
+        "netguard.yaml" => parse::<StandaloneConfig>(path, block).err(),
         other => panic!("no program reads {other}"),
     }
     .map(|error| error.to_string())

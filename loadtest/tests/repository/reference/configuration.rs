@@ -14,7 +14,8 @@ use serde_json::{Map, Value};
 use std::{fmt::Write as _, net::SocketAddr};
 
 const INTRODUCTION: &str = "\
-Each program reads one YAML file with the settings of its host. Settings are optional unless they are marked as *required*.
+A host has its settings in `netguard.yaml`. The other files are for the chart and for
+[single roles](debian.md#files-for-single-roles). Settings are optional unless they are marked as *required*.
 Thresholds, modes and lifetimes apply to the whole cluster and are in the [policy](#policy). Flags and environment variables take
 precedence over the file. A program does not start if its file has an unknown key, a repeated key or a value without its unit; the
 message names the line. `run --test` checks a file and changes nothing.
@@ -250,6 +251,7 @@ fn write_table(page: &mut String, schema: &Schema) {
 #[test]
 fn the_page_of_settings_matches_the_types_of_the_configuration_files() {
     let files = [
+        ConfigFile { name: "netguard.yaml", read_by: "netguard", schema: schema_for!(StandaloneConfig) },
         ConfigFile { name: "coordinator.yaml", read_by: "netguard-coordinator", schema: schema_for!(Config) },
         ConfigFile { name: "sensor.yaml", read_by: "netguard-sensor", schema: schema_for!(SensorConfig) },
         ConfigFile {
@@ -260,7 +262,6 @@ fn the_page_of_settings_matches_the_types_of_the_configuration_files() {
         ConfigFile { name: "decoy.yaml", read_by: "netguard-decoy", schema: schema_for!(DecoyConfig) },
         ConfigFile { name: "relay.yaml", read_by: "netguard-relay", schema: schema_for!(RelayConfig) },
         ConfigFile { name: "console.yaml", read_by: "netguard-console", schema: schema_for!(ConsoleConfig) },
-        ConfigFile { name: "standalone.yaml", read_by: "netguard", schema: schema_for!(StandaloneConfig) },
     ];
     let mut page = format!(
         "# Settings\n\n{INTRODUCTION}\nThis page is rendered from the types that read the files: `{BLESS_COMMAND}`.\n"

@@ -11,6 +11,8 @@ pub(super) fn read(root: &Path, surface: &mut Surface) {
         add_commands(&page(&format!("netguard{program}.md")), surface);
     }
     add_settings(&page("configuration.md"), surface);
+    // The former name of that file is read with the same type.
+    add_settings(&page("configuration.md").replace("## netguard.yaml", "## standalone.yaml"), surface);
     for row in table_rows(&page("detection.md")).filter(|row| row.header[0] == "kind") {
         surface.add(format!("kind {}", row.code(0)), "");
     }

@@ -2,6 +2,7 @@
 
 use super::Setup;
 use crate::fleet::{address, mail, settings_file};
+use anyhow::Context as _;
 use netguard_cluster::node::{HostPort, Node};
 use netguard_core::identity::Role;
 use netguard_daemon::remark;
@@ -15,10 +16,13 @@ impl Setup<'_> {
         &mut self,
         guess: Option<HostPort>,
     ) -> anyhow::Result<[HostPort; 2]> {
+        if self.host.is_alone() {
+            return self.grow(guess).await;
+        }
+        self.enter().await?;
         self.prepare(ROLE).await?;
         let config = self.host.coordinator()?;
-        // The node of a single host has addresses on loopback.
-        let node = Node::load(&config.data_dir).ok().filter(|_| self.host.single.is_none());
+        let node = Node::load(&config.data_dir).ok();
         let (agents, peers) = node.map(|node| (node.advertise_agents, node.advertise_peers)).unzip();
         let present =
             config.advertise.agents.or(agents).zip(config.advertise.peers.or(peers)).map(<[_; 2]>::from);
@@ -26,37 +30,48 @@ impl Setup<'_> {
         let exists = self.host.identity(ROLE)?.is_some();
         let present =
             present.filter(|[agents, _]| exists || agents.address().is_none() || address::is_own(agents));
-        let ports = [config.listen.agents.port(), config.listen.peers.port()];
-        let chosen = match (&self.options.address, &present, guess) {
-            (Some(named), ..) => address::pair(named, ports)?,
-            (None, Some(present), _) => present.clone(),
-            (None, None, Some(guess)) => address::pair(&guess, ports)?,
-            (None, None, None) => {
-                anyhow::bail!("this host has no address that others could reach: name one with --address")
-            }
+        let chosen = match present.clone().filter(|_| self.options.address.is_none()) {
+            Some(present) => present,
+            None => self.new_addresses(guess)?,
         };
         if present.as_ref() == Some(&chosen) {
             return Ok(chosen);
         }
         match present.filter(|_| exists) {
             Some(present) => self.move_coordinator(&present, &chosen).await?,
-            None => {
-                if self.host.single.is_some() {
-                    remark!("This single host becomes the first of a fleet, with its data and settings.");
-                }
-                self.use_addresses(&chosen, false).await?;
-            }
+            None => self.use_addresses(&chosen, false).await?,
         }
         Ok(chosen)
     }
 
-    /// Starts the coordinator, waits until it votes, and then sets up the other roles. The first host gets a relay and a console without
-    /// an option.
-    pub(in crate::fleet) async fn start_coordinator(&mut self, is_first: bool) -> anyhow::Result<()> {
-        if self.host.single.as_ref().is_some_and(|single| single.options.host_name != self.name) {
+    /// Returns the addresses of `--address`, or else of `guess`.
+    pub(in crate::fleet) fn new_addresses(&self, guess: Option<HostPort>) -> anyhow::Result<[HostPort; 2]> {
+        let listen = self.host.coordinator()?.listen;
+        let named = self.options.address.clone().or(guess);
+        let named =
+            named.context("this host has no address that others could reach: name one with --address")?;
+        address::pair(&named, [listen.agents.port(), listen.peers.port()])
+    }
+
+    /// Opens the cluster of a host that is alone to others.
+    async fn grow(&mut self, guess: Option<HostPort>) -> anyhow::Result<[HostPort; 2]> {
+        let chosen = self.new_addresses(guess)?;
+        self.host.set_addresses(&chosen)?;
+        if self.host.identity(Role::Sensor)?.is_some_and(|known| known.spiffe.id != self.name) {
             self.set(ROLE, "host_name", json!(self.name)).await?;
+            self.start(Role::Sensor).await?;
         }
-        let has_new_channel = self.apply_options(is_first).await?;
+        remark!("This single host becomes the first of a fleet, with its data and settings.");
+        self.enter().await?;
+        Ok(chosen)
+    }
+
+    /// Starts the coordinator, waits until it votes, and then sets up the other roles.
+    pub(in crate::fleet) async fn start_coordinator(&mut self) -> anyhow::Result<()> {
+        self.enter().await?;
+        self.enable();
+        let has_new_channel = self.apply_options().await?;
+        self.launch_all().await?;
         self.start(ROLE).await?;
         let id = Node::load(&self.host.directory(ROLE)?)?.node_id;
         let admin = self.host.admin().await?;
@@ -75,19 +90,8 @@ impl Setup<'_> {
         self.add_role(Role::Responder).await?;
         self.claim_host(&admin, &status, id).await?;
 
-        let (present, is_default) = (self.host.roles()?, is_first && self.host.single.is_none());
-        let requested = [
-            (Role::Relay, !self.options.mail.recipients.is_empty()),
-            (Role::Console, self.options.listen_console.is_some()),
-            (Role::Decoy, false),
-        ];
-        for (role, is_requested) in requested {
-            if (is_requested || (is_default && role != Role::Decoy) || present.contains(&role))
-                && let Err(error) = self.add_role(role).await
-            {
-                self.warnings.push(format!("there is no {role}: {error:#}"));
-            }
-        }
+        self.add_roles(&self.host.optional_roles()?).await;
+        self.enforce_if_set().await?;
         if has_new_channel {
             match netguard_relay::app::test_channel(self.host.relay()?, mail::CHANNEL, &self.name).await {
                 Ok(_) => remark!("Sent a test message to {}.", self.options.mail.recipients.join(", ")),
@@ -103,7 +107,7 @@ impl Setup<'_> {
         admin: &crate::admin::Admin,
         status: &serde_json::Value,
     ) -> anyhow::Result<()> {
-        if self.host.single.is_some() || !self.needs_identity(Role::Sensor, Some(&admin.server)).await? {
+        if !self.needs_identity(Role::Sensor, Some(&admin.server)).await? {
             return Ok(());
         }
         let listed = admin.json(&["hosts", "--search", &self.name]).await?;
@@ -151,43 +155,45 @@ impl Setup<'_> {
     }
 
     /// Stores the options for the console and for mail. Returns whether the channel has changed.
-    async fn apply_options(&mut self, is_first: bool) -> anyhow::Result<bool> {
-        match (self.options.listen_console, &self.host.single) {
-            (Some(listen), Some(single)) => {
-                let mut console = settings_file::get(&single.options.file, "console")?
-                    .as_object()
-                    .cloned()
-                    .unwrap_or_default();
-                console.insert("listen".to_owned(), json!(listen));
-                self.set(Role::Console, "console", console.into()).await?;
-            }
-            (Some(listen), None) => {
-                self.set(Role::Console, "listen", json!(listen)).await?;
-            }
-            (None, _) => {}
+    async fn apply_options(&mut self) -> anyhow::Result<bool> {
+        if let Some(listen) = self.options.listen_console
+            && self.host.console()?.listen != listen
+        {
+            let mut console = settings_file::get(&self.host.record.sources.file, "console")?
+                .as_object()
+                .cloned()
+                .unwrap_or_default();
+            console.insert("listen".to_owned(), json!(listen));
+            self.set(Role::Console, "console", console.into()).await?;
         }
         if self.options.mail.recipients.is_empty() {
             return Ok(false);
         }
-        let file = self.host.settings_file(Role::Relay);
-        let has_new_link = self.options.listen_console.is_some()
-            || (is_first && settings_file::get(&file, "console_url")?.is_null());
-        if has_new_link && self.host.single.is_none() {
-            let own = Node::load(&self.host.directory(ROLE)?)?.advertise_agents;
-            self.set(Role::Relay, "console_url", json!(address::console_url(&self.host.console()?, &own)?))
-                .await?;
-        }
+        let file = self.host.file_with(Role::Relay, "alerts");
         let alerts = self
             .options
             .mail
             .add_to(settings_file::get(&file, "alerts")?, &file.with_file_name("secrets"))?;
-        self.set(Role::Relay, "alerts", alerts).await
+        self.set_in(&file, Role::Relay, "alerts", alerts).await
     }
 
-    async fn add_role(&mut self, role: Role) -> anyhow::Result<()> {
+    /// Protects a host whose own coordinator does not work yet.
+    pub(in crate::fleet) async fn add_agents_through(&mut self, servers: &[String]) -> anyhow::Result<()> {
+        let mut admin = self.host.admin().await?;
+        address::reach(servers).await?.0.clone_into(&mut admin.server);
+        for role in [Role::Sensor, Role::Responder] {
+            self.add_role_as(&admin, role).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn add_role(&mut self, role: Role) -> anyhow::Result<()> {
+        self.add_role_as(&self.host.admin().await?, role).await
+    }
+
+    async fn add_role_as(&mut self, admin: &crate::admin::Admin, role: Role) -> anyhow::Result<()> {
         self.prepare(role).await?;
-        let admin = self.host.admin().await?;
-        if self.host.single.is_none() && self.needs_identity(role, Some(&admin.server)).await? {
+        if self.needs_identity(role, Some(&admin.server)).await? {
             let mut create = vec!["token", "create", "--role", role.name(), "--uses", "1", "--ttl", "10m"];
             // The sensor has proven that the name is this host's, perhaps before the cluster recognised machines.
             if role != Role::Sensor {

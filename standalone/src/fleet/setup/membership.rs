@@ -45,6 +45,7 @@ impl Setup<'_> {
     ) -> anyhow::Result<bool> {
         let Some(identity) = self.host.identity(role)? else { return Ok(true) };
         if self.host.is_copy()?
+            || self.host.has_former_identity(role)
             || (self.options.name.is_some() && role.is_on_host() && identity.spiffe.id != self.name)
         {
             return Ok(true);
@@ -83,9 +84,11 @@ impl Setup<'_> {
     pub(in crate::fleet) async fn give_up(&mut self, roles: &[Role]) -> anyhow::Result<()> {
         for role in self.host.roles()?.into_iter().filter(|role| roles.contains(role)) {
             self.host.remove(role).await?;
-            self.warnings.push(format!(
-                "the {role} of the former identity is removed: set it up again if this host needs one"
-            ));
+            if !self.host.optional_roles()?.contains(&role) {
+                self.warnings.push(format!(
+                    "the {role} of the former identity is removed: set it up again if this host needs one"
+                ));
+            }
         }
         Ok(())
     }
@@ -94,7 +97,7 @@ impl Setup<'_> {
     pub(in crate::fleet) async fn point_to(&mut self, server: &str) -> anyhow::Result<()> {
         for role in self.host.roles()?.into_iter().filter(|role| *role != Role::Coordinator) {
             let identity = self.host.directory(role)?.join("identity");
-            let mut first = match settings_file::get(&self.host.settings_file(role), "coordinators")? {
+            let mut first = match settings_file::get(&self.host.role_file(role), "coordinators")? {
                 Value::String(only) => vec![only],
                 list => serde_json::from_value(list).unwrap_or_default(),
             };
@@ -106,7 +109,7 @@ impl Setup<'_> {
             self.host.service(role).stop().await?;
             remember_enrolment(&identity, server, &[]);
             if is_configured {
-                self.set(role, "coordinators", json!([server])).await?;
+                self.set_in(&self.host.role_file(role), role, "coordinators", json!([server])).await?;
             }
         }
         Ok(())

@@ -3,8 +3,7 @@
 use super::{Setup, member};
 use crate::{
     console::check_port,
-    first_host::{FirstHost, listener_for},
-    fleet::{address, single},
+    fleet::address::{self, listener_for},
 };
 use anyhow::Context as _;
 use netguard_cluster::node::{HostPort, Node};
@@ -31,9 +30,7 @@ impl Setup<'_> {
             }
             return Err(error.context(format!("this coordinator keeps the address {}", from[0])));
         }
-        if self.host.single.is_none() {
-            self.point_to(&self.host.admin().await?.server).await?;
-        }
+        self.point_to(&self.host.admin().await?.server).await?;
         remark!(
             "This coordinator is now at {0}. Hosts that reach any coordinator follow; on others, run `netguard join --server {0}`.",
             to[0]
@@ -54,7 +51,7 @@ impl Setup<'_> {
         let listed = self.host.admin().await?.json(&["hosts"]).await;
         anyhow::ensure!(
             listed.is_ok_and(|it| it["hosts"][1].is_null()),
-            "other hosts would not reach {to}, so nothing was changed. If they do, through NAT, set `advertise` in the coordinator's settings"
+            "other hosts would not reach {to}, so nothing was changed. If they do, through NAT, set `advertise` in netguard.yaml"
         );
         Ok(())
     }
@@ -84,13 +81,6 @@ impl Setup<'_> {
         let ([agents, peers], present) = (addresses.clone(), self.host.coordinator()?.listen);
         self.host.service(ROLE).stop().await?;
         self.has_changed = true;
-        if let Some(single) = &mut self.host.single {
-            single.name_places()?;
-            FirstHost { agents, peers, invocation: single.invocation.clone() }
-                .store(&single.options.data_dir)?;
-            single.options = single::options_of(&single.invocation)?;
-            return Ok(());
-        }
         let listen = [(present.agents, &agents), (present.peers, &peers)].map(|(listener, advertised)| {
             let is_chosen = !listener.ip().is_unspecified() && !listener.ip().is_loopback();
             let ip = if exists && address::is_own(advertised) {
@@ -105,16 +95,11 @@ impl Setup<'_> {
             .try_for_each(check_port)
             .context("stop the program that has this port, or choose another one with --address HOST:PORT")?;
         if listen != [present.agents, present.peers] {
-            self.set(
-                ROLE,
-                "listen",
-                json!({ "agents": listen[0], "peers": listen[1], "health": present.health }),
-            )
-            .await?;
+            self.host.record.set_address(ROLE, "listen", json!({ "agents": listen[0], "peers": listen[1] }));
         }
         if exists || self.host.coordinator()?.advertise.agents.is_some() {
-            self.set(ROLE, "advertise", json!({ "agents": agents, "peers": peers })).await?;
+            self.host.record.set_address(ROLE, "advertise", json!({ "agents": agents, "peers": peers }));
         }
-        Ok(())
+        self.host.apply().await.map(drop)
     }
 }

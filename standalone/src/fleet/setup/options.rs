@@ -7,7 +7,7 @@ use crate::fleet::{
     status::Format,
 };
 use anyhow::Context as _;
-use clap::Args;
+use clap::{Args, FromArgMatches as _};
 use netguard_cluster::node::HostPort;
 use netguard_coordinator::single_host::LOCAL;
 use netguard_core::identity::{Role, is_name};
@@ -22,10 +22,10 @@ pub(in crate::fleet) struct SetupOptions {
     /// Name or address at which other hosts reach this coordinator; coordinators use the next port [default: its own address, port 7443]
     #[arg(long, value_name = "HOST[:PORT]", value_parser = address::parse)]
     pub(in crate::fleet) address: Option<HostPort>,
-    /// Interface to watch; can be given several times [default: as in sensor.yaml, or else those with an address]
+    /// Interface to watch; can be given several times [default: as in netguard.yaml, or else those with an address]
     #[arg(long = "interface", value_name = "NAME")]
     pub(super) interfaces: Vec<String>,
-    /// Serve the web console of a coordinator there, such as 0.0.0.0:7445 for other machines [default for init: 127.0.0.1:7445]
+    /// Serve the web console of a coordinator there, such as 0.0.0.0:7445 for other machines [default: 127.0.0.1:7445]
     #[arg(long, value_name = "ADDR:PORT")]
     pub(super) listen_console: Option<SocketAddr>,
     #[command(flatten)]
@@ -44,20 +44,32 @@ pub(in crate::fleet) struct SetupOptions {
 }
 
 impl SetupOptions {
+    pub(in crate::fleet) fn defaults() -> anyhow::Result<Self> {
+        let command = Self::augment_args(clap::Command::new("join")).mut_args(|option| option.env(None));
+        Ok(Self::from_arg_matches(&command.try_get_matches_from(["join"])?)?)
+    }
+
     pub(in crate::fleet) fn need_coordinator(&self) -> bool {
         self.address.is_some() || self.listen_console.is_some() || !self.mail.recipients.is_empty()
     }
 
     /// Returns the name that the host has in its fleet, or is to get.
     pub(super) fn name_of(&self, host: &Host) -> anyhow::Result<String> {
-        let known = match &host.single {
-            Some(single) => return Ok(self.name.clone().unwrap_or_else(|| single.options.host_name.clone())),
-            None => host.identity(Role::Sensor)?.or(host.identity(Role::Responder)?),
+        // Only the role's unit may have the key of an encrypted identity.
+        let known = [Role::Sensor, Role::Responder]
+            .into_iter()
+            .find_map(|role| host.identity(role).ok()?)
+            .map(|found| found.spiffe.id);
+        let known = match () {
+            () if host.is_copy()? => None,
+            () if host.is_alone() || host.has_former_identity(Role::Sensor) => self.name.clone().or(known),
+            () => known,
         };
-        let is_copy = host.is_copy()?;
-        let known = known.filter(|_| !is_copy).map(|identity| identity.spiffe.id);
-        let name = known.or(self.name.clone()).or_else(netguard_client::machine::host_name);
-        name.filter(|name| name != LOCAL)
+        let setting = host.record.sources.load().ok().and_then(|settings| settings.host_name);
+        let new = self.name.clone().or(setting).or_else(netguard_client::machine::host_name);
+        known
+            .or(new.filter(|name| name != LOCAL))
+            .or_else(|| host.is_alone().then(|| LOCAL.to_owned()))
             .context("this machine has no name that distinguishes it from others: give it one with --name")
     }
 }

@@ -1,12 +1,12 @@
 # A reinstalled first coordinator would begin a second fleet.
 - name: Check that no other coordinator has a fleet; if one has, list it first
-  ansible.builtin.stat:
-    path: /var/lib/netguard/coordinator/node.json
-    get_checksum: false
+  ansible.builtin.find:
+    paths: [/var/lib/netguard, /var/lib/netguard/coordinator]
+    patterns: [host.json, node.json]
   delegate_to: "{{ item }}"
   loop: "{{ netguard_coordinators[1:] }}"
   register: netguard_other
-  failed_when: netguard_other.stat.exists
+  failed_when: netguard_other.matched > 0
   when: netguard_status.stdout | length == 0
 
 - name: Run netguard init

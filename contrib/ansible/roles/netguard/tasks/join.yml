@@ -11,6 +11,7 @@
       no_log: true
       when: >-
         netguard_status.rc != 0
+        or (netguard_status.stdout | from_json).alone | default(false)
         or (netguard_is_coordinator and 'coordinator' not in (netguard_status.stdout | from_json).roles)
 
     - name: Run netguard join
