@@ -83,7 +83,9 @@ mod long {
             assert!(web.run("status")?.contains("standalone"));
             assert_eq!(web.set_up(&format!("join {}", fleet["host_token"]))?["name"], "shop");
             web.shows("blocklist", ATTACKER).await?;
-            assert!(web.run("explain 192.0.2.9")?.contains("is not blocked") && web.network.listens(23));
+            assert!(
+                web.run("explain 192.0.2.9")?.contains("this host never blocks") && web.network.listens(23)
+            );
             web.run("status --check")?;
             web.run("doctor")?;
             let has_access_rule =
