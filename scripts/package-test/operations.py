@@ -7,7 +7,7 @@ import random
 import re
 import sys
 
-from protected_hosts import CHANNEL, SECRET, SETTINGS, Host, eventually, prepare, step
+from protected_hosts import CHANNEL, OUTSIDE, SECRET, SETTINGS, Host, eventually, prepare, step
 
 
 def remedy(message: str) -> str:
@@ -47,7 +47,7 @@ class Fleet:
         first, *others, fresh = self.hosts
         for host in self.hosts:
             host.install("netguard_1.1")
-            host.append(SETTINGS, f"never_block: [{host.friend}]\ndecoys: [telnet]")
+            host.append(SETTINGS, f"never_block: [{host.friend}]\ndecoys: [telnet]\nlogs.proxies: [{OUTSIDE}]")
         first.run(SECRET)
         first.append(SETTINGS, CHANNEL)
         for host in [first, *others]:
