@@ -46,7 +46,7 @@ impl Member {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Ensemble {
     pub(crate) usual: Usual,
-    /// The forest, the autoencoder unless it was refused, and a sequence model.
+    /// The forest, the autoencoder and a sequence model, each unless it was refused.
     pub(crate) members: [Option<(Member, Ranks)>; 3],
     pub(crate) habits: Habits,
     pub(crate) ranks: Ranks,

@@ -21,6 +21,8 @@ use crate::{
 const MAX_CHAIN_SEQUENCES: usize = 6000;
 /// The AUC by which the LSTM must beat the cheaper chain.
 const LSTM_LEAD: f64 = 0.02;
+/// The AUC that a model needs for a vote. Chance has 0.5, with a standard error of 0.04 among the fewest windows.
+const MIN_AUC: f64 = 0.58;
 /// A network is used only if its integers rank this number of windows with this correlation to its floats.
 const FAITHFUL: (usize, f64) = (256, 0.99);
 
@@ -58,6 +60,7 @@ impl Fitted {
         let mut unused = vec![worse];
         let mut members = [forest, autoencoder, better].map(Some);
         unused.extend(members[1].take_if(|_| !is_faithful));
+        unused.extend(members.iter_mut().filter_map(|member| member.take_if(|it| !trial.beats_chance(it))));
         Ok(Self {
             ensemble: combine(members, usual, samples, &ranked),
             unused,
@@ -99,6 +102,10 @@ struct Trial<'a> {
 }
 
 impl Trial<'_> {
+    fn beats_chance(&self, member: &Member) -> bool {
+        measure(member, self.usual, &self.windows).auc >= MIN_AUC
+    }
+
     fn is_faithful(&self, rounded: &Member, exact: impl Fn(&Window) -> f32) -> bool {
         let halves = [self.windows.usual(), self.windows.unusual()];
         let windows = halves.into_iter().flat_map(|windows| windows.iter().take(FAITHFUL.0 / 2));

@@ -32,6 +32,26 @@ fn all_models_stand_beside_a_simple_rule() {
 }
 
 #[test]
+fn a_model_that_is_no_better_than_chance_has_no_vote() {
+    let mut samples = SAMPLES.clone();
+    let random = &mut Random(7);
+    // Planting adds nothing new to sequences that are planted already, or random.
+    for sample in &mut samples {
+        let behaviour = Behaviour::ALL[random.below(Behaviour::ALL.len())];
+        sample.window.tokens = behaviour.plant(&sample.window, random).tokens;
+        if random.below(2) == 0 {
+            sample
+                .window
+                .tokens
+                .fill_with(|| u8::try_from(random.below(crate::measures::ALPHABET.into())).unwrap());
+        }
+    }
+    let figures = train(samples, Training::new(1)).unwrap().figures;
+    let used: Vec<_> = figures.iter().filter(|it| it.used).map(|it| it.name.as_str()).collect();
+    assert_eq!(used, ["together", "forest", "autoencoder"], "{figures:?}");
+}
+
+#[test]
 fn a_nightly_backup_raises_no_alarm_and_hides_no_attack() {
     for minute in 10 * 1440 + 120..10 * 1440 + 140 {
         assert!(!is_alarming(&TRAINED.model, &made_up::ordinary(0, minute)), "{minute}");
