@@ -40,6 +40,8 @@ services:
       - /var/log:/var/log:ro
       # The addresses of users who are logged in by SSH are never blocked.
       - /run/systemd/sessions:/run/systemd/sessions:ro
+      # Names the unit or container behind suspicious traffic. For short connections, that also takes BPF.
+      - /sys/fs/cgroup:/host/cgroup:ro
     healthcheck:
       test: [CMD, netguard-admin, status]
 

@@ -851,6 +851,10 @@ spec:
             - name: sessions
               mountPath: /run/systemd/sessions
               readOnly: true
+            # The control groups of the node, to name the unit or container behind suspicious traffic.
+            - name: cgroup
+              mountPath: /host/cgroup
+              readOnly: true
       volumes:
         - name: data
           hostPath:
@@ -871,6 +875,9 @@ spec:
         - name: sessions
           hostPath:
             path: /run/systemd/sessions
+        - name: cgroup
+          hostPath:
+            path: /sys/fs/cgroup
         - name: credentials
           projected:
             sources:

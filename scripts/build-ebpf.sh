@@ -11,7 +11,7 @@ for source in *.c; do
         -idirafter "/usr/include/$(uname -m)-linux-gnu" -c "$source" -o "${source%.c}.o"
     llvm-strip-14 --strip-debug "${source%.c}.o"
 done
-if llvm-objdump-14 -d filter.o | grep -E '\*\(u(8|16|32) \*\)\([^)]*\) = '; then
+if llvm-objdump-14 -d filter.o callers.o | grep -E '\*\(u(8|16|32) \*\)\([^)]*\) = '; then
     echo "Linux 6.1 may refuse these stores: write 64 bits at a time" >&2
     exit 1
 fi

@@ -29,7 +29,9 @@ export PATH=/bin CI=1
 /bin/busybox --install -s /bin
 rmdir /var/run && ln -s /run /var/run
 mount -t proc proc /proc && mount -t sysfs sys /sys && mount -t devtmpfs dev /dev
+mount -t cgroup2 none /sys/fs/cgroup
 for module in /modules/*; do insmod "$module"; done
+ulimit -l 8192
 uname -r
 # The emulated host has neither Python nor the sources.
 tests --color never --skip long:: --skip a_tunnel --skip the_objects

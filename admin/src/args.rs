@@ -309,7 +309,7 @@ pub enum Command {
     /// Connect a web server or reverse proxy to NetGuard, or print the lines that do
     #[command(after_help = "Example:\n  netguard-admin proxy-config nginx")]
     ProxyConfig(ProxyConfigArgs),
-    /// List your own hosts that show signs of a compromise, the most suspect first
+    /// List your own hosts that may be compromised, and their outgoing activity to review
     #[command(after_help = "Examples:\n  netguard-admin suspects\n  netguard-admin suspects --host web-2")]
     Suspects {
         /// Only this host

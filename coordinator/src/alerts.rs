@@ -5,6 +5,7 @@
 
 mod comparison;
 mod current;
+mod honeytokens;
 mod standing;
 mod stopped_calls;
 mod widespread;
@@ -116,7 +117,9 @@ impl Recorder {
                     self.collector.joins_signs = silences.collects_signs();
                     self.collector.add(&watched.event, silences.silences(), wall_clock::now());
                     self.read_to = Some(watched.cursor);
-                    self.record_signs(stopped_calls::commands(&watched.event, &silences)).await
+                    let mut signs = stopped_calls::commands(&watched.event, &silences);
+                    signs.extend(honeytokens::sign(&watched.event, &silences));
+                    self.record_signs(signs).await
                 }
                 () = sleep_until(store_at) => self.store().await,
                 changes = self.comparison.changes() => self.change(changes).await,

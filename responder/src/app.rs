@@ -165,8 +165,9 @@ pub async fn run_with<B: Backend + 'static>(
         is_copy: !config.beside_coordinator && netguard_client::machine::is_copy(&directory),
     };
     let challenge = config.forward_auth.as_ref().map(|it| it.challenge);
+    let callers = Some(crate::callers::Link::start(&config, &drain));
     let subscription =
-        Subscription { challenge, endpoints, identity, backend: backend_name, resume, to_enforcer };
+        Subscription { callers, challenge, endpoints, identity, backend: backend_name, resume, to_enforcer };
     let settings = CommitConfirm::from_config(&config).with_known_coordinators(known_coordinators.clone());
     let inputs = read_host(&config, known_coordinators, forward_auth, from_cluster, &drain).await;
     let management = inputs.host.borrow().management_peers.clone();

@@ -289,6 +289,9 @@ pub enum BackendError {
     InvalidElement(Element),
 }
 
+/// Removes the table of nftables that logs the users of watched calls.
+pub(crate) const OWNERS_REMOVAL: &str = "add table inet netguard_owners\ndelete table inet netguard_owners\n";
+
 /// Returns the program of this name from `PATH`.
 pub(crate) fn program(name: &'static str) -> process::Program {
     process::Program::new(name, name)

@@ -11,6 +11,7 @@ mod access;
 mod agent_ports;
 pub mod app;
 pub mod backend;
+pub mod callers;
 mod canary;
 pub mod choice;
 pub mod cli;

@@ -30,6 +30,8 @@ pub fn can_read_files(config: &ResponderConfig) -> bool {
 /// uses, if the configuration does not say it.
 #[must_use]
 pub fn needs(config: &ResponderConfig) -> Needs {
+    // Opening it can take rights that are given up.
+    netguard_daemon::host::root_group();
     let listeners =
         config.forward_auth.iter().map(|settings| settings.listen).chain([config.metrics]).collect();
     let mut capabilities = capabilities(backend(config.backend));

@@ -74,6 +74,7 @@ pub struct Subscription {
     pub challenge: Option<crate::forward_auth::ChallengeBlocked>,
     pub resume: watch::Receiver<ResumePoint>,
     pub to_enforcer: mpsc::Sender<FromCluster>,
+    pub callers: Option<crate::callers::Link>,
 }
 
 impl Subscription {
@@ -139,6 +140,7 @@ impl Subscription {
             .map_err(|status| anyhow::anyhow!("{address} refused the subscription: {}", status.message()))?
             .into_inner();
         let (reports, outgoing) = mpsc::channel(REPORT_QUEUE);
+        let callers_client = client.clone();
         let mut reporting = std::pin::pin!(client.report(PacedReports::new(outgoing, pace.clone())));
         tracing::info!(coordinator = %address, "subscribed");
         self.to_enforcer.send(FromCluster::Connected { number, reports }).await?;
@@ -149,6 +151,9 @@ impl Subscription {
                     Ok(Ok(Some(push))) => {
                         pace.report_after_ms.store(push.report_after_ms, Ordering::Relaxed);
                         self.endpoints.known().remember(&push.coordinators);
+                        if let (Some(callers), Some(v1::push::Of::Digest(_))) = (&self.callers, &push.of) {
+                            callers.watch(&push.watches, &callers_client);
+                        }
                         let came_at = clock::steady();
                         self.to_enforcer.send(FromCluster::Push { number, push: push.into(), came_at }).await?;
                     }

@@ -100,6 +100,8 @@ test_services() { netguard services --test --site shop.example; }
 check_services() {
     test_services || fail "services --test"
     eventually prints 'no problems' netguard status
+    prints 'activity to review' netguard suspects || fail "suspects"
+    ! prints 'may be compromised' netguard suspects || fail "an ordinary server may be compromised"
     netguard services
 }
 

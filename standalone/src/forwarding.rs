@@ -3,6 +3,7 @@
 use crate::{
     cli::Cli,
     fleet::{Place, hook, member},
+    trace::Trace,
 };
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use netguard_admin::{EVERYDAY_COMMANDS, Failure, with_groups};
@@ -29,6 +30,7 @@ fn admin_command() -> Command {
         "Only on this host, without a coordinator. This is the default if no coordinator answers, or if this host may not command one",
     );
     with_own_examples(netguard_admin::Cli::command())
+        .mut_subcommand("suspects", |command| command.subcommand(Trace::command()))
         .mut_subcommand("explain", |command| command.arg(local.clone()))
         .mut_subcommand("unblock", |command| {
             command.arg(local.clone()).arg(flag(UNDO, "Enforce again what was lifted only on this host"))
@@ -84,6 +86,10 @@ fn parse(arguments: &[OsString]) -> Result<(ArgMatches, netguard_admin::Cli), cl
 
 /// Runs a command of `netguard-admin`, and returns its exit code.
 pub(crate) async fn run(arguments: Vec<OsString>) -> ExitCode {
+    if let Some(trace) = admin_command().try_get_matches_from(&arguments).ok().as_ref().and_then(Trace::find)
+    {
+        return netguard_daemon::program::report("netguard", async { trace?.run().await }.await);
+    }
     let (matches, mut cli) = match parse(&arguments) {
         Ok(parsed) => parsed,
         Err(error) => return netguard_admin::report_usage(&error, &mut stdout(), &mut stderr()).into(),

@@ -24,3 +24,4 @@ mod run;
 mod self_test;
 mod shares;
 mod sources;
+mod trace;

@@ -4,13 +4,16 @@ use clap::Subcommand;
 
 #[derive(Debug, Subcommand)]
 pub enum SuspectCommand {
-    /// Mark a peer as expected, so that its signs do not count
+    /// Mark a peer as expected, which takes its entries from the list and ends their alert
     #[command(
-        after_help = "Examples:\n  netguard-admin suspects expect 203.0.113.9:7000 --reason 'licence server'\n  netguard-admin suspects expect scan --host audit-1"
+        after_help = "Examples:\n  netguard-admin suspects expect 203.0.113.9:7000 --reason 'licence server'\n  netguard-admin suspects expect scan --host audit-1 --owner crawler.service\n  netguard-admin suspects expect first-day --host web-2"
     )]
     Expect {
-        /// IP address or DNS name, with or without a port, or a kind of sign such as scan or mail
+        /// IP address or DNS name, with or without a port; a kind of sign such as scan or mail; or first-day for the present entries of a host's first day
         peer: String,
+        /// Only for this user, systemd unit or container:NAME
+        #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        owner: Option<String>,
         /// Why, for other admins
         #[arg(long, default_value = "")]
         reason: String,
@@ -20,5 +23,8 @@ pub enum SuspectCommand {
     Unexpect {
         /// Peer as `suspects` lists it
         peer: String,
+        /// Only for this user, systemd unit or container:NAME
+        #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        owner: Option<String>,
     },
 }

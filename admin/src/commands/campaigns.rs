@@ -61,7 +61,7 @@ impl View for Campaign {
             ("techniques", self.techniques.iter().map(Technique::title).collect::<Vec<_>>().join("; ")),
             ("actor", self.actor.clone()),
         ]);
-        let traits = self.traits.iter().map(|it| [it.kind.clone(), it.sources.to_string(), it.text.clone()]);
+        let traits = self.traits.iter().map(|it| [it.kind.clone(), it.sources.to_string(), it.in_words()]);
         let sources = self.sources.iter().map(|it| {
             let place = it.location.clone().unwrap_or_default();
             let network = locations::network(&place);

@@ -22,12 +22,16 @@ pub(super) async fn execute(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let request = match command {
-        Some(SuspectCommand::Expect { peer, reason }) => {
-            ExpectPeerRequest { peer, host, reason, remove: false }
+        Some(SuspectCommand::Expect { peer, owner, reason }) => {
+            ExpectPeerRequest { peer, owner: owner.unwrap_or_default(), host, reason, remove: false }
         }
-        Some(SuspectCommand::Unexpect { peer }) => {
-            ExpectPeerRequest { peer, host, reason: String::new(), remove: true }
-        }
+        Some(SuspectCommand::Unexpect { peer, owner }) => ExpectPeerRequest {
+            peer,
+            owner: owner.unwrap_or_default(),
+            host,
+            reason: String::new(),
+            remove: true,
+        },
         None => {
             let request = ListSuspectsRequest { host };
             let found = cluster
@@ -46,11 +50,15 @@ fn bars(values: &[u32]) -> String {
 }
 
 fn describe(suspect: &Suspect, now: u64) -> String {
-    let verdict = if suspect.may_be_compromised { "may be compromised" } else { "has only weak signs" };
+    let verdict = if suspect.may_be_compromised { "may be compromised" } else { "has activity to review" };
     let mut lines = vec![format!("{} {verdict} ({} points)", suspect.host, suspect.points)];
-    for sign in &suspect.signs {
+    let reasons = suspect.signs.iter().filter(|sign| sign.alerts).count();
+    for (place, sign) in suspect.signs.iter().enumerate() {
+        if reasons > 0 && place == reasons {
+            lines.push("  Further activity to review:".to_owned());
+        }
         lines.push(format!(
-            "{:5}  {}: {} ({})",
+            "{:5}  {}: {} (reported {})",
             sign.points,
             sign.kind,
             sign.text,
@@ -67,6 +75,13 @@ fn describe(suspect: &Suspect, now: u64) -> String {
                 .map(|it| format!("       {it}")),
         );
     }
+    if suspect.may_be_compromised {
+        lines.push(
+            "  To find the program, run this on that host: sudo netguard suspects trace PEER".to_owned(),
+        );
+    } else if suspect.signs.iter().any(|sign| sign.first_day) {
+        lines.push(format!("  If you know all entries of its first day, confirm them: netguard suspects expect first-day --host {}", suspect.host));
+    }
     lines.iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n")
 }
 
@@ -74,7 +89,8 @@ impl View for Suspects {
     fn text(&self, now: u64) -> String {
         let mut parts: Vec<_> = self.suspects.iter().map(|suspect| describe(suspect, now)).collect();
         if parts.is_empty() {
-            parts.push("no signs of a compromise in the last 24 hours".to_owned());
+            let rest = if self.expected.is_empty() { "" } else { ", apart from what is expected" };
+            parts.push(format!("no signs of a compromise in the last week, and no activity to review{rest}"));
         }
         if !self.expected.is_empty() {
             let rows = self.expected.iter().map(|it| {

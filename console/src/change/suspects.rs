@@ -13,7 +13,7 @@ pub(super) const EXPECT: Action = Action {
     form: Form::REASON,
     title: |peer, change| html! { "Expect " (peer) " on " (hosts(change)) },
     request: |input| Ok(request(input, false)),
-    preview: |_| Words::effect("Its signs leave the list, and raise no alert.").ready(),
+    preview: |_| Words::effect("Its entries leave the list. An alert that has no other reason ends.").ready(),
 };
 
 pub(super) const UNEXPECT: Action = Action {
@@ -29,5 +29,11 @@ fn hosts(change: &Change) -> Markup {
 }
 
 fn request(Input { what: peer, reason, change, .. }: Input<'_>, remove: bool) -> Request {
-    Request::ExpectPeer(ExpectPeerRequest { peer, host: change.host.clone(), reason, remove })
+    Request::ExpectPeer(ExpectPeerRequest {
+        peer,
+        host: change.host.clone(),
+        reason,
+        remove,
+        owner: String::new(),
+    })
 }

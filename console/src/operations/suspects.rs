@@ -15,11 +15,14 @@ pub(super) struct SuspectList {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Expectation {
-    /// An IP address or DNS name, with or without a port, or a kind of sign such as `scan`.
+    /// An IP address or DNS name, with or without a port, a kind of sign such as `scan`, or `first-day`.
     peer: String,
     /// Only for this host.
     #[serde(default)]
     host: String,
+    /// Only for this user, systemd unit or `container:NAME`.
+    #[serde(default)]
+    owner: String,
     /// Why, for other admins.
     #[serde(default)]
     reason: String,
@@ -29,10 +32,10 @@ pub(super) async fn list(context: Context, SuspectList { host }: SuspectList) ->
     Ok(context.cluster().list_suspects(ListSuspectsRequest { host }).await?.into_inner())
 }
 
-pub(super) fn expect(_: &Context, Expectation { peer, host, reason }: Expectation) -> Change {
-    Change::ExpectPeer(ExpectPeerRequest { peer, host, reason, remove: false })
+pub(super) fn expect(_: &Context, Expectation { peer, owner, host, reason }: Expectation) -> Change {
+    Change::ExpectPeer(ExpectPeerRequest { peer, owner, host, reason, remove: false })
 }
 
-pub(super) fn unexpect(_: &Context, Expectation { peer, host, reason }: Expectation) -> Change {
-    Change::ExpectPeer(ExpectPeerRequest { peer, host, reason, remove: true })
+pub(super) fn unexpect(_: &Context, Expectation { peer, owner, host, reason }: Expectation) -> Change {
+    Change::ExpectPeer(ExpectPeerRequest { peer, owner, host, reason, remove: true })
 }

@@ -21,8 +21,8 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
         (head(&html! { "Suspects" }, &Markup::default()))
         div #suspects data-part {
             (notices(&found.notes))
-            p.hint { "Your own hosts did this in the last 24 hours. From 100 points on, a host has an alert." }
-            @if found.suspects.is_empty() { section { p.empty { "There are no signs of a compromise." } } }
+            p.hint { "Your own hosts did this in the last week. Most of it is ordinary: mark what you know as expected. The points only order the list." }
+            @if found.suspects.is_empty() { section { p.empty { "There are no signs of a compromise, and no activity to review." } } }
             @for suspect in &found.suspects { (signs(&visitor, suspect)) }
             @if found.total > found.suspects.len() as u64 { p.hint { "These are the first of " (found.total) " hosts." } }
             @if !found.expected.is_empty() { (expected(&visitor, &found.expected)) }
@@ -43,7 +43,7 @@ fn signs(visitor: &Visitor, suspect: &Suspect) -> Markup {
     let rows = html! {
         @for sign in &suspect.signs {
             tr {
-                td.grows { (text(&sign.text)) br; small.quiet { (text(&sign.details(visitor.now.0))) } }
+                td.grows { @if sign.alerts { strong.bad { "Alert: " } } (text(&sign.text)) br; small.quiet { (text(&sign.details(visitor.now.0))) } }
                 td.number data-label="points" { (sign.points) }
                 td { (bars("Calls in each of the last 24 hours", &sign.hours)) }
                 td { (bars("Length of the last pauses between calls", &sign.pauses_ms)) }
@@ -54,8 +54,12 @@ fn signs(visitor: &Visitor, suspect: &Suspect) -> Markup {
     };
     html! {
         section {
-            h2 { (text(&suspect.host)) @if suspect.may_be_compromised { " " strong.bad { "may be compromised" } } }
+            h2 { (text(&suspect.host)) @if suspect.may_be_compromised { " " strong.bad { "may be compromised" } } @else { " has activity to review" } }
             (table(&html! { (text(&suspect.host)) " has " (suspect.points) " points." }, &COLUMNS, None, &rows))
+            @if visitor.may_operate() && suspect.signs.iter().any(|sign| sign.first_day && !sign.alerts) {
+                @let change = Change { host: suspect.host.clone(), ..Change::new(Act::Expect, "first-day") };
+                p { a.button href=(change.preview_link()) { "Confirm its first day …" } }
+            }
         }
     }
 }

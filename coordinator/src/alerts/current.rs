@@ -23,6 +23,8 @@ use std::{collections::BTreeMap, time::Duration};
 
 /// An output without a fault that no relay has reported for this time was probably removed intentionally.
 const REMOVED_AFTER: Duration = Duration::from_secs(7 * 86_400);
+/// How often the signs of all hosts are searched for the daily notice.
+const REVIEW_INTERVAL: Duration = Duration::from_secs(300);
 
 /// Finds problems without an event.
 pub(super) struct CurrentState {
@@ -33,6 +35,7 @@ pub(super) struct CurrentState {
     standing: StandingConditions,
     /// The time since which this coordinator has observed the others.
     since: Timestamp,
+    reviewed_at: Timestamp,
     /// When each coordinator was last reachable.
     coordinators: BTreeMap<NodeId, Timestamp>,
     /// When each absent agent was first missed. `None` before the first comparison.
@@ -52,6 +55,7 @@ impl CurrentState {
             since,
             coordinators: BTreeMap::new(),
             missed: None,
+            reviewed_at: Timestamp::default(),
         }
     }
 
@@ -99,6 +103,10 @@ impl CurrentState {
         changes.extend(widespread::ended(&found, ledger.alerts(), now));
         changes.extend(self.standing.changes(ledger.alerts(), &found, now));
         changes.extend(self.expiring_events(now).await);
+        if now.since(self.reviewed_at) >= REVIEW_INTERVAL && ledger.collects_signs() {
+            self.reviewed_at = now;
+            changes.extend(ledger.suspects().notice(ledger.alerts(), now));
+        }
         changes
     }
 

@@ -5,6 +5,7 @@
 //! the responder has the same decisions as the ledger.
 
 mod access;
+mod callers;
 mod deltas;
 mod feed;
 mod reasons;
@@ -72,6 +73,7 @@ pub struct PushService {
     ticks: watch::Receiver<Arc<Tick>>,
     turns: Arc<Turns>,
     access: Arc<access::Publisher>,
+    watches: Arc<callers::WatchChanges>,
     metrics: PipelineMetrics,
     stop: CancellationToken,
 }
@@ -90,6 +92,7 @@ impl PushService {
         let ticks = Tick::start(consensus.clone(), metrics.clone(), stop.clone());
         let access = access::Publisher::start(consensus.clone(), stop.clone());
         Self {
+            watches: callers::WatchChanges::start(consensus.clone(), stop.clone()),
             consensus,
             agents,
             events,
@@ -254,6 +257,7 @@ pub(crate) async fn push_to_simulated_responder(
         ticks: Tick::start(consensus.clone(), metrics.clone(), stop.clone()),
         turns: Arc::default(),
         restarted: false,
+        watches_changed: Arc::default(),
         access: access::Publisher::default().subscribe(false, false),
         connection: agents.connect(Role::Responder, agent),
         consensus,
@@ -314,6 +318,7 @@ impl ResponderService for PushService {
             push_format,
             restarted,
             ticks: self.ticks.clone(),
+            watches_changed: self.watches.subscribe(&caller.spiffe.id),
             turns: self.turns.clone(),
             access: self.access.subscribe(answers_proxies, challenges_blocked),
         };
@@ -324,6 +329,15 @@ impl ResponderService for PushService {
             events.emit_agent(AgentEvent::Disconnected(connection));
         });
         Ok(Response::new(Box::pin(ReceiverStream::new(pushes).map(|push| push.map(|boxed| *boxed)))))
+    }
+
+    async fn report_callers(
+        &self,
+        request: Request<v1::CallerReport>,
+    ) -> Result<Response<v1::ReportSummary>, Status> {
+        let host = Caller::of(&request)?.spiffe.id.clone();
+        callers::record(&self.consensus, host, request.into_inner()).await?;
+        Ok(Response::new(v1::ReportSummary {}))
     }
 
     async fn report(

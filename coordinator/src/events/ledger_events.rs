@@ -142,6 +142,7 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         | Command::Forget { .. }
         | Command::BackupFetched
         | Command::Signs(_)
+        | Command::Callers(_)
         | Command::Expect { .. }
         | Command::Quality(_) => return Vec::new(),
         Command::Model(command) => return Vec::from_iter(models::requested(command)),

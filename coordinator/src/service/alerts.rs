@@ -86,7 +86,14 @@ impl Service {
         technique: &str,
     ) -> Result<Written, ServiceError> {
         let command = self.resolution(id, verdict, technique)?;
-        let describe = |_: &Outcome| format!("alert {id} is resolved as {}", verdict.name());
+        let before = self.ledger();
+        let describe = |_: &Outcome| {
+            format!(
+                "alert {id} is resolved as {}{}",
+                verdict.name(),
+                super::suspects::new_marks(&before, &self.ledger())
+            )
+        };
         self.writer("alerts.resolve", by).commit_and_describe(command, describe).await
     }
 

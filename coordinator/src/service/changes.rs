@@ -223,7 +223,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         Command::Feed(_) => &[Topic::Content, Topic::Decisions, Topic::Rollouts],
         Command::Decoy(_) => &[Topic::Decoys],
         Command::Access(_) => &[Topic::Allowlist, Topic::Decisions, Topic::Policy],
-        Command::Signs(_) | Command::Expect { .. } => &[Topic::Alerts],
+        Command::Signs(_) | Command::Callers(_) | Command::Expect { .. } => &[Topic::Alerts],
         Command::Detect(_) => &[Topic::Decisions, Topic::Models],
         Command::Model(_) => &[Topic::Models],
         Command::Quality(_) => &[Topic::Alerts, Topic::Models],

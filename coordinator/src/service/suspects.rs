@@ -13,6 +13,8 @@ use netguard_proto::{convert::wire_time, v1};
 use netguard_suspects::{Expected, RankedHost, RankedSign};
 
 const MAX_LISTED: usize = 100;
+/// The most alerts in an outcome, and the most hosts in notes.
+const MAX_NAMED: usize = 5;
 
 impl Service {
     pub(crate) async fn suspects(&self, host: String) -> Result<v1::Suspects, ServiceError> {
@@ -31,17 +33,59 @@ impl Service {
         by: ChangeContext,
         request: v1::ExpectPeerRequest,
     ) -> Result<Written, ServiceError> {
-        let v1::ExpectPeerRequest { peer, host, reason, remove } = request;
-        let host = single_host::resolve(&self.ledger(), host);
+        let v1::ExpectPeerRequest { peer, host, reason, remove, owner } = request;
+        let before = self.ledger();
+        let host = single_host::resolve(&before, host);
+        let peer = Expected::with_owner(&peer, &owner);
+        let mark = Expected::normalise(&peer);
+        if mark.is_err() {
+            return Err(ServiceError::invalid(
+                "name an IP address or a DNS name, with or without a port, a kind of sign such as scan, or first-day. \
+                 All but first-day take one user, unit or container as their owner",
+            ));
+        }
+        if before.version() < 7 && Expected::normalise_in_version_6(&peer).is_err() {
+            return Err(ServiceError::invalid(
+                "this mark needs the cluster's upgrade: see `netguard-admin status`",
+            ));
+        }
+        let matches = before.suspects().count_matches(&host, &mark.unwrap_or_default(), wall_clock::now());
         let words = format!(
             "{} is {}expected for {}",
-            peer.trim(),
+            peer,
             if remove { "no longer " } else { "" },
             if host.is_empty() { "all hosts" } else { &host }
         );
         let command = Command::Expect { host, peer, reason: (!remove).then_some(reason) };
-        self.writer("expect_peer", by).commit_and_describe(command, |_: &Outcome| words.clone()).await
+        let mut written =
+            self.writer("expect_peer", by).commit_and_describe(command, |_: &Outcome| words).await?;
+        if !remove {
+            written.outcome += &effect(matches, &before, &self.ledger());
+        }
+        Ok(written)
     }
+}
+
+/// Names the marks that resolving an alert has added.
+pub(super) fn new_marks(before: &Ledger, after: &Ledger) -> String {
+    let added = after.suspects().expected.keys().filter(|key| !before.suspects().expected.contains_key(*key));
+    added.map(|(host, peer)| format!("; {peer} is now expected for {host}")).collect()
+}
+
+/// Says how many entries a new mark matches, and which alerts it has ended.
+fn effect(matches: usize, before: &Ledger, after: &Ledger) -> String {
+    let mut text = match matches {
+        0 => ", but matches no entry: `suspects` lists no such peer, or does not name this owner for it"
+            .to_owned(),
+        1 => ", and matches 1 entry".to_owned(),
+        _ => format!(", and matches {matches} entries"),
+    };
+    let now = wall_clock::now();
+    let ended = before
+        .compromise_alerts(now)
+        .filter(|(id, _)| after.alerts().get(*id).is_some_and(|it| !it.is_open(now)));
+    text.extend(ended.take(MAX_NAMED).map(|(id, _)| format!("; alert {id} has ended")));
+    text
 }
 
 fn list(ledger: &Ledger, host: &str, now: Timestamp) -> v1::Suspects {
@@ -64,19 +108,30 @@ fn list(ledger: &Ledger, host: &str, now: Timestamp) -> v1::Suspects {
         at_us: it.at.as_micros(),
     });
     let note = "no signs are collected: the cluster awaits its upgrade, or the policy turns the kind `compromised` off";
+    let problems = ranked.iter().filter_map(|RankedHost { host, .. }| {
+        let problem = &ledger.suspects().hosts.get(host)?.callers_problem;
+        (!problem.is_empty()).then(|| format!("{host} names only the owners of open connections: {problem}"))
+    });
+    let notes = (!ledger.collects_signs())
+        .then(|| note.to_owned())
+        .into_iter()
+        .chain(problems.take(MAX_NAMED))
+        .collect();
     v1::Suspects {
         total: ranked.len() as u64,
         suspects: ranked.into_iter().take(MAX_LISTED).map(|it| suspect(it, now)).collect(),
         expected: expected.collect(),
-        notes: Vec::from_iter((!ledger.collects_signs()).then(|| note.to_owned())),
+        notes,
     }
 }
 
 fn suspect(ranked: RankedHost, now: Timestamp) -> v1::Suspect {
     let may_be_compromised = ranked.may_be_compromised();
-    let signs = ranked.signs.into_iter().map(|RankedSign { sign, points, callers, known_since }| {
-        let (expect, circumstances) =
-            (Expected::text_for(&sign), sign.circumstances().map(str::to_owned).collect());
+    let signs = ranked.signs.into_iter().map(|ranked| {
+        let expect =
+            ranked.narrow_marks().into_iter().next().unwrap_or_else(|| ranked.sign.kind.name().to_owned());
+        let RankedSign { sign, points, callers, known_since, is_reason, is_of_first_day, .. } = ranked;
+        let circumstances = sign.circumstances().map(str::to_owned).collect();
         let Sign { kind, peer, text, owner, first_at, last_at, hours, pauses_ms, .. } = sign;
         let passed =
             usize::try_from((now.as_secs() / 3_600).saturating_sub(last_at.as_secs() / 3_600)).unwrap_or(0);
@@ -94,6 +149,8 @@ fn suspect(ranked: RankedHost, now: Timestamp) -> v1::Suspect {
             pauses_ms,
             callers,
             expect,
+            alerts: is_reason,
+            first_day: is_of_first_day,
         }
     });
     v1::Suspect { host: ranked.host, points: ranked.points, may_be_compromised, signs: signs.collect() }

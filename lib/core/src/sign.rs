@@ -1,10 +1,20 @@
 //! Signs: what one of our own hosts does that a compromised host would do.
 
+mod owner;
+mod watch;
+
+pub use owner::Owner;
+pub use watch::Watch;
+
 use crate::{kind::Kind, time::Timestamp};
 use serde::{Deserialize, Serialize};
 
-/// The points from which a host is reported as possibly compromised. A strong sign has them alone.
+/// The points of a certain sign, and the least of a host that may be compromised. Lower ones only order the list.
 pub const ALERT_POINTS: u32 = 100;
+/// The most points of a sign that ordinary programs give too.
+pub const MAX_REVIEW_POINTS: u32 = 90;
+/// The first word in the peer of an anomaly, if the host began the unusual flows.
+pub const AS_CLIENT: &str = "client";
 
 /// The kinds of detection that become signs, and have no alert of their own.
 pub const JOINING_KINDS: [Kind; 7] = [
@@ -44,21 +54,23 @@ macro_rules! sign_kinds {
 }
 
 sign_kinds! {
-    Beacon = "beacon", Beacon, 30;
-    FailedCalls = "failed_calls", Beacon, 40;
-    LongConnection = "long_connection", Beacon, 20;
+    Beacon = "beacon", Beacon, 15;
+    FailedCalls = "failed_calls", Beacon, 20;
+    LongConnection = "long_connection", Beacon, 10;
     Scan = "scan", PortSweep, 100;
     Guessing = "guessing", BruteForce, 100;
     Flood = "flood", UdpFlood, 100;
-    Mail = "mail", Compromised, 100;
+    Mail = "mail", Compromised, 50;
     Mining = "mining", Compromised, 100;
-    DnsTunnel = "dns_tunnel", DnsTunnel, 100;
-    IcmpTunnel = "icmp_tunnel", IcmpTunnel, 100;
-    Exfiltration = "exfiltration", Exfiltration, 100;
-    Anomaly = "anomaly", Anomaly, 100;
+    DnsTunnel = "dns_tunnel", DnsTunnel, 60;
+    IcmpTunnel = "icmp_tunnel", IcmpTunnel, 70;
+    Exfiltration = "exfiltration", Exfiltration, 50;
+    Anomaly = "anomaly", Anomaly, 30;
     Intel = "intel", Intel, 100;
     GuessedLogin = "guessed_login", GuessedLogin, 100;
-    Model = "model", Model, 60;
+    Model = "model", Model, 30;
+    ManyPeers = "many_peers", PortSweep, 8;
+    Honeytoken = "honeytoken", Honeytoken, 100;
 }
 
 impl SignKind {
@@ -78,7 +90,7 @@ impl SignKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u32)]
 pub enum Mark {
-    /// The host's names can be seen, and it used none for the peer.
+    /// The sensor saw no name for the peer. The host may have looked it up earlier, so this only orders the list.
     Unnamed = 1,
     OddPort = 1 << 1,
     EqualSizes = 1 << 2,
@@ -91,21 +103,30 @@ pub enum Mark {
     Controlled = 1 << 7,
     /// The work of a monitor, a mail server or the client of a known service explains the sign.
     Explained = 1 << 8,
+    /// A program with wrong settings could have given this sign of an attack.
+    Doubtful = 1 << 9,
+    /// The calls have one of the patterns of implants.
+    Patterned = 1 << 10,
+    MostlyFailed = 1 << 11,
 }
 
-/// The points that marks add to regular calls and long connections, and their descriptions.
-const MARKS: [(Mark, u32, &str); 9] = [
-    (Mark::Unnamed, 50, "never looked up by name"),
-    (Mark::OddPort, 30, "unusual port"),
-    (Mark::EqualSizes, 20, "equal sizes"),
-    (Mark::Jittered, 20, "randomised pauses"),
-    (Mark::Frequent, 20, "frequent"),
-    (Mark::Persistent, 30, "for over an hour"),
-    (Mark::New, 20, "new peer"),
-    (Mark::Controlled, 70, "like a control channel"),
+/// The points that marks add, and their descriptions.
+const MARKS: [(Mark, u32, &str); 12] = [
+    (Mark::Unnamed, 25, "no name seen"),
+    (Mark::OddPort, 15, "unusual port"),
+    (Mark::EqualSizes, 10, "equal sizes"),
+    (Mark::Jittered, 10, "randomised pauses"),
+    (Mark::Frequent, 10, "frequent"),
+    (Mark::Persistent, 15, "for over an hour"),
+    (Mark::New, 10, "new peer"),
+    (Mark::Controlled, 35, "like a control channel"),
     (Mark::Explained, 0, "ordinary programs do that"),
+    (Mark::Doubtful, 0, "may be an ordinary program"),
+    (Mark::Patterned, 5, "steady pattern"),
+    (Mark::MostlyFailed, 42, "most calls failed"),
 ];
-const EXPLAINED_POINTS: u32 = 10;
+const DOUBTFUL_POINTS: u32 = 70;
+const EXPLAINED_DIVISOR: u32 = 10;
 
 /// One behaviour of a host. A later sign of the same kind and peer replaces it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -115,6 +136,8 @@ pub struct Sign {
     pub kind: SignKind,
     /// An address with its port, or a domain. Empty if there are many peers.
     pub peer: String,
+    /// The port that many peers have in common, or 0.
+    pub port: u16,
     /// The name that the host used for the address, or empty.
     pub name: String,
     /// What the host did, for people.
@@ -146,6 +169,7 @@ impl Sign {
             last_at,
             kind,
             peer,
+            port: 0,
             name,
             text,
             marks: 0,
@@ -184,16 +208,22 @@ impl Sign {
         }
     }
 
-    /// Returns its weight without what the fleet knows about the peer, at most [`ALERT_POINTS`].
+    /// Whether ordinary programs do not give this sign, so that it opens the alert by itself.
+    #[must_use]
+    pub const fn is_certain(&self) -> bool {
+        self.kind.base_points() == ALERT_POINTS && !self.has(Mark::Doubtful) && !self.has(Mark::Explained)
+    }
+
+    /// Returns its weight without what the fleet knows about the peer.
     #[must_use]
     pub fn points(&self) -> u32 {
-        let added: u32 = MARKS.iter().filter(|(mark, ..)| self.has(*mark)).map(|(_, points, _)| points).sum();
-        match self.kind {
-            _ if self.has(Mark::Explained) => EXPLAINED_POINTS,
-            // Nothing useful explains calls that have never worked, so their circumstances count twice.
-            SignKind::FailedCalls => self.kind.base_points() + 2 * added,
-            kind => kind.base_points() + added,
+        if self.is_certain() {
+            return ALERT_POINTS;
         }
-        .min(ALERT_POINTS)
+        let added: u32 = MARKS.iter().filter(|(mark, ..)| self.has(*mark)).map(|(_, points, _)| points).sum();
+        // Nothing useful explains calls that have never worked, so their circumstances count twice.
+        let factor = if self.kind == SignKind::FailedCalls { 2 } else { 1 };
+        let points = (self.kind.base_points().min(DOUBTFUL_POINTS) + factor * added).min(MAX_REVIEW_POINTS);
+        if self.has(Mark::Explained) { points.div_ceil(EXPLAINED_DIVISOR) } else { points }
     }
 }

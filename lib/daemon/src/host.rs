@@ -3,11 +3,13 @@
 
 mod files;
 mod names;
+mod owners;
 mod parse;
 mod routes;
 
 pub use files::{Files, read_prefix};
 pub use names::{NameCache, resolve_all};
+pub use owners::{name_of_user, owner_of, root_group};
 pub use parse::{Server, every_server};
 pub use routes::{gateways_v4, gateways_v6, parse_hex_v6};
 

@@ -1,8 +1,8 @@
 //! Detects attacks by their outbound traffic from monitored hosts: beacons that call a server at regular intervals,
 //! and tunnels that hide data in DNS names or pings.
 //!
-//! Behaviour that ordinary clients share is never reported, however regular it is. A finding for the same
-//! host, peer and kind is repeated at most once an hour, a tunnel also each time that its volume has doubled.
+//! Most signs are only activity to review, since ordinary clients give them too. A beacon is a finding
+//! with each of its strong signs, and a tunnel each time that its volume has doubled.
 //! Every table is bounded; peers that a host called only once or twice are evicted before those that it calls
 //! repeatedly.
 
@@ -11,16 +11,17 @@ mod attacks;
 mod beacons;
 mod call_history;
 mod called_service;
-mod connectivity_checks;
 mod dns_download;
 mod dns_load_test;
 mod dns_tunnels;
 mod first_payload;
+mod floods;
 mod host_window;
 mod icmp_tunnels;
 mod peer_day;
 mod reports;
 mod rhythm;
+mod scans;
 mod signs;
 mod split_name;
 
@@ -47,8 +48,6 @@ use reports::FindingReports;
 use std::net::IpAddr;
 
 const DNS_PORT: u16 = 53;
-/// The type of a query for the mail servers of a domain.
-const MX: u16 = 15;
 
 /// Sizes of the tables. The defaults take about 5 MB, and 1 MB for the names; memory is allocated as entries
 /// are added.
@@ -126,8 +125,6 @@ pub struct OutboundDetector {
     max_days: usize,
     signs: Vec<HostSign>,
     dropped_signs: u64,
-    /// Whether a beacon is a finding although it is only a weak sign. That takes parsers, which recognise more ordinary calls.
-    pub finds_weak_beacons: bool,
 }
 
 impl OutboundDetector {
@@ -140,27 +137,19 @@ impl OutboundDetector {
             beacons: BeaconDetector::new(limits.max_called_services, limits.max_named_addresses, seed),
             dns_tunnels: DnsTunnelDetector::new(limits.max_domains, seed),
             icmp_tunnels: IcmpTunnelDetector::new(limits.max_ping_pairs, seed),
-            reports: FindingReports::new(seed),
+            reports: FindingReports::default(),
             attacks: Attacks::new(limits.max_called_services, seed),
             days: LaneTable::new(seed),
             max_days: limits.max_called_services.max(1),
             signs: Vec::new(),
             dropped_signs: 0,
-            finds_weak_beacons: true,
         }
     }
 
     /// Records that `flow.source` completed a handshake with a peer, or sent it a first datagram.
     pub fn on_connection(&mut self, flow: &FiveTuple, at: Timestamp) {
-        let finding = self.beacons.on_flow_start(flow, at);
+        self.beacons.on_flow_start(flow, at);
         self.add_call(flow, true, at);
-        self.add_beacon(flow, finding);
-    }
-
-    fn add_beacon(&mut self, flow: &FiveTuple, finding: Option<Finding>) {
-        if let Some(finding) = finding.filter(|_| self.finds_weak_beacons || self.is_suspect(flow)) {
-            self.reports.report_unless_recent(finding);
-        }
     }
 
     /// Sets whether the names that hosts use can be seen.
@@ -177,18 +166,15 @@ impl OutboundDetector {
 
     /// Records that `flow.source` sent data in an open conversation after a silence of both sides.
     pub fn on_resumption(&mut self, flow: &FiveTuple, at: Timestamp, resumption: &Resumption) {
-        let finding = self.beacons.on_resumption(flow, at, resumption);
+        self.beacons.on_resumption(flow, at, resumption);
         self.add_call(flow, false, at);
-        self.add_beacon(flow, finding);
     }
 
     /// Records the end of a flow, with its volumes and which side spoke first.
     pub fn on_flow_end(&mut self, flow: &FlowSummary) {
-        let finding = self.beacons.on_flow_end(flow);
-        if finding.is_some() {
+        if self.beacons.on_flow_end(flow) {
             self.report_calls(&flow.flow);
         }
-        self.add_beacon(&flow.flow, finding);
     }
 
     /// Records a decoded message: DNS queries and responses, and server names in TLS and HTTP.
@@ -207,16 +193,10 @@ impl OutboundDetector {
             }
             Fields::Tls(tls) if !tls.server_name.is_empty() => {
                 self.beacons.add_name(flow.destination, tls.server_name.bytes());
-                if connectivity_checks::is_check_host(tls.server_name.bytes()) {
-                    self.beacons.on_connectivity_check(flow);
-                }
             }
             Fields::Http(http) if is_name(http.host.bytes()) => {
                 let host = without_port(http.host.bytes());
                 self.beacons.add_name(flow.destination, host);
-                if connectivity_checks::is_check(host, http) {
-                    self.beacons.on_connectivity_check(flow);
-                }
             }
             _ => {}
         }
@@ -227,10 +207,10 @@ impl OutboundDetector {
         if message.service != ApplicationProtocol::Dns {
             return;
         }
-        if message.question.as_ref().is_some_and(|question| question.kind == MX)
+        if message.answer_list.iter().any(|answer| answer.address.is_some())
             && let Some(host) = self.attacks.host(client, at)
         {
-            host.looks_up_mail_servers = true;
+            host.shows_lookups = true;
         }
         let name = message.question.as_ref().map(|question| question.name.text.bytes()).unwrap_or_default();
         message

@@ -4,9 +4,10 @@
 //! calling thread. The program is in `bpf/`, and `scripts/build-ebpf.sh` compiles it.
 //!
 //! Invariant: an attached program needs no process. It stays until it is replaced or removed, and its entries end by
-//! themselves.
+//! themselves. [`Callers`] only observes, and ends with its process.
 
 mod attachment;
+mod callers;
 mod classifier;
 mod filter;
 mod maps;
@@ -17,6 +18,7 @@ mod tcx;
 mod unmarked;
 
 pub use attachment::{Position, attached, detach, other_programs, remove_all};
+pub use callers::{Call, Callers, Watched};
 pub use filter::{Blocked, Counters, Filter, Rate, Rates};
 pub use ipnet::IpNet;
 pub use sources::{Entry, Scope, Verb};

@@ -34,7 +34,6 @@ mod log_notes;
 mod many_sensors;
 mod measure;
 mod policy_preview;
-mod prevalence;
 mod proposal;
 mod reach;
 mod reason;
@@ -91,21 +90,15 @@ use netguard_core::{
     time::Timestamp,
     trace::TraceParent,
 };
-use prevalence::{PeerPrevalence, Prevalence};
 use rulebook::{PolicyScope, Rulebook};
 use sensors::{SensorEpoch, SensorRegistry};
-use std::{collections::VecDeque, net::IpAddr, sync::Arc};
+use std::{net::IpAddr, sync::Arc};
 use subject::SubjectKey;
 use subject_table::SubjectTable;
 
-/// Maximum number of deferred calls. Excess ones are dropped, because a host that continues to call is checked again
-/// anyway.
-const MAX_DEFERRED_CALLS: usize = 1_024;
 /// Minimum number of subjects to age in each tick: takes a few milliseconds, and covers the largest table within a
 /// minute.
 const AGED_PER_TICK: usize = 4_096;
-static BEACON: KindSet = KindSet::of_built_in(&[Kind::Beacon]);
-static NO_KINDS: KindSet = KindSet::EMPTY;
 /// Maximum number of warnings that wait to be taken. Excess ones are dropped and counted.
 const MAX_WARNINGS: usize = 1_024;
 
@@ -149,27 +142,14 @@ pub struct Judge {
     evicted_subjects: evicted::EvictedSubjects,
     limits: eviction::JudgeLimits,
     rulebook: Rulebook,
-    prevalence: PeerPrevalence,
     lifts: lifts::Lifts,
     contacts: contacts::Contacts,
     signs: signs::Signs,
     guessed_logins: spread_guessing::GuessedLogins,
-    /// Sorted by when they are due.
-    deferred_calls: VecDeque<DeferredCall>,
     warnings: Vec<Warning>,
     detections: Vec<Warning>,
     /// Number of warnings and detections dropped because too many waited.
     dropped_warnings: u64,
-}
-
-/// A host's regular connections to a peer. Whether they are suspicious is decided later, when it is known how many
-/// other hosts of the fleet call the same peer.
-#[derive(Debug)]
-struct DeferredCall {
-    due: Timestamp,
-    trace: TraceParent,
-    /// Has the host and the peer, but no counters: these were added when the original record arrived.
-    record: EvidenceRecord,
 }
 
 /// A record with everything that is needed to judge it.
@@ -210,12 +190,10 @@ impl Judge {
             evicted_subjects: evicted::EvictedSubjects::new(seed),
             limits: eviction::JudgeLimits::default(),
             rulebook: Rulebook::default(),
-            prevalence: PeerPrevalence::default(),
             lifts: lifts::Lifts::default(),
             contacts: contacts::Contacts::default(),
             signs: signs::Signs::default(),
             guessed_logins: Default::default(),
-            deferred_calls: VecDeque::new(),
             warnings: Vec::new(),
             detections: Vec::new(),
             dropped_warnings: 0,
@@ -249,16 +227,7 @@ impl Judge {
             // Sensors report every host with much load, but it matters only where a limit is set.
             return Vec::new();
         }
-        let prevalence = match record.subject {
-            Subject::Source(host) if record.counters.get(Fact::BeaconCall) > 0 => {
-                self.prevalence.record_call(&record.peer, host, arrival.now, fleet.sensors)
-            }
-            _ => Prevalence::Common,
-        };
-        if let Prevalence::UnknownUntil(due) = prevalence {
-            self.defer_call(due, arrival, record, at);
-        }
-        let ignored_kinds = if prevalence == Prevalence::Rare { &NO_KINDS } else { &BEACON };
+        let ignored_kinds = self.signs.ignored_kinds(arrival, record);
         let counts = &Counts::of(record);
         let case = RecordContext { arrival, record, counts, at, policy, fleet, scope, ignored_kinds };
         if let (SubjectKey::Source(address), 1..) = (key, record.counters.get(Fact::UnusualHour)) {
@@ -296,7 +265,7 @@ impl Judge {
         state.update_weight(&mut self.weight);
         self.report_intrusions(&key, output.proposal.as_ref(), &case);
         if let SubjectKey::Source(host) = key {
-            self.report_signs(host, output.proposal.as_ref(), &case);
+            self.report_signs(host, &case);
             self.report_spread_guessing(host, is_judged_alone, &case);
         }
         let botnet = self.observe_botnet(key, output.proposal.as_ref(), &case);
@@ -362,51 +331,6 @@ impl Judge {
             };
             self.take_output(JudgeOutput { detection: Some(detection), ..JudgeOutput::default() });
         }
-    }
-
-    /// Schedules another check for when it is known how many other hosts call the same peer.
-    fn defer_call(&mut self, due: Timestamp, arrival: &Arrival<'_>, record: &EvidenceRecord, at: Timestamp) {
-        let is_known =
-            |call: &DeferredCall| call.record.subject == record.subject && call.record.peer == record.peer;
-        if self.deferred_calls.len() < MAX_DEFERRED_CALLS && !self.deferred_calls.iter().any(is_known) {
-            let mut deferred = EvidenceRecord::new(record.subject.clone(), at, at);
-            deferred.peer.clone_from(&record.peer);
-            deferred.last_packet = record.last_packet;
-            let place = self.deferred_calls.partition_point(|call| call.due <= due);
-            self.deferred_calls
-                .insert(place, DeferredCall { due, trace: arrival.trace.clone(), record: deferred });
-        }
-    }
-
-    /// Judges deferred calls that are due, and returns the resulting proposals. Must be called every few seconds,
-    /// like [`Self::tick`].
-    pub fn take_due(&mut self, now: Timestamp, policy: &Policy, fleet: Fleet) -> Vec<Proposal> {
-        let mut proposals = Vec::new();
-        self.rulebook.set_policy(policy, now);
-        while self.deferred_calls.front().is_some_and(|call| call.due <= now) {
-            let Some(DeferredCall { trace, record, .. }) = self.deferred_calls.pop_front() else { break };
-            let Subject::Source(host) = record.subject else { continue };
-            if self.prevalence.record_call(&record.peer, host, now, fleet.sensors) != Prevalence::Rare {
-                continue;
-            }
-            let key = (self.rulebook.scope(&record), SubjectKey::of(&record.subject));
-            let Some(state) = self.subjects.get_mut(&key) else { continue };
-            let arrival = Arrival { sensor: "", epoch: 0, sequence: 0, trace: &trace, now };
-            let case = RecordContext {
-                arrival: &arrival,
-                at: record.end,
-                record: &record,
-                counts: &Counts::default(),
-                policy,
-                fleet,
-                scope: key.0,
-                ignored_kinds: &NO_KINDS,
-            };
-            let output = evaluate(&key.1, state, &case, &self.rulebook, &self.sensors);
-            state.update_weight(&mut self.weight);
-            proposals.extend(self.take_output(output));
-        }
-        proposals
     }
 
     /// Adds an IPv6 source's evidence to its /64, because attackers change their address within it. If the source

@@ -116,15 +116,13 @@ impl<'a> Replay<'a> {
         if arrival.now.since(self.ticked) >= TICK_INTERVAL {
             self.judge.tick(arrival.now);
             self.ticked = arrival.now;
-            let proposals = self.judge.take_due(arrival.now, self.policy, fleet);
-            self.record_decisions(proposals);
         }
         let proposals = self.judge.observe(arrival, record, self.policy, fleet);
         self.record_decisions(proposals);
         // A preview uses neither warnings nor detections.
         self.judge.take_warnings();
         self.judge.take_detections();
-        self.signs.add(self.judge.take_signs(), arrival.now);
+        self.judge.record_signs(&mut self.signs, arrival.now);
     }
 
     /// Returns the decisions, sorted by target.

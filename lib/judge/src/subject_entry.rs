@@ -132,8 +132,7 @@ fn decompress_state(packed: &[u8]) -> SubjectState {
 mod tests {
     use super::{
         super::{
-            Arrival, Fleet, NO_KINDS, RecordContext, counts::Counts, rulebook::PolicyScope,
-            sensors::SensorRegistry,
+            Arrival, Fleet, RecordContext, counts::Counts, rulebook::PolicyScope, sensors::SensorRegistry,
         },
         *,
     };
@@ -177,7 +176,7 @@ mod tests {
                 policy: &Default::default(),
                 fleet: Fleet::with_one_judge(1),
                 scope: PolicyScope::default(),
-                ignored_kinds: &NO_KINDS,
+                ignored_kinds: &netguard_core::kind::KindSet::EMPTY,
             };
             assert!(state.reporters.accept(reporter, &case));
         }

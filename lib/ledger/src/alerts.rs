@@ -169,7 +169,7 @@ impl AlertState {
         self.changes += 1;
     }
 
-    fn record(&mut self, changes: &[AlertChange], now: Timestamp) {
+    pub(super) fn record(&mut self, changes: &[AlertChange], now: Timestamp) {
         for change in changes {
             if let Some(removed) = self.alerts.record(change, now) {
                 self.sent.forget(removed);
@@ -265,7 +265,11 @@ impl Ledger {
             }
             AlertCommand::Resolve { id, verdict } => {
                 let resolved = self.alerts.alerts.resolve(*id, &by, *verdict, now);
-                resolved.map(|()| Outcome::Done).map_err(|_| Refusal::NoAlert { id: id.0 })
+                resolved.map_err(|_| Refusal::NoAlert { id: id.0 })?;
+                if *verdict != Verdict::Real && self.version() >= 7 {
+                    self.excuse_signs(context, *id);
+                }
+                Ok(Outcome::Done)
             }
             AlertCommand::Silence { matches, for_seconds, reason } => {
                 self.silence(context, matches, *for_seconds, reason)

@@ -178,6 +178,7 @@ impl Ledger {
             }
             Command::Host { name, command } => self.change_host(context, name, command),
             Command::Access(command) => self.change_access(context, command),
+            Command::Callers(report) => Ok(self.add_callers(context, report)),
             Command::Signs(report) => Ok(self.add_signs(context, report)),
             Command::Expect { host, peer, reason } => {
                 self.expect_peer(context, host, peer, reason.as_deref())

@@ -182,7 +182,7 @@ impl Command {
             Self::Forget { .. } => "forget",
             Self::Host { command, .. } => command.action(),
             Self::Access(command) => command.action(),
-            Self::Signs(_) => "suspects.signs",
+            Self::Signs(_) | Self::Callers(_) => "suspects.signs",
             Self::Expect { reason: Some(_), .. } => "suspects.expect",
             Self::Expect { .. } => "suspects.unexpect",
             Self::BackupFetched => "snapshot.fetched",
@@ -233,7 +233,7 @@ impl Command {
             Self::AuditHead { .. } => false,
             // The request for the backup has an entry.
             Self::BackupFetched => false,
-            Self::Signs(_) => false,
+            Self::Signs(_) | Self::Callers(_) => false,
             Self::Access(command) => command.is_audited(),
             _ => true,
         }
@@ -243,7 +243,10 @@ impl Command {
     #[must_use]
     pub const fn is_reported(&self) -> bool {
         self.is_audited()
-            || matches!(self, Self::AuditHead { .. } | Self::Feed(_) | Self::Signs(_) | Self::Access(_))
+            || matches!(
+                self,
+                Self::AuditHead { .. } | Self::Feed(_) | Self::Signs(_) | Self::Callers(_) | Self::Access(_)
+            )
     }
 
     /// Describes the object of the command for the audit trail. It never contains a secret.
@@ -269,7 +272,11 @@ impl Command {
             Self::Expect { host, peer, .. } => {
                 format!("{peer} for {}", if host.is_empty() { "all hosts" } else { host })
             }
-            Self::Signs(_) | Self::BackupFetched | Self::Expire | Self::AgentsPrune { .. } => String::new(),
+            Self::Signs(_)
+            | Self::Callers(_)
+            | Self::BackupFetched
+            | Self::Expire
+            | Self::AgentsPrune { .. } => String::new(),
             Self::SensorNetworks { sensor, from, .. } => format!("{sensor} from {from}"),
             Self::NetworksAccept { sensor, .. } => sensor.clone(),
             Self::NeverBlockSet { owner, entries } => format!("{owner}: {} entries", entries.len()),

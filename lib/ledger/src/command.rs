@@ -302,6 +302,8 @@ pub enum Command {
     },
     /// Adds signs that a host is compromised. Since version 6.
     Signs(Box<netguard_suspects::Report>),
+    /// Adds the local programs that a responder has found behind signs. Since version 7.
+    Callers(Box<netguard_suspects::CallerReport>),
     /// Marks a peer as expected for a host, or for all if that is empty. Without a reason, removes the mark. Since version 6.
     Expect {
         host: String,

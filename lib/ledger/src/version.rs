@@ -51,6 +51,9 @@ impl Ledger {
             self.first_version = Some(to);
             self.first_id.clone_from(&self.id);
         }
+        if to >= 7 && self.version.0 < 7 {
+            self.suspects.since = self.now;
+        }
         self.version = Version(to);
         self.derive_policy();
         if self.decisions().next().is_none() && self.tokens().next().is_none() {

@@ -89,7 +89,7 @@ impl Cluster {
                 blocks.extend(made.into_iter().filter(|it| it.verb == Verb::Block && !it.is_simulated()));
             }
         }
-        self.signs.add(self.judge.take_signs(), now);
+        self.judge.record_signs(&mut self.signs, now);
         let botnets = self
             .judge
             .take_detections()

@@ -67,7 +67,7 @@ impl fmt::Display for Traffic {
         )?;
         for suspect in self.suspects.iter().take(MAX_ROWS) {
             let verdict =
-                if suspect.may_be_compromised() { "may be compromised" } else { "has only weak signs" };
+                if suspect.may_be_compromised() { "may be compromised" } else { "has activity to review" };
             writeln!(f, "\n{} {verdict} ({} points)", suspect.host, suspect.points)?;
             for it in &suspect.signs {
                 let parts: Vec<_> = [it.sign.text.as_str()]

@@ -236,7 +236,7 @@ fn a_log_with_its_newest_line_first_is_named_and_blocks_nobody() {
 }
 
 #[test]
-fn a_timer_in_the_rotated_logs_of_zeek_is_an_alert_if_its_local_client_used_no_name() {
+fn a_timer_in_the_rotated_logs_of_zeek_ranks_high_if_its_local_client_used_no_name() {
     const COLUMNS: &str = "#fields\tts\tid.orig_h\tid.orig_p\tid.resp_h\tid.resp_p";
     let time = |number: usize| 1_700_000_000 + number * 202;
     let alerts = |answer: &str, server_name: &str| {
@@ -276,6 +276,6 @@ fn a_timer_in_the_rotated_logs_of_zeek_is_an_alert_if_its_local_client_used_no_n
             .unwrap();
         Vec::from_iter(summary.traffic.suspects.iter().map(|it| format!("{} {}", it.host, it.points)))
     };
-    assert_eq!(alerts("192.0.2.1", "-"), ["10.0.0.8 100"]);
-    assert_eq!([alerts(SOURCE, "-"), alerts("192.0.2.1", "a.example")], [["10.0.0.8 30"]; 2]);
+    assert_eq!(alerts("192.0.2.1", "-"), ["10.0.0.8 60"]);
+    assert_eq!([alerts(SOURCE, "-"), alerts("192.0.2.1", "a.example")], [["10.0.0.8 15"]; 2]);
 }

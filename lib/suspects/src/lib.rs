@@ -1,22 +1,29 @@
-//! Keeps a day of signs for each host of the fleet, and decides when a host may be compromised.
+//! Keeps a week of signs for each host of the fleet, ranks them for review, and decides when a host may be compromised.
 //!
 //! Invariants: time is an argument; a repeated report changes nothing; nothing here leads to a decision.
 
+mod alert;
+mod callers;
 mod expected;
+mod habits;
+mod notice;
 mod peers;
 mod ranking;
 mod recording;
 #[cfg(test)]
 mod tests;
+mod version_6;
 
-pub use expected::{BadPeer, Expected, MAX_EXPECTED};
+pub use callers::{Caller, CallerReport};
+pub use expected::{BadPeer, Expected, FIRST_DAY, MAX_EXPECTED};
+pub use habits::Habit;
 pub use peers::Peer;
 pub use ranking::{RankedHost, RankedSign};
 pub use recording::Recording;
 
 use netguard_core::{
     decision::Detection,
-    sign::{ALERT_POINTS, Sign},
+    sign::{Sign, SignKind},
     time::Timestamp,
 };
 use rpds::RedBlackTreeMapSync;
@@ -24,8 +31,9 @@ use serde::{Deserialize, Serialize};
 use std::{cmp::Reverse, net::IpAddr, time::Duration};
 
 const DAY: Duration = Duration::from_secs(86_400);
-/// The most signs of a host, and the most hosts with signs. At some 400 bytes for a sign, they take 13 MiB.
-const MAX_SIGNS: usize = 16;
+const LISTED_FOR: Duration = Duration::from_secs(7 * 86_400);
+/// The most signs of a host, and the most hosts with signs. At some 400 bytes for a sign, they take 20 MiB.
+const MAX_SIGNS: usize = 24;
 const MAX_HOSTS: usize = 2_048;
 /// An alert ends a day after its last detection, so a host whose signs go on is reported again after this time.
 const REPEAT_AFTER: Duration = Duration::from_secs(12 * 3_600);
@@ -45,6 +53,12 @@ pub struct Report {
 pub struct Suspect {
     pub signs: Vec<Sign>,
     pub detected_at: Option<Timestamp>,
+    /// The beginning of its first day.
+    pub watched_since: Timestamp,
+    pub habits: Vec<Habit>,
+    pub callers: Vec<Caller>,
+    /// Why its responder cannot find callers, or empty.
+    pub callers_problem: String,
 }
 
 /// The signs of a fleet. A clone takes constant time. The fields are public for the stored format.
@@ -57,6 +71,8 @@ pub struct Suspects {
     /// By host and peer. An empty host stands for all.
     pub expected: RedBlackTreeMapSync<(String, String), Expected>,
     pub sensors: u64,
+    /// Since when habits are recorded.
+    pub since: Timestamp,
 }
 
 fn is_same(one: &Sign, other: &Sign) -> bool {
@@ -65,41 +81,35 @@ fn is_same(one: &Sign, other: &Sign) -> bool {
 
 impl Suspects {
     /// Adds the signs of a host. Returns a detection if people should learn of them.
-    pub fn add(&mut self, host: &str, report: &Report, now: Timestamp) -> Option<Detection> {
+    pub fn add(
+        &mut self,
+        host: &str,
+        report: &Report,
+        enrolled_at: Timestamp,
+        now: Timestamp,
+    ) -> Option<Detection> {
         let before = self.rank(host, now);
         let mut suspect = self.hosts.get(host).cloned().unwrap_or_default();
-        suspect.signs.retain(|sign| now.since(sign.last_at) < DAY);
+        if suspect.habits.is_empty() {
+            suspect.watched_since = enrolled_at.max(self.since);
+        }
+        suspect.signs.retain(|sign| now.since(sign.last_at) < LISTED_FOR);
         self.sensors = report.sensors;
-        for mut sign in report.signs.iter().cloned() {
-            self.add_caller(host, &sign, now);
-            let known = suspect.signs.extract_if(.., |known| is_same(known, &sign)).next();
-            if let Some(known) = known {
-                sign = merged(known, sign);
-            }
-            suspect.signs.push(sign);
+        for sign in &report.signs {
+            self.add_caller(host, sign, now);
+            suspect.add(sign.clone(), now);
         }
-        suspect.signs.sort_by_cached_key(|sign| Reverse((self.weigh(host, sign, now).points, sign.last_at)));
-        suspect.signs.truncate(MAX_SIGNS);
-        let is_due = suspect.detected_at.is_none_or(|at| now.since(at) >= REPEAT_AFTER);
-        self.make_space(host, now);
-        self.hosts.insert_mut(host.to_owned(), suspect);
-
-        let after = self.rank(host, now);
-        let is_news = |it: &RankedSign| {
-            report.signs.iter().any(|sign| is_same(sign, &it.sign))
-                && (is_due
-                    || before.points < ALERT_POINTS
-                    || !before.notable().any(|known| is_same(&known.sign, &it.sign)))
-        };
-        if after.points < ALERT_POINTS || !after.notable().any(is_news) {
-            return None;
-        }
-        self.hosts.get_mut(host)?.detected_at = Some(now);
-        after.detection(report, now)
+        let mut signs = std::mem::take(&mut suspect.signs);
+        signs
+            .sort_by_cached_key(|sign| Reverse((self.weigh(host, &suspect, sign, now).points, sign.last_at)));
+        signs.truncate(MAX_SIGNS);
+        self.make_space(host, now, Sign::points);
+        self.hosts.insert_mut(host.to_owned(), Suspect { signs, ..suspect });
+        self.detect(&before, report, now)
     }
 
     /// Removes the host with the weakest signs, if a further one has no room.
-    fn make_space(&mut self, host: &str, now: Timestamp) {
+    fn make_space(&mut self, host: &str, now: Timestamp, points: fn(&Sign) -> u32) {
         if self.hosts.size() < MAX_HOSTS || self.hosts.contains_key(host) {
             return;
         }
@@ -108,13 +118,33 @@ impl Suspects {
                 .signs
                 .iter()
                 .find(|sign| now.since(sign.last_at) < DAY)
-                .map(|sign| (sign.points(), sign.last_at))
+                .map(|sign| (points(sign), sign.last_at))
         };
         if let Some(weakest) =
             self.hosts.iter().min_by_key(|(_, it)| strongest(it)).map(|(name, _)| name.clone())
         {
             self.hosts.remove_mut(&weakest);
         }
+    }
+}
+
+impl Suspect {
+    fn add(&mut self, mut sign: Sign, now: Timestamp) {
+        sign.first_at = self.remember(&sign, now);
+        if sign.kind == SignKind::Scan {
+            // The sensor lists the same calls before it knows that they are a scan.
+            self.signs.retain(|known| known.kind != SignKind::ManyPeers);
+        }
+        let known = self.signs.extract_if(.., |known| is_same(known, &sign)).next();
+        self.signs.push(match known {
+            Some(known) if known.is_certain() && !sign.is_certain() && now.since(known.last_at) < DAY => {
+                known
+            }
+            // Each run with many peers can have another owner.
+            Some(known) if sign.peer.is_empty() && known.last_at <= sign.last_at => sign,
+            Some(known) => merged(known, sign),
+            None => sign,
+        });
     }
 }
 

@@ -1,10 +1,7 @@
 //! What only the fleet knows about a peer: since when its hosts call it, and how many do.
 
-use crate::{DAY, RankedSign, Suspects};
-use netguard_core::{
-    sign::{Mark, Sign},
-    time::Timestamp,
-};
+use crate::{DAY, Suspects};
+use netguard_core::{sign::Sign, time::Timestamp};
 use std::time::Duration;
 
 /// The most peers that are remembered, at some 200 bytes each.
@@ -45,7 +42,7 @@ impl Suspects {
         }
     }
 
-    fn peer_of(&self, sign: &Sign) -> Option<&Peer> {
+    pub(crate) fn peer_of(&self, sign: &Sign) -> Option<&Peer> {
         self.peers.get(&sign.named_peer()).filter(|_| sign.kind.is_calling())
     }
 
@@ -56,24 +53,41 @@ impl Suspects {
             .is_some_and(|peer| peer.hosts.len() as u64 >= MAX_COMMON && now.since(peer.last_at) < DAY)
     }
 
-    pub(crate) fn weigh(&self, host: &str, sign: &Sign, now: Timestamp) -> RankedSign {
-        let (peer, mut sign) = (self.peer_of(sign), sign.clone());
-        let callers = peer.map_or(0, |peer| peer.hosts.len() as u64);
-        let is_old = peer.is_some_and(|peer| now.since(peer.first_at) >= DAY);
-        sign.set(Mark::New, sign.has(Mark::New) && !is_old && callers <= 1);
-        let is_common = callers >= (self.sensors / 10).clamp(MIN_COMMON, MAX_COMMON);
-        let may_be_common = self.sensors >= MIN_COMMON
-            && peer.is_some_and(|peer| peer.last_at.since(peer.first_at) < OTHERS_FOLLOW_WITHIN);
-        let points = if self.is_expected(host, &sign) {
-            0
-        } else if is_common && is_old {
+    fn is_common(&self, peer: &Peer) -> bool {
+        peer.hosts.len() as u64 >= (self.sensors / 10).clamp(MIN_COMMON, MAX_COMMON)
+    }
+
+    fn may_become_common(&self, called_for: Duration) -> bool {
+        self.sensors >= MIN_COMMON && called_for < OTHERS_FOLLOW_WITHIN
+    }
+
+    /// Whether no other host calls a sign's peer, and none did a day ago.
+    pub(crate) fn is_new_peer(&self, sign: &Sign, now: Timestamp) -> bool {
+        self.peer_of(sign).is_none_or(|peer| now.since(peer.first_at) < DAY && peer.hosts.len() <= 1)
+    }
+
+    /// Returns the number by which the points of a sign are divided, because other hosts call its peer too.
+    pub(crate) fn divisor(&self, sign: &Sign, now: Timestamp) -> u32 {
+        match self.peer_of(sign) {
             // A worm's server is common too, so it stays in the list.
-            sign.points() / 10
-        } else if is_common || may_be_common {
-            sign.points() / 2
-        } else {
-            sign.points()
-        };
-        RankedSign { sign, points, callers, known_since: peer.map(|peer| peer.first_at) }
+            Some(peer) if self.is_common(peer) && now.since(peer.first_at) >= DAY => 10,
+            Some(peer)
+                if self.is_common(peer) || self.may_become_common(peer.last_at.since(peer.first_at)) =>
+            {
+                2
+            }
+            _ => 1,
+        }
+    }
+
+    /// Whether a sign must not lead to a decision about its host: it is expected, or other hosts may call its peer too.
+    #[must_use]
+    pub fn excuses(&self, host: &str, sign: &Sign, now: Timestamp) -> bool {
+        let unknown = crate::Suspect::default();
+        let suspect = self.hosts.get(host).unwrap_or(&unknown);
+        let listed = suspect.signs.iter().find(|known| crate::is_same(known, sign)).unwrap_or(sign);
+        self.weigh(host, suspect, listed, now).points == 0
+            || self.peer_of(sign).is_some_and(|peer| self.is_common(peer))
+            || sign.kind.is_calling() && self.may_become_common(sign.last_at.since(sign.first_at))
     }
 }

@@ -1,30 +1,31 @@
-//! Adds up the signs of a host, and describes them.
+//! Orders the signs of a host for review.
 
-use crate::{DAY, Report, Suspects};
+use crate::{DAY, LISTED_FOR, Suspect, Suspects, alert};
 use netguard_core::{
-    alert::MAX_SIGNS_SUMMARY,
-    decision::{Detection, MAX_KINDS, Score},
-    kind::Kind,
-    sign::{ALERT_POINTS, JOINING_KINDS, Mark, Sign},
-    subject::Subject,
+    sign::{ALERT_POINTS, MAX_REVIEW_POINTS, Mark, Owner, Sign},
     time::Timestamp,
 };
 use serde::{Serialize, Serializer};
 use std::cmp::Reverse;
 
-/// The points from which a weak sign adds to others, and is named in an alert.
-const NOTABLE_POINTS: u32 = 60;
-/// The number of further signs that add half of their points to the strongest.
+/// The number of further signs that add a quarter of their points to the strongest.
 const SUPPORTING_SIGNS: usize = 2;
 
-/// A sign with what the fleet knows about its peer.
+/// A sign with what the fleet knows about it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RankedSign {
+    /// Its `owner` names all of `owners`.
     pub sign: Sign,
+    /// 0 if it is expected.
     pub points: u32,
     /// The number of hosts that call the peer, and the first contact of any.
     pub callers: u64,
     pub known_since: Option<Timestamp>,
+    /// Those that are not expected.
+    pub owners: Vec<Owner>,
+    pub is_of_first_day: bool,
+    /// Whether it is a reason for the host's alert.
+    pub is_reason: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,33 +36,57 @@ pub struct RankedHost {
     pub signs: Vec<RankedSign>,
 }
 
-impl RankedSign {
-    /// Whether it adds to other signs. Every host has some timers with web servers, and their number means nothing.
-    fn supports(&self) -> bool {
-        let Self { sign, points, .. } = self;
-        let is_odd = sign.name.is_empty() && (sign.has(Mark::Unnamed) || sign.has(Mark::OddPort));
-        *points >= NOTABLE_POINTS && (is_odd || !sign.kind.is_calling())
-    }
-
-    fn describe(&self) -> String {
-        let Sign { first_at, text, owner, .. } = &self.sign;
-        let (minute, by) = (first_at.as_secs() / 60, if owner.is_empty() { "" } else { ", by " });
-        format!("{:02}:{:02} UTC {text}{by}{owner}", minute / 60 % 24, minute % 60)
-    }
-}
-
 impl Suspects {
-    /// Returns the signs of a host's last day, without the expected ones.
+    pub(crate) fn weigh(&self, host: &str, suspect: &Suspect, sign: &Sign, now: Timestamp) -> RankedSign {
+        let mut owners = suspect.owners_of(sign);
+        let has_owners = !owners.is_empty();
+        let expected = self.owners_expected_for(host, sign);
+        owners.retain(|owner| !expected.iter().any(|name| owner.is_named(name)));
+        let confirmed_at = self.confirmed_at(host, suspect, sign);
+        if let Some(at) = confirmed_at {
+            // The mail of a confirmed mail server does not cover that of a later spammer.
+            owners.retain(|owner| {
+                suspect.callers_of(sign).any(|it| it.owner.user == owner.user && it.first_at > at)
+            });
+        }
+        let is_expected = (has_owners || confirmed_at.is_some()) && owners.is_empty()
+            || self.is_expected_of_all(host, suspect, sign);
+
+        let is_of_first_day = suspect.is_of_first_day(sign);
+        let names: Vec<_> = owners.iter().map(Owner::to_string).collect();
+        let mut sign = Sign { owner: names.join(" and "), ..sign.clone() };
+        let is_new = !is_of_first_day && now.since(sign.first_at) < DAY && self.is_new_peer(&sign, now);
+        sign.set(Mark::New, is_new && !sign.peer.is_empty());
+        let ageing = if now.since(sign.last_at) < DAY { 1 } else { 4 };
+        let points = if is_expected { 0 } else { sign.points().div_ceil(ageing * self.divisor(&sign, now)) };
+        let peer = self.peer_of(&sign);
+        RankedSign {
+            callers: peer.map_or(0, |peer| peer.hosts.len() as u64),
+            known_since: peer.map(|peer| peer.first_at),
+            is_reason: points >= ALERT_POINTS,
+            sign,
+            points,
+            owners,
+            is_of_first_day,
+        }
+    }
+
+    /// Returns the signs of a host's last week, without the expected ones.
     #[must_use]
     pub fn rank(&self, host: &str, now: Timestamp) -> RankedHost {
-        let all = self.hosts.get(host).into_iter().flat_map(|suspect| &suspect.signs);
-        let recent = all.filter(|sign| now.since(sign.last_at) < DAY);
-        let mut signs: Vec<_> =
-            recent.map(|sign| self.weigh(host, sign, now)).filter(|it| it.points > 0).collect();
-        signs.sort_by_key(|it| (Reverse(it.points), it.sign.first_at));
-        let further =
-            signs.iter().skip(1).filter(|it| it.supports()).take(SUPPORTING_SIGNS).map(|it| it.points / 2);
-        let points = signs.first().map_or(0, |it| it.points) + further.sum::<u32>();
+        let mut signs = Vec::new();
+        if let Some(suspect) = self.hosts.get(host) {
+            let recent = suspect.signs.iter().filter(|sign| now.since(sign.last_at) < LISTED_FOR);
+            signs.extend(recent.map(|sign| self.weigh(host, suspect, sign, now)).filter(|it| it.points > 0));
+        }
+        alert::mark_combined(&mut signs, now);
+        signs.sort_by_key(|it| (Reverse((it.is_reason, it.points)), it.sign.first_at));
+        let further: u32 = signs.iter().skip(1).take(SUPPORTING_SIGNS).map(|it| it.points / 4).sum();
+        let points = match signs.first() {
+            Some(first) if first.is_reason => ALERT_POINTS + further,
+            Some(first) => (first.points + further).min(MAX_REVIEW_POINTS),
+            None => 0,
+        };
         RankedHost { host: host.to_owned(), points, signs }
     }
 
@@ -72,55 +97,6 @@ impl Suspects {
             self.hosts.keys().map(|host| self.rank(host, now)).filter(|it| it.points > 0).collect();
         hosts.sort_by_key(|it| Reverse(it.points));
         hosts
-    }
-}
-
-impl RankedHost {
-    #[must_use]
-    pub const fn may_be_compromised(&self) -> bool {
-        self.points >= ALERT_POINTS
-    }
-
-    /// Iterates over the signs that an alert names.
-    pub fn notable(&self) -> impl Iterator<Item = &RankedSign> {
-        self.signs.iter().filter(|it| it.points >= NOTABLE_POINTS)
-    }
-
-    /// Lists the notable signs in the order of time. Those that do not fit are the earliest, which earlier messages had.
-    #[must_use]
-    pub fn summary(&self) -> String {
-        let mut signs: Vec<_> = self.notable().collect();
-        signs.sort_by_key(|it| it.sign.first_at);
-        let texts = (0..signs.len()).map(|skipped| {
-            let earlier = (skipped > 0).then(|| format!("{skipped} earlier in `netguard-admin suspects`"));
-            let listed: Vec<_> =
-                earlier.into_iter().chain(signs.iter().skip(skipped).map(|it| it.describe())).collect();
-            format!("{} may be compromised: {}", self.host, listed.join("; "))
-        });
-        texts.into_iter().find(|text| text.len() <= MAX_SIGNS_SUMMARY).unwrap_or_default()
-    }
-
-    pub(crate) fn detection(&self, report: &Report, now: Timestamp) -> Option<Detection> {
-        let joined = JOINING_KINDS
-            .into_iter()
-            .rev()
-            .filter(|kind| self.notable().any(|it| it.sign.kind.detection() == *kind));
-        Some(Detection {
-            subject: self
-                .host
-                .parse()
-                .map(Subject::Source)
-                .or_else(|_| format!("host:{}", self.host).parse())
-                .ok()?,
-            kinds: [Kind::Compromised].into_iter().chain(joined).take(MAX_KINDS).collect(),
-            score: Score { total_milli: u64::from(ALERT_POINTS) * 1_000, parts: Vec::new() },
-            sensors: vec![report.sensor.clone()],
-            sources: vec![report.address],
-            reason: self.summary(),
-            first_packet_at: self.notable().map(|it| it.sign.first_at).min()?,
-            detected_at: now,
-            pack_techniques: Vec::new(),
-        })
     }
 }
 

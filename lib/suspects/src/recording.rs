@@ -7,15 +7,17 @@ use std::{cmp::Reverse, collections::BTreeMap};
 /// The worst day of each address.
 #[derive(Debug, Default)]
 pub struct Recording {
-    suspects: Suspects,
+    pub suspects: Suspects,
+    began_at: Option<Timestamp>,
     worst: BTreeMap<String, RankedHost>,
 }
 
 impl Recording {
     pub fn add(&mut self, reports: Vec<Report>, now: Timestamp) {
+        let began_at = *self.began_at.get_or_insert(now);
         for report in reports {
             let host = report.address.to_string();
-            self.suspects.add(&host, &report, now);
+            self.suspects.add(&host, &report, began_at, now);
             let ranked = self.suspects.rank(&host, now);
             let has_room =
                 self.worst.len() < if ranked.may_be_compromised() { 2 * MAX_HOSTS } else { MAX_HOSTS };

@@ -4,12 +4,19 @@ use super::{
     timeline::{JudgeDecision, JudgeWarning, as_names},
     truth::{Sources, Truth, TruthLabel},
 };
-use netguard_core::{decision::Verb, kind::Kind, policy};
+use netguard_core::{
+    decision::Verb,
+    kind::Kind,
+    policy,
+    sign::{JOINING_KINDS, Mark},
+};
 use serde::Serialize;
 use std::collections::BTreeSet;
 
 /// Shorter floods are intentionally below every threshold: no decision could take effect in time.
 const MIN_FLOOD_SECONDS: f64 = 1.0;
+/// The entries of a host's list that a person reads.
+const READ_ENTRIES: usize = 3;
 
 /// The judge's results for one capture.
 #[derive(Debug, Clone, Serialize)]
@@ -72,6 +79,22 @@ impl Truth {
     pub(super) fn is_infected(&self, host: &String) -> bool {
         self.kinds.contains(&Kind::Beacon)
             && matches!(&self.sources, Sources::Listed(hosts) if hosts.contains(host))
+    }
+
+    /// Returns whether a person would see this attack of a host: in its alert, or at the top of its list.
+    pub(super) fn is_shown_by(&self, ranked: &netguard_suspects::RankedHost) -> bool {
+        let is_guilty = matches!(&self.sources, Sources::Listed(hosts) if hosts.contains(&ranked.host));
+        let mut first = ranked
+            .signs
+            .iter()
+            .take(READ_ENTRIES)
+            .map(|it| &it.sign)
+            .filter(|sign| !sign.has(Mark::Explained));
+        is_guilty
+            && first.any(|sign| {
+                let kind = sign.kind.detection();
+                self.is_infected(&ranked.host) || JOINING_KINDS.contains(&kind) && self.kinds.contains(&kind)
+            })
     }
 
     /// Returns whether the capture contains an attack.
@@ -159,9 +182,17 @@ impl EvaluatedCapture {
             .map(|found| format!("{} of {}, which is innocent: {}", found.verb, found.target, found.reason))
             .collect();
         self.wrong_sources = self.wrong.len();
-        if self.judged.suspects.iter().any(|it| it.may_be_compromised() && truth.is_infected(&it.host)) {
+        if self.judged.suspects.iter().any(|it| truth.is_shown_by(it)) {
             (self.outcome, self.missed) = (Some(Outcome::Found), None);
             return;
+        }
+        if self.latency_s.is_some()
+            && decisions.iter().all(|found| found.is_unseen() || !truth.is_found_by(found))
+        {
+            self.outcome = Some(Outcome::Missed);
+            self.missed =
+                Some("only a simulated throttle, without an alert or one of the first entries".to_owned());
+            self.wrong.extend(self.missed.clone().filter(|_| truth.verdict == TruthLabel::Attack));
         }
         let is_brief = self.judged.seconds < MIN_FLOOD_SECONDS;
         if is_brief && self.outcome == Some(Outcome::Missed) && truth.kinds.iter().copied().all(is_flood) {
@@ -175,6 +206,7 @@ impl EvaluatedCapture {
         let JudgedCapture { decisions, warnings, suspects, .. } = &self.judged;
         let alerts: Vec<_> =
             suspects.iter().filter(|it| it.may_be_compromised()).map(|it| it.summary()).collect();
+        let decisions: Vec<_> = decisions.iter().filter(|found| !found.is_unseen()).collect();
         let is_silent = alerts.is_empty() && decisions.is_empty() && warnings.is_empty();
         self.outcome = Some(if is_silent { Outcome::Silent } else { Outcome::Alarmed });
         let wrong = decisions.iter().map(|found| {

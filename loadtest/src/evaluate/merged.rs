@@ -16,6 +16,7 @@ use netguard_core::{
     subject::Subject, time::Timestamp,
 };
 use netguard_judge::Fleet;
+use netguard_suspects::RankedHost;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,10 +54,11 @@ impl MergedResult {
     pub(super) fn new(captures: &[(&Truth, CaptureEvidence)], policy: &Policy) -> Self {
         let (decisions, compromised) = decide(captures, policy);
         let is_found = |(number, truth): &(usize, &Truth)| {
-            decisions
-                .iter()
-                .any(|decided| decided.seen_in.contains(number) && truth.is_found_by(&decided.found))
-                || compromised.iter().any(|(capture, host)| capture == number && truth.is_infected(host))
+            decisions.iter().any(|decided| {
+                decided.seen_in.contains(number)
+                    && !decided.found.is_unseen()
+                    && truth.is_found_by(&decided.found)
+            }) || compromised.iter().any(|(capture, host)| capture == number && truth.is_shown_by(host))
         };
         let with_verdict = |verdict| {
             let truths = captures.iter().map(|(truth, _)| *truth).enumerate();
@@ -72,7 +74,8 @@ impl MergedResult {
             numbers.filter_map(|number| captures.get(*number)).map(|(truth, _)| *truth).collect::<Vec<_>>()
         };
         let is_justified = |decided: &&DecisionWithCaptures| {
-            truths(decided).iter().any(|truth| truth.is_attack() && !truth.exonerates(&decided.found))
+            decided.found.is_unseen()
+                || truths(decided).iter().any(|truth| truth.is_attack() && !truth.exonerates(&decided.found))
         };
         let innocent =
             decisions.iter().filter(|decided| !is_justified(decided)).map(|decided| UnjustifiedDecision {
@@ -89,11 +92,11 @@ impl MergedResult {
     }
 }
 
-/// Judges the evidence of all captures in the order in which it was sent. Also returns the compromised hosts with their captures.
+/// Judges the evidence of all captures in the order in which it was sent. Also returns the listed hosts with their captures.
 fn decide(
     captures: &[(&Truth, CaptureEvidence)],
     policy: &Policy,
-) -> (Vec<DecisionWithCaptures>, Vec<(usize, String)>) {
+) -> (Vec<DecisionWithCaptures>, Vec<(usize, RankedHost)>) {
     let mut sent = Vec::new();
     for (capture, (_, recording)) in captures.iter().enumerate() {
         let numbered = (1_u64..).zip(&recording.sent);
@@ -113,7 +116,7 @@ fn decide(
         seen_in.entry(subject.clone()).or_default().insert(capture);
         original_subjects.insert(subject.clone(), record.subject.clone());
         let mut shifted_record = shift_record(record, subject.clone(), begins_at);
-        if let (Subject::Source(host), false) = (subject, record.signs.is_empty()) {
+        if let (Subject::Source(host), false) = (subject, record.signs.is_empty() && record.peer.is_empty()) {
             shifted_record.destinations = vec![host];
         }
         let found = timeline.arrive(&format!("capture-{capture}"), sequence, at, &shifted_record);
@@ -136,11 +139,13 @@ fn decide(
             found: JudgeDecision { target: restore_address(found.target, subject), ..found },
         }
     });
-    let compromised =
-        timeline.signs.ranking().into_iter().filter(|it| it.may_be_compromised()).filter_map(|it| {
-            let subject = Subject::Source(it.host.parse().ok()?);
-            Some((*seen_in.get(&subject)?.first()?, original_subjects.get(&subject)?.to_string()))
-        });
+    let compromised = timeline.signs.ranking().into_iter().filter_map(|it| {
+        let subject = Subject::Source(it.host.parse().ok()?);
+        Some((
+            *seen_in.get(&subject)?.first()?,
+            RankedHost { host: original_subjects.get(&subject)?.to_string(), ..it },
+        ))
+    });
     (decided.collect(), compromised.collect())
 }
 

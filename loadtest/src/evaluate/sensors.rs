@@ -149,6 +149,11 @@ impl<'a> HostSensors<'a> {
         self.sensors.iter().map(|sensor| sensor.pipeline.frames()).sum()
     }
 
+    /// Returns the hosts with activity to review. Those with an alert are among the warnings.
+    pub(super) fn listed(&self) -> Vec<netguard_suspects::RankedHost> {
+        self.judge.signs.ranking().into_iter().filter(|it| !it.may_be_compromised()).collect()
+    }
+
     pub(super) fn warnings(&self) -> Vec<JudgeWarning> {
         let compromised =
             self.judge.signs.ranking().into_iter().filter(|it| it.may_be_compromised()).filter_map(|it| {

@@ -50,6 +50,11 @@ pub struct JudgeWarning {
 }
 
 impl JudgeDecision {
+    /// Returns whether it is about a host's own traffic. Such a decision is only simulated, and notifies nobody.
+    pub(super) fn is_unseen(&self) -> bool {
+        self.kinds.iter().all(|kind| netguard_core::sign::JOINING_KINDS.contains(kind))
+    }
+
     /// Returns whether the target is a source, not only a service to be shielded.
     #[must_use]
     pub fn is_about_source(&self) -> bool {
@@ -108,7 +113,6 @@ impl<'a> TimedJudge<'a> {
         if now.since(self.last_tick) >= TICK_INTERVAL {
             self.judge.tick(now);
             self.last_tick = now;
-            proposals = self.judge.take_due(now, self.policy, self.fleet);
         }
         let activity = self.activities.entry(without_port(&record.subject)).or_default();
         activity.add(record.first_packet, record.last_packet);
@@ -126,7 +130,7 @@ impl<'a> TimedJudge<'a> {
         }));
         self.alerts
             .extend(self.judge.take_detections().into_iter().map(|it| (it.subject.to_string(), it.reason)));
-        self.signs.add(self.judge.take_signs(), now);
+        self.judge.record_signs(&mut self.signs, now);
         let found = proposals.into_iter().map(|proposal| JudgeDecision {
             seconds: now.since(self.attack_start(&proposal, now)).as_secs_f64(),
             verb: proposal.verb,

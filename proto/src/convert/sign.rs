@@ -13,9 +13,9 @@ use std::time::Duration;
 
 impl From<Sign> for v1::Sign {
     fn from(sign: Sign) -> Self {
-        let Sign { first_at, last_at, kind, peer, name, text, marks, owner, hours, pauses_ms } = sign;
+        let Sign { first_at, last_at, kind, peer, port, name, text, marks, owner, hours, pauses_ms } = sign;
         let (kind, first_at, last_at) = (kind.name().to_owned(), first_at.as_micros(), last_at.as_micros());
-        Self { kind, peer, name, text, marks, owner, first_at, last_at, hours, pauses_ms }
+        Self { kind, peer, port: port.into(), name, text, marks, owner, first_at, last_at, hours, pauses_ms }
     }
 }
 
@@ -31,6 +31,7 @@ pub(super) fn read(wire: v1::Sign) -> Result<Option<Sign>, ConvertError> {
         peer: short_text("sign.peer", wire.peer, Sign::MAX_NAME)?,
         name: short_text("sign.name", wire.name, Sign::MAX_NAME)?,
         text: short_text("sign.text", wire.text, Sign::MAX_TEXT)?,
+        port: wire.port.try_into().unwrap_or(0),
         marks: wire.marks,
         owner: short_text("sign.owner", wire.owner, Sign::MAX_NAME)?,
         hours: wire.hours,
@@ -42,12 +43,14 @@ impl v1::WeighedSign {
     /// Describes its owner, its circumstances, and what the fleet knows about its peer.
     #[must_use]
     pub fn details(&self, now_us: u64) -> String {
-        let age = format_rounded(Duration::from_micros(now_us.saturating_sub(self.known_since_us)));
-        let fleet = match self.callers {
+        let age = format_rounded(Duration::from_micros(now_us.saturating_sub(self.first_at_us)));
+        let hosts = match self.callers {
             0 => String::new(),
-            1 => format!("only this host, for {age}"),
-            callers => format!("{callers} hosts, for {age}"),
+            1 => "only this host; ".to_owned(),
+            callers => format!("{callers} hosts; "),
         };
+        let day = if self.first_day { ", on the host's first day" } else { "" };
+        let fleet = format!("{hosts}began {age} ago{day}");
         let all = [&self.owner].into_iter().chain(&self.circumstances).chain([&fleet]);
         all.map(String::as_str).filter(|text| !text.is_empty()).collect::<Vec<_>>().join("; ")
     }

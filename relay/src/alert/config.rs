@@ -30,9 +30,9 @@ pub struct ChannelConfig {
     /// The name in commands, by default the value of `to`. The cluster stores sent messages under this name.
     #[serde(default)]
     pub name: Option<String>,
-    /// The lowest severity that this channel gets.
-    #[serde(default = "default_severity")]
-    pub severity: Severity,
+    /// The lowest severity that this channel gets. By default it gets warnings, and the daily notice of activity to review.
+    #[serde(default)]
+    pub severity: Option<Severity>,
     /// Kinds of alerts, such as `port_scan`; all by default.
     #[serde(default)]
     pub kinds: Vec<String>,
@@ -57,10 +57,6 @@ pub struct ChannelConfig {
     #[serde(rename = "to")]
     #[schemars(flatten)]
     pub target: Target,
-}
-
-const fn default_severity() -> Severity {
-    Severity::Warning
 }
 
 const fn default_alerts() -> bool {
@@ -155,11 +151,16 @@ impl ChannelConfig {
         Schedule::new(interval, self.report_at.as_deref()).map(Some)
     }
 
+    /// Whether the channel gets the daily notice of activity to review, which must not open an incident.
+    pub(super) fn takes_reviews(&self) -> bool {
+        self.target.check_takes_reports().is_ok() && self.severity.is_none_or(|it| it <= Severity::Notice)
+    }
+
     /// Returns the selection of alerts for the channel.
     pub(super) fn route(&self) -> Route {
         Route {
             channel: self.name().to_owned(),
-            severity: self.severity,
+            severity: self.severity.unwrap_or(Severity::Warning),
             kinds: self.kinds.clone(),
             hosts: self.hosts.clone(),
             after: self.after.unwrap_or_default().0,

@@ -33,6 +33,7 @@ pub(super) const MAX_REPETITIONS: u32 = 30;
 pub(super) struct Outlet {
     pub(super) name: String,
     target: Target,
+    takes_reviews: bool,
     /// Empty until the files that the channel needs could be read.
     channel: OnceLock<Arc<dyn Channel>>,
     pub(super) template: Template,
@@ -45,6 +46,7 @@ impl Outlet {
         Ok(Self {
             name: config.name().to_owned(),
             target: config.target.clone(),
+            takes_reviews: config.takes_reviews(),
             channel: config.target.channel().map(OnceLock::from).unwrap_or_default(),
             template: Template::new(config.template.as_deref())?,
             metrics: metrics.clone(),
@@ -63,6 +65,9 @@ impl Outlet {
 
     /// Sends a message, after setting the channel up if that has failed so far.
     async fn deliver(&self, notice: &Notice) -> Sent {
+        if notice.kind == netguard_core::alert::ACTIVITY_TO_REVIEW && !self.takes_reviews {
+            return Sent::Delivered;
+        }
         let channel = match self.channel.get().cloned().map_or_else(|| self.target.channel(), Ok) {
             Ok(channel) => self.channel.get_or_init(|| channel),
             Err(error) => return Sent::Failed { why: format!("{error:#}"), after: None },

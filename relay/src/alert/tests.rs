@@ -60,7 +60,7 @@ fn hook(name: &str, server: &Server, after: Option<Duration>) -> ChannelConfig {
     let webhook = WebhookConfig { url: Some(server.url("/hook")), ..WebhookConfig::default() };
     ChannelConfig {
         name: Some(name.to_owned()),
-        severity: Severity::Warning,
+        severity: None,
         kinds: Vec::new(),
         hosts: Vec::new(),
         after: after.map(HumanDuration),
@@ -97,6 +97,31 @@ fn messages(server: &Server) -> Vec<(String, bool)> {
 
 async fn accepting() -> Server {
     Server::start(|_| Some(Response::status(200))).await
+}
+
+#[test]
+fn the_daily_notice_reaches_a_default_channel_and_no_escalation() {
+    let notice =
+        Alert { severity: Severity::Notice, ..problem(1, netguard_core::alert::ACTIVITY_TO_REVIEW, "") };
+    let gets = |change: fn(&mut ChannelConfig)| {
+        let mut channel = ChannelConfig {
+            name: None,
+            severity: None,
+            kinds: Vec::new(),
+            hosts: Vec::new(),
+            after: None,
+            template: None,
+            report: None,
+            report_at: None,
+            alerts: true,
+            target: Target::Webhook(WebhookConfig::default()),
+        };
+        change(&mut channel);
+        channel.route().matches(&notice) && channel.takes_reviews()
+    };
+    assert!(gets(|_| {}) && gets(|it| it.kinds = vec!["beacon".to_owned()]));
+    assert!(!gets(|it| it.severity = Some(Severity::Warning)));
+    assert!(!gets(|it| it.after = Some(HumanDuration(PAUSE))));
 }
 
 #[tokio::test]

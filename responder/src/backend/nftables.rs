@@ -178,7 +178,7 @@ impl Nftables {
     /// [`Self::switch_on`].
     pub async fn switch_off(&mut self) -> Result<(), BackendError> {
         let off = format!("add table inet {OFF_TABLE}\nadd table inet {TABLE}\ndelete table inet {TABLE}\n");
-        self.nft.transact(&(off + access::REMOVAL)).await
+        self.nft.transact(&(off + access::REMOVAL + super::OWNERS_REMOVAL)).await
     }
 
     /// Removes the mark, so that a responder enforces again.
@@ -306,7 +306,11 @@ impl Backend for Nftables {
 
     async fn flush(&mut self) -> Result<(), BackendError> {
         self.nft
-            .transact(&format!("add table inet {TABLE}\ndelete table inet {TABLE}\n{}", access::REMOVAL))
+            .transact(&format!(
+                "add table inet {TABLE}\ndelete table inet {TABLE}\n{}{}",
+                access::REMOVAL,
+                super::OWNERS_REMOVAL
+            ))
             .await
     }
 

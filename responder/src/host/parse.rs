@@ -138,7 +138,7 @@ pub(crate) fn parse_all(bytes: &[u8]) -> Vec<String> {
 
 /// Parses an endpoint such as `0100007F:0016`: the address as 32-bit words in the host's byte order, and the
 /// port in hexadecimal.
-fn parse_endpoint(text: &str) -> Option<(IpAddr, u16)> {
+pub(crate) fn parse_endpoint(text: &str) -> Option<(IpAddr, u16)> {
     let (address, port) = text.split_once(':')?;
     let port = u16::from_str_radix(port, 16).ok()?;
     let words: Vec<[u8; 4]> = (0..address.len())

@@ -67,6 +67,13 @@ impl ResponderService for Service {
         Ok(Response::new(ReceiverStream::new(stream)))
     }
 
+    async fn report_callers(
+        &self,
+        _: Request<v1::CallerReport>,
+    ) -> Result<Response<v1::ReportSummary>, Status> {
+        Ok(Response::new(v1::ReportSummary {}))
+    }
+
     async fn report(
         &self,
         request: Request<Streaming<v1::EnforcementReport>>,

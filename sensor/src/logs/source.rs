@@ -16,7 +16,7 @@ pub use file::frames::take_records as take_local_records;
 pub use forward::{InvalidMessage, MAX_MESSAGE_BYTES, MessageEnd, count_forward_lines};
 pub use journal::{ExportParser, InvalidExport, JournalEntry};
 pub use syslog::{InvalidFrame, SyslogFrames};
-pub(super) use user::{name_of_user, user_name};
+pub(super) use user::user_name;
 
 use super::{
     containers::Container,

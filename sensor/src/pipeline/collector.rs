@@ -190,6 +190,10 @@ impl Sink for Collector {
         self.listed.on_udp_answer(flow, at, &mut self.evidence);
     }
 
+    fn observe_open(&mut self, summary: &FlowSummary) {
+        self.own.on_flow_report(summary, &self.evidence);
+    }
+
     fn wants_flows(&self) -> bool {
         self.flows.is_some()
             || self.applications.is_some()

@@ -1,7 +1,11 @@
 //! Passes what monitored hosts begin to the detector of outbound traffic, with or without the parsers of payloads.
 
 use super::{DNS_PORT, PipelineSettings};
-use netguard_core::{net::Protocol, sign::Sign, time::Timestamp};
+use netguard_core::{
+    net::Protocol,
+    sign::{Mark, Sign},
+    time::Timestamp,
+};
 use netguard_detect::{
     application::{ApplicationProtocol, Transaction},
     evidence::Accumulator,
@@ -12,8 +16,7 @@ use netguard_detect::{
 
 /// Bytes of the header of an ICMP echo (RFC 792).
 const ECHO_HEADER: u32 = 8;
-/// The points from which a sign's socket is looked up, and the most look-ups in a flush. Each takes milliseconds.
-const MIN_ATTRIBUTED_POINTS: u32 = 50;
+/// The most sockets that are looked up in a flush. Each takes milliseconds.
 const MAX_ATTRIBUTED: usize = 4;
 
 #[derive(Debug)]
@@ -23,14 +26,14 @@ pub(super) struct OwnHosts {
     pub(super) attribute: Option<fn(&mut Sign, &FiveTuple)>,
     /// Whether the events are made from the rows of a log, whose calls are counted at their beginnings.
     pub(super) reads_rows: bool,
+    pub(super) has_parsers: bool,
 }
 
 impl OwnHosts {
     pub(super) fn new(settings: &PipelineSettings) -> Self {
-        let mut detector = OutboundDetector::new(settings.outbound, settings.seed);
-        detector.finds_weak_beacons = settings.application.is_some();
         Self {
-            detector,
+            detector: OutboundDetector::new(settings.outbound, settings.seed),
+            has_parsers: settings.application.is_some(),
             udp_clients: UdpClients::new(settings.seed),
             attribute: settings.attribute,
             reads_rows: false,
@@ -89,9 +92,7 @@ impl OwnHosts {
     /// Returns the findings that detection rules judge. With default settings, a beacon in packets is only a sign.
     pub(super) fn take_findings(&mut self) -> Vec<Finding> {
         let mut findings = self.detector.take_findings();
-        findings.retain(|it| {
-            it.kind != FindingKind::Beacon || self.reads_rows || self.detector.finds_weak_beacons
-        });
+        findings.retain(|it| it.kind != FindingKind::Beacon || self.reads_rows || self.has_parsers);
         findings
     }
 
@@ -99,7 +100,7 @@ impl OwnHosts {
     pub(super) fn flush(&mut self, evidence: &mut Accumulator, now: Timestamp) {
         let mut attributions = self.attribute.into_iter().cycle().take(MAX_ATTRIBUTED);
         for HostSign { flow, mut sign } in self.detector.take_signs(now) {
-            if sign.points() >= MIN_ATTRIBUTED_POINTS
+            if !sign.has(Mark::Explained)
                 && let Some(attribute) = attributions.next()
             {
                 attribute(&mut sign, &flow);

@@ -32,7 +32,7 @@ impl Pipeline {
     pub fn set_parsers(&mut self, settings: &PipelineSettings) {
         let (logins, _) = settings.shared_state();
         self.collector.applications = settings.parsers(&logins, &self.collector.sip);
-        self.collector.own.detector.finds_weak_beacons = settings.application.is_some();
+        self.collector.own.has_parsers = settings.application.is_some();
         self.collector.evidence.share_logins(logins);
     }
 }

@@ -40,7 +40,7 @@ impl Rows {
         (pipeline.collector.applications, pipeline.collector.baselines) = (None, None);
         pipeline.collector.flows = None;
         let own = &mut pipeline.collector.own;
-        (own.reads_rows, own.attribute, own.detector.finds_weak_beacons) = (true, None, false);
+        (own.reads_rows, own.attribute) = (true, None);
         own.detector.set_shows_names(false);
         let clock = Timestamp::default();
         Self { last_ends: LaneTable::new(seed), clock, latest: clock, late: 0, records: Vec::new() }
@@ -138,6 +138,13 @@ fn observe(collector: &mut Collector, row: &FlowSummary) -> bool {
     if !events.is_empty() && collector.evidence.is_monitored(flow.source) {
         let event = if flow.protocol == Protocol::TCP { FlowEvent::Syn } else { FlowEvent::UdpAttempt };
         collector.own.detector.observe(&Observation { at, since, flow, event, packets, bytes });
+        if flow.protocol == Protocol::UDP && to_client.packets == 0 {
+            let in_last_minute = packets.saturating_mul(60) / at.since(since).as_secs().max(60);
+            let event = FlowEvent::UnansweredDatagrams(
+                u32::try_from(in_last_minute.saturating_sub(1)).unwrap_or(u32::MAX),
+            );
+            collector.own.detector.observe(&Observation { at, since, flow, event, packets, bytes });
+        }
     }
     for &event in events {
         collector.observe(&Observation { at, since, flow, event, packets, bytes });

@@ -56,6 +56,24 @@ fn the_beacon_behind_a_proxy_is_found() {
 }
 
 #[test]
+fn a_flood_in_one_row_is_a_sign_and_a_stream_of_metrics_is_not() {
+    let has_sign = |packets: u32| {
+        let mut log = tempfile::NamedTempFile::new().unwrap();
+        writeln!(log, "ts,id.orig_h,id.orig_p,id.resp_h,id.resp_p,proto,conn_state,duration,orig_pkts")
+            .unwrap();
+        writeln!(log, "1800000000,10.0.0.1,40000,203.0.113.9,80,udp,S0,300,{packets}").unwrap();
+        let mut is_found = false;
+        let mut observe = |output| {
+            is_found |= matches!(output, ReplayOutput::Evidence(_, record) if !record.signs.is_empty())
+        };
+        let input = Input::open(log.path(), Filter::default()).unwrap();
+        input.replay(&mut Pipeline::new(PipelineSettings::replay()), &mut observe).unwrap();
+        is_found
+    };
+    assert_eq!([1_300_000, 100_000].map(has_sign), [true, false]);
+}
+
+#[test]
 fn other_files_of_flows_are_refused_with_the_cause() {
     let Some(flows) = samples("flows") else { return };
     for (name, cause) in [

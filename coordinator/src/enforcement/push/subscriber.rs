@@ -51,6 +51,7 @@ pub(super) struct Subscriber {
     pub(super) ticks: watch::Receiver<Arc<Tick>>,
     pub(super) turns: Arc<Turns>,
     pub(super) access: super::access::AccessFeed,
+    pub(super) watches_changed: Arc<tokio::sync::Notify>,
 }
 
 impl Subscriber {
@@ -129,6 +130,7 @@ impl Subscriber {
                     tokio::select! {
                         change = ticks.changed() => change.map_err(|_| stopping())?,
                         () = &mut digest_due => feed.request_digest(),
+                        () = self.watches_changed.notified() => feed.request_digest(),
                         () = access.changed() => feed.request_digest(),
                     }
                 }
@@ -292,9 +294,12 @@ impl Subscriber {
         time: Option<v1::ClusterTime>,
         access: Option<Box<v1::AccessSettings>>,
     ) -> Result<(), Option<Status>> {
-        let coordinators = match &of {
-            push::Of::Digest(_) => self.consensus.cluster().borrow().agent_addresses(),
-            push::Of::Snapshot(_) | push::Of::Delta(_) => Vec::new(),
+        let (coordinators, watches) = match &of {
+            push::Of::Digest(_) => (
+                self.consensus.cluster().borrow().agent_addresses(),
+                super::callers::watches(&self.consensus.ledger(), self.connection.id()),
+            ),
+            push::Of::Snapshot(_) | push::Of::Delta(_) => Default::default(),
         };
         // Earlier reports would delay the pushes to the last responders.
         let report_after_ms = self.ticks.borrow().pause.subsec_millis();
@@ -305,6 +310,7 @@ impl Subscriber {
             of: Some(of),
             time,
             coordinators,
+            watches,
             report_after_ms,
             ..v1::Push::default()
         };

@@ -18,7 +18,7 @@ use netguard_judge::{self as judge, Judge, Proposal};
 use netguard_ledger::{Command, Ledger};
 use std::{
     sync::Arc,
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -132,7 +132,7 @@ impl JudgeThread {
                         turns.add(&admins, JudgeTask::Query(query), self.began.elapsed());
                     }
                     JudgeCommand::Tick => {
-                        self.tick(&context);
+                        self.judge.tick(context.now);
                         turns.remove_idle(self.began.elapsed());
                     }
                     JudgeCommand::AllowAgain { verb, target } => {
@@ -200,6 +200,7 @@ impl JudgeThread {
     fn follow_lifts(&mut self, JudgeContext { ledger, now, .. }: &JudgeContext) {
         if self.followed.as_ref().is_none_or(|followed| !Arc::ptr_eq(followed, ledger)) {
             self.judge.lift(&lifted::since(self.followed.as_deref(), ledger, *now));
+            self.judge.set_suspects(ledger.suspects());
             self.judge.set_model(ledger.models().alerting());
             for (address, at) in ledger.forgotten() {
                 if self.followed.as_ref().is_some_and(|before| before.forgotten_at(address) != Some(at)) {
@@ -214,15 +215,6 @@ impl JudgeThread {
         for accept in self.accepted.drain(..) {
             // The receiver may have gone together with its sensor.
             let _ = accept.send(());
-        }
-    }
-
-    fn tick(&mut self, context: &JudgeContext) {
-        let JudgeContext { ledger, now, fleet } = context;
-        self.judge.tick(*now);
-        for proposal in self.judge.take_due(*now, ledger.policy(), *fleet) {
-            let mut span = LateSpan::child(JUDGE_SPAN, SystemTime::now(), proposal.trace.as_str());
-            self.submit(proposal, &mut span);
         }
     }
 
@@ -293,6 +285,11 @@ impl JudgeThread {
         }
         for mut report in self.judge.take_signs() {
             report.signs.retain(|sign| !context.ledger.suspects().is_redundant(sign, context.now));
+            if context.ledger.version() < 7 {
+                // Such a ledger would open the alert for activity to review, and stores no port.
+                report.signs.retain(|sign| sign.is_certain());
+                report.signs.iter_mut().for_each(|sign| sign.port = 0);
+            }
             if context.ledger.collects_signs()
                 && !report.signs.is_empty()
                 && !self.proposals.report(Command::Signs(Box::new(report)))

@@ -1456,6 +1456,10 @@ spec:
             - name: sessions
               mountPath: /run/systemd/sessions
               readOnly: true
+            # The control groups of the node, to name the unit or container behind suspicious traffic.
+            - name: cgroup
+              mountPath: /host/cgroup
+              readOnly: true
             - name: tls
               mountPath: /etc/netguard/tls
               readOnly: true
@@ -1482,6 +1486,9 @@ spec:
         - name: sessions
           hostPath:
             path: /run/systemd/sessions
+        - name: cgroup
+          hostPath:
+            path: /sys/fs/cgroup
         - name: credentials
           projected:
             sources:

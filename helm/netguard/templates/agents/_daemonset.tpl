@@ -125,6 +125,10 @@ spec:
             - name: sessions
               mountPath: /run/systemd/sessions
               readOnly: true
+            # The control groups of the node, to name the unit or container behind suspicious traffic.
+            - name: cgroup
+              mountPath: /host/cgroup
+              readOnly: true
             {{- end }}
             {{- range $volume, $path := .reads }}
             - name: {{ $volume }}
@@ -172,6 +176,9 @@ spec:
         - name: sessions
           hostPath:
             path: /run/systemd/sessions
+        - name: cgroup
+          hostPath:
+            path: /sys/fs/cgroup
         {{- end }}
         {{- include "netguard.credentials" .root | nindent 8 }}
 {{- end }}

@@ -87,7 +87,8 @@ impl Collector {
         self.has_lifted |=
             matches!(record.event, Event::Unblock(_) | Event::Allowlist(_) | Event::Rollout(_));
         let Some(Observation { kind, concern, seen }) = observe(record) else { return };
-        if self.joins_signs && JOINING_KINDS.iter().any(|joining| joining.name() == kind) {
+        let is_enforced = matches!(&record.event, Event::Decision(event) if !event.decision.is_simulated());
+        if self.joins_signs && !is_enforced && JOINING_KINDS.iter().any(|joining| joining.name() == kind) {
             return;
         }
         let key = (kind.clone(), concern.clone());

@@ -1,6 +1,9 @@
 //! Computes the messages that channels have to get.
 
-use super::{Alert, GROUP_INTERVAL, MessageAlert, MessageState, Route, SentMessage, SentMessages, Silences};
+use super::{
+    ACTIVITY_TO_REVIEW, Alert, GROUP_INTERVAL, MessageAlert, MessageState, Route, SentMessage, SentMessages,
+    Silences,
+};
 use crate::{event::Severity, time::Timestamp};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -133,7 +136,9 @@ impl Planner<'_> {
         let (id, version) = (alert.id, alert.version);
         if !alert.is_open(self.now) {
             let is_over = true;
-            return delivered.filter(|known| !known.is_over).map(|_| MessageAlert { id, version, is_over });
+            // The end of the daily notice would be a second message on that day.
+            let awaited = delivered.filter(|known| !known.is_over && alert.kind != ACTIVITY_TO_REVIEW);
+            return awaited.map(|_| MessageAlert { id, version, is_over });
         }
         if let Some(end) = alert.ends_at.filter(|_| delivered.is_some()) {
             self.is_reached(end);

@@ -47,7 +47,11 @@ impl Headline<'_> {
         };
         match place {
             "" => format!("{event}{sources}"),
-            _ if self.kind == Kind::Compromised.name() => format!("{place} may be compromised"),
+            _ if self.kind == Kind::Compromised.name() => {
+                // The first sign of the summary is the reason.
+                let signs = self.summary.strip_prefix(place).and_then(|it| it.split("; ").next());
+                format!("{place}{}", signs.unwrap_or(" may be compromised"))
+            }
             _ if Kind::is_name(self.kind) => format!("{event} on {place}{sources}"),
             _ => format!("{event} ({place}){sources}"),
         }

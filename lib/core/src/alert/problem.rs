@@ -2,6 +2,8 @@
 
 use crate::kind::Kind;
 
+/// The daily notice of new entries in `suspects`.
+pub const ACTIVITY_TO_REVIEW: &str = "activity_to_review";
 pub const AGENT_GONE: &str = "agent_gone";
 pub(super) const BREAKER: &str = "breaker";
 pub(super) const CONTENT_WITHDRAWN: &str = "content_withdrawn";
@@ -30,6 +32,11 @@ pub struct Problem {
 impl Problem {
     /// All problems that this version knows, in the order of the manual.
     pub const ALL: &[Self] = &[
+        Self {
+            kind: ACTIVITY_TO_REVIEW,
+            meaning: "hosts have outgoing activity to review; most of it is ordinary",
+            remedy: "when you have time, read `netguard-admin suspects`, and mark what you know as expected",
+        },
         Self {
             kind: AGENT_GONE,
             meaning: "a sensor, responder, decoy or coordinator has not been connected for 5 minutes",

@@ -1,4 +1,4 @@
-use super::{Alert, MAX_CHANNELS};
+use super::{ACTIVITY_TO_REVIEW, Alert, MAX_CHANNELS};
 use crate::{event::Severity, kind::Kind, sign::JOINING_KINDS, time::Timestamp};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -34,10 +34,16 @@ impl Route {
     /// Returns whether the channel gets an alert, now or later.
     #[must_use]
     pub fn matches(&self, alert: &Alert) -> bool {
-        let is_joined = |kind: &String| {
-            alert.kind == Kind::Compromised.name() && JOINING_KINDS.iter().any(|it| it.name() == kind)
+        let is_review = alert.kind == ACTIVITY_TO_REVIEW;
+        let has_signs = is_review || alert.kind == Kind::Compromised.name();
+        let is_joined = |kind: &String| has_signs && JOINING_KINDS.iter().any(|it| it.name() == kind);
+        // The daily notice reaches channels with the default severity, and is never escalated.
+        let is_severe = if is_review {
+            self.severity <= Severity::Warning && self.after.is_zero()
+        } else {
+            alert.severity >= self.severity
         };
-        alert.severity >= self.severity
+        is_severe
             && (self.kinds.is_empty() || self.kinds.contains(&alert.kind) || self.kinds.iter().any(is_joined))
             && (self.hosts.is_empty() || self.hosts.iter().any(|host| alert.concern.is_within(host)))
     }

@@ -95,9 +95,7 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
             "Calls less than once an hour, or with more jitter than a quarter of their interval. Within a \
              connection that stays open: silences of less than 11 s or more than 10 min, and check-ins of \
              up to 148 bytes. Plain timers inside the network, unless they call an address without a name within \
-             one connection. Calls that imitate a connectivity check. A program that sends the same amount of data to its vendor at fixed intervals \
-             looks like a beacon if only one or two hosts run it: add it to the trusted sources or to the \
-             suppressions."
+             one connection."
         }
         Kind::DnsTunnel => {
             "DNS over HTTPS or TLS. Tunnels that use only a few short names a day. Downloads of less than 2,000 \
@@ -128,7 +126,7 @@ pub const fn blind_spots(kind: Kind) -> &'static str {
         }
         Kind::UnknownLogin => "Guessers that also load pages, and all but the first at a path.",
         Kind::Compromised => {
-            "Calls to a named web server, which are only listed. Mining inside TLS, and mail through a relay."
+            "Calls to a control server, tunnels and spam, which are only listed for review. Mining inside TLS, and mail through a relay."
         }
         Kind::MemberAttack => "Attacks on hosts without a sensor.",
         Kind::DecoyContact => "Scans that complete no handshake, and UDP.",

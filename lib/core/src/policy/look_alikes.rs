@@ -106,16 +106,13 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
              user's own files do not."
         }
         Kind::Beacon => {
-            "Agents that poll for updates or send metrics by a timer. A plain timer counts only if its peer \
-             was never looked up, speaks first, or is called by fewer than three hosts with the same amount \
-             of data each time. The connectivity checks of desktops and phones are left out, and the kind is \
-             only reported by default."
+            "Agents that poll for updates or send metrics by a timer. They are activity to review, and the kind is \
+             only reported by default. An expected peer leads to no decision."
         }
         Kind::DnsTunnel => {
             "Mail servers and virus scanners that look up many long names under one domain. Policies (SPF, \
-             DKIM, DMARC), blocklists, antivirus services, search lists and load tests are left \
-             out, and the kind is only reported by \
-             default."
+             DKIM, DMARC), blocklists, well-known antivirus services, search lists and load tests are left \
+             out. The kind is only reported by default: mark other services as expected before you enforce it."
         }
         Kind::IcmpTunnel => {
             "Pings that search for the MTU of a path, and hosts that cut their replies to large pings. \
@@ -145,7 +142,7 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
         Kind::GuessedLogin => "A person at a new address who remembers the password at the sixth connection.",
         Kind::UnknownLogin => "A program that only delivers data. Paths with `hook` or `inbox` are left out.",
         Kind::Compromised => {
-            "A scan that you started, or a program that polls one public IP address without a name."
+            "A scan, a load test or a miner that you started. Mark its owner or peer as expected."
         }
         Kind::MemberAttack => "A job with an outdated password, or a scan that you started there.",
         Kind::DecoyContact => {

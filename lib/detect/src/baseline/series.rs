@@ -277,7 +277,7 @@ impl WindowTotals {
 impl Deviation {
     pub(super) fn finding(self, key: &SeriesKey, at: Timestamp) -> Finding {
         let side = match key.side {
-            HostRole::Client => "client".to_owned(),
+            HostRole::Client => netguard_core::sign::AS_CLIENT.to_owned(),
             HostRole::Server(protocol, 0) => format!("{protocol} server"),
             HostRole::Server(protocol, port) => format!("{protocol} server on port {port}"),
         };

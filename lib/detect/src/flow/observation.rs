@@ -302,6 +302,10 @@ pub trait Sink {
     #[inline]
     fn observe_udp_answer(&mut self, _flow: &FiveTuple, _at: Timestamp) {}
 
+    /// Receives the totals of an established TCP connection about once a minute, while it has packets.
+    #[inline]
+    fn observe_open(&mut self, _summary: &FlowSummary) {}
+
     fn report_flow(&mut self, summary: &FlowSummary);
 
     /// Returns whether [`Self::report_flow`] does anything. If not, the table makes no summaries.

@@ -454,17 +454,16 @@ impl FlowTable {
             let pattern = connection.traffic_pattern(now);
             self.report_pattern(slot, pattern, sink);
         }
-        if let (true, true, Some(key), Some(whole)) =
-            (is_due, sink.wants_flows(), self.flows.key(slot), self.flows.with_connection(slot))
-        {
+        if let (true, true, Some(key), Some(whole)) = (
+            is_due || lane == lane::CONNECTED,
+            sink.wants_flows(),
+            self.flows.key(slot),
+            self.flows.with_connection(slot),
+        ) {
             let (flow, _) = whole;
-            sink.report_flow(&summary(
-                key,
-                whole,
-                id_of(slot, flow),
-                flow.tunnel.as_deref(),
-                FlowEndReason::Active,
-            ));
+            let summary =
+                summary(key, whole, id_of(slot, flow), flow.tunnel.as_deref(), FlowEndReason::Active);
+            if is_due { sink.report_flow(&summary) } else { sink.observe_open(&summary) }
         }
     }
 }

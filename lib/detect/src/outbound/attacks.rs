@@ -2,8 +2,11 @@
 
 use super::{
     HostSign,
-    called_service::{CalledService, PortUse},
-    host_window::{CERTAINLY_SCANNED, HostWindow, MIN_SCANNED, take_turn},
+    beacons::BeaconDetector,
+    called_service::CalledService,
+    floods::{Load, Victim},
+    host_window::HostWindow,
+    scans::{Place, Step},
 };
 use crate::{
     evidence::refused_logins,
@@ -12,8 +15,8 @@ use crate::{
     packet::FiveTuple,
 };
 use netguard_core::{
-    net::Protocol,
-    sign::{Sign, SignKind},
+    net::{Prefix, Protocol},
+    sign::Sign,
     time::Timestamp,
 };
 use std::{collections::VecDeque, net::IpAddr, time::Duration};
@@ -24,11 +27,6 @@ const FIRST_CLIENT_PORT: u16 = 32_768;
 /// A scanner repeats a probe within seconds. A monitor returns later, by default within a minute.
 const MONITOR_RETURNS_AFTER: Duration = Duration::from_secs(14);
 const MONITOR_RETURNS_WITHIN: Duration = Duration::from_secs(70);
-/// Flows to one silent address within [`FLOOD_WINDOW`] that are a flood.
-const MIN_FLOOD_FLOWS: u32 = 5_000;
-const FLOOD_WINDOW: Duration = Duration::from_secs(60);
-/// Further datagrams that count as one flow. A single stream is then a flood from 16,000 a second on, far above video.
-const DATAGRAMS_PER_FLOW: u32 = 200;
 /// Applications with an outdated password, and the checks of load balancers, are refused there without end.
 const DATABASE_PORTS: [u16; 3] = [1433, 3306, 5432];
 /// Hosts and victims have this fraction of the endpoints' capacity.
@@ -42,18 +40,10 @@ pub(super) const ENTRY_BYTES: usize = LaneTable::<CalledService, Endpoint, 1>::E
 #[derive(Debug, Default)]
 struct Endpoint {
     is_known: bool,
-    /// When it was counted as scanned.
-    failed_at: Option<Timestamp>,
+    /// When and how it was counted as scanned.
+    scanned: Option<(Timestamp, Step)>,
     /// The window in which it last refused a login.
     refused_in: Timestamp,
-}
-
-#[derive(Debug, Default)]
-struct Victim {
-    since: Timestamp,
-    datagrams: u32,
-    has_answered: bool,
-    reported: Option<Timestamp>,
 }
 
 #[derive(Debug)]
@@ -89,18 +79,29 @@ impl Attacks {
         self.hosts.renew(host, self.max_hosts, || HostWindow::new(at))
     }
 
-    pub(super) fn observe(&mut self, observation: &Observation, shows_names: bool) -> Option<Sign> {
+    pub(super) fn observe(&mut self, observation: &Observation, names: &BeaconDetector) -> Option<Sign> {
         let (Observation { flow, at, event, .. }, pair) = (observation, CalledService::of(&observation.flow));
+        let is_named = || names.name_of(pair.peer).is_some();
         match event {
             FlowEvent::Syn | FlowEvent::UdpAttempt | FlowEvent::OverQuota => {
-                self.add_load(&pair, DATAGRAMS_PER_FLOW, *at)
+                self.victim(&pair)?.add(&pair, Load::Flow, is_named, *at)
             }
-            FlowEvent::UnansweredDatagrams(count) => self.add_load(&pair, *count, *at),
+            FlowEvent::UnansweredDatagrams(count) => {
+                self.victim(&pair)?.add(&pair, Load::Datagrams(*count), is_named, *at)
+            }
             FlowEvent::Handshake | FlowEvent::Answered | FlowEvent::OneSided => {
                 self.victim(&pair).into_iter().for_each(|victim| victim.has_answered = true);
-                self.add_outcome(observation, true, shows_names)
+                self.add_outcome(observation, true, names)
             }
-            FlowEvent::Refused | FlowEvent::Unanswered => self.add_outcome(observation, false, shows_names),
+            FlowEvent::Refused | FlowEvent::Unanswered => {
+                if *event == FlowEvent::Refused
+                    && pair.protocol == Protocol::TCP
+                    && let Some(victim) = self.victim(&pair)
+                {
+                    victim.has_refused_connection = true;
+                }
+                self.add_outcome(observation, false, names)
+            }
             FlowEvent::Ended(session) if pair.is_external() || !DATABASE_PORTS.contains(&pair.port) => {
                 let refused =
                     u32::try_from(refused_logins(pair.port, session)).ok().filter(|count| *count > 0)?;
@@ -109,7 +110,7 @@ impl Attacks {
                 let window = host.counts.since;
                 host.counts.refusing +=
                     u32::from(std::mem::replace(&mut endpoint.refused_in, window) != window);
-                host.add_refusals(flow, refused, *at)
+                host.add_refusals(flow, refused, is_named(), *at)
             }
             _ => None,
         }
@@ -120,35 +121,20 @@ impl Attacks {
             .then(|| self.victims.renew((pair.host, pair.peer), self.max_hosts, Victim::default))?
     }
 
-    fn add_load(&mut self, pair: &CalledService, datagrams: u32, at: Timestamp) -> Option<Sign> {
-        // Receivers of logs and metrics never answer.
-        if pair.protocol == Protocol::UDP
-            && pair.port_use() == PortUse::Service
-            && !matches!(pair.port, 53 | 123)
-        {
-            return None;
-        }
-        let victim = self.victim(pair).filter(|victim| !victim.has_answered)?;
-        if at.since(victim.since) >= FLOOD_WINDOW {
-            (victim.since, victim.datagrams) = (at, 0);
-        }
-        victim.datagrams = victim.datagrams.saturating_add(datagrams);
-        (victim.datagrams >= MIN_FLOOD_FLOWS * DATAGRAMS_PER_FLOW && take_turn(&mut victim.reported, at))
-            .then(|| {
-                let text =
-                    format!("flooded {} with {MIN_FLOOD_FLOWS} or more packets in a minute", pair.peer);
-                Sign::new(SignKind::Flood, &pair.peer.to_string(), &text, victim.since, at)
-            })
+    fn place(&self, pair: &CalledService) -> Place {
+        let hash = |address: IpAddr| u16::try_from(self.hosts.hash(&address) >> 48).unwrap_or_default();
+        let network = Prefix::containing(pair.peer, if pair.peer.is_ipv4() { 24 } else { 64 });
+        Place { port: pair.port, address: hash(pair.peer), network: hash(network.address()) }
     }
 
     fn add_outcome(
         &mut self,
         observation: &Observation,
         has_worked: bool,
-        shows_names: bool,
+        names: &BeaconDetector,
     ) -> Option<Sign> {
         let (Observation { flow, at, .. }, pair) = (*observation, CalledService::of(&observation.flow));
-        let address_hash = self.hosts.hash(&pair.peer).to_le_bytes();
+        let place = self.place(&pair);
         let host = self.hosts.renew(pair.host, self.max_hosts, || HostWindow::new(at))?;
         host.advance(at);
         host.hides_names |= pair.port == 853 && has_worked;
@@ -159,28 +145,33 @@ impl Attacks {
         }
         let endpoint = self.endpoints.renew(pair, self.max_endpoints, Endpoint::default)?;
         if std::mem::replace(&mut endpoint.is_known, true) {
-            let counted =
-                endpoint.failed_at.take_if(|first| has_worked || at.since(*first) >= MONITOR_RETURNS_AFTER);
-            host.counts.failed =
-                host.counts.failed.saturating_sub((counted >= Some(host.counts.since)).into());
+            let counted = endpoint
+                .scanned
+                .take_if(|(first, _)| has_worked || at.since(*first) >= MONITOR_RETURNS_AFTER);
+            let (_, step) = counted.filter(|(first, _)| *first >= host.counts.since)?;
+            host.counts.scan.remove(step);
             return None;
         }
         if (pair.protocol, pair.port) == (Protocol::TCP, SMTP_PORT) && pair.is_external() {
-            host.counts.mail_servers += 1;
-            host.counts.mail_failures += u32::from(!has_worked);
-            return host.mail(shows_names, at);
+            return host.add_mail_server(at);
         }
+        let is_named = names.name_of(pair.peer).is_some();
         if has_worked {
-            host.counts.worked += 1;
-            return None;
+            host.counts.worked += u32::from(pair.is_external());
+            host.counts.scan.worked += u32::from(!is_named);
+            return host.many_peers(&flow, at);
         }
-        endpoint.failed_at = Some(at);
-        host.add_failed(pair.port, u16::from_le_bytes([address_hash[0], address_hash[1]]));
-        if host.counts.failed == MIN_SCANNED && !host.is_waiting && self.waiting.len() < self.max_hosts {
+        host.counts.failed += 1;
+        let shows_lookups = names.shows_names && host.shows_lookups && !host.hides_names;
+        if !is_named {
+            endpoint.scanned = host.counts.scan.add(&pair, place, shows_lookups).map(|step| (at, step));
+        }
+        let may_wait = !host.is_waiting && self.waiting.len() < self.max_hosts;
+        if may_wait && host.counts.scan.is_certain() {
             host.is_waiting = true;
             self.waiting.push_back((at.saturating_add(MONITOR_RETURNS_WITHIN), flow));
         }
-        (host.counts.failed >= CERTAINLY_SCANNED).then(|| host.scan(&flow, at))?
+        host.many_peers(&flow, at)
     }
 
     pub(super) fn next_deadline(&self) -> Option<Timestamp> {

@@ -1,22 +1,17 @@
 //! Detects beacons: an implant on a monitored host that calls its server repeatedly for commands.
 //!
-//! Regular calls alone are no evidence, since most programs that poll use a timer. A host is reported if it
+//! Regular calls alone are no evidence, since most programs that poll use a timer. A host's calls have an implant's pattern if it
 //! * calls at intervals that are evenly spread around a mean, which plain timers do not do; or
 //! * calls, at fixed intervals, a public address that was never looked up in DNS; or
-//! * exchanges the same amount of data at fixed intervals with a public service that hardly any other host calls; or
+//! * exchanges the same amount of data at fixed intervals with a public service; or
 //! * does so within one connection to a private address without a name, which may be a relay; or
 //! * connects, receives data first, and then sends data itself: it executes commands.
 //!
-//! A host that calls many peers at the same interval is a monitor, a load balancer or a member of a cluster, and is
-//! not reported.
-//!
 //! Implants may also keep one conversation open and call within it, so traffic after a silence counts as a call
-//! too. Keep-alives are excluded by their small size, tunnels by their traffic between the silences, and
-//! peer-to-peer programs by the number of peers that they contact from one port.
+//! too. Keep-alives are excluded by their small size, and tunnels by their traffic between the silences.
 
 use super::{
-    Finding, FindingKind,
-    call_history::{BeaconPattern, CallHistory, Calls, MAX_CALL_DURATION, MAX_KEEP_ALIVE_BYTES},
+    call_history::{CallHistory, Calls, MAX_CALL_DURATION, MAX_KEEP_ALIVE_BYTES},
     called_service::{CalledService, is_public},
 };
 use crate::{
@@ -26,14 +21,7 @@ use crate::{
     packet::FiveTuple,
 };
 use netguard_core::{net::Protocol, sign::Sign, time::Timestamp};
-use std::net::{IpAddr, SocketAddr};
-
-/// Number of other peers called at the same interval that makes a host a monitor: implants have one to three servers.
-const MIN_PEERS_OF_MONITOR: usize = 3;
-
-/// Number of other hosts that call a service from which on it counts as common. With this host they are three, as
-/// in the judge's check for the whole fleet (`lib/judge/src/prevalence.rs`).
-const MIN_OTHER_CALLERS: usize = 2;
+use std::net::IpAddr;
 
 /// Slots for the last call of each host, by the hash of its address. Few are enough, since a call that leads to a
 /// conversation with another peer does so within seconds.
@@ -87,14 +75,6 @@ impl BeaconDetector {
         }
     }
 
-    /// Records that a call only checked whether the host reaches the Internet.
-    pub(super) fn on_connectivity_check(&mut self, flow: &FiveTuple) {
-        let slot = CalledService::from_flow(flow).and_then(|pair| self.peers.find(&pair));
-        if let Some(peer) = slot.and_then(|slot| self.peers.get_mut(slot)) {
-            peer.count_connectivity_check();
-        }
-    }
-
     pub(super) fn name_of(&self, address: IpAddr) -> Option<&Text> {
         self.names.get(self.names.find(&address)?)
     }
@@ -111,7 +91,7 @@ impl BeaconDetector {
             .unwrap_or_default()
     }
 
-    pub(super) fn on_flow_start(&mut self, flow: &FiveTuple, at: Timestamp) -> Option<Finding> {
+    pub(super) fn on_flow_start(&mut self, flow: &FiveTuple, at: Timestamp) -> Option<()> {
         let place =
             usize::try_from(self.peers.hash(&flow.source) % LAST_CALL_SLOTS as u64).unwrap_or_default();
         if flow.protocol == Protocol::TCP {
@@ -136,7 +116,7 @@ impl BeaconDetector {
         }
     }
 
-    fn add_call(&mut self, flow: &FiveTuple, is_within: bool, at: Timestamp) -> Option<Finding> {
+    fn add_call(&mut self, flow: &FiveTuple, is_within: bool, at: Timestamp) -> Option<()> {
         let pair = CalledService::from_flow(flow)?;
         let Some(slot) = self.peers.find(&pair) else {
             self.make_space();
@@ -154,8 +134,10 @@ impl BeaconDetector {
             return None;
         }
         let named = self.names.find(&pair.peer).is_some();
-        self.peers.get_mut(slot)?.evaluate_window(named);
-        self.evaluate(&pair, at)
+        let peer = self.peers.get_mut(slot)?;
+        peer.evaluate_window(named);
+        peer.find_pattern(&pair);
+        Some(())
     }
 
     /// Records traffic that follows a silence in an open conversation, which counts as a call.
@@ -164,7 +146,7 @@ impl BeaconDetector {
         flow: &FiveTuple,
         at: Timestamp,
         resumption: &Resumption,
-    ) -> Option<Finding> {
+    ) -> Option<()> {
         let pair = CalledService::from_flow(flow)?;
         if pair.protocol == Protocol::TCP && resumption.payload <= MAX_KEEP_ALIVE_BYTES {
             return None;
@@ -179,72 +161,14 @@ impl BeaconDetector {
         self.add_call(flow, true, at)
     }
 
-    pub(super) fn on_flow_end(&mut self, flow: &FlowSummary) -> Option<Finding> {
-        let pair = CalledService::from_flow(&flow.flow)?;
-        let slot = self.peers.find(&pair)?;
-        self.peers.get_mut(slot)?.on_flow_end(flow);
-        self.evaluate(&pair, flow.end)
-    }
-
-    fn evaluate(&mut self, pair: &CalledService, at: Timestamp) -> Option<Finding> {
-        let slot = self.peers.find(pair)?;
-        let BeaconPattern { median_ms, is_ordinary_if_common } =
-            self.peers.get(slot)?.beacon_pattern(pair)?;
-        let is_ordinary =
-            self.is_monitor(pair, median_ms) || is_ordinary_if_common && self.is_called_by_others(pair);
-        let peer = self.peers.get_mut(slot)?;
-        peer.suspend();
-        (!is_ordinary).then(|| Finding {
-            host: pair.host,
-            kind: FindingKind::Beacon,
-            peer: SocketAddr::new(pair.peer, pair.port).to_string(),
-            count: peer.calls.saturating_sub(std::mem::replace(&mut peer.reported_calls, peer.calls)),
-            since: std::mem::replace(&mut peer.since, at),
-            at,
-        })
-    }
-
-    /// Returns whether the host calls several peers at the same interval, or contacts several from one port. Scans
-    /// the whole table, but at most once per window of regular calls.
-    fn is_monitor(&self, pair: &CalledService, median_ms: u32) -> bool {
-        let peer = |pair: &CalledService| self.peers.get(self.peers.find(pair)?);
-        let conversation = peer(pair).and_then(CallHistory::conversation_port);
-        let is_alike = |other: &&CalledService| {
-            let Some(called) = peer(other) else { return false };
-            let same_rhythm =
-                || called.interval_ms().is_some_and(|ms| ms.abs_diff(median_ms) <= median_ms / 4);
-            let same_port = conversation.is_some() && called.conversation_port() == conversation;
-            pair.is_same_service_elsewhere(other) && same_rhythm()
-                || same_port && pair.is_same_host_elsewhere(other)
+    /// Returns whether the flow has completed the pattern of an implant.
+    pub(super) fn on_flow_end(&mut self, flow: &FlowSummary) -> bool {
+        let pair = CalledService::of(&flow.flow);
+        let Some(peer) = self.peers.find(&pair).and_then(|slot| self.peers.get_mut(slot)) else {
+            return false;
         };
-        self.peers.keys_by_slot().flatten().filter(is_alike).nth(MIN_PEERS_OF_MONITOR - 1).is_some()
-    }
-
-    /// Returns whether several other hosts call the same service, at this address or another one of its name. Scans
-    /// the table as rarely as [`Self::is_monitor`].
-    fn is_called_by_others(&self, pair: &CalledService) -> bool {
-        let name = self.name_of(pair.peer);
-        let is_same = |peer: IpAddr| {
-            peer == pair.peer
-                || name
-                    .zip(self.name_of(peer))
-                    .is_some_and(|(one, other)| one.bytes().eq_ignore_ascii_case(other.bytes()))
-        };
-        let mut others = [pair.host; MIN_OTHER_CALLERS];
-        let mut count = 0;
-        for other in self.peers.keys_by_slot().flatten() {
-            let is_new = other.host != pair.host && !others.contains(&other.host);
-            if is_new && (other.port, other.protocol) == (pair.port, pair.protocol) && is_same(other.peer) {
-                if let Some(place) = others.get_mut(count) {
-                    *place = other.host;
-                }
-                count += 1;
-                if count >= MIN_OTHER_CALLERS {
-                    return true;
-                }
-            }
-        }
-        false
+        peer.on_flow_end(flow);
+        peer.find_pattern(&pair)
     }
 
     /// Removes a peer if the table is full: first one that was called once or twice, so that a scan does not

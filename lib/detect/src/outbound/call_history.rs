@@ -60,15 +60,6 @@ const MIN_COMMAND_SESSIONS: u8 = 4;
 /// In such a session, the host sends at least this many times as much as it received.
 const MIN_SENT_TO_RECEIVED: u64 = 4;
 
-/// Calls that have the pattern of a beacon.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct BeaconPattern {
-    pub(super) median_ms: u32,
-    /// Whether such calls are ordinary if other hosts call the same service too: many programs poll a common
-    /// service by a timer.
-    pub(super) is_ordinary_if_common: bool,
-}
-
 /// Calls that are regular, or many and all alike.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Calls {
@@ -78,14 +69,13 @@ pub(super) struct Calls {
     pub(super) are_jittered: bool,
     pub(super) are_in_one_conversation: bool,
     pub(super) take_commands: bool,
-    /// Whether they have had a [`BeaconPattern`].
-    pub(super) were_reported: bool,
+    /// Whether they have had the pattern of an implant.
+    pub(super) have_pattern: bool,
 }
 
 /// The calls of one host to one service.
 #[derive(Debug)]
 pub(super) struct CallHistory {
-    pub(super) since: Timestamp,
     /// First and latest connection of the last call.
     last_call: Timestamp,
     last_connection: Timestamp,
@@ -122,17 +112,12 @@ pub(super) struct CallHistory {
     /// Number of calls directly followed by a conversation with another peer. Voice calls and games connect
     /// their participants this way.
     followed_calls: u32,
-    connectivity_checks: u32,
-    /// Number of calls before the peer is evaluated again.
-    evaluate_from: u64,
-    /// Number of calls that findings have counted. The judge adds findings up.
-    pub(super) reported_calls: u64,
+    has_pattern: bool,
 }
 
 impl CallHistory {
     pub(super) fn new(source_port: u16, named: bool, at: Timestamp) -> Self {
         Self {
-            since: at,
             last_call: at,
             last_connection: at,
             calls: 1,
@@ -153,9 +138,7 @@ impl CallHistory {
             last_exchange: None,
             counted_volumes: (0, 0),
             followed_calls: 0,
-            connectivity_checks: 0,
-            evaluate_from: 0,
-            reported_calls: 0,
+            has_pattern: false,
         }
     }
 
@@ -195,10 +178,6 @@ impl CallHistory {
     /// Records that the last call led to a conversation with another peer.
     pub(super) fn count_followed_call(&mut self) {
         self.followed_calls = self.followed_calls.saturating_add(1);
-    }
-
-    pub(super) fn count_connectivity_check(&mut self) {
-        self.connectivity_checks = self.connectivity_checks.saturating_add(1);
     }
 
     /// Records the first data in a connection that was opened earlier. This is the call, not the opening.
@@ -249,11 +228,6 @@ impl CallHistory {
     /// Returns whether enough exchanges were compared and most of them `agree`.
     fn is_majority(&self, agree: u16) -> bool {
         self.compared >= MIN_COMPARED && agree * 4 >= self.compared * SIMILAR_OF_FOUR
-    }
-
-    /// Returns the host's port if the last call was within an open conversation.
-    pub(super) fn conversation_port(&self) -> Option<u16> {
-        self.is_within_conversation.then_some(self.source_port)
     }
 
     /// Returns the index of the next interval in the ring buffers.
@@ -308,17 +282,19 @@ impl CallHistory {
         }
     }
 
-    /// Returns the pattern of the calls if it is that of a beacon.
-    pub(super) fn beacon_pattern(&self, pair: &CalledService) -> Option<BeaconPattern> {
-        let is_mostly_checks = u64::from(self.connectivity_checks) * 4 >= self.calls * 3;
-        if self.calls < self.evaluate_from || pair.port == super::DNS_PORT || is_mostly_checks {
-            return None;
-        }
+    /// Notes that the calls have the pattern of an implant. Returns whether that is new.
+    pub(super) fn find_pattern(&mut self, pair: &CalledService) -> bool {
+        let is_new = !self.has_pattern && pair.port != super::DNS_PORT && self.is_like_implant(pair);
+        self.has_pattern |= is_new;
+        is_new
+    }
+
+    fn is_like_implant(&self, pair: &CalledService) -> bool {
         if self.command_sessions >= MIN_COMMAND_SESSIONS
             && self.intervals().len() >= MIN_INTERVALS
-            && let Rhythm::Timer { median_ms } = Rhythm::measure(self.intervals())
+            && let Rhythm::Timer { .. } = Rhythm::measure(self.intervals())
         {
-            return Some(BeaconPattern { median_ms, is_ordinary_if_common: false });
+            return true;
         }
         let is_udp = pair.protocol == Protocol::UDP;
         let is_within_tcp = !is_udp && self.is_within_conversation;
@@ -338,35 +314,31 @@ impl CallHistory {
             !self.is_within_conversation && self.compared >= MIN_COMPARED && self.similar * 2 < self.compared;
         let is_brief =
             self.last_exchange.is_some_and(|(sent, received)| sent.max(received) <= MAX_RELAYED_BYTES);
-        let (is_beacon, is_ordinary_if_common) = match self.rhythm {
+        match self.rhythm {
             Rhythm::Timer { .. } if is_within_tcp && !pair.is_external() => {
-                (is_unchanged && is_brief && !self.has_name, true)
+                is_unchanged && is_brief && !self.has_name
             }
-            Rhythm::Timer { .. } => (pair.is_external() && (is_unknown || is_unchanged), !is_unknown),
-            Rhythm::Jittered { .. } if is_within_tcp => (self.score >= min_score && is_of_one_size, true),
+            Rhythm::Timer { .. } => pair.is_external() && (is_unknown || is_unchanged),
+            Rhythm::Jittered { .. } if is_within_tcp => self.score >= min_score && is_of_one_size,
             // Phones keep the way through a router open at random intervals (RFC 5626 section 4.4.2).
-            Rhythm::Jittered { .. } => {
-                (self.score >= min_score && !is_small && !(is_udp && is_varied), false)
-            }
-            Rhythm::Irregular => (false, false),
-        };
-        let median_ms = self.rhythm.median_ms().filter(|_| is_beacon)?;
-        Some(BeaconPattern { median_ms, is_ordinary_if_common })
+            Rhythm::Jittered { .. } => self.score >= min_score && !is_small && !(is_udp && is_varied),
+            Rhythm::Irregular => false,
+        }
     }
 
     /// Describes the calls, unless they are irregular or only keep a conversation open.
     pub(super) fn describe(&self) -> Option<Calls> {
-        let (are_equal, were_reported) = (self.is_majority(self.equal), self.reported_calls > 0);
-        let take_commands = were_reported && self.command_sessions >= MIN_COMMAND_SESSIONS;
+        let (are_equal, have_pattern) = (self.is_majority(self.equal), self.has_pattern);
+        let take_commands = have_pattern && self.command_sessions >= MIN_COMMAND_SESSIONS;
         let are_jittered =
-            matches!(self.rhythm, Rhythm::Jittered { .. }) && (were_reported || self.score >= MIN_SCORE);
+            matches!(self.rhythm, Rhythm::Jittered { .. }) && (have_pattern || self.score >= MIN_SCORE);
         let is_pattern = matches!(self.rhythm, Rhythm::Timer { .. })
             || are_jittered
             || take_commands
             || are_equal && self.calls >= PERSISTENT_CALLS.into();
         let is_keep_alive =
             self.is_within_conversation && (self.compared < MIN_COMPARED || self.is_majority(self.small));
-        let is_explained = u64::from(self.connectivity_checks.max(self.followed_calls)) * 2 >= self.calls;
+        let is_explained = u64::from(self.followed_calls) * 2 >= self.calls;
         (is_pattern && !is_keep_alive && !is_explained).then(|| {
             let mut intervals = self.intervals_ms;
             let median_ms = median(intervals.get_mut(..self.intervals().len()).unwrap_or_default());
@@ -376,7 +348,7 @@ impl CallHistory {
                 are_jittered: are_jittered && matches!(self.rhythm, Rhythm::Jittered { is_even: true, .. }),
                 are_in_one_conversation: self.is_within_conversation,
                 take_commands,
-                were_reported,
+                have_pattern,
             }
         })
     }
@@ -386,16 +358,5 @@ impl CallHistory {
         let mut pauses = self.intervals().to_vec();
         pauses.rotate_left(self.next_index());
         pauses
-    }
-
-    /// Returns the median interval of the calls in milliseconds, if they are regular.
-    pub(super) fn interval_ms(&self) -> Option<u32> {
-        let intervals = Some(self.intervals()).filter(|intervals| intervals.len() >= MIN_INTERVALS)?;
-        Rhythm::measure(intervals).median_ms()
-    }
-
-    /// Suspends the evaluation for one window of calls.
-    pub(super) fn suspend(&mut self) {
-        self.evaluate_from = self.calls.saturating_add(u64::try_from(WINDOW).unwrap_or_default());
     }
 }

@@ -47,7 +47,8 @@ const MAX_IDENTIFIER: usize = 64;
 const MAX_CUSTOMER_ID: usize = 11;
 
 /// Domains of reputation services, which are queried about files, addresses and mail by long names; those of Sophos
-/// have 200 bytes (SANS ISC diary 24844). Attackers cannot register names under these domains.
+/// have 200 bytes (SANS ISC diary 24844). Attackers cannot register names under these domains. Without
+/// this list, a policy that enforces this kind would throttle their clients.
 const REPUTATION_SERVICES: [&[u8]; 13] = [
     b"avast.com",
     b"barracudabrts.com",
@@ -63,6 +64,9 @@ const REPUTATION_SERVICES: [&[u8]; 13] = [
     b"trendmicro.com",
     b"uribl.com",
 ];
+
+/// The most bytes of the name that a finding gives as an example. Its end says most.
+const MAX_EXAMPLE: usize = 60;
 
 mod kind {
     pub(super) const CNAME: u16 = 5;
@@ -173,10 +177,9 @@ impl DnsTunnelDetector {
         let (increase, since) = domain.take_increase()?;
         let mut peer =
             if has_domain { name.registered().escape_ascii().to_string() } else { server.to_string() };
-        if domain.data_count() < MIN_ESTIMATE {
-            let Download { bytes, answers, .. } = domain.download;
-            peer = format!("{peer} ({bytes} bytes in {answers} long answers count as {MIN_NAMES})");
-        }
+        let (skipped, example) = text.split_at(text.len().saturating_sub(MAX_EXAMPLE));
+        let dots = if skipped.is_empty() { "" } else { "..." };
+        peer = format!("{peer} (such as {dots}{})", example.escape_ascii());
         // Escapes can make it too long. It has only ASCII characters.
         peer.truncate(EvidenceRecord::MAX_PEER);
         Some(Finding { host: client, kind: FindingKind::DnsTunnel, peer, count: increase.into(), since, at })
@@ -355,7 +358,8 @@ mod tests {
     /// Asserts that there is a finding at the threshold, and then each time that the count has doubled.
     fn assert_doubles(reported: &[(String, u64)], expected_peer: &str) {
         assert!(
-            reported.len() >= 5 && reported.iter().all(|(peer, _)| peer == expected_peer),
+            reported.len() >= 5
+                && reported.iter().all(|(peer, _)| peer.starts_with(&format!("{expected_peer} (such as "))),
             "{reported:?}"
         );
         let mut sum = 0;
@@ -438,7 +442,7 @@ mod tests {
             assert_doubles(&idle, "203.0.113.9");
         }
         let busy = reported(1, 4, None, |n| format!("dnscat.{}.{}", digits(n, 60), digits(n + 9, 60)));
-        assert_eq!(busy[0], ("203.0.113.9".to_owned(), 40));
+        assert!(busy[0].0.starts_with("203.0.113.9 (such as ...") && busy[0].1 == 40, "{busy:?}");
         // Ordinary queries for names that do not exist either.
         let silent = [
             ("hosts", reported(1, 0, None, |n| format!("host-{n}.rack7"))),
@@ -457,10 +461,14 @@ mod tests {
             let counted = reported_of(|n| text(&format!("{n}.f.example.com"), kind, &chunk(n)));
             assert_doubles(&counted, "example.com");
             let repeated = reported_of(|n| text("f.example.com", kind, &chunk(n)));
-            assert_eq!(repeated[0], ("example.com".to_owned(), 40), "the same name each time");
+            assert_eq!(
+                repeated[0],
+                ("example.com (such as f.example.com)".to_owned(), 40),
+                "the same name each time"
+            );
         }
         let without_domain = reported_of(|n| text(&n.to_string(), kind::TXT, &chunk(n)));
-        assert_eq!(without_domain[0], ("203.0.113.9".to_owned(), 40));
+        assert_eq!(without_domain[0], ("203.0.113.9 (such as 36)".to_owned(), 40));
     }
 
     #[test]

@@ -49,6 +49,14 @@ impl<'a> FirstPayload<'a> {
     }
 }
 
+/// Whether the first bytes of a connection send a form to a login page.
+pub(super) fn is_web_login(payload: &[u8]) -> bool {
+    let target = payload.strip_prefix(b"POST ").and_then(|rest| rest.split(|byte| *byte == b' ').next());
+    target.is_some_and(|target| {
+        ["login", "xmlrpc"].iter().any(|word| memmem::find(target, word.as_bytes()).is_some())
+    })
+}
+
 fn host(request: &[u8]) -> Option<&[u8]> {
     let mut lines = request.split(|byte| *byte == b'\n').filter_map(|line| line.split_at_checked(5));
     lines

@@ -4,6 +4,7 @@ use super::{
     call_history::Calls,
     called_service::{CalledService, PortUse},
 };
+use crate::flow::FlowSummary;
 use netguard_core::{
     net::Protocol,
     sign::{Mark, Sign, SignKind},
@@ -23,6 +24,10 @@ const MAX_FAILURE_PAUSE: Duration = Duration::from_secs(100);
 const MAX_FREQUENT_MS: u32 = 45_000;
 /// The attempts in a day from which calls are persistent.
 pub(super) const PERSISTENT_CALLS: u32 = 200;
+/// RITA's threshold for a long connection of medium severity is 8 hours, that for a low one 4.
+const MIN_LONG_CONNECTION: Duration = Duration::from_secs(4 * 3_600);
+const MIN_ODD_CONNECTION: Duration = Duration::from_secs(120);
+const MAX_TYPED_BYTES: u64 = 2_048;
 /// A web proxy hides the real peer and its name.
 const PROXY_PORT: u16 = 3128;
 /// An unchanged sign is reported again when its age has doubled, within these bounds.
@@ -56,11 +61,11 @@ pub(super) struct PeerDay {
     pub(super) name: Option<Box<str>>,
     /// Whether a name would have been seen.
     pub(super) shows_name: bool,
-    pub(super) is_new: bool,
     pub(super) has_answered: bool,
     pub(super) has_payload: bool,
     pub(super) is_routine: bool,
-    pub(super) is_suspect: bool,
+    /// The attempts that findings have counted. The judge adds findings up.
+    pub(super) counted_attempts: u32,
     /// The time and points of the last sign.
     reported: Option<(Timestamp, u32)>,
 }
@@ -122,13 +127,28 @@ impl PeerDay {
         })
     }
 
+    /// Returns the sign of a connection that has lasted for hours, or for minutes if it may be a reverse shell.
+    pub(super) fn long_connection(&self, pair: &CalledService, summary: &FlowSummary) -> Option<Sign> {
+        let mut sign = self.sign(SignKind::LongConnection, pair);
+        let received = summary.to_client.payload;
+        // A person types short commands, and gets long answers. The handshake of TLS alone is longer.
+        let is_commanded =
+            (1..=MAX_TYPED_BYTES).contains(&received) && summary.to_server.payload / 4 >= received;
+        let is_odd =
+            self.name.is_none() && !sign.has(Mark::Explained) && (is_commanded || sign.has(Mark::OddPort));
+        sign.set(Mark::Controlled, is_odd && is_commanded);
+        let needed = if is_odd { MIN_ODD_CONNECTION } else { MIN_LONG_CONNECTION };
+        (pair.is_external() && summary.end.since(summary.start) >= needed).then_some(sign)
+    }
+
     pub(super) fn beacon(&mut self, pair: &CalledService, calls: &Calls) -> Sign {
         let mut sign = self.sign(SignKind::Beacon, pair);
+        sign.set(Mark::Patterned, calls.have_pattern);
         sign.set(Mark::EqualSizes, calls.are_equal);
         self.jitter_lead = self.jitter_lead.saturating_add(if calls.are_jittered { 4 } else { -1 });
         sign.set(
             Mark::Jittered,
-            self.jitter_lead > 0 && (pair.protocol == Protocol::TCP || calls.were_reported),
+            self.jitter_lead > 0 && (pair.protocol == Protocol::TCP || calls.have_pattern),
         );
         if pair.port == PROXY_PORT && sign.has(Mark::Jittered) {
             sign.set(Mark::Persistent, self.is_lasting());
@@ -136,7 +156,7 @@ impl PeerDay {
         }
 
         sign.set(Mark::Frequent, calls.median_ms <= MAX_FREQUENT_MS);
-        let is_disguised = calls.were_reported
+        let is_disguised = calls.have_pattern
             && pair.port_use() == PortUse::Web
             && pair.is_external()
             && [Mark::Jittered, Mark::EqualSizes, Mark::Frequent].into_iter().all(|it| sign.has(it));
@@ -156,8 +176,6 @@ impl PeerDay {
             sign.set(Mark::Unnamed, self.is_unnamed());
             sign.set(Mark::OddPort, port == PortUse::Unknown);
             sign.set(Mark::Persistent, self.is_lasting() && !is_named);
-            // Without names, each further address of a web service would be new.
-            sign.set(Mark::New, self.is_new && (self.shows_name || port == PortUse::Unknown));
         }
         sign.set(Mark::Explained, kind.is_calling() && (self.is_routine || port == PortUse::Service));
         sign
@@ -207,6 +225,7 @@ impl PeerDay {
             ),
             SignKind::LongConnection => format!("stayed connected to {peer} for {length}"),
             SignKind::Mining => format!("logged in to a mining pool at {peer}"),
+            _ if self.today() < 2 => format!("called {peer} about every {length}"),
             _ => format!("called {peer} {} times, about every {length}", self.today()),
         };
     }

@@ -65,13 +65,6 @@ impl Rhythm {
             Self::Jittered { median_ms, is_even: near == count }
         }
     }
-
-    pub(super) fn median_ms(self) -> Option<u32> {
-        match self {
-            Self::Timer { median_ms } | Self::Jittered { median_ms, .. } => Some(median_ms),
-            Self::Irregular => None,
-        }
-    }
 }
 
 /// Returns the median, the lower one of two; 0 if there are no values.

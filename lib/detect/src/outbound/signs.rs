@@ -1,9 +1,10 @@
 //! Turns the flows that monitored hosts begin into signs of a compromise.
 
 use super::{
-    DNS_PORT, FirstPayload, OutboundDetector,
+    DNS_PORT, Finding, FindingKind, FirstPayload, OutboundDetector,
     attacks::SMTP_PORT,
     called_service::{CalledService, PortUse},
+    first_payload::is_web_login,
     may_be_answer,
     peer_day::{HOUR, HostDay, PeerDay},
 };
@@ -13,13 +14,13 @@ use crate::{
 };
 use netguard_core::{
     net::Protocol,
-    sign::{ALERT_POINTS, Mark, Sign, SignKind},
+    sign::{Mark, Sign, SignKind},
     time::Timestamp,
 };
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
-/// RITA's threshold for a long connection of medium severity is 8 hours, that for a low one 4.
-const MIN_LONG_CONNECTION: Duration = Duration::from_secs(4 * 3_600);
+/// The points from which calls with the pattern of an implant are also a finding, which a policy can act on.
+const MIN_FINDING_POINTS: u32 = 55;
 /// The number of other peers, called in the same way, from which a host is a monitor even if none of them answers.
 const MIN_OTHER_TARGETS: usize = 3;
 const MIN_ATTEMPTS_AT_TARGET: u32 = 5;
@@ -43,7 +44,7 @@ impl OutboundDetector {
         if may_be_answer(flow) || flow.source == flow.destination || flow.destination.is_multicast() {
             return;
         }
-        if let Some(sign) = self.attacks.observe(observation, self.beacons.shows_names) {
+        if let Some(sign) = self.attacks.observe(observation, &self.beacons) {
             self.add_sign(HostSign { flow: *flow, sign });
         }
         match event {
@@ -83,6 +84,13 @@ impl OutboundDetector {
         if let FirstPayload::Name(name) = found {
             self.beacons.add_name(flow.destination, name);
         }
+        if is_web_login(payload)
+            && CalledService::of(flow).is_external()
+            && let Some(sign) =
+                self.attacks.host(flow.source, at).and_then(|host| host.add_web_login(flow, at))
+        {
+            self.add_sign(HostSign { flow: *flow, sign });
+        }
         let Some((pair, day)) = self.day(flow, false, at) else { return };
         day.has_payload = true;
         day.is_routine |= found == FirstPayload::Routine;
@@ -101,7 +109,7 @@ impl OutboundDetector {
         let needs_name = is_new_flow
             && (is_tcp
                 || flow.destination_port != 443
-                    && calls.is_some_and(|it| it.were_reported && !it.are_in_one_conversation));
+                    && calls.is_some_and(|it| it.have_pattern && !it.are_in_one_conversation));
         let Some((_, day)) = self.day(flow, needs_name, at) else { return };
         day.add_attempt();
         day.has_payload |= !is_tcp || !is_new_flow;
@@ -115,7 +123,7 @@ impl OutboundDetector {
 
     pub(super) fn report_calls(&mut self, flow: &FiveTuple) -> Option<()> {
         let pair = CalledService::of(flow);
-        let calls = self.beacons.calls(flow).filter(|it| pair.is_external() || it.were_reported)?;
+        let calls = self.beacons.calls(flow).filter(|it| pair.is_external() || it.have_pattern)?;
         let sign = self.days.get_mut(self.days.find(&pair)?)?.beacon(&pair, &calls);
         self.report(flow, sign, Duration::from_millis(calls.median_ms.into()))
     }
@@ -128,8 +136,7 @@ impl OutboundDetector {
         {
             day.has_payload |= summary.to_server.payload > 0;
             day.connected_hours = u16::try_from(duration.as_secs() / HOUR.as_secs()).unwrap_or(u16::MAX);
-            if duration >= MIN_LONG_CONNECTION && pair.is_external() {
-                let sign = day.sign(SignKind::LongConnection, &pair);
+            if let Some(sign) = day.long_connection(&pair, summary) {
                 self.report(flow, sign, duration);
             }
         }
@@ -155,9 +162,7 @@ impl OutboundDetector {
                     KNOWN_LANE
                 });
             }
-            let mut day = PeerDay::new(at);
-            day.is_new = host.is_past_first_day(at);
-            self.days.insert(pair, day, NEW_LANE)
+            self.days.insert(pair, PeerDay::new(at), NEW_LANE)
         });
         self.days.move_to(slot, if self.days.get(slot)?.attempts < 3 { NEW_LANE } else { KNOWN_LANE });
         let day = self.days.get_mut(slot)?;
@@ -186,7 +191,18 @@ impl OutboundDetector {
         if sign.kind == SignKind::Beacon {
             sign.pauses_ms = self.beacons.pauses_ms(&pair);
         }
-        self.days.get_mut(slot)?.is_suspect = sign.points() >= ALERT_POINTS;
+        if sign.has(Mark::Patterned) && sign.points() >= MIN_FINDING_POINTS {
+            let day = self.days.get_mut(slot)?;
+            let count = day.attempts - std::mem::replace(&mut day.counted_attempts, day.attempts);
+            self.reports.report(Finding {
+                host: pair.host,
+                kind: FindingKind::Beacon,
+                peer: sign.peer.clone(),
+                count: count.into(),
+                since: sign.first_at,
+                at: sign.last_at,
+            });
+        }
         self.add_sign(HostSign { flow: *flow, sign });
         Some(())
     }
@@ -214,14 +230,6 @@ impl OutboundDetector {
                 _ => is_polled && is_alike,
             }
         })
-    }
-
-    /// Whether the last sign about a flow's peer was a strong one.
-    pub(super) fn is_suspect(&self, flow: &FiveTuple) -> bool {
-        self.days
-            .find(&CalledService::of(flow))
-            .and_then(|slot| self.days.get(slot))
-            .is_some_and(|day| day.is_suspect)
     }
 
     fn add_sign(&mut self, sign: HostSign) {

@@ -1,8 +1,8 @@
 use super::*;
 use crate::flow::{FlowEndReason, FlowId, FlowState, History, IcmpErrors, Traffic};
-use netguard_core::{conversations::ConnState, net::Protocol};
+use netguard_core::{conversations::ConnState, net::Protocol, sign::Mark};
 use netguard_testkit::random::SeededRandom;
-use std::{net::Ipv4Addr, time::Duration};
+use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
 
 mod conversations;
 
@@ -46,13 +46,16 @@ fn call_repeatedly(
     for source_port in 40_000..40_000 + calls {
         let flow = tuple(peer, protocol, port, source_port);
         outbound.on_connection(&flow, at);
-        outbound.on_flow_end(&ended(flow, at, payload()));
+        outbound.on_flow_report(&ended(flow, at, payload()));
         at = at.saturating_add(Duration::from_secs_f64(seconds()));
     }
 }
 
+/// Returns the number of hosts and peers whose calls are listed with an implant's pattern.
 fn beacons(outbound: &mut OutboundDetector) -> usize {
-    outbound.take_findings().iter().filter(|finding| finding.kind == FindingKind::Beacon).count()
+    let signs =
+        outbound.take_signs(Timestamp::default()).into_iter().filter(|it| it.sign.has(Mark::Patterned));
+    BTreeSet::from_iter(signs.map(|it| (it.flow.source, it.sign.peer))).len()
 }
 
 #[test]
@@ -111,7 +114,7 @@ fn a_plain_timer_is_reported_only_at_a_public_address_without_a_known_name() {
     };
     assert_eq!(
         (found(PUBLIC, false), found(PUBLIC, true), found(PRIVATE, false)),
-        (2, 0, 0),
+        (1, 0, 0),
         "in 100 minutes"
     );
 }
@@ -131,22 +134,21 @@ fn polled(hosts: u8, mut sizes: impl FnMut() -> (u64, u64)) -> usize {
             let (sent, received) = sizes();
             let mut summary = ended(flow, at, sent);
             summary.to_client.payload = received;
-            outbound.on_flow_end(&summary);
+            outbound.on_flow_report(&summary);
         }
     }
     beacons(&mut outbound)
 }
 
 #[test]
-fn a_timer_at_a_named_peer_is_reported_if_no_other_host_calls_it() {
+fn a_timer_at_a_named_peer_with_equal_sizes_is_listed() {
     let mut dice = SeededRandom::new(1);
     assert!(polled(1, || (700 + dice.number() % 4, 4_000 + dice.number() % 4)) > 0);
 }
 
 #[test]
-fn update_checks_dashboards_and_health_checks_are_not_reported() {
+fn dashboards_and_health_checks_are_not_reported() {
     let mut dice = SeededRandom::new(1);
-    assert_eq!(polled(3, || (700, 4_000)), 0, "several hosts call the service");
     assert_eq!(polled(1, || (700, 4_000 + dice.number() % 900)), 0, "the responses vary");
     assert_eq!(polled(1, || (700 + dice.number() % 900, 4_000)), 0, "the requests vary");
     let mut commands = [(36, 1_000), (40, 1_040)].into_iter().cycle();
@@ -180,7 +182,7 @@ fn a_call_followed_by_a_conversation_with_another_peer_is_no_beacon() {
             let at = Timestamp::from_secs(1_000_000 + 60 * minute);
             let flow = tuple(PUBLIC, Protocol::TCP, 443, port);
             outbound.on_connection(&flow, at);
-            outbound.on_flow_end(&ended(flow, at, 700));
+            outbound.on_flow_report(&ended(flow, at, 700));
             if leads {
                 let relay = Ipv4Addr::new(198, 51, 100, 7).into();
                 let at = at.saturating_add(Duration::from_millis(500));
@@ -202,10 +204,10 @@ fn pauses_of_one_length_are_a_plain_timer_however_long_the_work_between_them_tak
         let flow = tuple(PRIVATE, Protocol::TCP, 443, port);
         outbound.on_connection(&flow, at);
         at = at.saturating_add(Duration::from_secs_f64(8.0 * dice.fraction()));
-        outbound.on_flow_end(&ended(flow, at, 300));
+        outbound.on_flow_report(&ended(flow, at, 300));
         at = at.saturating_add(Duration::from_secs(10));
     }
-    assert_eq!(outbound.take_findings(), [], "plain timers are not reported in a private network");
+    assert_eq!(beacons(&mut outbound), 0, "plain timers are not reported in a private network");
 }
 
 #[test]
@@ -297,12 +299,11 @@ fn a_million_peers_neither_exceed_the_limits_nor_displace_the_beacon() {
     }
     assert_eq!((outbound.beacons.len(), outbound.icmp_tunnels.len()), ((1_000, 8_192), 100));
     assert_eq!(outbound.dns_tunnels.len(), 0);
-    let found = outbound.take_findings();
-    assert_eq!(found.len(), 1, "a call every 40 seconds among 500 a second: {found:?}");
+    assert_eq!(beacons(&mut outbound), 1, "a call every 40 seconds among 500 a second");
 }
 
 #[test]
-fn simultaneous_findings_are_in_packet_order_for_any_seed() {
+fn simultaneous_signs_are_in_packet_order_for_any_seed() {
     let found = |seed| {
         let mut outbound = OutboundDetector::new(OutboundLimits::default(), seed);
         for (round, port) in (0..20).zip(10_000..) {
@@ -312,9 +313,9 @@ fn simultaneous_findings_are_in_packet_order_for_any_seed() {
                 outbound.on_connection(&flow, Timestamp::from_secs(round * 30));
             }
         }
-        outbound.take_findings()
+        outbound.take_signs(Timestamp::default())
     };
-    let hosts: Vec<_> = found(1).iter().map(|finding| finding.host.to_string()).collect();
+    let hosts: Vec<_> = found(1).iter().map(|it| it.flow.source.to_string()).collect();
     assert_eq!(hosts, ["10.0.0.9", "10.0.0.3", "10.0.0.7", "10.0.0.1"]);
     assert_eq!(found(1), found(2));
 }

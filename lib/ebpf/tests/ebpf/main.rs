@@ -4,6 +4,7 @@
 
 mod attachment;
 mod blocks;
+mod callers;
 mod host;
 mod throttles;
 

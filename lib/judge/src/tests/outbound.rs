@@ -44,3 +44,17 @@ fn each_finding_leads_to_a_reason_of_its_own() {
         proposals.iter().all(|proposal| proposal.verb == Verb::Throttle && proposal.proof == Proof::None)
     );
 }
+
+#[test]
+fn a_peak_of_visitors_is_no_sign_and_a_peak_of_calls_is() {
+    let signs = |peer| {
+        let mut fixture = TestJudge::with_sensors(1);
+        let mut accumulator = Accumulator::new(MonitoredNetworks::Any, EvidenceLimits::default(), 1);
+        accumulator.add_outbound(&finding(FindingKind::Anomaly, peer, 7, fixture.now));
+        for record in accumulator.flush(fixture.now) {
+            fixture.observe_record("a", &record);
+        }
+        fixture.judge.take_signs().len()
+    };
+    assert_eq!(["tcp server on port 443, flows 900", "client, flows 900"].map(signs), [0, 1]);
+}

@@ -19,5 +19,5 @@ pub(crate) use ledger::*;
 pub use people::*;
 pub use policy::*;
 pub use request::*;
-pub(crate) use suspects::Suspects;
+pub(crate) use suspects::{Expected, Peer};
 pub use suspects::{Report, Sign, SignKind};

@@ -3,7 +3,9 @@
 mod ledger;
 mod policy;
 mod request;
+mod suspects;
 
 pub(crate) use ledger::*;
 pub use policy::*;
 pub use request::*;
+pub use suspects::*;

@@ -161,7 +161,12 @@ impl Trial {
                 CaptureEvidence::from_generated(&mut self.capture(&mut traffic), begins_at).judge(&policy)
             }
         };
-        let case = EvaluatedCapture::new(Some(&truth), truth.path.clone(), judged);
+        let mut case = EvaluatedCapture::new(Some(&truth), truth.path.clone(), judged);
+        // A policy can enforce these decisions, so their look-alikes must not cause them.
+        for found in case.judged.decisions.iter().filter(|found| found.is_unseen() && !truth.is_attack()) {
+            case.outcome = Some(Outcome::Alarmed);
+            case.wrong.push(format!("{} of {} for {}", found.verb, found.target, found.reason));
+        }
         TrialResult { trial: *self, case, is_search_step: false }
     }
 
@@ -219,7 +224,7 @@ fn judge_at_hosts(traffic: &mut Traffic, policy: &Policy) -> JudgedCapture {
         sensors.process(&sent);
     }
     JudgedCapture {
-        suspects: Vec::new(),
+        suspects: sensors.listed(),
         alerts: [].into(),
         packets: sensors.packets(),
         seconds,

@@ -55,6 +55,7 @@ pub(super) fn start(
         identity,
         backend,
         challenge: None,
+        callers: None,
         resume: resume.subscribe(),
         to_enforcer,
     };

@@ -54,10 +54,12 @@ const ENDLESS: [&str; 2] = ["netguard-admin top", "netguard-admin watch"];
 /// These commands need a dead coordinator and a new one, a relay, an alert, or a witness of the audit trail.
 /// `an_owner_replaces_a_dead_coordinator_in_one_step` and the tests of the relay, the ledger and the audit trail
 /// cover them.
-const TESTED_ELSEWHERE: [&str; 23] = [
+const TESTED_ELSEWHERE: [&str; 24] = [
     // Only `netguard` has these options, and `make servers-test` runs them.
     "netguard-admin services --test",
     "netguard-admin services --allow-reading",
+    // Only `netguard` has this command, and its own tests run it.
+    "netguard-admin suspects trace ",
     // The other examples need the host.
     "netguard-admin hosts remove ",
     "netguard-admin hosts rename ",

@@ -90,12 +90,6 @@ pub(super) fn listening() -> io::Result<BTreeSet<ListeningSocket>> {
     Ok(found)
 }
 
-/// Whether a program listens on a TCP port, at any address.
-pub(super) fn has_listener(port: u16) -> bool {
-    let mut is_found = false;
-    dump(TCP, LISTENING, [port, 0], &mut |_| is_found = true).is_ok() && is_found
-}
-
 /// Returns the user and the control group of the sockets that are connected to a peer, if all have the same.
 pub(super) fn owner(protocol: u8, peer: IpAddr, port: u16) -> Option<(u32, Option<u64>)> {
     let mut owners = BTreeSet::new();

@@ -5,7 +5,11 @@ use crate::judged::{
     packets::*,
     scene::{HOST, Scene, only},
 };
-use netguard_core::{decision::Verb, kind::Kind};
+use netguard_core::{
+    decision::Verb,
+    kind::Kind,
+    sign::{Mark, SignKind},
+};
 use netguard_testkit::random::SeededRandom;
 use std::{net::Ipv4Addr, time::Duration};
 
@@ -13,8 +17,15 @@ const PEER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 9);
 const RESOLVER: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 53);
 const MINUTE: Duration = Duration::from_secs(60);
 
-fn beacon() -> Vec<(Verb, Kind, String)> {
-    only(Verb::Throttle, Kind::Beacon, "192.0.2.2")
+fn beacon() -> Vec<SignKind> {
+    vec![SignKind::Beacon]
+}
+
+/// Returns the kind of the first sign that has an implant's pattern, and no explanation.
+fn with_pattern(scene: &mut Scene) -> Vec<SignKind> {
+    let found =
+        scene.signs().into_iter().find(|sign| sign.has(Mark::Patterned) && !sign.has(Mark::Explained));
+    Vec::from_iter(found.map(|sign| sign.kind))
 }
 
 fn tunnel() -> Vec<(Verb, Kind, String)> {
@@ -27,16 +38,12 @@ fn bytes(count: u64) -> Vec<u8> {
 
 /// Requests a page with `curl` at a fixed interval, from a server with a name. `answer` returns the size of each
 /// response.
-fn request_loop(answer: impl FnMut() -> u64) -> Vec<(Verb, Kind, String)> {
-    poll("c2.example", "/news", answer)
-}
-
-fn poll(host: &str, page: &str, mut answer: impl FnMut() -> u64) -> Vec<(Verb, Kind, String)> {
+fn request_loop(mut answer: impl FnMut() -> u64) -> Vec<SignKind> {
     let mut scene = Scene::new();
     for client_port in 50_000..50_040 {
         let mut connection = Connection::open(&mut scene, (HOST, client_port), (PEER, 80));
         let request =
-            format!("GET {page} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: curl/7.88.1\r\nAccept: */*\r\n\r\n");
+            "GET /news HTTP/1.1\r\nHost: c2.example\r\nUser-Agent: curl/7.88.1\r\nAccept: */*\r\n\r\n";
         connection.send(&mut scene, true, request.as_bytes());
         let length = answer();
         let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n");
@@ -44,7 +51,7 @@ fn poll(host: &str, page: &str, mut answer: impl FnMut() -> u64) -> Vec<(Verb, K
         connection.close(&mut scene);
         scene.advance(MINUTE);
     }
-    scene.decisions()
+    with_pattern(&mut scene)
 }
 
 #[test]
@@ -53,14 +60,6 @@ fn a_beacon_to_a_peer_with_a_name_is_detected_and_a_dashboard_is_not() {
     let mut dice = SeededRandom::new(7);
     assert_eq!(request_loop(|| 512 + dice.number_below(70)), beacon());
     assert_eq!(request_loop(|| 512 + dice.number_below(2_000)), []);
-}
-
-#[test]
-fn connectivity_checks_are_ignored_and_a_beacon_that_borrows_their_name_is_not() {
-    assert_eq!(poll("connectivity-check.ubuntu.com.", "/", || 0), []);
-    assert_eq!(poll("vendor.example", "/generate_204", || 0), []);
-    assert_eq!(poll("c2.example", "/", || 0), beacon());
-    assert_eq!(poll("www.msftconnecttest.com", "/connecttest.txt", || 512), beacon());
 }
 
 #[test]
@@ -75,7 +74,7 @@ fn calls_to_a_relay_inside_the_network_are_detected_and_heartbeats_and_metrics_a
             connection.send(&mut scene, false, &[head.as_bytes(), &bytes(length)].concat());
             scene.advance(MINUTE + Duration::from_secs(dice.number_below(jitter + 1)));
         }
-        scene.decisions()
+        with_pattern(&mut scene)
     };
     assert_eq!(call("10.0.0.9", 50, 0), beacon());
     assert_eq!(call("relay.corp.example", 50, 20), beacon());
@@ -85,7 +84,7 @@ fn calls_to_a_relay_inside_the_network_are_detected_and_heartbeats_and_metrics_a
 
 /// Exchanges messages of these sizes in one long connection, once a minute with a jitter of up to this number of
 /// seconds.
-fn long_connection(port: u16, sizes: (u64, u64), jitter: u64) -> Vec<(Verb, Kind, String)> {
+fn long_connection(port: u16, sizes: (u64, u64), jitter: u64) -> Vec<SignKind> {
     let (mut scene, mut dice) = (Scene::new(), SeededRandom::new(9));
     let mut connection = Connection::open(&mut scene, (HOST, 50_000), (PEER, port));
     for _ in 0..60 {
@@ -93,7 +92,7 @@ fn long_connection(port: u16, sizes: (u64, u64), jitter: u64) -> Vec<(Verb, Kind
         connection.send(&mut scene, false, &bytes(sizes.1));
         scene.advance(Duration::from_millis(60_000 - 1_000 * jitter + dice.number_below(2_000 * jitter + 1)));
     }
-    scene.decisions()
+    with_pattern(&mut scene)
 }
 
 #[test]
@@ -114,7 +113,7 @@ fn keep_alives_and_push_messages_within_one_long_connection_are_ignored() {
 }
 
 /// Sends datagrams of these sizes, which are answered: all from one port, or each time from another.
-fn datagrams(is_one_port: bool, mut size: impl FnMut() -> u64) -> Vec<(Verb, Kind, String)> {
+fn datagrams(is_one_port: bool, mut size: impl FnMut() -> u64) -> Vec<SignKind> {
     let mut scene = Scene::new();
     for number in 0..40 {
         let client = (HOST, if is_one_port { 50_000 } else { 50_000 + number });
@@ -127,7 +126,7 @@ fn datagrams(is_one_port: bool, mut size: impl FnMut() -> u64) -> Vec<(Verb, Kin
         }
         scene.advance(Duration::from_secs(50));
     }
-    scene.decisions()
+    with_pattern(&mut scene)
 }
 
 #[test]
@@ -305,6 +304,6 @@ fn each_call_of_a_beacon_counts_once() {
         );
         scene.advance(MINUTE);
     }
-    // A peer is reported once an hour, with its latest calls.
+    assert_eq!(scene.decisions(), only(Verb::Throttle, Kind::Beacon, "192.0.2.2"));
     assert!((45..=200).contains(&scene.beacon_calls), "{}", scene.beacon_calls);
 }

@@ -181,16 +181,10 @@ impl Scene {
         kinds
     }
 
-    /// Returns the kinds of the new strong signs, each once.
-    pub(crate) fn strong_signs(&mut self) -> Vec<&'static str> {
+    /// Returns the new signs.
+    pub(crate) fn signs(&mut self) -> Vec<netguard_core::sign::Sign> {
         self.advance(Duration::from_secs(100));
-        let signs = self
-            .judge
-            .take_signs()
-            .into_iter()
-            .flat_map(|report| report.signs)
-            .filter(|sign| sign.points() >= 100);
-        std::collections::BTreeSet::from_iter(signs.map(|sign| sign.kind.name())).into_iter().collect()
+        self.judge.take_signs().into_iter().flat_map(|report| report.signs).collect()
     }
 
     pub(crate) fn now(&self) -> Timestamp {

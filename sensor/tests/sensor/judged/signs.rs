@@ -7,7 +7,7 @@ use crate::judged::{
     packets::*,
     scene::{HOST, Scene},
 };
-use std::{net::Ipv4Addr, time::Duration};
+use std::{collections::BTreeSet, net::Ipv4Addr, time::Duration};
 
 const SILENT: [&str; 0] = [];
 const MINUTE: Duration = Duration::from_secs(60);
@@ -16,10 +16,13 @@ fn peer(number: u16) -> Ipv4Addr {
     Ipv4Addr::from_bits(0xc612_0001 + u32::from(number))
 }
 
-fn signs(traffic: impl FnOnce(&mut Scene)) -> Vec<&'static str> {
+/// Returns the kinds of the signs that rank high, those that alert with an exclamation mark.
+fn signs(traffic: impl FnOnce(&mut Scene)) -> Vec<String> {
     let mut scene = Scene::without_parsers();
     traffic(&mut scene);
-    scene.strong_signs()
+    let high = scene.signs().into_iter().filter(|sign| sign.points() >= 50);
+    let kinds = high.map(|sign| format!("{}{}", sign.kind.name(), if sign.is_certain() { "!" } else { "" }));
+    BTreeSet::from_iter(kinds).into_iter().collect()
 }
 
 fn attempt(scene: &mut Scene, number: u16, to: Ipv4Endpoint) {
@@ -41,8 +44,77 @@ fn a_sweep_is_a_sign_and_dead_targets_resolvers_and_file_sharing_are_not() {
             }
         })
     };
-    assert_eq!(rounds(1, |_| 22), ["scan"]);
-    assert_eq!([rounds(20, |_| 7_001), rounds(1, |_| 53), rounds(1, |number| 10_000 + number)], [SILENT; 3]);
+    assert_eq!(rounds(1, |_| 22), ["many_peers", "scan!"]);
+    assert_eq!([rounds(20, |_| 7_001), rounds(1, |number| 10_000 + number)], [["many_peers"]; 2]);
+    assert_eq!(rounds(1, |_| 53), SILENT);
+}
+
+fn look_up(scene: &mut Scene, number: u16) {
+    let mut message = dns(&format!("s{number}.example"), None);
+    *message.iter_mut().nth_back(2).unwrap() = 1;
+    let (client, resolver) = ((HOST, 50_000 + number), (peer(9_999), 53));
+    scene.send(&udp(client, resolver, &message), MOMENT);
+    (message[2], message[7]) = (0x84, 1);
+    message.extend([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4]);
+    message.extend(peer(number).octets());
+    scene.send(&udp(resolver, client, &message), MOMENT);
+}
+
+#[test]
+fn dead_peers_are_a_scan_only_if_hardly_any_works_and_their_look_ups_would_be_seen() {
+    let alerts = |port, looked_up: u16, working_of_20: u16| {
+        let found = signs(|scene| {
+            (0..looked_up).for_each(|number| look_up(scene, number));
+            for number in 0..600 {
+                if number % 20 < working_of_20 {
+                    run_connection(scene, (HOST, 40_000 + number), (peer(number), port), &exchange("hello"));
+                } else {
+                    attempt(scene, number, (peer(number), port));
+                }
+            }
+        });
+        found.contains(&"scan!".to_owned())
+    };
+    assert!(alerts(443, 1, 1) && alerts(80, 0, 0) && alerts(22, 0, 6));
+    assert!(!alerts(443, 600, 1), "federation");
+    assert!(!alerts(443, 0, 1), "federation with DNS over HTTPS");
+    assert!(!alerts(30_303, 1, 6), "a blockchain node");
+}
+
+#[test]
+fn a_miner_alerts_on_any_port() {
+    for port in [25, 123, 993, 5_222] {
+        let login = exchange(r#"{"id":1,"method":"mining.subscribe"}"#);
+        assert_eq!(
+            signs(|scene| run_connection(scene, (HOST, 40_000), (peer(0), port), &login)),
+            ["mining!"]
+        );
+    }
+}
+
+#[test]
+fn forms_for_many_login_pages_are_listed() {
+    let found = signs(|scene| {
+        for number in 0..600 {
+            let request = format!("POST /wp-login.php HTTP/1.1\r\nHost: s{}.example\r\n\r\n", number % 100);
+            run_connection(scene, (HOST, 40_000 + number), (peer(number % 100), 80), &exchange(&request));
+        }
+    });
+    assert_eq!(found, ["guessing"]);
+}
+
+#[test]
+fn a_client_that_reconnects_without_a_pause_is_only_listed() {
+    let found = signs(|scene| {
+        for number in 0..6_000 {
+            attempt(scene, number, (peer(0), 25_061));
+            scene.send(
+                &tcp((peer(0), 25_061), (HOST, 33_000 + number), RST | ACK, (0, 10), &[]),
+                Duration::ZERO,
+            );
+        }
+    });
+    assert_eq!(found, ["flood"]);
 }
 
 #[test]
@@ -97,7 +169,7 @@ fn answers_from_another_port_are_no_scan() {
             }
         })
     };
-    assert_eq!([send(false), send(true)], [vec!["scan"], vec![]]);
+    assert_eq!([send(false), send(true)], [vec!["many_peers", "scan!"], vec![]]);
 }
 
 #[test]
@@ -113,7 +185,7 @@ fn failed_calls_and_floods_are_signs_unless_the_peer_has_worked() {
             }
         })
     };
-    assert_eq!([fail(false, 50, MINUTE), fail(false, 6_000, Duration::ZERO)], [["failed_calls"], ["flood"]]);
+    assert_eq!([fail(false, 50, MINUTE), fail(false, 6_000, Duration::ZERO)], [["failed_calls"], ["flood!"]]);
     assert_eq!(
         [fail(true, 50, MINUTE), fail(true, 6_000, Duration::ZERO), fail(false, 50, MINUTE * 5)],
         [SILENT; 3]
@@ -140,7 +212,7 @@ fn time_servers_and_the_peers_of_a_vpn_gateway_are_no_signs() {
 }
 
 #[test]
-fn mail_is_a_sign_from_a_host_that_sent_none_and_a_newsletter_is_not() {
+fn mail_ranks_high_unless_the_host_receives_mail() {
     let send = |before: &dyn Fn(&mut Scene), days: u32| {
         signs(|scene| {
             before(scene);
@@ -150,15 +222,10 @@ fn mail_is_a_sign_from_a_host_that_sent_none_and_a_newsletter_is_not() {
             });
         })
     };
-    let look_up = |scene: &mut Scene| {
-        let mut query = dns("a.example", None);
-        *query.iter_mut().nth_back(2).unwrap() = 15;
-        scene.send(&udp((HOST, 50_000), (peer(999), 53), &query), MOMENT);
-    };
     let receive =
         |scene: &mut Scene| run_connection(scene, (peer(999), 50_000), (HOST, 25), &exchange("EHLO b\r\n"));
-    assert_eq!([send(&|_| {}, 0), send(&look_up, 2)], [["mail"]; 2]);
-    assert_eq!([send(&look_up, 0), send(&receive, 2)], [SILENT; 2]);
+    assert_eq!(send(&|_| {}, 0), ["mail"]);
+    assert_eq!(send(&receive, 2), SILENT);
 }
 
 #[test]
@@ -175,7 +242,7 @@ fn guessing_is_a_sign_and_one_wrong_password_is_not() {
             })
         })
     };
-    assert_eq!(log_in(25), ["guessing"]);
+    assert_eq!(log_in(25), ["guessing!"]);
     assert_eq!([log_in(1), log_in(100)], [SILENT; 2]);
 }
 
@@ -191,8 +258,8 @@ fn a_miner_and_a_long_nameless_connection_are_signs_and_other_calls_of_methods_a
             }
         })
     };
-    assert_eq!(call(r#"{"method":"login","params":{"login":"4A","pass":"x"}}"#, 1), ["mining"]);
-    assert_eq!(call("uid=0(root)\n", 300), ["long_connection"]);
+    assert_eq!(call(r#"{"method":"login","params":{"login":"4A","pass":"x"}}"#, 1), ["mining!"]);
+    assert_eq!(call("uid=0(root)\n", 5), ["long_connection"]);
     assert_eq!(
         [call(r#"{"method":"login","params":{"user":"a"}}"#, 1), call("SSH-2.0-OpenSSH_9.2\r\n", 300)],
         [SILENT; 2]

@@ -48,7 +48,7 @@ pub(super) const ROWS: &[KindRow] = &[
         description: "One of our own hosts calls the same peer regularly, in separate connections or within one \
                 that stays open. Either its intervals are evenly spread around a mean, which plain timers \
                 do not do; or it calls by a plain timer, and the peer is a public address that was never \
-                looked up, or a public one that fewer than three hosts call and with which it exchanges \
+                looked up, or a public one with which it exchanges \
                 the same amount of data each time; or the peer speaks first and is then answered. The \
                 thresholds are 15 calls at intervals within 25 % of their median (RITA requires 23), or \
                 five sessions that take orders. Inside the network, a plain timer counts only within one \
@@ -57,7 +57,8 @@ pub(super) const ROWS: &[KindRow] = &[
                 signatures and counters vary. Not counted are keep-alives of open connections, of up to \
                 148 bytes (WireGuard's handshake every two minutes); UDP sessions of varying size, as of \
                 voice calls and games; calls that lead to a conversation with another peer within two \
-                seconds; and services that are ordinarily polled by a timer. Only reported by default.",
+                seconds; and services that are ordinarily polled by a timer. The calls also need 55 points as a \
+                [sign](signs.md), and a peer that is neither common nor expected. Only reported by default.",
     },
     KindRow {
         kind: Kind::DnsTunnel,

@@ -88,7 +88,7 @@ pub(super) const ROWS: &[KindRow] = &[
         kind: Kind::Compromised,
         measure: Measure::FactCount(Fact::Sign),
         technique: "T1584",
-        description: "The [signs](signs.md) of one of our own hosts add up to 100 points within a day. This raises one alert \
+        description: "One of our own hosts shows a certain [sign](signs.md), or one owner several new kinds within a day. This raises one alert \
             for the host in every mode but `off`. It makes no decision, and `threshold` has no effect.",
         ..GUESSED_LOGIN
     },

@@ -104,7 +104,7 @@ fn keep_alives_at_random_intervals_are_not_reported_if_there_are_calls_between_t
         converse(&mut outbound, &flow, 1_000, seconds, || {
             if calls.number().is_multiple_of(10) { 40_000 } else { 28 }
         });
-        assert_eq!(outbound.take_findings(), [], "seed {seed}");
+        assert_eq!(beacons(&mut outbound), 0, "seed {seed}");
     }
 }
 
@@ -122,7 +122,7 @@ fn chat_and_push_within_one_long_connection_are_not_reported() {
                 u32::try_from(if sizes.number().is_multiple_of(2) { 40 } else { 150 + sizes.number() % 900 })
                     .unwrap()
             });
-            assert_eq!(outbound.take_findings(), [], "a message every {mean} s, seed {seed}");
+            assert_eq!(beacons(&mut outbound), 0, "a message every {mean} s, seed {seed}");
         }
     }
 }
@@ -137,7 +137,7 @@ fn a_tunnel_with_keep_alives_is_no_beacon_for_any_traffic() {
             let flow = tuple(PUBLIC, Protocol::UDP, 51_820, 51_820);
             let seconds = || f64::min(25.0, -mean * (1.0 - dice.fraction()).ln());
             converse(&mut outbound, &flow, 5_000, seconds, || 32);
-            assert_eq!(outbound.take_findings(), [], "a packet every {mean} s, seed {seed}");
+            assert_eq!(beacons(&mut outbound), 0, "a packet every {mean} s, seed {seed}");
         }
     }
 }

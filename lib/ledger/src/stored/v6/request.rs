@@ -107,7 +107,7 @@ stored! {
         Expect { host: String, peer: String, reason: Option<String> },
         Access(command: Box<super::AccessCommand>),
     }
-    without { ImportAt }
+    without { ImportAt, Callers }
 }
 
 stored! { pub enum BouncerScope for ledger::BouncerScope { EveryBlock, AllPorts, Closing(ports: Ports) } }

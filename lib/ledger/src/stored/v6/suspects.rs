@@ -10,6 +10,7 @@ stored! {
         Beacon, FailedCalls, LongConnection, Scan, Guessing, Flood, Mail, Mining, DnsTunnel, IcmpTunnel, Exfiltration,
         Anomaly, Intel, GuessedLogin, Model,
     }
+    without { ManyPeers, Honeytoken }
 }
 
 stored! {
@@ -25,10 +26,19 @@ stored! {
         hours: Vec<u32>,
         pauses_ms: Vec<u32>,
     }
+    without { port = 0 }
 }
 
 stored! { pub struct Report for suspects::Report { sensor: String, address: IpAddr, signs: Vec<Sign>, sensors: u64 } }
-stored! { pub(crate) struct Suspect for suspects::Suspect { signs: Vec<Sign>, detected_at: Option<Timestamp> } }
+stored! {
+    pub(crate) struct Suspect for suspects::Suspect { signs: Vec<Sign>, detected_at: Option<Timestamp> }
+    without {
+        watched_since = netguard_core::time::Timestamp::default(),
+        habits = Vec::<suspects::Habit>::new(),
+        callers = Vec::<suspects::Caller>::new(),
+        callers_problem = String::new(),
+    }
+}
 stored! { pub(crate) struct Peer for suspects::Peer { first_at: Timestamp, last_at: Timestamp, hosts: Vec<String> } }
 stored! { pub(crate) struct Expected for suspects::Expected { reason: String, by: String, at: Timestamp } }
 
@@ -39,4 +49,5 @@ stored! {
         expected: Map<(String, String), Expected>,
         sensors: u64,
     }
+    without { since = netguard_core::time::Timestamp::default() }
 }

@@ -1,13 +1,13 @@
 //! The ledger as version 7 stores it.
 
-use super::Policies;
+use super::{Policies, Suspects};
 use crate as ledger;
 use crate::stored::{
     ByPrefix, Map,
     v3::{AllowlistEntry, Breaker, NeverBlockEntry, Offences, Removals, Rollouts, Timestamp},
     v4::{Admins, AlertState, Audit, Claims, Clock, Contents, Relay},
     v5::{AuthorityState, Decoys, Detections, Models, Pauses, Quality, Quotas, Registry},
-    v6::{Access, Bouncer, Decisions, Feeds, Hosts, People, RequestCache, Suspects},
+    v6::{Access, Bouncer, Decisions, Feeds, Hosts, People, RequestCache},
 };
 use std::net::IpAddr;
 

@@ -1,6 +1,6 @@
 //! Requests as version 7 stores them.
 
-use super::Policy;
+use super::{CallerReport, Policy, Report};
 use crate as ledger;
 use crate::stored::{
     v3::{
@@ -15,7 +15,7 @@ use crate::stored::{
         Actor, CaptureCommand, CountedToken, DecoyCommand, Detection, Join, ModelCommand, QualityCommand,
         Role,
     },
-    v6::{AccessCommand, BouncerScope, Decision, FeedCommand, HostCommand, PeopleCommand, Ports, Report},
+    v6::{AccessCommand, BouncerScope, Decision, FeedCommand, HostCommand, PeopleCommand, Ports},
 };
 use std::{collections::BTreeSet, net::IpAddr};
 
@@ -108,5 +108,6 @@ stored! {
         Expect { host: String, peer: String, reason: Option<String> },
         Access(command: Box<AccessCommand>),
         ImportAt { ports: Ports, import: Box<Import> },
+        Callers(report: Box<CallerReport>),
     }
 }

@@ -125,7 +125,7 @@ fn listed_contacts_of_own_hosts_are_found_and_equal_calls_weigh_more_than_pollin
     for record in &records {
         let is_server = record.subject.to_string() == SERVER;
         assert!(is_server || record.subject.to_string() == "192.0.2.51", "{record:?}");
-        let points = if is_server { 50 } else { 30 };
+        let points = if is_server { 30 } else { 15 };
         assert!(record.signs.iter().all(|sign| sign.points() == points), "{record:?}");
     }
     for fact in [Fact::Sign, Fact::ListedContact] {

@@ -2,11 +2,9 @@
 //! adds the user that did. It adds process name and unit only if the process still runs.
 
 use super::JournalEntry;
-use crate::logs::{
-    services::{Service, unit_name},
-    source::user::name_of_user,
-};
+use crate::logs::services::{Service, unit_name};
 use netguard_core::logs::Program;
+use netguard_daemon::host::name_of_user;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Most users, and processes with an unfinished line, that are remembered. A host has a few of each.
