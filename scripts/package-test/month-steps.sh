@@ -58,6 +58,8 @@ resolve_alert() {
     shows 'the critical alert*honeytoken'
     if netguard-admin status --check >/dev/null; then fail "a critical alert is no problem"; fi
     netguard-admin alerts resolve --as real "$(grep -oP 'critical alert \K\d+(?= .honeytoken)' /shared/client.log)"
+    shows 'the alert*compromised'
+    netguard-admin alerts resolve --as real "$(grep -oP 'the alert \K\d+(?= .compromised)' /shared/client.log)"
 }
 decoy() {
     netguard-decoy enroll --server 10.2.0.1:7443 --token "$(cat /shared/token)"
