@@ -184,7 +184,8 @@ host-test:
 	scripts/install-tools.sh
 	scripts/unpack.sh crowdsec
 	scripts/as-root.sh target/release/netguard-lab bench drop --json
-	scripts/as-root.sh target/release/netguard-lab bench host --json
+	scripts/as-root.sh target/release/netguard-lab bench host --json | tee target/host.txt
+	scripts/host_chart.py target/host.txt >target/host.svg
 
 upgrade-test: FROM ?= 0.4.0
 upgrade-test:

@@ -12,7 +12,7 @@ declare -A package_of=(
     [fail2ban-server]=fail2ban [nginx]=nginx-light [caddy]=caddy
     [apache2]=apache2-bin [haproxy]=haproxy [curl]=curl [logrotate]=logrotate [redis-server]=redis-server
     [iodine]=iodine [dns2tcpc]=dns2tcp [slowhttptest]=slowhttptest [arpspoof]=dsniff [sqlmap]=sqlmap [wapiti]=wapiti
-    [git]=git [ssh-copy-id]=openssh-client [rsync]=rsync [rclone]=rclone [wrk]=wrk [dnsperf]=dnsperf [dnsmasq]=dnsmasq-base
+    [git]=git [ssh-copy-id]=openssh-client [rsync]=rsync [rclone]=rclone [wrk]=wrk [strace]=strace [dnsperf]=dnsperf [dnsmasq]=dnsmasq-base
     [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients [kamailio]=kamailio [sipsak]=sipsak
     [openssl]=openssl [location]=location
     [sshpass]=sshpass [telnet]=inetutils-telnet [tnftp]=tnftp [mbpoll]=mbpoll [pdftotext]=poppler-utils [sqlite3]=sqlite3 [unzip]=unzip

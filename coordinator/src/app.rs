@@ -244,7 +244,8 @@ async fn start_pipeline(
     metrics: &mut Metrics,
     drain: &Drain,
 ) -> anyhow::Result<EvidencePipeline> {
-    let history = History::open(config.history, &config.data_dir, consensus.node_id(), metrics).await;
+    let limits = config.history.within(config.budget, &config.data_dir);
+    let history = History::open(limits, &config.data_dir, consensus.node_id(), metrics).await;
     let archive = (config.evidence_archive, config.data_dir.as_path());
     let locations = geoip::open(&config.geoip).await;
     let pipeline = EvidencePipeline::start(
@@ -252,12 +253,12 @@ async fn start_pipeline(
         archive,
         history,
         locations.clone(),
-        config.memory(),
+        (config.planned_memory().unwrap_or_default(), config.budget),
         metrics,
         drain.token(),
     )?;
     let components = pipeline.agents().components().clone();
-    if let Some(limit) = config.known_memory() {
+    if let Some(limit) = config.known_memory().or(config.planned_memory()) {
         drain.spawn_until_drain(limit.watch(components.clone(), consensus.node_id()));
     }
     drain.spawn_until_drain(geoip::follow(locations, config.geoip.clone(), components, consensus.node_id()));

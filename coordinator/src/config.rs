@@ -16,6 +16,7 @@ use netguard_cluster::{
 };
 use netguard_core::net::{Prefix, PrefixError};
 use netguard_daemon::{
+    budget::Budget,
     config::{self, HumanDuration, HumanSize},
     privileges::{Needs, Sandbox},
     telemetry::TelemetryConfig,
@@ -61,6 +62,8 @@ pub struct Config {
     /// container or systemd unit, or else 2GiB. Three coordinators with 1GiB each carry 10,000 hosts.
     #[schemars(with = "Option<HumanSize>")]
     pub memory_limit: Option<MemoryLimit>,
+    /// What all roles together take of this host. It lowers the limits of tables, lists and stores.
+    pub budget: Budget,
     /// Limits for each IPv4 address or IPv6 /64. Raise them if a load balancer or NAT hides the addresses of agents.
     pub per_address: PerAddress,
     /// Evidence stored on disk, for `netguard-admin policy test --since`.
@@ -120,6 +123,7 @@ impl Default for Config {
             store: None,
             raft: RaftConfig::default(),
             memory_limit: None,
+            budget: Budget::default(),
             per_address: PerAddress::default(),
             evidence_archive: ArchiveConfig::default(),
             history: HistoryConfig::default(),
@@ -171,6 +175,12 @@ impl Config {
 
     pub(crate) fn memory(&self) -> MemoryLimit {
         self.known_memory().unwrap_or_default()
+    }
+
+    /// Returns the memory from which the sizes of tables follow. A budget refuses no host of a fleet, so connections do not.
+    pub(crate) fn planned_memory(&self) -> Option<MemoryLimit> {
+        let budget = self.budget.memory.map(|size| MemoryLimit::nearest_to(size.0));
+        self.memory_limit.or_else(|| budget.into_iter().chain(MemoryLimit::of_control_group()).min())
     }
 
     /// Returns what the coordinator needs after its start.

@@ -21,8 +21,10 @@ use std::time::Duration;
 
 /// The condition of a feed that cannot be added, fetched or read.
 pub(crate) const FAILING: &str = "feed.failing";
-/// Interval at which the leader looks for work. People wait for the first fetch of a feed.
-const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// The pause between a change and the leader's work. People wait for the first fetch of a feed.
+const GATHERING: Duration = Duration::from_millis(250);
+/// Interval at which the leader looks for work that has become due by time alone.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Does the leader's work whenever this coordinator leads.
 pub(crate) async fn lead(consensus: Consensus, sets: FeedSets, components: Components, config: FeedsConfig) {

@@ -12,7 +12,7 @@ const UNREADABLE: &str = "geoip.unreadable";
 /// How long a start waits for the files. Protection does not wait for a slow disk.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often the files are checked for changes. A condition that is not reported again ends after 15 s.
-const CHECK_EVERY: Duration = Duration::from_secs(5);
+const CHECK_EVERY: Duration = Duration::from_secs(10);
 
 /// Opens the files, so that the first events have their locations.
 pub(crate) async fn open(setting: &Geoip) -> Locations {

@@ -42,6 +42,7 @@ pub(crate) use segments::Place;
 pub(crate) use simulated::StoredRecords;
 
 use anyhow::Context as _;
+use config::DIRECTORY;
 use journal::{Journal, Limits, Opened};
 use metrics::HistoryMetrics;
 use netguard_cluster::{store::run_blocking, wall_clock::now};
@@ -63,8 +64,6 @@ use tokio::{sync::watch, task::spawn_blocking};
 pub(crate) use volume::Volume;
 use writer::Writer;
 
-/// The name of the history's directory in the data directory.
-const DIRECTORY: &str = "history";
 /// People are notified when events that a reader still needs fill this share of the history's size, or are older
 /// than this share of its time.
 const ALARMING_SHARE: f64 = 0.8;
@@ -99,7 +98,7 @@ impl History {
     pub async fn open(config: HistoryConfig, data_dir: &Path, node: NodeId, metrics: &mut Metrics) -> Self {
         let metrics = HistoryMetrics::register(metrics);
         let place = Some(data_dir.to_owned());
-        if config.max_size.0 == 0 {
+        if config.max_bytes() == 0 {
             return Self { data_dir: place, ..Self::in_memory() };
         }
         let (dir, limits) = (data_dir.join(DIRECTORY), Limits { config, volume: Volume::of });
@@ -127,7 +126,7 @@ impl History {
     ) -> anyhow::Result<Self> {
         let (dir, dropped, keep) = (dir.to_owned(), metrics.dropped.clone(), limits.config.keep.0);
         let volume = dir.parent().and_then(|parent| Volume::of(parent).ok());
-        let max_size = limits.config.max_size.0.min(volume.map_or(u64::MAX, |volume| volume.size / 2));
+        let max_size = limits.config.max_bytes().min(volume.map_or(u64::MAX, |volume| volume.size / 2));
         let opened = spawn_blocking(move || Journal::open(&dir, limits, dropped)).await??;
         let Opened { journal, segments, start, records } = opened;
         let recent = Arc::new(Recent::new(start, records, MAX_UNWRITTEN));

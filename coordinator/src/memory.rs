@@ -2,16 +2,15 @@
 
 use crate::enforcement::agents::Components;
 use netguard_core::shard::NodeId;
-use netguard_daemon::{config::HumanSize, ticks};
+use netguard_daemon::{budget, config::HumanSize, ticks};
 use netguard_proto::convert::Condition;
 use serde::Deserialize;
-use std::{fs, path::Path, str::FromStr, time::Duration};
+use std::{fs, str::FromStr, time::Duration};
 
 /// Below this, the program itself leaves no room for the shares.
 const MIN_BYTES: usize = 64 << 20;
 /// From here on, only the share of the connections grows.
 const FULL_BYTES: usize = 2 << 30;
-/// Control groups of version 1 have a huge number in place of no limit.
 const MAX_BYTES: usize = 1 << 40;
 /// As measured by `netguard-lab fleet`.
 const BYTES_PER_AGENT: usize = 56 << 10;
@@ -20,7 +19,7 @@ const NEARLY_FULL: &str = "memory.nearly-full";
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The bytes that a coordinator may use.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(try_from = "HumanSize")]
 pub struct MemoryLimit(usize);
 
@@ -50,21 +49,11 @@ impl FromStr for MemoryLimit {
 impl MemoryLimit {
     /// Returns the limit of this process's container or systemd unit, if it has one.
     pub(crate) fn of_control_group() -> Option<Self> {
-        Self::lowest_of(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").ok()?)
+        budget::limit_of_control_group().map(Self::nearest_to)
     }
 
-    fn lowest_of(root: &Path, memberships: &str) -> Option<Self> {
-        let mut limits: Vec<usize> = Vec::new();
-        for (controller, group) in
-            memberships.lines().filter_map(|line| line.split_once(':')?.1.split_once(":/"))
-        {
-            let file = if controller.is_empty() { "memory.max" } else { "memory.limit_in_bytes" };
-            for parent in Path::new(group).ancestors() {
-                let text = fs::read_to_string(root.join(controller).join(parent).join(file));
-                limits.extend(text.ok().and_then(|text| text.trim().parse::<usize>().ok()));
-            }
-        }
-        limits.into_iter().min().filter(|bytes| *bytes <= MAX_BYTES).map(|bytes| Self(bytes.max(MIN_BYTES)))
+    pub(crate) fn nearest_to(bytes: u64) -> Self {
+        Self(usize::try_from(bytes).unwrap_or(MAX_BYTES).clamp(MIN_BYTES, MAX_BYTES))
     }
 
     /// Returns the most connections of agents and admins.
@@ -107,6 +96,16 @@ impl MemoryLimit {
     }
 }
 
+/// Explains why a list does not fit into a budget.
+pub(crate) fn lack_of_room(budget: budget::Budget) -> String {
+    format!(
+        "the {} MiB of memory that NetGuard takes on this host hold {} decisions: use a shorter list, or raise `budget.memory` in \
+         netguard.yaml and restart netguard",
+        budget.memory.map_or(0, |size| size.0 >> 20),
+        budget.listed_decisions()
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -118,25 +117,6 @@ mod tests {
         assert!(2 * CHART.connections() >= 22_000);
         let tables = CHART.judge_bytes() + CHART.waiting_evidence_bytes() + CHART.flow_bytes();
         assert!(CHART.connections() * BYTES_PER_AGENT + tables <= CHART.0 / 8 * 7);
-    }
-
-    #[test]
-    fn the_lowest_limit_of_the_control_groups_counts() {
-        let root = tempfile::tempdir().unwrap();
-        for (file, text) in [
-            ("slice/memory.max", "1073741824\n"),
-            ("slice/unit/memory.max", "max\n"),
-            ("memory/memory.limit_in_bytes", "9223372036854771712\n"),
-            ("memory/pod/memory.limit_in_bytes", "1073741824\n"),
-        ] {
-            let file = root.path().join(file);
-            fs::create_dir_all(file.parent().unwrap()).unwrap();
-            fs::write(file, text).unwrap();
-        }
-        let limit = |memberships| MemoryLimit::lowest_of(root.path(), memberships);
-        assert_eq!(limit("0::/slice/unit\n"), Some(CHART));
-        assert_eq!(limit("5:cpu:/\n4:memory:/pod\n"), Some(CHART));
-        assert_eq!(limit("4:memory:/\n0::/other\n"), None);
     }
 
     #[test]

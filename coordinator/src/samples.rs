@@ -48,7 +48,7 @@ pub(crate) struct Samples {
 impl Samples {
     pub(crate) fn start(
         consensus: Consensus,
-        data_dir: &Path,
+        (data_dir, max_bytes): (&Path, u64),
         components: Components,
         metrics: PipelineMetrics,
         stop: &CancellationToken,
@@ -64,7 +64,9 @@ impl Samples {
             metrics,
         };
         tokio::spawn(stop.clone().run_until_cancelled_owned(samples.clone().follow_key()));
-        tokio::spawn(stop.clone().run_until_cancelled_owned(samples.clone().write(received, components)));
+        tokio::spawn(
+            stop.clone().run_until_cancelled_owned(samples.clone().write(received, max_bytes, components)),
+        );
         samples
     }
 

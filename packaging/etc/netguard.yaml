@@ -37,6 +37,11 @@
 #alerts:
 #  - { to: email, server: "smtps://mail.example", from: netguard@example.org, recipients: [ops@example.org] }
 
+# What NetGuard takes of this host. The defaults are a quarter of the memory and a tenth of the volume.
+#budget:
+#  memory: 512MiB
+#  disk: 2GiB
+
 # The events to keep on disk, for `netguard watch --since` and for log servers that were away.
 #history:
 #  keep: 30d

@@ -62,8 +62,16 @@ pub const MAX_LIST_BYTES: usize = 64 << 20;
 
 /// The format of pushes that a responder can read (`SubscribeRequest.reads`). 0, as in version 0.1.0, stands
 /// for whole never-block lists and one message for each revision. 1 adds single changes of the list, and
-/// revisions in several messages. 2 adds packed changes, and several revisions in one delta.
-pub const PUSH_FORMAT: u32 = 2;
+/// revisions in several messages. 2 adds packed changes, and several revisions in one delta. 3 adds digests at
+/// [`SLOW_INTERVAL`].
+pub const PUSH_FORMAT: u32 = 3;
+
+/// Interval of digests, counters and flow summaries while a coordinator has [`MANY_HOSTS`].
+pub const SLOW_INTERVAL: std::time::Duration = std::time::Duration::from_secs(60);
+pub const MANY_HOSTS: u32 = 400;
+/// The `report_after_ms` and `gather_ms` by which agents recognise that number.
+pub const SLOW_FROM_REPORT_AFTER_MS: u32 = 90;
+pub const SLOW_FROM_GATHER_MS: u32 = 300;
 
 /// The most revisions of delayed reports in one report (`EnforcementReport.earlier`).
 pub const MAX_EARLIER_STEPS: usize = 32;

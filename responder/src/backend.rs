@@ -135,7 +135,7 @@ pub trait Backend: Send {
     }
 
     /// Whether another program changed the firewall since the last [`Self::survey`] or [`Self::apply`].
-    /// Called several times a second, so it has to be cheap.
+    /// Called every second, so it has to be cheap.
     fn changed_by_others(&mut self) -> impl Future<Output = bool> + Send;
 
     /// Returns as soon as the firewall notifies us of a change by another program. Never returns on firewalls
@@ -209,6 +209,8 @@ pub struct Survey {
     pub actual: Actual,
     /// What was missing or altered and has been repaired, one sentence each. Empty if all was in place.
     pub repaired: Vec<String>,
+    /// Whether surveys are costly, and [`Backend::changed_by_others`] notices the loss of a set without them.
+    pub is_watched: bool,
 }
 
 /// Packets counted since our rules were created.

@@ -14,11 +14,16 @@ use netguard_core::{
     time::Timestamp,
 };
 use netguard_daemon::ticks;
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
 use tokio::sync::mpsc;
 
 /// Minimum pause between two samples.
 const SAMPLE_EVERY: Duration = Duration::from_secs(2);
+/// The pause if no connection has lasted from one sample to the next, so that none can be that of a known peer.
+const SAMPLE_IDLE_EVERY: Duration = Duration::from_secs(10);
 /// A sample may take at most one part in this many of the time.
 const MAX_SHARE: u32 = 50;
 
@@ -41,6 +46,7 @@ pub(crate) fn start_sampling(
                 return;
             }
         };
+        let mut earlier: BTreeSet<u64> = BTreeSet::new();
         loop {
             let sampled = tokio::task::spawn_blocking(move || {
                 let began = Instant::now();
@@ -49,13 +55,16 @@ pub(crate) fn start_sampling(
             });
             let Ok((returned, found, took)) = sampled.await else { return };
             diag = returned;
+            let open: BTreeSet<u64> = found.iter().flatten().map(|connection| connection.cookie).collect();
+            let pause = if open.is_disjoint(&earlier) { SAMPLE_IDLE_EVERY } else { SAMPLE_EVERY };
+            earlier = open;
             let sample = found.map(|found| (now(), found)).map_err(|error| {
                 format!("the kernel refuses to list connections ({error}): is the module tcp_diag loaded?")
             });
             if samples.send(sample).await.is_err() {
                 return;
             }
-            ticks::pause(SAMPLE_EVERY.max(took * MAX_SHARE)).await;
+            ticks::pause(pause.max(took * MAX_SHARE)).await;
         }
     };
     (looking, taken)

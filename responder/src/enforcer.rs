@@ -71,6 +71,8 @@ pub struct Enforcer<B> {
     max_apply_time: Duration,
     /// Whether the next plan covers all elements.
     plans_all: bool,
+    /// See [`crate::backend::Survey::is_watched`].
+    is_watched: bool,
     /// Number of dropped packets that were sent by `netguard services --test`.
     test_packets: u64,
     not_effective: BTreeMap<Element, NotEffective>,
@@ -96,6 +98,7 @@ impl<B: Backend> Enforcer<B> {
             changed: BTreeSet::new(),
             max_apply_time: Duration::ZERO,
             plans_all: true,
+            is_watched: false,
             test_packets: 0,
             not_effective: BTreeMap::new(),
             effective: None,
@@ -121,12 +124,26 @@ impl<B: Backend> Enforcer<B> {
     pub async fn survey(&mut self, now: Timestamp) -> Result<Vec<String>, BackendError> {
         let survey = self.backend.survey(now).await?;
         self.actual = survey.actual;
+        self.is_watched = survey.is_watched;
+        self.publish_counters();
+        Ok(survey.repaired)
+    }
+
+    /// Whether a regular verification would have nothing to try again, and can be left out.
+    pub(crate) fn needs_no_survey(&self) -> bool {
+        self.is_watched
+            && self.not_effective.is_empty()
+            && !self.is_pending()
+            && self.backend.coverage().failure.is_none()
+    }
+
+    /// Shows the counters that the backend has just read in the metrics.
+    pub(crate) fn publish_counters(&mut self) {
         let mut counters = self.backend.counters();
         // The kernel's counter begins again with a new table.
         self.test_packets = self.test_packets.min(counters.blocked);
         counters.blocked -= self.test_packets;
         self.metrics.packets(counters);
-        Ok(survey.repaired)
     }
 
     /// Marks elements as changed, for the next [`Self::enforce`].

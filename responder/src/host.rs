@@ -94,7 +94,7 @@ impl Host {
             management: Management::default(),
             decoys: DecoySockets::default(),
             resolved: BTreeMap::new(),
-            files: Files::with_root("/"),
+            files: Files::with_root("/").keeping_texts(),
             kubernetes_host: env::var("KUBERNETES_SERVICE_HOST").ok(),
             names: NameCache::refreshed_every(RESOLVE_EVERY),
             sessions: Sessions::default(),
@@ -169,6 +169,7 @@ impl Host {
         let (files, kubernetes_host) = (self.files.clone(), self.kubernetes_host.clone());
         let decoys = self.decoys.clone();
         let reading = tokio::task::spawn_blocking(move || {
+            files.forget_changed();
             (read_local_state(&files, &decoys), servers(&files, kubernetes_host.as_deref()))
         });
         let (state, servers) = reading.await.unwrap_or_default();

@@ -33,6 +33,7 @@ use commit_confirm::{Disconnected, Unconfirmed};
 use netguard_core::{plan::Element, time::Timestamp};
 use netguard_daemon::{drain::Drain, metrics::DropCounters, readiness::Blocker, ticks::Ticks};
 use netguard_proto::{
+    SLOW_FROM_REPORT_AFTER_MS,
     convert::{Condition, ConvertError, Delta, Digest, LeftOut, SnapshotPart},
     v1::{self, push},
 };
@@ -49,11 +50,11 @@ use verify_schedule::VerifySchedule;
 
 /// Interval of checks for changes by other programs, if the firewall does not send notifications. One check costs
 /// one netlink message.
-const CHECK_CHANGES_EVERY: Duration = Duration::from_millis(250);
+const CHECK_CHANGES_EVERY: Duration = Duration::from_secs(1);
 /// A slow check is followed by a pause of this many times its duration.
 const CHECK_PAUSE_FACTOR: u32 = 4;
-/// How often a canary reports its state.
-const CANARY_REPORT_EVERY: Duration = Duration::from_secs(1);
+/// Interval at which conditions are checked without a sign of a change.
+const CONDITIONS_EVERY: Duration = Duration::from_secs(10);
 
 /// The responder's state, for the operator.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -88,6 +89,8 @@ pub(crate) struct Service<B> {
     pending_report: PendingReport,
     stopped_totals: StoppedTotals,
     count_at: Instant,
+    /// Whether counters wait for the answer to the next digest, as in a large fleet.
+    counts_wait: bool,
     commit_confirm: CommitConfirm,
     unconfirmed: Option<Unconfirmed>,
     /// The new elements of large changes that the firewall refused.
@@ -159,6 +162,7 @@ impl<B: Backend> Service<B> {
             pending_report: PendingReport::default(),
             stopped_totals: StoppedTotals::default(),
             count_at: Instant::now() + COUNT_EVERY,
+            counts_wait: false,
             commit_confirm: CommitConfirm::default(),
             unconfirmed: None,
             refused_elements: BTreeSet::new(),
@@ -208,7 +212,7 @@ impl<B: Backend> Service<B> {
 
     async fn run_loop(&mut self, drain: Drain) {
         let mut change_checks = Ticks::every(CHECK_CHANGES_EVERY);
-        let mut canary_reports = Ticks::every(CANARY_REPORT_EVERY);
+        let mut condition_checks = Ticks::every(CONDITIONS_EVERY);
         self.host.mark_changed();
         let mut received = Vec::new();
         loop {
@@ -240,12 +244,10 @@ impl<B: Backend> Service<B> {
                 () = change_checks.tick() => {
                     let began = Instant::now();
                     self.check_for_changes().await;
+                    self.report_as_canary();
                     change_checks.reset_after(CHECK_CHANGES_EVERY.max(began.elapsed() * CHECK_PAUSE_FACTOR));
                 }
-                () = canary_reports.tick() => {
-                    self.update_conditions();
-                    self.report_as_canary();
-                }
+                () = condition_checks.tick() => self.update_conditions(),
                 Some(call) = self.local.next_call() => self.take_call(call).await,
                 Some(sample) = self.samples.recv() => self.enforcer.learn_peers(sample),
                 count = self.from_cluster.recv_many(&mut received, PUSH_QUEUE) => {
@@ -310,6 +312,7 @@ impl<B: Backend> Service<B> {
             Resubscribe::Malformed
         };
         self.notes.add(push.reasons);
+        self.counts_wait = push.report_after_ms >= SLOW_FROM_REPORT_AFTER_MS;
         if let Some(settings) = push.access {
             self.receive_access(settings);
         }
@@ -342,6 +345,9 @@ impl<B: Backend> Service<B> {
                     self.dropped.count("subscription", "unknown_digest");
                     return Ok(());
                 };
+                if self.counts_wait {
+                    self.take_counts();
+                }
                 self.compare(&digest)?
             }
             None => {
@@ -461,6 +467,10 @@ impl<B: Backend> Service<B> {
     /// Compares the whole firewall with the wanted state, and repairs it.
     async fn verify(&mut self) {
         let began = Instant::now();
+        if self.enforcer.needs_no_survey() && self.verify_schedule.skip(began) {
+            self.read_counters().await;
+            return self.enforcer.publish_counters();
+        }
         let noticed_at = self.noticed_at.take();
         let changed = noticed_at.is_some();
         let noticed_at = noticed_at.unwrap_or_else(now);
@@ -485,11 +495,7 @@ impl<B: Backend> Service<B> {
             let forgotten = self.pending_report.add_drifts(drift, noticed_at, repaired_at);
             self.dropped.count_many("report", "drift_untold", forgotten);
         }
-        if held {
-            self.follow_coverage();
-        } else {
-            self.update_conditions();
-        }
+        self.update_conditions();
         if !self.pending_report.is_empty() || had_pending || self.enforcer.not_effective().count() != failures
         {
             self.report();

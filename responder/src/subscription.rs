@@ -10,7 +10,7 @@ use crate::enforcer::Position;
 use netguard_client::endpoints::Endpoints;
 use netguard_daemon::{BoxFuture, backoff::Backoff, clock, identity::Identity};
 use netguard_proto::{
-    MAX_MESSAGE_BYTES, PUSH_FORMAT,
+    MAX_MESSAGE_BYTES, PUSH_FORMAT, SLOW_FROM_REPORT_AFTER_MS, SLOW_INTERVAL,
     v1::{self, responder_service_client::ResponderServiceClient},
 };
 use paced_reports::{Pace, PacedReports};
@@ -144,12 +144,16 @@ impl Subscription {
         let mut reporting = std::pin::pin!(client.report(PacedReports::new(outgoing, pace.clone())));
         tracing::info!(coordinator = %address, "subscribed");
         self.to_enforcer.send(FromCluster::Connected { number, reports }).await?;
+        let mut patience = SILENCE_TIMEOUT;
         loop {
             tokio::select! {
-                message = tokio::time::timeout(SILENCE_TIMEOUT, pushes.message()) => match message {
+                message = tokio::time::timeout(patience, pushes.message()) => match message {
                     Ok(Ok(Some(push))) if push.waiting => {}
                     Ok(Ok(Some(push))) => {
                         pace.report_after_ms.store(push.report_after_ms, Ordering::Relaxed);
+                        if push.report_after_ms >= SLOW_FROM_REPORT_AFTER_MS {
+                            patience = SLOW_INTERVAL + SILENCE_TIMEOUT;
+                        }
                         self.endpoints.known().remember(&push.coordinators);
                         if let (Some(callers), Some(v1::push::Of::Digest(_))) = (&self.callers, &push.of) {
                             callers.watch(&push.watches, &callers_client);
@@ -159,7 +163,7 @@ impl Subscription {
                     }
                     Ok(Ok(None)) => return Ok(format!("{address} ended the subscription")),
                     Ok(Err(status)) => return Ok(format!("{address}: {}", status.message())),
-                    Err(_) => return Ok(format!("{address} sent nothing for {} s", SILENCE_TIMEOUT.as_secs())),
+                    Err(_) => return Ok(format!("{address} sent nothing for {} s", patience.as_secs())),
                 },
                 ended = &mut reporting => {
                     let why = ended.err().map(|status| status.message().to_owned()).unwrap_or_default();

@@ -17,11 +17,11 @@ pub use crate::frame::{Checksum, Frame, FrameSource, NextFrame};
 pub(crate) use file::open_input;
 pub use file::{CaptureFile, CaptureInput, FileError, FrameClock};
 pub use filter::{Filter, FilterError, FilteredError, FilteredSource, Matcher};
-pub(crate) use live::SynSocket;
 pub use live::{
     FanoutGroup, Interface, LiveError, LiveOptions, LiveSource, PacketSockets, RingOptions, RingSource,
     SourceKind,
 };
+pub(crate) use live::{MAX_HANDOVER_DELAY, SynSocket};
 pub use metrics::CaptureMetrics;
 pub use options::{Alternative, CaptureOptions, RING_TOTAL, RecordingOptions};
 pub use pause::Pause;

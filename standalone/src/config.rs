@@ -101,7 +101,9 @@ pub struct StandaloneConfig {
     pub advertise: Advertise,
     /// Records of the traffic for other tools.
     pub records: Vec<RecordsConfig>,
-    /// Memory for everything that grows with traffic.
+    /// What NetGuard takes of this host. The limits of tables, lists and stores follow from it.
+    pub budget: netguard_daemon::budget::Budget,
+    /// The sensor's memory for everything that grows with traffic, instead of its share of `budget`.
     pub memory_limit: Option<HumanSize>,
     /// Disk space for evidence that waits for a coordinator.
     pub spool_size: Option<HumanSize>,

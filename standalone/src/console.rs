@@ -3,13 +3,12 @@
 use anyhow::Context as _;
 use netguard_console::{config::ConsoleConfig, self_test::check_assistant};
 use netguard_coordinator::enforcement::agents::{ComponentCondition, Components};
-use netguard_daemon::{drain::Drain, say};
+use netguard_daemon::{drain::Drain, say, ticks};
 use netguard_proto::convert::Condition;
 use std::{
     net::{Ipv4Addr, SocketAddr, TcpListener},
     time::Duration,
 };
-use tokio::time::sleep;
 
 /// Interval of the attempts to start the console, and of the reports to the coordinator.
 pub(crate) const RETRY_EVERY: Duration = Duration::from_secs(2);
@@ -27,7 +26,7 @@ pub(crate) async fn start(config: ConsoleConfig, components: Components, drain: 
 
 async fn supervise(config: ConsoleConfig, mut failure: Option<String>, components: Components, drain: Drain) {
     loop {
-        sleep(RETRY_EVERY).await;
+        ticks::pause(RETRY_EVERY).await;
         if failure.is_some() {
             let started = attempt(&config, &drain).await;
             if let Ok(url) = &started {

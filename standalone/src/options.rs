@@ -98,6 +98,7 @@ impl Options {
 
     fn check(&self) -> anyhow::Result<()> {
         self.coordinator.raft.timing()?;
+        self.coordinator.budget.check()?;
         self.sensor.check()?;
         self.responder.check()?;
         self.decoy.decoys.check()?;

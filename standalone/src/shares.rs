@@ -2,16 +2,18 @@
 
 use crate::{
     config::{Listeners, StandaloneConfig},
-    sources::{get, insert},
+    sources::{DATA_DIR, get, insert},
 };
+use netguard_coordinator::evidence::archive::ArchiveConfig;
 use netguard_core::identity::Role;
 use netguard_daemon::config::layers::Written;
 use netguard_sensor::{
     capture::InterfaceSelection,
+    config::SensorConfig,
     logs::{LogsConfig, is_port_of_container},
 };
 use serde_json::json;
-use std::net::SocketAddr;
+use std::{net::SocketAddr, path::Path};
 
 /// Returns the settings that a role takes as they are written.
 const fn names(role: Role) -> &'static str {
@@ -39,6 +41,7 @@ pub(crate) fn of(role: Role, host: &Written, settings: &StandaloneConfig, own: &
         insert(&mut share, name, get(host, name));
     }
     insert(&mut share, "metrics", get(host, &format!("listen.{role}_metrics")));
+    add_budget(&mut share, role, settings, own);
     let decoys = &settings.decoys;
     match role {
         Role::Coordinator => add_listeners(&mut share, settings.listen, own),
@@ -62,6 +65,33 @@ pub(crate) fn of(role: Role, host: &Written, settings: &StandaloneConfig, own: &
         _ => {}
     }
     share
+}
+
+/// Adds the limits that the budget lowers, unless they are written anywhere.
+fn add_budget(share: &mut Written, role: Role, settings: &StandaloneConfig, own: &Written) {
+    let budget = settings.budget.or_of_machine(settings.data_dir.as_deref().unwrap_or(Path::new(DATA_DIR)));
+    let lowered = |bytes: u64, usual: u64| (bytes < usual).then_some(bytes);
+    let sensor = SensorConfig::default();
+    let sizes = match role {
+        Role::Coordinator => vec![
+            ("budget.memory", budget.memory.map(|size| size.0)),
+            ("budget.disk", budget.disk.map(|size| size.0)),
+            (
+                "evidence_archive.max_size",
+                lowered(budget.evidence_bytes(), ArchiveConfig::default().max_size.0),
+            ),
+        ],
+        Role::Sensor => vec![
+            ("memory_limit", lowered(budget.sensor_bytes(), sensor.memory().bytes() as u64)),
+            ("spool_size", lowered(budget.spool_bytes(), sensor.spool_size.0)),
+        ],
+        _ => Vec::new(),
+    };
+    for (name, bytes) in sizes {
+        if get(share, name).is_null() && get(own, name).is_null() {
+            insert(share, name, json!(bytes.map(|bytes| format!("{}MiB", bytes >> 20))));
+        }
+    }
 }
 
 fn add_listeners(share: &mut Written, listen: Listeners, own: &Written) {
@@ -111,7 +141,17 @@ mod tests {
         others.sort();
         assert_eq!(
             others,
-            ["console", "data_dir", "decoys", "enforce", "host_name", "listen", "sandbox", "telemetry"]
+            [
+                "budget",
+                "console",
+                "data_dir",
+                "decoys",
+                "enforce",
+                "host_name",
+                "listen",
+                "sandbox",
+                "telemetry"
+            ]
         );
     }
 }

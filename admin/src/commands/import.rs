@@ -207,7 +207,7 @@ async fn import_all(
     imported.refused += list.more_rejected as u64;
     for batch in Progress::start(if dry_run { "checking" } else { "importing" }).batches(&list.entries, BATCH)
     {
-        send(batch, options, &mut imported, cluster).await?;
+        send(batch, list.entries.len(), options, &mut imported, cluster).await?;
     }
     imported.refusals.sort_by_key(|refused| refused.line);
     Ok(imported)
@@ -215,6 +215,7 @@ async fn import_all(
 
 async fn send(
     batch: &[Entry],
+    list_entries: usize,
     options: &ImportOptions,
     imported: &mut ImportResult,
     cluster: &mut Cluster,
@@ -237,6 +238,7 @@ async fn send(
         ports: options.ports.map(|ports| ports.to_string()).unwrap_or_default(),
         verb: if options.throttle { Verb::Throttle } else { Verb::Block }.into(),
         dry_run: imported.dry_run,
+        list_entries: list_entries as u64,
         request_id: new_request_id()?,
     };
     let answer = cluster.call(Retry::Safe, async |mut client| client.import(request.clone()).await).await?;

@@ -151,6 +151,7 @@ impl View for Status {
             ("locations", locations::database(&self.locations, now)),
             ("decisions", format!("{} enforced, {} simulated", self.decisions, self.simulated)),
             ("rollouts", rollouts),
+            ("budget", describe_budget(self)),
         ]);
         let cluster = crate::escape::one_line(&self.cluster);
         format!(
@@ -158,6 +159,13 @@ impl View for Status {
             crate::escape::one_line(&self.version)
         )
     }
+}
+
+fn describe_budget(status: &Status) -> String {
+    let sizes = [(status.memory_budget, "memory"), (status.disk_budget, "disk space")].into_iter();
+    let known: Vec<String> =
+        sizes.filter_map(|(bytes, of)| Some(format!("{} MiB of {of}", bytes? >> 20))).collect();
+    known.join(", ")
 }
 
 pub(super) async fn fetch(cluster: &mut Cluster) -> Result<Status, Failure> {

@@ -4,6 +4,7 @@
 use super::current::CurrentState;
 use netguard_cluster::{raft::Consensus, wall_clock};
 use netguard_core::alert::{AlertChange, lifted};
+use netguard_daemon::ticks;
 use std::{
     future::pending,
     sync::{
@@ -12,11 +13,7 @@ use std::{
     },
     time::Duration,
 };
-use tokio::{
-    sync::mpsc,
-    task::spawn_blocking,
-    time::{Instant, sleep_until},
-};
+use tokio::{sync::mpsc, task::spawn_blocking, time::sleep_until};
 use tokio_util::task::AbortOnDropHandle;
 
 /// Interval at which alerts are compared with the current state.
@@ -66,7 +63,7 @@ async fn compare(
 ) {
     loop {
         let is_alone = consensus.cluster().borrow().addresses.len() <= 1;
-        let next_at = Instant::now() + if is_alone { INTERVAL_ALONE } else { INTERVAL };
+        let next_at = ticks::after(if is_alone { INTERVAL_ALONE } else { INTERVAL });
         let mut changes = current.changes().await;
         if has_lifted.swap(false, Relaxed) {
             let (ledger, now) = (consensus.ledger(), wall_clock::now());

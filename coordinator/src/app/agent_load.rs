@@ -6,10 +6,11 @@ use netguard_cluster::raft::Consensus;
 use netguard_daemon::{
     metrics::DropCounters,
     server::{ADDRESS_AT_LIMIT, AT_LIMIT},
+    ticks,
 };
 use netguard_proto::convert::Condition;
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 /// Seconds for which an isolated coordinator keeps many agents, since their return would take longer than an election.
 const ISOLATION_GRACE_SECONDS: u32 = 3;
@@ -33,7 +34,7 @@ impl AgentLoad {
         let (mut balance, mut isolated_seconds) = (Balance::default(), 0_u32);
         let (mut refused, mut full_until) = ([0, 0], [Instant::now(); 2]);
         loop {
-            sleep(Duration::from_secs(1)).await;
+            ticks::pause(Duration::from_secs(1)).await;
             for (index, reason) in [AT_LIMIT, ADDRESS_AT_LIMIT].into_iter().enumerate() {
                 let count = self.dropped.get(AGENTS_STAGE, reason);
                 if count > refused[index] {

@@ -53,6 +53,27 @@ pub(crate) async fn drive_rollouts(consensus: Consensus, agents: Agents) {
     }
 }
 
+/// Lifts the decisions of reverted rollouts step by step, while this coordinator is the leader.
+pub(crate) async fn finish_reverts(consensus: Consensus) {
+    let mut changes = consensus.changes();
+    loop {
+        let is_leader = consensus.cluster().borrow().leader == Some(consensus.node_id());
+        let next = consensus
+            .ledger()
+            .unfinished_revert()
+            .map(|it| Command::RolloutRevert { id: it.id, why: it.why.clone() });
+        let Some(step) = next.filter(|_| is_leader) else {
+            changes.next().await;
+            continue;
+        };
+        let actor = Actor::Leader(consensus.node_id());
+        let applied = consensus.propose(RequestId(rand::random()), actor, TraceParent::default(), step).await;
+        if !applied.is_ok_and(|applied| applied.outcome.is_ok()) {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
+    }
+}
+
 async fn check_rollouts(consensus: &Consensus, agents: &Agents) {
     let ledger = consensus.ledger();
     let canaries = ledger.pending_rollouts().map(|rollout| rollout.canaries.clone()).collect();

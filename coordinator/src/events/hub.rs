@@ -65,6 +65,7 @@ impl EventHub {
         let earlier = local.get(&node).map_or(0, |last| last.epoch);
         let epoch = consensus.start_count().max(earlier.saturating_add(1));
         let recorded = watch::Sender::new(log.last_whole_entry());
+        consensus.pace_steps_by(recorded.subscribe());
         let shared = HubState {
             consensus,
             node,

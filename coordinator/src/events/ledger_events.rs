@@ -5,6 +5,7 @@
 
 mod content;
 mod decisions;
+mod endings;
 mod feeds;
 mod lists;
 mod models;
@@ -42,7 +43,7 @@ pub fn events_of(entry: &AppliedEvent) -> Vec<EventRecord> {
         Ok(Outcome::Models(changes)) => changes.iter().map(models::changed).collect(),
         Ok(outcome) => {
             let mut events = events_of_command(entry, outcome);
-            events.extend(decisions::evicted(&request.command, changes));
+            events.extend(endings::events(&request.command, outcome, changes));
             own_blocks::complete(&mut events, entry);
             events
         }
@@ -60,7 +61,7 @@ fn actor_name(actor: &Actor) -> String {
     }
 }
 
-/// Returns the events of a command that the ledger accepted.
+/// Returns the events of a command that the ledger accepted, except those of the decisions that it ended.
 fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
     let (command, changes): (_, &[Change]) = (&entry.request.command, &entry.changes);
     let event = match command {
@@ -69,20 +70,18 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         Command::AdminBlock { .. } | Command::AdminBlockAt { .. } => {
             return decisions::blocked(outcome, changes);
         }
-        Command::UnblockPrefix { reason, .. }
-        | Command::UnblockDecision { reason, .. }
-        | Command::UnblockDecisions { reason, .. } => return decisions::lifted(outcome, reason),
-        Command::Release { reason, .. } => return decisions::released(outcome, reason),
-        Command::Expire => return decisions::expired(outcome, changes),
+        Command::UnblockPrefix { .. }
+        | Command::UnblockDecision { .. }
+        | Command::UnblockDecisions { .. }
+        | Command::Expire => return Vec::new(),
+        Command::Release { .. } => return Vec::from_iter(decisions::released(outcome)),
         Command::Import(import) | Command::ImportAt { import, .. } => {
             return decisions::imported(Origin::Import, &import.reason, outcome, changes);
         }
-        Command::AllowlistAdd { prefix, reason, expires_at } => {
-            return lists::added(*prefix, reason, *expires_at, outcome);
-        }
-        Command::Allow(allow) => return lists::allowed(allow, outcome, changes),
-        Command::NeverBlockSet { owner, entries } => return lists::never_block(owner, entries, outcome),
-        Command::Access(command) => return lists::name_changed(command, outcome, changes),
+        Command::AllowlistAdd { prefix, reason, expires_at } => lists::added(*prefix, reason, *expires_at),
+        Command::Allow(allow) => return lists::allowed(allow, outcome),
+        Command::NeverBlockSet { owner, entries } => lists::never_block(owner, entries),
+        Command::Access(command) => return lists::name_changed(command, changes),
         Command::AllowlistRemove { prefix } => lists::removed(*prefix),
         Command::TokenCreate { id, role, name, .. } => {
             registry::token_created(*id, role.name(), name.as_ref())

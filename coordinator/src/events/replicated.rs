@@ -5,7 +5,7 @@
 
 use super::{copy::copy_missing, hub::EventHub, ledger_events::events_of, located::located};
 use crate::history::{EmittedEvent, LogPosition, Record};
-use netguard_cluster::{raft::AppliedEvent, wall_clock::now};
+use netguard_cluster::wall_clock::now;
 use netguard_core::event::EventId;
 
 /// The number of events after which other tasks run. With thousands of them, one entry a turn would not keep up.
@@ -20,11 +20,15 @@ pub(super) async fn record_log(hub: EventHub) {
         if let Some(entries) = hub.shared.consensus.log_events_after(recorded) {
             let mut events = 0;
             for entry in entries {
-                events += hub.record_entry(&entry);
-                // An import has a thousand events, each with a location to look up. Raft must not wait for many of them.
-                if events >= EVENTS_IN_A_ROW {
-                    events = 0;
-                    tokio::task::yield_now().await;
+                for (number, record) in (1..).zip(events_of(&entry)) {
+                    let id = EventId::Replicated { log_index: entry.log_index, number };
+                    hub.record_copy(EmittedEvent::new(Some(id), located(record, hub.locations())));
+                    events += 1;
+                    // An import has a thousand events, each with a location to look up. Raft must not wait for many of them.
+                    if events % EVENTS_IN_A_ROW == 0 {
+                        hub.shared.history.wait_for_room().await;
+                        tokio::task::yield_now().await;
+                    }
                 }
             }
             hub.shared.recorded.send_replace(log_index.max(recorded));
@@ -63,17 +67,6 @@ pub(super) async fn release_snapshots(hub: EventHub) {
 }
 
 impl EventHub {
-    /// Records the events of a log entry, and returns their number.
-    fn record_entry(&self, entry: &AppliedEvent) -> usize {
-        let events = events_of(entry);
-        let count = events.len();
-        for (number, record) in (1..).zip(events) {
-            let id = EventId::Replicated { log_index: entry.log_index, number };
-            self.record_copy(EmittedEvent::new(Some(id), located(record, self.locations())));
-        }
-        count
-    }
-
     /// Records that the history has the events up to a log entry, although the last entries may have had none.
     fn record_position(&self, log_index: u64) {
         self.shared.history.add(|end| {

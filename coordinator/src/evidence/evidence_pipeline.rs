@@ -37,7 +37,7 @@ use netguard_core::{
     shard::{self, NodeId},
     subject::Subject,
 };
-use netguard_daemon::{metrics::Metrics, ticks::Ticks};
+use netguard_daemon::{budget::Budget, metrics::Metrics, ticks::Ticks};
 use netguard_intel::Locations;
 use netguard_proto::{
     MAX_MESSAGE_BYTES, convert,
@@ -77,6 +77,7 @@ pub struct EvidencePipeline {
     pub(crate) samples: Samples,
     pub(crate) metrics: PipelineMetrics,
     memory: MemoryLimit,
+    pub(crate) budget: Budget,
     pub(crate) stop: CancellationToken,
 }
 
@@ -89,7 +90,7 @@ impl EvidencePipeline {
         (archive, data_dir): (ArchiveConfig, &Path),
         history: History,
         locations: Locations,
-        memory: MemoryLimit,
+        (memory, budget): (MemoryLimit, Budget),
         metrics: &mut Metrics,
         stop: CancellationToken,
     ) -> anyhow::Result<Self> {
@@ -100,7 +101,7 @@ impl EvidencePipeline {
         let sensor_count = SensorCount::default();
         let archive = Archive::start(archive, data_dir, metrics.clone())?;
         let content = ContentHub::start(consensus.clone(), agents.clone(), data_dir, &stop)?;
-        let feed_sets = FeedSets::start(consensus.clone(), content.clone(), &stop);
+        let feed_sets = FeedSets::start(consensus.clone(), content.clone(), budget, &stop);
         let judge = JudgeHandle::start(
             consensus.clone(),
             memory.judge_bytes(),
@@ -134,7 +135,7 @@ impl EvidencePipeline {
             capture: CaptureHub::start(consensus.clone(), &stop),
             samples: Samples::start(
                 consensus.clone(),
-                data_dir,
+                (data_dir, budget.sample_bytes()),
                 agents.components().clone(),
                 metrics.clone(),
                 &stop,
@@ -151,12 +152,19 @@ impl EvidencePipeline {
             content,
             feed_sets,
             memory,
+            budget,
             metrics,
             stop,
         };
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(update_sensor_count(pipeline.clone())));
         let rollout_task = rollouts::drive_rollouts(pipeline.consensus.clone(), pipeline.agents.clone());
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(rollout_task));
+        tokio::spawn(
+            pipeline
+                .stop
+                .clone()
+                .run_until_cancelled_owned(rollouts::finish_reverts(pipeline.consensus.clone())),
+        );
         let (consensus, agents) = (pipeline.consensus.clone(), pipeline.agents.clone());
         let alert_task = alerts::record(consensus, agents, pipeline.events.clone(), pipeline.content.clone());
         tokio::spawn(pipeline.stop.clone().run_until_cancelled_owned(alert_task));

@@ -52,6 +52,9 @@ const MAX_WAITING_SUB_BATCHES: usize = 32_768;
 const MAX_QUEUED: usize = MAX_WAITING_SUB_BATCHES + 256;
 /// How often the judge removes expired state.
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
+/// The same while it has few subjects, so that one tick looks at all of them.
+const QUIET_TICK_INTERVAL: Duration = Duration::from_secs(5);
+const FEW_SUBJECTS: i64 = 256;
 
 /// A command to the judge's thread.
 #[derive(Debug)]
@@ -170,10 +173,14 @@ impl JudgeHandle {
             .spawn(move || worker.run(queue))
             .context("no thread for the judge: check the limit of processes (ulimit -u)")?;
         let commands = handle.commands.downgrade();
+        let metrics = handle.metrics.clone();
         tokio::spawn(stop.run_until_cancelled_owned(async move {
             let mut ticks = Ticks::every(TICK_INTERVAL);
             loop {
                 ticks.tick().await;
+                if metrics.judge_subjects.get() <= FEW_SUBJECTS && metrics.judge_queue.get() == 0 {
+                    ticks.reset_after(QUIET_TICK_INTERVAL);
+                }
                 let Some(work) = commands.upgrade() else { return };
                 // If the queue is full, a later tick does the work.
                 let _ = work.try_send(JudgeCommand::Tick);

@@ -1,6 +1,6 @@
 //! The leader keeps the blocks of feeds equal to their sets.
 
-use super::{CHECK_INTERVAL, FeedSets, commit};
+use super::{FeedSets, GATHERING, SWEEP_INTERVAL, commit};
 use crate::enforcement::rollouts::truncate_reason;
 use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
@@ -10,7 +10,7 @@ use netguard_core::{
     rollout::RolloutState,
     time::Timestamp,
 };
-use netguard_daemon::ticks;
+use netguard_daemon::budget::Budget;
 use netguard_intel::NamedSet;
 use netguard_ledger::{Change, FeedCommand, Ledger, MAX_IMPORT, Outcome};
 use std::{
@@ -34,6 +34,7 @@ pub(crate) fn plan(
     ledger: &Ledger,
     name: &str,
     set: Option<&NamedSet>,
+    budget: Budget,
     first_id: DecisionId,
     now: Timestamp,
 ) -> Plan {
@@ -68,12 +69,19 @@ pub(crate) fn plan(
         }
     }
     new.truncate(limit.saturating_sub(kept));
+    let held = ledger.decision_room().used.saturating_sub(dropped.len() + outgoing.len());
+    let room = budget.listed_decisions().saturating_sub(held) / if blocks_outgoing { 2 } else { 1 };
+    let lacks_memory = new.len() > room;
+    new.truncate(room);
     let problem = match wanted - new.len() {
         _ if is_paused => format!(
             "a rollout of its blocks was reverted, so it makes no new ones: check `netguard-admin rollouts`, then run \
              `netguard-admin feeds accept {name}`"
         ),
         0 => String::new(),
+        beyond if lacks_memory => {
+            format!("{beyond} of its entries are not blocked, since {}", crate::memory::lack_of_room(budget))
+        }
         beyond => format!(
             "{beyond} of its entries are not blocked, since a feed blocks at most {MAX_FEED_BLOCKS} and all together \
              {MAX_ALL_FEED_BLOCKS}, or half as many in both directions: use a shorter list"
@@ -128,8 +136,13 @@ pub(super) async fn run(consensus: &Consensus, sets: &FeedSets) {
     // The number of changes of the feeds after which the blocks of those that no longer block were released.
     let mut released_at = 0;
     let mut seen_revision = consensus.ledger().revision();
+    let mut changes = consensus.changes();
+    let mut loaded = sets.watch();
     loop {
-        ticks::pause(CHECK_INTERVAL).await;
+        tokio::select! {
+            () = changes.gather(GATHERING, SWEEP_INTERVAL) => {}
+            Ok(()) = loaded.changed() => {}
+        }
         if let Err(error) = update_all(consensus, sets, &mut released_at, &mut seen_revision).await {
             tracing::warn!(%error, "cannot update the blocks of feeds; trying again");
         }
@@ -143,13 +156,17 @@ async fn update_all(
     seen_revision: &mut u64,
 ) -> anyhow::Result<()> {
     let ledger = consensus.ledger();
+    // Blocks that wait to be lifted would count as kept.
+    if ledger.unfinished_revert().is_some() {
+        return Ok(());
+    }
     if *released_at != ledger.feed_changes() {
         let searched = ledger.clone();
         let names: BTreeSet<String> =
             spawn_blocking(move || searched.feed_blocks().into_keys().collect()).await?;
         for name in names {
             if !ledger.feed(&name).is_some_and(|feed| feed.is_blocking() && feed.set.is_some()) {
-                update(consensus, name, None).await?;
+                update(consensus, name, None, sets.budget).await?;
             }
         }
         *released_at = ledger.feed_changes();
@@ -163,17 +180,23 @@ async fn update_all(
         if !lists_unprotected && !are_due(&ledger, feed, now()) {
             continue;
         }
-        let blocks = update(consensus, feed.name.clone(), Some(set)).await?;
+        let blocks = update(consensus, feed.name.clone(), Some(set), sets.budget).await?;
         commit(consensus, FeedCommand::Blocked { name: feed.name.clone(), blocks }).await??;
     }
     Ok(())
 }
 
-async fn update(consensus: &Consensus, name: String, set: Option<NamedSet>) -> anyhow::Result<FeedBlocks> {
+async fn update(
+    consensus: &Consensus,
+    name: String,
+    set: Option<NamedSet>,
+    budget: Budget,
+) -> anyhow::Result<FeedBlocks> {
     // The ledger's clock, which has the times of fetches and rollouts, may be ahead.
     let ledger = consensus.ledger();
     let at = now().max(ledger.now());
-    let planned = spawn_blocking(move || plan(&ledger, &name, set.as_ref(), DecisionId(rand::random()), at));
+    let planned =
+        spawn_blocking(move || plan(&ledger, &name, set.as_ref(), budget, DecisionId(rand::random()), at));
     let Plan { commands, mut blocks } = planned.await?;
     for command in commands {
         let Outcome::Imported(imported) = commit(consensus, command).await?? else { continue };

@@ -1,6 +1,6 @@
 //! The leader fetches the feeds that are due, and keeps the confidence in their sets current.
 
-use super::{CHECK_INTERVAL, FeedSets, commit, guard_of, result_of};
+use super::{FeedSets, GATHERING, SWEEP_INTERVAL, commit, guard_of, result_of};
 use crate::enforcement::rollouts::truncate_reason;
 use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
@@ -8,7 +8,6 @@ use netguard_core::{
     feed::{Feed, FeedSet, Provider},
     time::Timestamp,
 };
-use netguard_daemon::ticks;
 use netguard_feeds::{Fetch, FetchError, Fetcher, next_try};
 use netguard_intel::{Day, IndicatorSet, Rating};
 use netguard_ledger::{FeedCommand, FetchResult};
@@ -29,8 +28,13 @@ const RETRY_PAUSE: Duration = Duration::from_secs(30);
 pub(super) async fn run(consensus: &Consensus, sets: &FeedSets, fetcher: Fetcher) {
     // By the revision of the feed, which no other feed and no later state has.
     let (mut tasks, mut running) = (JoinSet::new(), HashMap::<u64, AbortHandle>::new());
+    let mut changes = consensus.changes();
+    let mut loaded = sets.watch();
     loop {
-        ticks::pause(CHECK_INTERVAL).await;
+        tokio::select! {
+            () = changes.gather(GATHERING, SWEEP_INTERVAL) => {}
+            Ok(()) = loaded.changed() => {}
+        }
         while tasks.try_join_next().is_some() {}
         let ledger = consensus.ledger();
         running.retain(|revision, task| {
@@ -116,7 +120,7 @@ impl Update {
         }
         let in_use = previous.as_ref().map(|(set, _)| Arc::clone(set));
         let previous = previous.filter(|_| !self.feed.is_cut_list());
-        let guard = guard_of(&self.consensus.ledger(), settings);
+        let guard = guard_of(&self.consensus.ledger(), settings, self.sets.budget);
         let fetched =
             fetcher.fetch(Fetch { settings: settings.clone(), guard, previous, now: now() }).await?;
         let compared = spawn_blocking(move || result_of(fetched.read, fetched.cursor, in_use.as_deref()));

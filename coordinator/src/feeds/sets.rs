@@ -7,7 +7,7 @@ use netguard_core::{
     feed::{FeedSet, FeedSettings, MAX_SETS_BYTES},
     net::Prefix,
 };
-use netguard_daemon::blobs::BlobId;
+use netguard_daemon::{blobs::BlobId, budget::Budget};
 use netguard_intel::{Guard, IndicatorSet, NamedSet, ReadFeed, Sets, why_held};
 use netguard_ledger::{FetchResult, Ledger};
 use std::{
@@ -25,13 +25,19 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone)]
 pub struct FeedSets {
     content: ContentHub,
+    pub(crate) budget: Budget,
     enabled: watch::Sender<Arc<Sets>>,
 }
 
 impl FeedSets {
     /// Follows the ledger until `stop`.
-    pub(crate) fn start(consensus: Consensus, content: ContentHub, stop: &CancellationToken) -> Self {
-        let sets = Self { content, enabled: watch::Sender::default() };
+    pub(crate) fn start(
+        consensus: Consensus,
+        content: ContentHub,
+        budget: Budget,
+        stop: &CancellationToken,
+    ) -> Self {
+        let sets = Self { content, budget, enabled: watch::Sender::default() };
         tokio::spawn(stop.clone().run_until_cancelled_owned(sets.clone().follow(consensus)));
         sets
     }
@@ -112,7 +118,7 @@ impl FeedSets {
 }
 
 /// Returns the guard that refuses what is never blocked, and the addresses of our hosts.
-pub(crate) fn guard_of(ledger: &Ledger, settings: &FeedSettings) -> Guard {
+pub(crate) fn guard_of(ledger: &Ledger, settings: &FeedSettings, budget: Budget) -> Guard {
     let families = [Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()];
     let hosts = families.into_iter().flat_map(|any| ledger.hosts_within(Prefix::containing(any, 0)));
     let protected = ledger
@@ -124,6 +130,7 @@ pub(crate) fn guard_of(ledger: &Ledger, settings: &FeedSettings) -> Guard {
     Guard {
         allow_reserved: settings.allow_reserved,
         ours,
+        max_bytes: Some(budget.feed_bytes()),
         allowed: ledger.allowlist().map(|entry| entry.prefix).collect(),
     }
 }

@@ -205,7 +205,7 @@ impl Journal {
     /// Returns the largest size of the history.
     fn max_bytes(&self) -> u64 {
         let half = (self.limits.volume)(&self.dir).map_or(u64::MAX, |volume| volume.size / 2);
-        let max_bytes = self.limits.config.max_size.0.min(half);
+        let max_bytes = self.limits.config.max_bytes().min(half);
         self.segments.set_max_bytes(max_bytes);
         max_bytes
     }

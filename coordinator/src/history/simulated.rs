@@ -38,8 +38,14 @@ impl History {
         tokio::spawn(write(Arc::clone(&recent), stored, durable_sender, write_delay));
         // The task notices new records itself, and all of them stay in memory.
         let (wake, _) = sync_channel(1);
-        let HistoryConfig { keep, max_size } = HistoryConfig::default();
-        let disk = Disk { segments: Arc::default(), keep: keep.0, max_size: max_size.0, wake, durable };
+        let config = HistoryConfig::default();
+        let disk = Disk {
+            segments: Arc::default(),
+            keep: config.keep.0,
+            max_size: config.max_bytes(),
+            wake,
+            durable,
+        };
         Self { recent, disk: Some(disk), is_failing: Arc::default(), data_dir: None }
     }
 }

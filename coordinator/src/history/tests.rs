@@ -33,7 +33,7 @@ fn endless_volume(_: &Path) -> io::Result<Volume> {
 
 /// Returns limits of a month and this size, on a volume that is never full.
 fn limits(max_size: u64) -> Limits {
-    let config = HistoryConfig { keep: HumanDuration(DAY * 30), max_size: HumanSize(max_size) };
+    let config = HistoryConfig { keep: HumanDuration(DAY * 30), max_size: Some(HumanSize(max_size)) };
     Limits { config, volume: endless_volume }
 }
 

@@ -15,8 +15,6 @@ use std::{
 const KEPT_HOURS: u32 = 28 * 24;
 /// 256 MiB for all files.
 const FILE_BYTES: u64 = (256 << 20) / (KEPT_HOURS as u64 + 2);
-/// Windows leave the rest to scored hours, which arrive last: those of about 500 sensors.
-const WINDOW_BYTES: u64 = FILE_BYTES * 3 / 4;
 /// Windows or scored hours in a frame. A full file thus has little room left.
 const FRAME_ITEMS: usize = 128;
 
@@ -24,6 +22,7 @@ const FRAME_ITEMS: usize = 128;
 pub(super) struct Files {
     directory: PathBuf,
     by_hour: BTreeMap<u32, Contents>,
+    file_bytes: u64,
 }
 
 #[derive(Debug, Default)]
@@ -41,6 +40,11 @@ impl Contents {
 }
 
 impl Files {
+    /// Lowers the size of all files together.
+    pub(super) fn within(self, max_bytes: u64) -> Self {
+        Self { file_bytes: FILE_BYTES.min(max_bytes / (u64::from(KEPT_HOURS) + 2)), ..self }
+    }
+
     /// Counts what can be read. The directory is created with the first samples.
     pub(super) fn open(directory: &Path) -> Self {
         let names = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.file_name());
@@ -48,7 +52,7 @@ impl Files {
         for hour in names.filter_map(|name| name.to_str()?.strip_suffix(".samples")?.parse().ok()) {
             by_hour.entry(hour).or_default().count(&read(directory, hour));
         }
-        Self { directory: directory.to_owned(), by_hour }
+        Self { file_bytes: FILE_BYTES, directory: directory.to_owned(), by_hour }
     }
 
     pub(super) fn counts(&self) -> SampleCounts {
@@ -124,7 +128,8 @@ impl Files {
         create_private_dir(&self.directory)?;
         let mut file = File::options().append(true).create(true).open(path(&self.directory, hour))?;
         let (contents, bytes) = (self.by_hour.entry(hour).or_default(), batch.to_bytes());
-        let room = if batch.samples.is_empty() { FILE_BYTES } else { WINDOW_BYTES };
+        // Windows leave the rest to scored hours, which arrive last: those of about 500 sensors.
+        let room = if batch.samples.is_empty() { self.file_bytes } else { self.file_bytes * 3 / 4 };
         let fits = file.metadata()?.len() + bytes.len() as u64 <= room;
         if fits {
             file.write_all(&bytes)?;

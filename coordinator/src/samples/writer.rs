@@ -29,11 +29,12 @@ impl Samples {
     pub(super) async fn write(
         self,
         mut received: mpsc::Receiver<Queued>,
+        max_bytes: u64,
         components: Components,
     ) -> Result<(), JoinError> {
         let (directory, name) =
             (self.directory.clone(), format!("samples of coordinator-{}", self.consensus.node_id()));
-        let files = run_blocking(move || Files::open(&directory)).await?;
+        let files = run_blocking(move || Files::open(&directory).within(max_bytes)).await?;
         let mut writer = Writer { samples: self, files, share: Share::default(), problem: None };
         let (mut queued, mut last_hour) = (Vec::new(), 0);
         loop {

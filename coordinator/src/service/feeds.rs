@@ -132,8 +132,9 @@ impl Service {
         settings: FeedSettings,
         in_use: Option<Arc<IndicatorSet>>,
     ) -> Result<(FetchResult, Arc<IndicatorSet>), ServiceError> {
+        let budget = self.shared.pipeline.budget;
         let read = self.search(move |ledger| {
-            let read = read_feed(&file, &settings, &guard_of(ledger, &settings), now());
+            let read = read_feed(&file, &settings, &guard_of(ledger, &settings, budget), now());
             read.map(|read| result_of(read, String::new(), in_use.as_deref()))
         });
         let (result, set) = read.await?.map_err(|error| ServiceError::invalid(error.to_string()))?;
@@ -200,8 +201,10 @@ impl Service {
         set: Option<NamedSet>,
     ) -> Result<(), ServiceError> {
         let (first_id, feed, is_blocking) = (writer.decision_id(), name.clone(), set.is_some());
-        let plan =
-            self.search(move |ledger| blocks::plan(ledger, &feed, set.as_ref(), first_id, now())).await?;
+        let budget = self.shared.pipeline.budget;
+        let plan = self
+            .search(move |ledger| blocks::plan(ledger, &feed, set.as_ref(), budget, first_id, now()))
+            .await?;
         let last = (is_blocking && !plan.commands.is_empty())
             .then_some(FeedCommand::Blocked { name, blocks: plan.blocks });
         for (number, command) in (1..).zip(plan.commands.into_iter().chain(last)) {

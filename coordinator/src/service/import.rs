@@ -14,6 +14,7 @@ use netguard_core::{
     kind::Kind,
     time::Timestamp,
 };
+use netguard_daemon::budget::Budget;
 use netguard_ledger::{Applied, Command, Import, ImportEntry, Imported, Ledger, MAX_IMPORT, Outcome};
 use netguard_proto::convert;
 use std::collections::BTreeSet;
@@ -27,6 +28,8 @@ const ENTRY_BYTES: usize = 32;
 #[derive(Debug, Clone)]
 pub(crate) struct BlocklistImport {
     pub(crate) entries: Vec<ListEntry>,
+    /// Number of entries in all parts of the list, or 0.
+    pub(crate) list_entries: usize,
     pub(crate) verb: Verb,
     /// `None`: all ports.
     pub(crate) ports: Option<Ports>,
@@ -132,6 +135,8 @@ impl Service {
         let readable = parse_all(list.entries, &common, &mut result.refused);
         let sources: Vec<Target> =
             readable.iter().map(|(_, entry)| Target::of_source(entry.prefix, list.ports)).collect();
+        let new = sources.iter().filter(|target| ledger.decision_on(**target, common.verb).is_none()).count();
+        check_budget(self.shared.pipeline.budget, &ledger, new, list.list_entries)?;
         let chunks = split_into_chunks(readable, MAX_IMPORT, |entry| {
             ENTRY_BYTES + entry.reason.as_ref().map_or(0, String::len)
         });
@@ -160,6 +165,27 @@ impl Service {
         result.ends = first_and_last_end(&service.ledger(), common.verb, &sources);
         Ok(result)
     }
+}
+
+/// Refuses new decisions for which this host has no memory. Those in force can always be renewed.
+fn check_budget(
+    budget: Budget,
+    ledger: &Ledger,
+    new: usize,
+    list_entries: usize,
+) -> Result<(), ServiceError> {
+    let used = ledger.decision_room().used;
+    let most = budget.listed_decisions();
+    // A larger host has the limit of the ledger, which cuts the list.
+    if new == 0 || most >= used + ledger.import_room() || list_entries.max(used + new) <= most {
+        return Ok(());
+    }
+    let what = if list_entries > most {
+        format!("the list has {list_entries} entries")
+    } else {
+        format!("the rest of the list is not imported: {used} decisions are in force")
+    };
+    Err(ServiceError::precondition(format!("{what}, and {}", crate::memory::lack_of_room(budget))))
 }
 
 impl ImportResult {

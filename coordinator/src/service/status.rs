@@ -64,6 +64,7 @@ pub(crate) struct ClusterStatus {
     pub(crate) absent: Vec<HostCondition>,
     pub(crate) critical_alerts: Vec<String>,
     pub(crate) backup_warning: String,
+    pub(crate) budget: netguard_daemon::budget::Budget,
     pub(crate) collects_no_signs: bool,
     /// Whether no channel for alerts is set up.
     pub(crate) no_alert_channel: bool,
@@ -179,6 +180,7 @@ impl Service {
             absent: attention::absent(&ledger, &fleet, wall_clock::now()),
             critical_alerts: attention::critical_alerts(&ledger, wall_clock::now()),
             backup_warning: shared.backups.warning(),
+            budget: shared.pipeline.budget,
         }
     }
 }

@@ -352,7 +352,7 @@ async fn sessions_take_only_their_share_of_the_history() {
     let (directory, token) = (cluster.dir.path().join("small"), cluster.token("coordinator", "", 0).await);
     let id = testing::join_cluster(&directory, &cluster.address(), token).await.unwrap().node_id;
     let (mut config, drain) = (testing::local_config(&directory), Drain::new());
-    config.history.max_size.0 = 1 << 20;
+    config.history.max_size = "1MiB".parse().ok();
     let small = testing::start(&config, &drain).await.unwrap();
     add(
         &cluster,

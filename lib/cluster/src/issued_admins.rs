@@ -10,6 +10,7 @@ use netguard_core::{identity::Role, time::Timestamp, trace::TraceParent};
 use netguard_daemon::{
     identity::{Identity, IdentityError, peer_identity_from_pem},
     ticks,
+    watches::Watches,
 };
 use netguard_ledger::{Actor, Applied, Command, IdentityCommand, RequestId};
 use serde::{Deserialize, Serialize};
@@ -19,12 +20,13 @@ use std::{
     sync::Arc,
     time::{Duration, SystemTime},
 };
-use tokio::task::spawn_blocking;
+use tokio::{task::spawn_blocking, time::timeout_at};
 
 /// The directory with the notes.
 const DIRECTORY: &str = "issued";
-/// How often the notes are read.
+/// How often the notes are read while some are left or the kernel reports no changes, and otherwise.
 const INTERVAL: Duration = Duration::from_secs(1);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 /// Most notes that are read at once.
 const MAX_NOTES: usize = 1_000;
 
@@ -82,14 +84,21 @@ pub(crate) fn note_file(data_dir: &Path, identity: &Identity) -> PathBuf {
 /// Records the certificates about which there are notes.
 pub async fn record(consensus: Consensus, ring: Arc<KeyRing>, data_dir: PathBuf) {
     let directory = data_dir.join(DIRECTORY);
+    let mut watches = Watches::new();
+    let mut has_notes = true;
     loop {
-        ticks::pause(INTERVAL).await;
+        let pause = if has_notes || watches.needs_polling() { INTERVAL } else { SWEEP_INTERVAL };
+        let _ = timeout_at(ticks::after(pause), watches.wait()).await;
+        watches.take();
+        watches.add_path(&directory);
         // An older cluster cannot store them. The notes stay until it is upgraded.
         if consensus.ledger().version() < 4 {
             continue;
         }
         let notes = directory.clone();
-        for (file, issuer, command) in spawn_blocking(move || read_notes(&notes)).await.unwrap_or_default() {
+        let notes = spawn_blocking(move || read_notes(&notes)).await.unwrap_or_default();
+        has_notes = !notes.is_empty();
+        for (file, issuer, command) in notes {
             let is_new = ring.signing(&consensus.ledger()).agents.name_sha256() == issuer;
             match record_one(&consensus, command, is_new).await {
                 Ok(applied) => {

@@ -13,6 +13,7 @@
 
 mod agent_counts;
 mod applied_ledger;
+mod changes;
 mod clock;
 mod cluster_state;
 mod configuration;
@@ -55,6 +56,7 @@ mod types;
 mod writer;
 
 pub use agent_counts::AgentCounts;
+pub use changes::Changes;
 pub use clock::{ClockDifferences, MachineClock};
 pub use cluster_state::ClusterState;
 pub use consensus::Consensus;

@@ -7,6 +7,7 @@
 //! also available here.
 
 pub mod blobs;
+pub mod budget;
 pub mod config;
 pub mod drain;
 #[cfg(target_env = "gnu")]
@@ -24,6 +25,7 @@ pub mod telemetry;
 pub mod terminal;
 pub mod ticks;
 pub mod tls;
+pub mod watches;
 
 pub use netguard_client::{
     BoxFuture, backoff, clock, connection as client, crypto, encryption, identity, machine, ownership,

@@ -38,6 +38,8 @@ const WEEK_DAYS: u64 = 7;
 const GUESSES_WITHIN: Duration = Duration::from_secs(3_600);
 /// Pause between two writes for each entry: three minutes if the tables are full.
 const PAUSE_PER_ENTRY: Duration = Duration::from_millis(2);
+/// Pause between two writes if only visitors are new. A crash forgets them until their next visit.
+const PAUSE_FOR_VISITORS: Duration = Duration::from_secs(900);
 
 /// A source, a digest of its user, and a directory.
 type Owner<'a> = (IpAddr, Option<u64>, Option<&'a [u8]>);
@@ -59,6 +61,7 @@ pub struct Standings {
     /// The day of the sensor's first evidence.
     first_day: Option<u64>,
     is_changed: bool,
+    has_new_visits: bool,
     stored_at: Timestamp,
 }
 
@@ -114,6 +117,7 @@ impl Standings {
             new_users: Vec::new(),
             first_day: None,
             is_changed: false,
+            has_new_visits: false,
             stored_at: Timestamp::default(),
         }
     }
@@ -233,7 +237,7 @@ impl Standings {
 
     fn add_visit(&mut self, source: IpAddr, day: u64) {
         if let Some(last) = self.visitors.renew(source, MAX_VISITORS, || 0).filter(|last| **last < day) {
-            (*last, self.is_changed) = (day, true);
+            (*last, self.has_new_visits) = (day, true);
             self.add_neighbour(source, day);
         }
     }
@@ -262,11 +266,13 @@ impl Standings {
     pub fn take_changed(&mut self, now: Timestamp, is_last: bool) -> Option<StoredStandings> {
         let pause =
             PAUSE_PER_ENTRY.saturating_mul(u32::try_from(self.logins.len() + self.visitors.len()).ok()?);
-        let is_due = is_last || now.since(self.stored_at) >= pause;
-        if !(is_due && self.is_changed) {
+        let is_due = |pause| is_last || now.since(self.stored_at) >= pause;
+        if !(self.is_changed && is_due(pause) || self.has_new_visits && is_due(PAUSE_FOR_VISITORS)) {
             return None;
         }
-        (self.is_changed, self.stored_at) = (false, now);
+        self.is_changed = false;
+        self.has_new_visits = false;
+        self.stored_at = now;
         let slots = std::iter::successors(self.visitors.oldest(0), |slot| self.visitors.next_in_lane(*slot));
         let visitors = slots.filter_map(|slot| Some((*self.visitors.key(slot)?, *self.visitors.get(slot)?)));
         let visitors = visitors.filter(|(_, day)| day_of(now).saturating_sub(*day) <= WEEK_DAYS).collect();

@@ -164,6 +164,12 @@ impl Outbox {
         Some(stream.emptied_at? + gathering).filter(|until| *until > Instant::now())
     }
 
+    pub(crate) fn is_among_many_hosts(&self) -> bool {
+        self.stream
+            .as_ref()
+            .is_some_and(|it| it.gathering.as_millis() >= netguard_proto::SLOW_FROM_GATHER_MS.into())
+    }
+
     /// Whether [`Self::take_next`] may be called.
     pub(crate) fn may_send(&self) -> bool {
         self.credit() > 0

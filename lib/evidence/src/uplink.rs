@@ -19,8 +19,9 @@ use crate::{
 use anyhow::Context as _;
 use netguard_client::{backoff::Backoff, endpoints::Endpoints, identity::Identity};
 use netguard_core::{honeytoken::Honeytokens, net::Prefix};
-use netguard_daemon::{drain::Drain, metrics::DropCounters};
+use netguard_daemon::{drain::Drain, metrics::DropCounters, ticks::Ticks};
 use netguard_proto::{
+    SLOW_INTERVAL,
     convert::{LogReport, address_bytes},
     ingest::{CREDITS_HEADER, Of, SensorMessage, SensorServiceClient},
     v1::{Credit, EvidenceTotals, SensorHello, SensorInstruction, sensor_instruction},
@@ -38,10 +39,10 @@ use tonic::Streaming;
 /// Most messages between the uplink and the gRPC stream: enough to keep the connection busy, and few enough to
 /// notice at once if it stalls.
 const MAX_OUTGOING: usize = 16;
-/// Interval at which the networks of the interfaces are compared with those in the last hello, and changed totals are sent.
+/// Interval at which the networks of the interfaces are compared with those in the last hello.
 const CHECK_EVERY: Duration = Duration::from_secs(10);
-/// Interval at which flow summaries are sent.
-const FLOWS_EVERY: Duration = Duration::from_secs(10);
+/// Interval at which flow summaries and changed totals are sent, except in a large fleet.
+const SUMMARIES_EVERY: Duration = Duration::from_secs(10);
 /// After a connection of at least this duration, the next attempt starts without a delay.
 const STABLE_AFTER: Duration = Duration::from_secs(30);
 
@@ -249,10 +250,10 @@ impl Uplink {
         instructions: &mut Streaming<SensorInstruction>,
         updates: &mut mpsc::Receiver<UplinkUpdate>,
     ) -> anyhow::Result<()> {
-        let mut checks = tokio::time::interval(CHECK_EVERY);
+        let mut checks = Ticks::every(CHECK_EVERY);
         let (mut reported_totals, mut has_totals) = (EvidenceTotals::default(), false);
-        let mut flows = tokio::time::interval(FLOWS_EVERY);
-        flows.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut summaries = Ticks::every(SUMMARIES_EVERY);
+        let mut are_flows_due = false;
         loop {
             // Evidence about a host that was in no hello would count as invalid.
             if self.log_hosts.0.len() > self.log_hosts.1 {
@@ -266,14 +267,20 @@ impl Uplink {
                 Ok(()) = self.identity.changed() => return Ok(()),
                 // The coordinator refuses evidence about networks that were not in the hello, so a new connection
                 // with a new hello is needed.
-                _ = checks.tick() => if self.refresh_networks() {
+                () = checks.tick() => if self.refresh_networks() {
                     tracing::info!("the networks of the interfaces changed; connecting again to report them");
                     return Ok(());
                 } else {
                     self.outbox.expire(now());
                     self.report_changes();
-                    has_totals = self.has_credits && reported_totals != self.outbox.totals.sums;
                 },
+                () = summaries.tick() => {
+                    if self.outbox.is_among_many_hosts() {
+                        summaries.reset_after(SLOW_INTERVAL);
+                    }
+                    has_totals = self.has_credits && reported_totals != self.outbox.totals.sums;
+                    are_flows_due = true;
+                }
                 instruction = instructions.message() => match instruction? {
                     None => anyhow::bail!("it ended the stream"),
                     Some(instruction) => self.handle_instruction(instruction),
@@ -316,12 +323,12 @@ impl Uplink {
                     permit.send(SensorMessage { of: report.map(Of::Decoy) });
                 },
                 // Flow summaries are sent only if no evidence waits and the stream has capacity.
-                _ = flows.tick() => if !self.outbox.has_unsent()
-                    && let Ok(permit) = outgoing.try_reserve()
-                    && let Some(window) = self.flows.take(std::time::Instant::now())
-                {
-                    self.metrics.flow_windows.inc();
-                    permit.send(SensorMessage { of: Some(Of::Flows(window)) });
+                permit = outgoing.reserve(), if are_flows_due && !self.outbox.has_unsent() => {
+                    are_flows_due = false;
+                    if let Some(window) = self.flows.take(std::time::Instant::now()) {
+                        self.metrics.flow_windows.inc();
+                        permit.context("the stream ended")?.send(SensorMessage { of: Some(Of::Flows(window)) });
+                    }
                 },
                 () = SensorLink::forward(&mut self.sensor, outgoing), if self.reads_samples => {}
             }

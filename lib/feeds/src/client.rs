@@ -9,7 +9,7 @@ use crate::{
 use netguard_client::{clock, cluster::parse_http_date};
 use netguard_core::feed::{FeedSettings, Provider};
 use netguard_daemon::tls::{TlsConfig, certificate_problem};
-use netguard_intel::{MAX_FEED_BYTES, UnreadableList};
+use netguard_intel::UnreadableList;
 use reqwest::{Proxy, StatusCode, Url, header::HeaderMap};
 use std::{error::Error, io, path::PathBuf, sync::Arc, time::Duration};
 
@@ -45,6 +45,7 @@ pub(crate) struct Client {
     allow_private: bool,
     /// Whether a fetch takes many requests, so that one failure must not end it.
     has_pages: bool,
+    max_bytes: usize,
     pub(crate) credential: Credential,
     /// The URLs of the feed, with its secret.
     pub(crate) urls: Vec<Url>,
@@ -63,6 +64,7 @@ impl Client {
         settings: &FetchSettings,
         feed: &FeedSettings,
         hosts: Option<Hosts>,
+        max_bytes: usize,
     ) -> Result<Self, FetchError> {
         let credential = Credential::read(&settings.secrets, feed)?;
         let urls = feed.urls.iter().map(|url| credential.url(url)).collect::<Result<_, _>>()?;
@@ -86,6 +88,7 @@ impl Client {
             http: builder.build().map_err(failure)?,
             allow_private: feed.allow_private,
             has_pages: feed.provider != Provider::Url,
+            max_bytes,
             credential,
             urls,
         })
@@ -152,9 +155,9 @@ impl Client {
             while answer.status.is_success()
                 && let Some(chunk) = response.chunk().await.map_err(failure)?
             {
-                let announced = response.content_length().is_some_and(|rest| rest > MAX_FEED_BYTES as u64);
-                if announced || answer.body.len() + chunk.len() > MAX_FEED_BYTES {
-                    return Err(UnreadableList::TooLarge.into());
+                let announced = response.content_length().is_some_and(|rest| rest > self.max_bytes as u64);
+                if announced || answer.body.len() + chunk.len() > self.max_bytes {
+                    return Err(UnreadableList::TooLarge(self.max_bytes).into());
                 }
                 answer.body.extend_from_slice(&chunk);
             }

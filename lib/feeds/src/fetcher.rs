@@ -69,7 +69,8 @@ impl Fetcher {
         let (Self { settings, hosts }, feed) = (self.clone(), fetch.settings.clone());
         let short = |why: &str| escape::beginning(&escape::one_line(why), MAX_WHY).to_owned();
         Box::pin(async move {
-            let client = blocking(move || Client::new(&settings, &feed, hosts)).await;
+            let max_bytes = fetch.guard.document_bytes();
+            let client = blocking(move || Client::new(&settings, &feed, hosts, max_bytes)).await;
             let client = client.map_err(|error| FetchError::new(short(&error.why)))?;
             let credential = client.credential.clone();
             let late = |_| {

@@ -6,7 +6,7 @@ use crate::{
     guard::{Checks, NO_NETWORK, OURS, SINGLE_LABEL, UNREADABLE},
     reader::{Context, Details, EXAMPLES, Reader, Sink},
     set::SetBuilder,
-    unreadable::{MAX_FEED_ENTRIES, MAX_MEMORY},
+    unreadable::{MAX_FEED_BYTES, MAX_FEED_ENTRIES, MEMORY_FACTOR},
     value::{self, Value},
 };
 use netguard_core::{
@@ -74,6 +74,7 @@ impl FeedReader {
                 column: settings.column.clone(),
                 now,
                 has_only_networks: is_list,
+                max_bytes: Some(guard.document_bytes()),
                 ..Context::default()
             },
             sink,
@@ -214,9 +215,10 @@ impl Sink for Entries {
     }
 
     fn check_limits(&self, context: &Context) -> Result<(), UnreadableList> {
+        let most = context.max_bytes.unwrap_or(MAX_FEED_BYTES) * MEMORY_FACTOR;
         match self.builder.memory + context.objects.memory() {
             _ if self.entries > MAX_FEED_ENTRIES => Err(UnreadableList::TooMany(MAX_FEED_ENTRIES)),
-            memory if memory > MAX_MEMORY => Err(UnreadableList::TooMuchMemory),
+            memory if memory > most => Err(UnreadableList::TooMuchMemory(most)),
             _ => Ok(()),
         }
     }

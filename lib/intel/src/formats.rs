@@ -53,7 +53,7 @@ pub(crate) fn read(reader: &mut Reader, bytes: &[u8], syntax: Syntax) -> Result<
 }
 
 fn read_document(reader: &mut Reader, bytes: &[u8], syntax: Syntax) -> Result<FeedFormat, UnreadableList> {
-    let bytes = archive::unpack(bytes)?;
+    let bytes = archive::unpack(bytes, reader.context.max_bytes.unwrap_or(crate::MAX_FEED_BYTES))?;
     let mut decoded = decode(&bytes)?;
     // Files that were joined may have all kinds of line ends.
     if decoded.text.contains('\r') {

@@ -42,6 +42,16 @@ pub struct Guard {
     pub ours: Vec<Prefix>,
     /// These are cut out of their networks.
     pub allowed: Vec<Prefix>,
+    /// The size of a document for which this host has memory.
+    pub max_bytes: Option<usize>,
+}
+
+impl Guard {
+    /// Returns the largest size of a document, packed and unpacked.
+    #[must_use]
+    pub fn document_bytes(&self) -> usize {
+        self.max_bytes.unwrap_or(usize::MAX).min(crate::MAX_FEED_BYTES)
+    }
 }
 
 /// A [`Guard`] that checks an entry with one binary search.

@@ -71,6 +71,8 @@ pub(crate) trait Sink {
 #[derive(Default)]
 pub(crate) struct Context {
     pub(crate) purpose: Purpose,
+    /// The largest size of a document, if it is not the usual one.
+    pub(crate) max_bytes: Option<usize>,
     /// Whether it is for a feed with the action `list`.
     pub(crate) has_only_networks: bool,
     /// The columns or fields that a person has chosen.

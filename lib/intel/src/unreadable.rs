@@ -7,8 +7,8 @@ use netguard_core::feed::FeedFormat;
 pub const MAX_FEED_BYTES: usize = 128 << 20;
 /// Maximum number of entries of a feed, with repeated and refused ones.
 pub const MAX_FEED_ENTRIES: usize = 10_000_000;
-/// Maximum memory for the entries of all documents of a fetch: eight times the size of all sets.
-pub(crate) const MAX_MEMORY: usize = 512 << 20;
+/// Maximum memory for the entries of all documents of a fetch, as a multiple of the size of one.
+pub(crate) const MEMORY_FACTOR: usize = 4;
 /// Maximum length of a line, or of a value in JSON, in bytes.
 pub(crate) const MAX_LINE: usize = 4_096;
 pub(crate) const LONG_LINE: &str = "longer than the limit of 4 KiB";
@@ -16,11 +16,15 @@ pub(crate) const NO_ADDRESS: &str = "it contains no address";
 /// Maximum number of exceptions in a list. The lists of ad blockers have some thousands.
 pub(crate) const MAX_EXCEPTIONS: usize = 1_000_000;
 
+const fn or_more_memory(max_bytes: usize) -> &'static str {
+    if max_bytes < MAX_FEED_BYTES { ", or raise `budget.memory` in netguard.yaml" } else { "" }
+}
+
 /// Why a document is no list. Of its text, it contains only the names of columns.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UnreadableList {
-    #[error("the list is larger than the limit of {} MiB unpacked: use a shorter one", MAX_FEED_BYTES >> 20)]
-    TooLarge,
+    #[error("the list is larger than the limit of {} MiB unpacked: use a shorter one{}", .0 >> 20, or_more_memory(*.0))]
+    TooLarge(usize),
     #[error("the list has more than the limit of {} million entries: use a shorter one", .0 / 1_000_000)]
     TooMany(usize),
     #[error("the list has more than the limit of {MAX_EXCEPTIONS} exceptions: use a shorter one")]
@@ -63,8 +67,8 @@ pub enum UnreadableList {
     NotAnAllowlist,
     #[error("the file is an allowlist of NetGuard: restore it with `allowlist add --from`")]
     AnAllowlist,
-    #[error("the entries need more than the limit of {} MiB while they are read: use a shorter list", MAX_MEMORY >> 20)]
-    TooMuchMemory,
+    #[error("the entries need more than the limit of {} MiB while they are read: use a shorter list{}", .0 >> 20, or_more_memory(.0 / MEMORY_FACTOR))]
+    TooMuchMemory(usize),
     #[error("the gzip file, ZIP archive or workbook is damaged, cut off or encrypted: download it again")]
     Damaged,
     #[error(transparent)]

@@ -15,9 +15,10 @@ use netguard_core::{
 
 /// Longest reason or description, in bytes: a line or two of text.
 const MAX_TEXT_LEN: usize = 512;
-/// Maximum number of decisions and other entries that one [`Command::Expire`] ends, so that no single
-/// revision floods the responders. The leader repeats the command for the rest.
-const MAX_EXPIRED_AT_ONCE: usize = 10_000;
+/// Maximum number of entries that one step of an expiry or a revert ends, so that it holds up no other command for
+/// long. The leader repeats the command for the rest.
+pub const MAX_STEP: usize = 1_000;
+const MAX_EXPIRED_BEFORE_VERSION_7: usize = 10_000;
 
 /// The context in which a command is applied.
 #[derive(Debug)]
@@ -250,7 +251,7 @@ impl Ledger {
             .expiries
             .iter()
             .take_while(|(at, _)| *at <= context.now)
-            .take(MAX_EXPIRED_AT_ONCE)
+            .take(if self.version() >= 7 { MAX_STEP } else { MAX_EXPIRED_BEFORE_VERSION_7 })
             .map(|(_, due)| *due)
             .collect();
         let (mut ids, mut claims, mut allowed, mut tokens) = (Vec::new(), Vec::new(), Vec::new(), 0);

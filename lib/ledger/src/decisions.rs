@@ -44,7 +44,7 @@ pub enum EndReason {
     NeverBlock {
         owner: String,
     },
-    /// An enforced decision replaced this simulated one.
+    /// A new decision replaced this simulated or reverted one.
     Replaced {
         by: DecisionId,
     },
@@ -373,7 +373,7 @@ impl Ledger {
         self.check_requested(context, &requested)?;
         let expires_at = context.now.saturating_add(Duration::from_secs(ttl_seconds));
         let decision = match self.decisions.find(Target::of_source(prefix, ports), verb).cloned() {
-            Some(live) if !live.is_simulated() => {
+            Some(live) if !live.is_simulated() && !self.is_reverted(live.id) => {
                 let (origin, reason) = (Origin::Admin, reason.to_owned());
                 let decision = if self.version() >= 4 {
                     self.with_claim(&live, Claim { origin, reason, kind: None, until: expires_at })

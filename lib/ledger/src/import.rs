@@ -119,6 +119,10 @@ impl Ledger {
             .find(Target::of_source(requested.prefix, requested.ports), requested.verb)
             .cloned()
         {
+            Some(reverted) if self.is_reverted(reverted.id) => {
+                self.create_requested(context, requested, Some(&reverted)).map_err(Some)?;
+                Ok(true)
+            }
             Some(live) if !live.is_simulated() && self.version() >= 4 => {
                 let RequestedDecision { origin, kind, reason, .. } = *requested;
                 let claim = Claim { origin, reason: reason.to_owned(), kind, until: expires_at };
@@ -164,20 +168,20 @@ impl Ledger {
         self.check_new_id(id)
     }
 
-    /// Makes a decision that passed the checks, and replaces a simulated one about the same target.
+    /// Makes a decision that passed the checks, and replaces a simulated or reverted one about the same target.
     pub(super) fn create_requested(
         &mut self,
         context: &mut Context<'_>,
         requested: &RequestedDecision<'_>,
-        simulated: Option<&Decision>,
+        replaced: Option<&Decision>,
     ) -> Result<Decision, Refusal> {
         let rank = if requested.origin == Origin::Admin { Rank::Admin } else { Rank::Import };
-        let evicted = self.find_room(rank, simulated.is_some())?;
+        let evicted = self.find_room(rank, replaced.is_some())?;
         self.check_share(&requested.prefix)?;
         let rollout = self.join_rollout(context, requested.verb, &requested.prefix, requested.canary)?;
         self.evict(context, evicted);
-        if let Some(simulated) = simulated {
-            self.end_decisions(context, &[simulated.id], &EndReason::Replaced { by: requested.id });
+        if let Some(replaced) = replaced {
+            self.end_decisions(context, &[replaced.id], &EndReason::Replaced { by: requested.id });
         }
         let decision = Decision {
             id: requested.id,

@@ -96,6 +96,7 @@ pub use agents::{Agent, MAX_AGENTS, MAX_OPEN_TOKENS, MAX_PRUNED_AT_ONCE, RENEWAL
 pub use alerts::{AlertCommand, BegunMessage};
 pub use allow::{Allow, AllowEntry, Allowed, MAX_ALLOW};
 pub use allowlist::{AllowlistEntry, MAX_ALLOWLIST, MAX_NEVER_BLOCK_PER_OWNER};
+pub use apply::MAX_STEP;
 pub use audit::{MAX_AUDIT, MAX_AUDIT_BY_PEOPLE};
 pub use authorities::{AuthorityCommand, AuthorityState, ROOT_ADMIN_PREFIX, Rotation, RotationStep};
 pub use bouncers::{Bouncer, BouncerScope, MAX_BOUNCERS};

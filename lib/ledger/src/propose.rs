@@ -36,7 +36,8 @@ impl Ledger {
         proposed: &Decision,
     ) -> Result<Outcome, Refusal> {
         let ttl = self.check_proposal(proposed)?;
-        let live = self.decisions.find(proposed.target, proposed.verb).cloned();
+        let mut live = self.decisions.find(proposed.target, proposed.verb).cloned();
+        let reverted = live.take_if(|live| self.is_reverted(live.id));
         if proposed.rests_on_contacts()
             && live.as_ref().is_some_and(|live| !live.rests_on_contacts() && !live.is_simulated())
         {
@@ -78,7 +79,7 @@ impl Ledger {
                     self.check_new_id(decision.id)?;
                 }
                 let rank = Rank::of(&decision, decision.is_simulated() || temporary.is_some());
-                let evicted = self.find_room(rank, live.is_some())?;
+                let evicted = self.find_room(rank, live.is_some() || reverted.is_some())?;
                 self.evict(context, evicted);
                 if !decision.is_simulated() && temporary != Some(SimulationCause::CircuitBreaker) {
                     self.count_new_decision(self.budget_of(&decision), context.now, temporary.is_none());
@@ -91,8 +92,8 @@ impl Ledger {
                         return Ok(self.merge_into_live(context, live, decision, ttl, None));
                     }
                 }
-                if let Some(simulated) = live {
-                    self.end_decisions(context, &[simulated.id], &EndReason::Replaced { by: decision.id });
+                if let Some(replaced) = live.or(reverted) {
+                    self.end_decisions(context, &[replaced.id], &EndReason::Replaced { by: decision.id });
                 }
                 self.record_offence(&decision, before, context.now);
                 let confinement = self.charge(context, decision.id, reach);

@@ -1,7 +1,8 @@
 //! Large changes that are enforced on a few hosts first.
 
 use super::{
-    Change, EndReason, Ledger, Outcome, Refusal, apply::Context, clock::ClockStep, decisions::Decisions,
+    Change, EndReason, Ledger, MAX_STEP, Outcome, Refusal, apply::Context, clock::ClockStep,
+    decisions::Decisions,
 };
 use netguard_core::{
     decision::{DecisionId, Verb},
@@ -27,6 +28,7 @@ const BURST_WINDOW_SECONDS: u64 = 60;
 /// ended, so that the end of a rollout is a single change for responders.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Rollouts {
+    /// Since version 7, a reverted rollout stays here, without canaries, until its last decision is lifted.
     pub(crate) pending: RedBlackTreeMapSync<RolloutId, Rollout>,
     pub(crate) past: RedBlackTreeMapSync<RolloutId, Rollout>,
     pub(crate) members: RedBlackTreeMapSync<DecisionId, RolloutId>,
@@ -74,7 +76,7 @@ impl Rollouts {
         self.members.values().for_each(|rollout| *counts.entry(*rollout).or_default() += 1);
         self.members.keys().all(|id| decisions.live.contains_key(id))
             && self.pending.values().all(|rollout| {
-                rollout.state == RolloutState::Canary
+                matches!(rollout.state, RolloutState::Canary | RolloutState::Reverted)
                     && counts.get(&rollout.id).copied().unwrap_or_default() == rollout.decisions
             })
     }
@@ -132,17 +134,40 @@ impl Ledger {
     /// Iterates over the rollouts that are limited to their canaries, then over those that ended lately, each
     /// oldest first.
     pub fn rollouts(&self) -> impl Iterator<Item = &Rollout> {
-        self.rollouts.pending.values().chain(self.rollouts.past.values())
+        let pending = self.rollouts.pending.values().filter(|rollout| rollout.state == RolloutState::Canary);
+        pending.chain(self.rollouts.past.values())
     }
 
     /// Iterates over the rollouts that wait for the reports of their canaries.
     pub fn pending_rollouts(&self) -> impl Iterator<Item = &Rollout> {
-        self.rollouts.pending.values().filter(|rollout| !rollout.is_confinement())
+        self.rollouts
+            .pending
+            .values()
+            .filter(|rollout| rollout.state == RolloutState::Canary && !rollout.is_confinement())
+    }
+
+    /// Returns a reverted rollout that still has decisions. Each further command to revert it lifts some of them.
+    #[must_use]
+    pub fn unfinished_revert(&self) -> Option<&Rollout> {
+        self.rollouts.pending.values().find(|rollout| rollout.state == RolloutState::Reverted)
+    }
+
+    /// Returns the number of decisions that later steps of reverts will lift.
+    #[must_use]
+    pub fn reverted_count(&self) -> u64 {
+        let reverted =
+            self.rollouts.pending.values().filter(|rollout| rollout.state == RolloutState::Reverted);
+        reverted.map(|rollout| rollout.decisions).sum()
+    }
+
+    /// Returns whether a decision only waits to be lifted. A new one about its target replaces it.
+    pub(super) fn is_reverted(&self, id: DecisionId) -> bool {
+        self.rollouts.pending_for(id).is_some_and(|rollout| rollout.state == RolloutState::Reverted)
     }
 
     #[must_use]
     pub fn rollout(&self, id: RolloutId) -> Option<&Rollout> {
-        self.rollouts.pending.get(&id).or_else(|| self.rollouts.past.get(&id))
+        self.rollouts.past.get(&id).or_else(|| self.rollouts.pending.get(&id))
     }
 
     /// Returns whether a rollout is limited to its canaries and this responder is none of them.
@@ -182,6 +207,7 @@ impl Ledger {
             .rollouts
             .pending
             .values()
+            .filter(|rollout| rollout.state == RolloutState::Canary)
             .rfind(|rollout| rollout.opened_by == actor && context.now.since(rollout.opened_at) < JOIN_WINDOW)
             .cloned();
         let rollout = match open {
@@ -234,7 +260,8 @@ impl Ledger {
     }
 
     fn pending_rollout(&self, id: RolloutId) -> Result<Rollout, Refusal> {
-        self.rollouts.pending.get(&id).cloned().ok_or(Refusal::NoRollout { id })
+        let pending = self.rollouts.pending.get(&id).filter(|rollout| rollout.state == RolloutState::Canary);
+        pending.cloned().ok_or(Refusal::NoRollout { id })
     }
 
     pub(super) fn rollout_stage(
@@ -284,21 +311,29 @@ impl Ledger {
         id: RolloutId,
         why: &str,
     ) -> Result<Outcome, Refusal> {
+        if let Some(reverted) = self.rollouts.pending.get(&id).filter(|it| it.state == RolloutState::Reverted)
+        {
+            let why = reverted.why.clone();
+            self.lift_members(context, id, why);
+            return Ok(Outcome::Done);
+        }
         let Some(rollout) = self.check_end(context, id, RolloutState::Reverted, why)? else {
             return Ok(Outcome::Unchanged);
         };
-        let members: Vec<DecisionId> = self
-            .rollouts
-            .members
-            .iter()
-            .filter(|(_, member_of)| **member_of == id)
-            .map(|(member, _)| *member)
-            .collect();
         // The rollout ends before its decisions, so that these do not end it as an empty one.
-        let decisions = rollout.decisions;
         let ended = self.end_rollout(context, rollout, RolloutState::Reverted, why);
-        self.lift_decisions(context, &members, &EndReason::Reverted { rollout: id, why: why.to_owned() });
-        Ok(Outcome::Rollout(Box::new(Rollout { decisions, ..ended })))
+        self.lift_members(context, id, why.to_owned());
+        Ok(Outcome::Rollout(Box::new(ended)))
+    }
+
+    fn lifted_at_once(&self) -> usize {
+        if self.version() >= 7 { MAX_STEP } else { usize::MAX }
+    }
+
+    fn lift_members(&mut self, context: &mut Context<'_>, rollout: RolloutId, why: String) {
+        let members = self.rollouts.members.iter().filter(|(_, member_of)| **member_of == rollout);
+        let step: Vec<DecisionId> = members.map(|(member, _)| *member).take(self.lifted_at_once()).collect();
+        self.lift_decisions(context, &step, &EndReason::Reverted { rollout, why });
     }
 
     /// Returns the rollout to end, or `None` if it has ended with the same state already and the command
@@ -325,20 +360,34 @@ impl Ledger {
         why: &str,
     ) -> Rollout {
         self.decisions.digest.remove_hold(&hold_of(&rollout));
-        context.changes.push(Change::Release(rollout.id));
         rollout.state = state;
         rollout.revision = context.revision;
         rollout.ended_at = Some(context.now);
         why.clone_into(&mut rollout.why);
         self.rollouts.close(rollout.clone());
+        if state == RolloutState::Reverted && rollout.decisions > self.lifted_at_once() as u64 {
+            // Without canaries, no host enforces the decisions that later steps lift.
+            let rest = Rollout { canaries: Vec::new(), ..rollout.clone() };
+            self.decisions.digest.insert_hold(&hold_of(&rest));
+            context.changes.push(Change::Hold(hold_of(&rest)));
+            self.rollouts.pending.insert_mut(rest.id, rest);
+        } else {
+            context.changes.push(Change::Release(rollout.id));
+        }
         rollout
     }
 
     /// Ends the rollouts that lost their last decision.
     pub(super) fn end_empty_rollouts(&mut self, context: &mut Context<'_>, touched: BTreeSet<RolloutId>) {
         for id in touched {
-            if let Some(rollout) = self.rollouts.pending.get(&id).filter(|rollout| rollout.decisions == 0) {
-                let rollout = rollout.clone();
+            let Some(rollout) = self.rollouts.pending.get(&id).filter(|it| it.decisions == 0).cloned() else {
+                continue;
+            };
+            if rollout.state == RolloutState::Reverted {
+                self.decisions.digest.remove_hold(&hold_of(&rollout));
+                context.changes.push(Change::Release(id));
+                self.rollouts.pending.remove_mut(&id);
+            } else {
                 self.end_rollout(context, rollout, RolloutState::Empty, "nothing of it is left");
             }
         }

@@ -30,9 +30,15 @@ impl MemoryLimit {
         Ok(limit)
     }
 
+    /// Returns the file to which a process writes its id to join the group.
+    #[must_use]
+    pub fn members_file(&self) -> PathBuf {
+        self.directory.join("cgroup.procs")
+    }
+
     /// Adds a process to the group. Only memory that it allocates afterwards counts.
     pub fn add_process(&self, pid: u32) -> anyhow::Result<()> {
-        std::fs::write(self.directory.join("cgroup.procs"), pid.to_string())
+        std::fs::write(self.members_file(), pid.to_string())
             .context("cannot add the process to the control group")
     }
 

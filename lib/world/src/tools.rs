@@ -40,8 +40,12 @@ pub const LOGROTATE: &[Tool] = &[tool("logrotate", "logrotate")];
 /// Also needed to compare with CrowdSec's bouncer.
 pub const BOUNCER: &[Tool] = &[tool("crowdsec-firewall-bouncer", "crowdsec-firewall-bouncer")];
 /// Also needed to measure what a host pays.
-pub const HOST_COST: &[Tool] =
-    &[tool("wrk", "wrk"), tool("iperf3", "iperf3"), tool("fail2ban-server", "fail2ban")];
+pub const HOST_COST: &[Tool] = &[
+    tool("wrk", "wrk"),
+    tool("iperf3", "iperf3"),
+    tool("strace", "strace"),
+    tool("fail2ban-server", "fail2ban"),
+];
 
 /// Also needed by a host with a journal.
 pub const JOURNAL: &[Tool] = &[tool("journalctl", "systemd")];

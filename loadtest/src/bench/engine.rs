@@ -1,8 +1,6 @@
-//! Measures how many packets per second the engine processes from memory on one core, compared with the
-//! floor: the minimal work of reading and hashing each packet.
+//! Measures how many packets per second the engine processes from memory on one core, beside Suricata.
 
-pub mod floor;
-pub mod hash_map;
+mod instructions;
 pub mod measure;
 pub mod mix;
 pub mod recording;
@@ -39,9 +37,14 @@ pub struct EngineArgs {
     /// Seed of a generated mix. The same seed gives the same bytes.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Number of rounds, in which the engine and the floor take turns.
+    /// Number of rounds.
     #[arg(long, default_value_t = 7, value_parser = clap::value_parser!(u8).range(1..=100))]
     pub rounds: u8,
+    /// Also count the instructions for each packet, with valgrind.
+    #[arg(long)]
+    pub instructions: bool,
+    #[arg(long, hide = true)]
+    only_passes: Option<u8>,
     /// Save the mix as a pcap file for other engines.
     #[arg(long, value_name = "FILE")]
     pub write: Option<PathBuf>,
@@ -81,11 +84,11 @@ impl TrafficSource {
         }
     }
 
-    /// Returns the target for the engine's speed as a share of the floor's. A capture file has none.
-    const fn promised_ratio(&self) -> Option<f64> {
+    /// Returns the instructions for each packet that NetGuard 0.1.0 needed. A capture file has none.
+    const fn aim(&self) -> Option<u64> {
         match self {
-            Self::Generated(MixKind::Adversarial) => Some(0.6),
-            Self::Generated(MixKind::Ordinary) => Some(0.7),
+            Self::Generated(MixKind::Adversarial) => Some(809),
+            Self::Generated(MixKind::Ordinary) => Some(577),
             Self::File(_) => None,
         }
     }
@@ -98,14 +101,8 @@ pub struct EngineFigures {
     pub packets: u64,
     /// Million packets per second of processor time.
     pub mpps: f64,
-    pub floor_mpps: f64,
-    /// The engine's speed as a share of the floor's. Median of all rounds.
-    pub ratio_to_floor: f64,
-    /// The speed of a hash map that only counts packets, as a share of the floor's; see [`hash_map`].
-    #[serde(rename = "bare_ratio")]
-    pub hash_map_ratio: f64,
-    #[serde(rename = "promised_ratio")]
-    pub target_ratio: Option<f64>,
+    pub instructions_per_packet: Option<u64>,
+    pub instructions_aim: Option<u64>,
     pub ns_per_packet: f64,
     /// Time per packet in the first round, when tables are empty and memory must still be allocated.
     pub first_ns_per_packet: f64,
@@ -118,8 +115,8 @@ pub struct EngineFigures {
     pub allocations_per_packet: f64,
     /// Allocations for the records that go to the uplink ten times a second.
     pub flush_allocations_per_packet: f64,
-    /// Speed of Suricata without rules on the same packets, if it is installed, and how many times faster the
-    /// engine is.
+    /// Speed of Suricata on the same packets, if it is installed, and how many times faster the
+    /// engine is with its parsers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suricata_mpps: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -149,10 +146,8 @@ impl EngineFigures {
             mix: source.name(),
             packets,
             mpps: round(count / measured.engine.as_secs_f64() / 1e6, 2),
-            floor_mpps: round(count / measured.floor.as_secs_f64() / 1e6, 2),
-            ratio_to_floor: round(measured.floor_ratio, 3),
-            hash_map_ratio: round(measured.hash_map_ratio, 3),
-            target_ratio: source.promised_ratio(),
+            instructions_per_packet: None,
+            instructions_aim: source.aim(),
             ns_per_packet: round(measured.engine.as_secs_f64() * 1e9 / count, 1),
             first_ns_per_packet: round(measured.first_round.as_secs_f64() * 1e9 / count, 1),
             l7_ratio: round(measured.l7_ratio, 3),
@@ -168,8 +163,8 @@ impl EngineFigures {
     /// Returns whether all targets were met.
     #[must_use]
     pub fn meets_targets(&self) -> bool {
-        let Some(target) = self.target_ratio else { return true };
-        self.ratio_to_floor >= target
+        let Some(target) = self.instructions_aim else { return true };
+        self.instructions_per_packet.is_none_or(|instructions| instructions <= target)
             && self.allocations_per_packet < MAX_ALLOCATIONS_PER_PACKET
             && self.l7_ratio <= MAX_L7_RATIO
             && self.times_suricata.is_none_or(|times| times >= MIN_TIMES_SURICATA)
@@ -189,6 +184,10 @@ pub fn run(args: &EngineArgs) -> anyhow::Result<ExitCode> {
     let mut figures = Vec::new();
     for source in &args.mix {
         let (recording, settings) = load(source, args)?;
+        if let Some(passes) = args.only_passes {
+            instructions::run_passes(&recording, settings, passes);
+            return Ok(ExitCode::SUCCESS);
+        }
         if let Some(path) = &args.write {
             let file = File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
             let mut out = BufWriter::with_capacity(1 << 20, file);
@@ -197,10 +196,19 @@ pub fn run(args: &EngineArgs) -> anyhow::Result<ExitCode> {
         }
         let measured = measure::run(&recording, &settings, args.rounds)?;
         let mut result = EngineFigures::new(source, recording.frames(), &measured);
+        if args.instructions {
+            let arguments = [
+                format!("--mix={}", source.name()),
+                format!("--packets={}", args.packets),
+                format!("--seed={}", args.seed),
+            ];
+            result.instructions_per_packet =
+                instructions::of_one_pass(&arguments)?.checked_div(result.packets);
+        }
         if let Some(suricata) = suricata::find() {
             let mpps = suricata::run(&suricata, &recording)?;
             result.suricata_mpps = Some(round(mpps, 3));
-            result.times_suricata = Some(round(result.mpps / mpps, 1));
+            result.times_suricata = Some(round(result.mpps / result.l7_ratio / mpps, 1));
         }
         figures.push(result);
     }
@@ -241,20 +249,18 @@ fn format_optional(value: Option<f64>) -> String {
 }
 
 fn table(figures: &[EngineFigures]) -> String {
-    let mut table = "| mix | Mpps | floor, Mpps | share of the floor | target | a bare hash map | with L7 | memory | flows at most | \
+    let mut table = "| mix | Mpps | instructions a packet | aim | with L7 | memory | flows at most | \
                      allocations per packet | Suricata, Mpps | times as fast |\n\
-                     |---|---|---|---|---|---|---|---|---|---|---|---|\n"
+                     |---|---|---|---|---|---|---|---|---|---|\n"
         .to_owned();
     for figure in figures {
-        let target = figure.target_ratio.map_or("–".to_owned(), |ratio| format!("{ratio:.2}"));
+        let [instructions, aim] = [figure.instructions_per_packet, figure.instructions_aim]
+            .map(|count| count.map_or("–".to_owned(), |count| count.to_string()));
         let _ = writeln!(
             table,
-            "| {} | {:.2} | {:.2} | {:.2} | {target} | {:.2} | × {:.2} | {:.1} MiB | {} | {:.4} | {} | {} |",
+            "| {} | {:.2} | {instructions} | {aim} | × {:.2} | {:.1} MiB | {} | {:.4} | {} | {} |",
             figure.mix,
             figure.mpps,
-            figure.floor_mpps,
-            figure.ratio_to_floor,
-            figure.hash_map_ratio,
             figure.l7_ratio,
             figure.rss_mib,
             figure.flows,
@@ -281,9 +287,6 @@ mod tests {
     fn missed_targets_are_detected() {
         let measured = EngineMeasurement {
             engine: std::time::Duration::from_millis(20),
-            floor: std::time::Duration::from_millis(13),
-            floor_ratio: 0.65,
-            hash_map_ratio: 0.7,
             l7_ratio: 1.5,
             first_round: std::time::Duration::from_millis(40),
             rounds: 2,
@@ -298,10 +301,7 @@ mod tests {
             (adversarial.mpps, adversarial.ns_per_packet, adversarial.flush_allocations_per_packet),
             (5.0, 200.0, 0.02)
         );
-        assert!(
-            !EngineFigures::new(&TrafficSource::Generated(MixKind::Ordinary), 100_000, &measured)
-                .meets_targets()
-        );
+        assert!(!EngineFigures { instructions_per_packet: Some(810), ..adversarial }.meets_targets());
         assert!(EngineFigures::new(&TrafficSource::File("x".into()), 100_000, &measured).meets_targets());
         let allocating = EngineMeasurement {
             allocations: measure::Allocations { processing: 200_000, flushing: 0 },
@@ -309,11 +309,6 @@ mod tests {
         };
         assert!(
             !EngineFigures::new(&TrafficSource::Generated(MixKind::Adversarial), 100_000, &allocating)
-                .meets_targets()
-        );
-        let late = EngineMeasurement { floor_ratio: 0.34, ..measured };
-        assert!(
-            !EngineFigures::new(&TrafficSource::Generated(MixKind::Adversarial), 100_000, &late)
                 .meets_targets()
         );
         let slow = EngineMeasurement { l7_ratio: 2.1, ..measured };

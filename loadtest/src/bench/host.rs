@@ -2,9 +2,11 @@
 //!
 //! Each has its own host. They take turns in short rounds, and are compared with an unprotected host within each round.
 
+mod calls;
 mod fail2ban;
 mod load;
 mod server;
+mod steady;
 mod usage;
 
 use crate::{
@@ -19,8 +21,9 @@ use load::Load;
 use serde::Serialize;
 use server::{Protection, Server};
 use std::{collections::BTreeMap, path::PathBuf, process::ExitCode, time::Duration};
+use steady::{REQUESTS_PER_SECOND, UnderRequests, WithVisitors};
 use tokio::time::sleep;
-use usage::{AtRest, Usage, machine_cpu_time};
+use usage::{AtRest, Usage, kernel_percent, machine_cpu_time};
 
 /// A round includes this time after its load, in which the last lines and packets are judged.
 const AFTERMATH: Duration = Duration::from_millis(200);
@@ -33,9 +36,9 @@ pub struct HostArgs {
     /// Number of rounds of one second for each load and host.
     #[arg(long, default_value_t = 15, value_parser = value_parser!(u32).range(1..=200))]
     rounds: u32,
-    /// Seconds for which the hosts are measured at rest, after a third of that time to settle.
-    #[arg(long, default_value_t = 60, value_parser = value_parser!(u64).range(1..=3_600))]
-    rest_seconds: u64,
+    /// Seconds for which the hosts are measured at rest, and with one new visitor a second.
+    #[arg(long, default_value_t = 60, value_parser = value_parser!(u32).range(1..=3_600))]
+    rest_seconds: u32,
     /// Directory of CrowdSec, as scripts/unpack.sh crowdsec unpacks it.
     #[arg(long, default_value = crowdsec::DIRECTORY)]
     crowdsec: PathBuf,
@@ -57,6 +60,13 @@ pub struct HostArgs {
 struct Cost {
     protection: Protection,
     at_rest: AtRest,
+    /// What the kernel's workers take at rest since this host has started, as a share of a core.
+    kernel_cpu_percent: f64,
+    system_calls_per_second: f64,
+    under_requests: UnderRequests,
+    with_visitors: WithVisitors,
+    kib_per_block: Option<f64>,
+    programs_for_first_decisions: Option<f64>,
     /// The machine's CPU time for a request or a byte, above that of the unprotected host.
     further_cpu_percent: BTreeMap<Load, Quartiles>,
     lines: u64,
@@ -87,19 +97,26 @@ pub(super) async fn run(args: &HostArgs) -> anyhow::Result<ExitCode> {
 }
 
 async fn measure(world: &World, binaries: &Binaries, args: &HostArgs) -> anyhow::Result<HostFigures> {
+    let rest = Duration::from_secs(args.rest_seconds.into());
     let mut servers = Vec::new();
+    let mut kernel = Vec::new();
     for protection in Protection::ALL {
         eprintln!("starting the host with {}", protection.title());
         servers.push(Server::start(world, protection, args.blocks, binaries, &args.crowdsec).await?);
+        // The same workers write files to the disk.
+        rustix::fs::sync();
+        kernel.push(kernel_percent(rest / 3).await?);
     }
     eprintln!("measuring at rest");
-    let rest = Duration::from_secs(args.rest_seconds);
-    sleep(rest / 3).await;
     let usage =
         || servers.iter().map(|server| Usage::of(&server.daemons)).collect::<anyhow::Result<Vec<_>>>();
     let before = usage()?;
     sleep(rest).await;
     let after = usage()?;
+    let system_calls = count_calls(&servers[1..], rest / 2).await?;
+    eprintln!("measuring at fixed rates");
+    let under_requests = steady::requests(world, &servers, args.rounds)?;
+    let with_visitors = steady::visitors(world, &servers[1..], args.rest_seconds).await?;
 
     servers.iter().for_each(Server::end_turn);
     let (mut failures, mut times) = (Vec::new(), Vec::new());
@@ -121,12 +138,34 @@ async fn measure(world: &World, binaries: &Binaries, args: &HostArgs) -> anyhow:
         costs.push(Cost {
             protection: server.protection,
             at_rest: after[index].since(&before[index]),
+            kernel_cpu_percent: (kernel[index] - kernel[index - 1]).max(0.0),
+            system_calls_per_second: system_calls[index - 1],
+            under_requests: under_requests[index - 1],
+            with_visitors: with_visitors[index - 1],
+            kib_per_block: server.first_decisions.map(|first| {
+                (after[index].anonymous_mib - first.anonymous_mib) * 1_024.0 / f64::from(args.blocks)
+            }),
+            programs_for_first_decisions: server.first_decisions.map(|first| first.programs_started),
             further_cpu_percent: times.iter().filter_map(further).collect(),
             lines: server.lines_after(0)?,
             unread_lines: server.unread_lines()?,
         });
     }
     Ok(HostFigures { blocks: args.blocks, costs, ok: failures.is_empty(), failures })
+}
+
+/// Returns the system calls a second of each protection.
+async fn count_calls(servers: &[Server], length: Duration) -> anyhow::Result<Vec<f64>> {
+    let mut traces = Vec::new();
+    for server in servers {
+        traces.push(server.trace("at-rest").await?);
+    }
+    sleep(length).await;
+    let mut rates = Vec::new();
+    for trace in traces {
+        rates.push(trace.finish().of(&["total"]) / length.as_secs_f64());
+    }
+    Ok(rates)
 }
 
 /// Returns the machine's CPU seconds for a unit of work, by round and server.
@@ -161,9 +200,32 @@ fn table(costs: &[Cost]) -> String {
         row("measured", &|cost| cost.protection.title().to_owned()),
         format!("|{}", "---|".repeat(costs.len() + 1)),
         row("at rest: share of a core", &|cost| format!("{:.2} %", cost.at_rest.cpu_percent)),
+        row("at rest: the same for the kernel's workers", &|cost| {
+            format!("{:.2} %", cost.kernel_cpu_percent)
+        }),
         row("at rest: wake-ups a second", &|cost| format!("{:.0}", cost.at_rest.wake_ups_per_second)),
+        row("at rest: system calls a second", &|cost| format!("{:.0}", cost.system_calls_per_second)),
         row("at rest: memory", &|cost| format!("{:.0} MiB", cost.at_rest.memory_mib)),
         row("at rest: memory without mapped files", &|cost| format!("{:.0} MiB", cost.at_rest.anonymous_mib)),
+        row("memory for each block", &|cost| {
+            cost.kib_per_block.map_or("–".to_owned(), |kib| format!("{kib:.1} KiB"))
+        }),
+        row("programs started for a first throttle and scoped blocks", &|cost| {
+            cost.programs_for_first_decisions.map_or("–".to_owned(), |count| count.to_string())
+        }),
+        row("a new visitor each second: syncs an hour", &|cost| {
+            format!("{:.0}", cost.with_visitors.syncs_per_hour)
+        }),
+        row("a new visitor each second: writes a day", &|cost| {
+            format!("{:.0} MB", cost.with_visitors.written_mb_per_day)
+        }),
+        row(&format!("{REQUESTS_PER_SECOND} requests a second: wake-ups a second"), &|cost| {
+            format!("{:.0}", cost.under_requests.wake_ups_per_second)
+        }),
+        row(&format!("{REQUESTS_PER_SECOND} requests a second: further CPU time for each"), &|cost| {
+            let Quartiles { lower, median, upper } = cost.under_requests.further_micros_per_request;
+            format!("{median:.0} µs ({lower:.0} to {upper:.0})")
+        }),
     ];
     rows.extend(Load::ALL.map(|load| {
         row(&format!("further CPU time: {}", load.title()), &|cost| {

@@ -46,6 +46,10 @@ pub(super) struct Figures {
     pub(super) writes_per_decision: f64,
     /// One small TLS write to each host, and reading it.
     pub(super) floor_cpu_ms: f64,
+    /// `cpu_ms_per_decision` as a multiple of that.
+    pub(super) push_times_floor: f64,
+    /// Digests and their answers while the fleet is idle. A real sensor adds as many flow summaries and totals at most.
+    pub(super) idle_messages_per_host_and_minute: f64,
     pub(super) enrolment_seconds: Option<f64>,
     pub(super) preload_seconds: f64,
     /// Until every responder also has its snapshot.

@@ -67,10 +67,14 @@ async fn idle(site: &mut Site<'_>, figures: &mut Figures) -> anyhow::Result<Vec<
     let (length, cpu) = (site.args.idle_seconds, |usage: &Usage| usage.cpu_seconds);
     eprintln!("idle for {length} s");
     let writes = |usage: &Usage| usage.writes;
+    let digests_before: f64 = site.metrics(&["push_digests_total"]).await?.iter().sum();
     let (before, writes_before) = (site.total(cpu)?, site.total(writes)?);
     sleep(Duration::from_secs(length.into())).await;
     let (began, after, writes_after) = (Instant::now(), site.total(cpu)?, site.total(writes)?);
     figures.idle_cores = round((after - before) / f64::from(length));
+    let digests = site.metrics(&["push_digests_total"]).await?.iter().sum::<f64>() - digests_before;
+    figures.idle_messages_per_host_and_minute =
+        round(2.0 * digests / f64::from(figures.hosts) * 60.0 / f64::from(length));
     let mut blocks = Vec::new();
     for number in 0..length.div_ceil(4) {
         blocks.extend(decisions::block(site.fleet.admin.clone(), number, 1.0, 1, site.patience).await?);
@@ -89,6 +93,7 @@ async fn idle(site: &mut Site<'_>, figures: &mut Figures) -> anyhow::Result<Vec<
     }
     let used = site.total(cpu)? - after - figures.idle_cores * began.elapsed().as_secs_f64();
     figures.cpu_ms_per_decision = round(1e3 * used.max(0.0) / blocks.len() as f64);
+    figures.push_times_floor = round(figures.cpu_ms_per_decision / figures.floor_cpu_ms);
     let idle_writes = (writes_after - writes_before) / f64::from(length) * began.elapsed().as_secs_f64();
     figures.writes_per_decision =
         ((site.total(writes)? - writes_after - idle_writes) / blocks.len() as f64).round();

@@ -34,6 +34,12 @@ pub struct Status {
     pub evidence: Option<EvidenceSums>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limits: Option<v1::SafetyLimits>,
+    /// The bytes of memory that NetGuard takes on the host that answered, if it has a budget.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory_budget: Option<u64>,
+    /// The same for its disk.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disk_budget: Option<u64>,
     pub rollouts: u32,
     pub breaker_open: bool,
     pub breaker: Vec<String>,
@@ -159,6 +165,8 @@ impl From<v1::Status> for Status {
             cluster_version: if status.cluster_version == 0 { 3 } else { status.cluster_version },
             locations: status.locations.unwrap_or_default().into(),
             backup_warning: status.backup_warning,
+            memory_budget: Some(status.memory_budget).filter(|bytes| *bytes > 0),
+            disk_budget: Some(status.disk_budget).filter(|bytes| *bytes > 0),
             cluster: status.cluster,
             version: status.version,
             mode: status.mode,

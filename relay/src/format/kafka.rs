@@ -70,16 +70,17 @@ mod tests {
 
     #[test]
     fn the_decisions_read_from_the_start_are_those_in_force() {
-        let mut list = BTreeMap::new();
+        let mut list: BTreeMap<_, Vec<bool>> = BTreeMap::new();
         for event in samples::all() {
             for record in kafka_records(&event).unwrap() {
                 if record.topic == KafkaTopic::Decisions {
-                    list.insert(record.key, record.has_value);
+                    list.entry(record.key).or_default().push(record.has_value);
                 }
             }
         }
-        let in_force: Vec<_> = list.iter().filter(|(_, has_value)| **has_value).collect();
-        assert!(!in_force.is_empty() && in_force.len() < list.len(), "{list:?}");
+        // All decisions of the samples end, this one by a revert.
+        assert_eq!(list[&Some("block 203.0.113.50".to_owned())], [true, false]);
+        assert!(list.values().all(|values| values.last() == Some(&false)), "{list:?}");
     }
 
     proptest! {

@@ -337,7 +337,7 @@ impl Backend for Iptables {
         let held = elements.keys().filter_map(on_demand_set).collect();
         prerequisites::destroy_unused_sets(&held, self.contents()?).await?;
         let throttle_per_minute = Some(self.config.throttle_per_minute);
-        Ok(Survey { actual: Actual { elements, throttle_per_minute }, repaired })
+        Ok(Survey { actual: Actual { elements, throttle_per_minute }, repaired, is_watched: false })
     }
 
     async fn apply(&mut self, actions: &[Action], now: Timestamp) -> Result<(), BackendError> {

@@ -26,17 +26,11 @@ pub(crate) const REPLY_TIMEOUT_SECONDS: u32 = 60;
 
 /// Returns the number of sources that this host has enough memory for.
 pub(crate) fn remembered_sources() -> u32 {
-    fs::read_to_string("/proc/meminfo")
-        .map_or(MIN_REMEMBERED_SOURCES, |meminfo| remembered_sources_for(&meminfo))
+    remembered_sources_for(netguard_daemon::budget::memory_of_machine().unwrap_or(0))
 }
 
-fn remembered_sources_for(meminfo: &str) -> u32 {
-    let kibibytes = meminfo
-        .lines()
-        .find_map(|line| line.strip_prefix("MemTotal:"))
-        .and_then(|rest| rest.trim().strip_suffix("kB")?.trim().parse::<u64>().ok())
-        .unwrap_or(0);
-    let sources = kibibytes.saturating_mul(1024) / MEMORY_SHARE / BYTES_PER_SOURCE;
+fn remembered_sources_for(memory_bytes: u64) -> u32 {
+    let sources = memory_bytes / MEMORY_SHARE / BYTES_PER_SOURCE;
     u32::try_from(sources).unwrap_or(u32::MAX).clamp(MIN_REMEMBERED_SOURCES, MAX_REMEMBERED_SOURCES)
 }
 
@@ -104,14 +98,10 @@ mod tests {
 
     #[test]
     fn the_number_of_sources_grows_with_memory_within_bounds() {
-        let of = |gibibytes: u64| {
-            remembered_sources_for(&format!("MemTotal: {:>12} kB\nMemFree: 1 kB\n", gibibytes << 20))
-        };
+        let of = |gibibytes: u64| remembered_sources_for(gibibytes << 30);
         assert_eq!([of(1), of(4)], [MIN_REMEMBERED_SOURCES; 2]);
         assert_eq!(of(16), 3_728_270);
         assert_eq!([of(64), of(1 << 30)], [MAX_REMEMBERED_SOURCES; 2]);
-        for unreadable in ["", "MemTotal:", "MemTotal: many kB", "MemTotal: 8 MB"] {
-            assert_eq!(remembered_sources_for(unreadable), MIN_REMEMBERED_SOURCES, "{unreadable}");
-        }
+        assert_eq!(remembered_sources_for(0), MIN_REMEMBERED_SOURCES);
     }
 }

@@ -40,7 +40,7 @@ impl Backend for Memory {
     async fn survey(&mut self, now: Timestamp) -> Result<Survey, BackendError> {
         self.expire(now);
         self.changed_by_others = false;
-        Ok(Survey { actual: self.held.clone(), repaired: Vec::new() })
+        Ok(Survey { actual: self.held.clone(), ..Survey::default() })
     }
 
     async fn apply(&mut self, actions: &[Action], now: Timestamp) -> Result<(), BackendError> {

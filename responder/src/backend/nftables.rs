@@ -22,6 +22,7 @@ mod read;
 mod repair;
 mod ruleset;
 mod script;
+mod sentinels;
 mod sets;
 mod shards;
 mod write;
@@ -75,7 +76,8 @@ pub struct Nftables {
     /// program may have changed our table since.
     generation: Option<u32>,
     counters: Counters,
-    last_counted: Option<read::Counted>,
+    last_counted: Option<counters::Counted>,
+    sentinels: Option<sentinels::Sentinels>,
     kernel: Kernel,
     /// Write elements with `nft` instead of netlink.
     writes_through_nft: bool,
@@ -130,6 +132,7 @@ impl Nftables {
             generation: None,
             counters: Counters::default(),
             last_counted: None,
+            sentinels: None,
             kernel: Kernel::running(),
             writes_through_nft: false,
             capacity: SetCapacity::default(),
@@ -296,7 +299,12 @@ impl Backend for Nftables {
     async fn changed_by_others(&mut self) -> bool {
         let known = self.generation;
         match self.netlink().and_then(|netlink| netlink.generation().map_err(netlink_error)) {
-            Ok(now) => known != Some(now),
+            Ok(now) if known == Some(now) => false,
+            Ok(now) if known.is_some() && self.seems_intact().unwrap_or(false) => {
+                self.generation = Some(now);
+                false
+            }
+            Ok(_) => true,
             Err(error) => {
                 tracing::warn!(%error, "the generation number of the nftables ruleset could not be read");
                 true

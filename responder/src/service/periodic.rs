@@ -2,6 +2,7 @@
 
 use super::{ReceivedChanges, Service};
 use crate::{backend::Backend, clock::now, stopped_totals::MAX_READ};
+use netguard_daemon::ticks;
 use std::time::Duration;
 use tokio::{task::JoinHandle, time::Instant};
 
@@ -82,13 +83,19 @@ impl<B: Backend> Service<B> {
             }
             Err(error) => tracing::debug!(%error, "the firewall's counters could not be read"),
         }
-        self.count_at = Instant::now() + COUNT_EVERY.max(began.elapsed() * COUNT_PAUSE_FACTOR);
-        // If the last report could not be sent, its numbers are still waiting.
-        if self.pending_report.stopped.is_empty() && self.reports.is_some() {
-            self.pending_report.stopped = self.stopped_totals.take_changes();
-            if !self.pending_report.stopped.is_empty() {
-                self.report();
-            }
+        self.count_at = ticks::after(COUNT_EVERY.max(began.elapsed() * COUNT_PAUSE_FACTOR));
+        if !self.counts_wait && self.take_counts() {
+            self.report();
         }
+    }
+
+    /// Adds the changed counters to the next report. Returns whether there are any.
+    pub(super) fn take_counts(&mut self) -> bool {
+        // If the last report could not be sent, its numbers are still waiting.
+        if !self.pending_report.stopped.is_empty() || self.reports.is_none() {
+            return false;
+        }
+        self.pending_report.stopped = self.stopped_totals.take_changes();
+        !self.pending_report.stopped.is_empty()
     }
 }

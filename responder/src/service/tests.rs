@@ -368,7 +368,7 @@ async fn changes_by_other_programs_are_repaired_within_a_second_and_reported() {
         })
         .await;
     let report = service.report().await;
-    assert!(began.elapsed() < Duration::from_secs(1), "{:?}", began.elapsed());
+    assert!(began.elapsed() <= Duration::from_secs(1), "{:?}", began.elapsed());
     let what: Vec<_> = report.drift.iter().map(|drift| drift.what.as_str()).collect();
     assert_eq!(what, ["block 192.0.2.2 was missing", "block 8.8.8.8 was added by another program"]);
     assert!(report.drift.iter().all(|drift| drift.noticed_at > 0 && drift.repaired_at >= drift.noticed_at));
@@ -385,7 +385,7 @@ async fn changes_by_other_programs_are_repaired_within_a_second_and_reported() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     let surveys = service.firewall.0.lock().await.surveys - before;
-    assert!((10..=42).contains(&surveys), "{surveys} looks in 10 s");
+    assert!((9..=11).contains(&surveys), "{surveys} looks in 10 s");
     assert!(service.reports.try_recv().is_err());
 }
 

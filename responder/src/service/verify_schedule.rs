@@ -15,6 +15,8 @@ const MAX_CONTINUOUS: Duration = Duration::from_secs(3);
 const PAUSE_FACTOR: u32 = 4;
 /// Interval of verifications without a noticed change.
 const REGULAR_INTERVAL: Duration = Duration::from_secs(30);
+/// The same for a firewall that finds changes without reading all its elements.
+const LONGEST_INTERVAL: Duration = Duration::from_secs(600);
 /// A regular verification is also followed by a pause of this many times its duration, so that it uses at
 /// most a hundredth of one core.
 const REGULAR_PAUSE_FACTOR: u32 = 100;
@@ -66,6 +68,16 @@ impl VerifySchedule {
     /// Whether the last attempt succeeded, so that the next verification is a regular one.
     pub(super) fn is_healthy(&self) -> bool {
         self.retry_delay.is_none()
+    }
+
+    /// Leaves out a regular verification, unless the last one is too long ago. Returns whether it does.
+    pub(super) fn skip(&mut self, now: Instant) -> bool {
+        let can_wait =
+            !self.is_change_noticed && self.is_healthy() && now < self.updated_at + LONGEST_INTERVAL;
+        if can_wait {
+            self.next = now + REGULAR_INTERVAL;
+        }
+        can_wait
     }
 
     /// Records that the firewall refused a change. It is tried again soon.

@@ -250,7 +250,7 @@ fn a_table_of_the_first_schema_is_replaced_and_its_elements_are_kept() {
                 .all(|until| *until > seconds_from_now(3500) && *until <= seconds_from_now(3602))
         );
         assert_eq!(survey.actual.throttle_per_minute, Some(33));
-        assert!(!run(&["nft", "list", "table", "inet", "netguard"]).contains("interval"));
+        assert!(!run(&["nft", "list", "table", "inet", "netguard"]).contains("flags interval"));
         // A second survey repairs nothing. Sets for unused prefix lengths are removed with the next survey.
         assert_eq!(Nftables::default().survey(now()).await.unwrap().repaired, [""; 0]);
         let mut backend = Nftables::default();
@@ -452,6 +452,55 @@ fn elements_that_do_not_fit_are_reported_and_all_others_enforced() {
         enforcer.verify(true, now).await;
         assert_eq!(enforcer.not_effective().map(|not| not.element).collect::<Vec<_>>(), [address(5)]);
         assert!(held(&mut enforcer).await.contains(&address(4)));
+    });
+}
+
+#[test]
+fn a_large_table_is_read_again_after_damage_and_not_after_a_change_of_another_table() {
+    if !has_tools() {
+        return;
+    }
+    let namespaces = Namespaces::new();
+    async_inside(&namespaces.host, || async {
+        let blocks = (0..1_500).map(|n| block(&format!("198.18.{}.{}", n / 250, n % 250)));
+        let all: Vec<_> =
+            blocks.chain([throttle("192.0.2.1")]).map(|it| (it, seconds_from_now(600))).collect();
+        let mut firewall = Nftables::default();
+        for (command, is_damage) in [
+            ("add table inet docker", false),
+            ("flush set inet netguard throttle4", true),
+            ("flush set inet netguard block4", true),
+            ("flush chain inet netguard input", true),
+            ("flush ruleset", true),
+        ] {
+            apply_desired(&mut firewall, &desired(&all)).await;
+            assert!(firewall.survey(now()).await.unwrap().is_watched);
+            assert!(std::process::Command::new("nft").arg(command).status().unwrap().success());
+            assert_eq!(firewall.changed_by_others().await, is_damage, "{command}");
+        }
+    });
+}
+
+#[test]
+fn a_counter_that_was_read_before_follows_further_packets() {
+    if !has_tools() {
+        return;
+    }
+    let namespaces = Namespaces::new();
+    echo(&namespaces.host, PORT);
+    let client = outside(&namespaces);
+    async_inside(&namespaces.host, move || async move {
+        let mut firewall = Nftables::default();
+        let network = block("10.77.1.0/24");
+        apply_desired(&mut firewall, &desired(&[(network, seconds_from_now(600))])).await;
+        assert_eq!(firewall.top_stopped(9).await.unwrap(), []);
+        let mut before = 0;
+        for _ in 0..2 {
+            assert!(!client.udp(SERVICES[0], PORT).works());
+            let (element, stopped) = firewall.top_stopped(9).await.unwrap()[0];
+            assert!(element == network && stopped.packets > before, "{element}: {stopped:?}");
+            before = stopped.packets;
+        }
     });
 }
 

@@ -26,7 +26,7 @@ async fn enforce(backend: &mut Nftables, elements: &[Element]) {
 }
 
 #[test]
-fn an_innocent_packet_meets_one_lookup_unless_a_decision_needs_more() {
+fn blocks_and_throttles_of_detections_add_no_rule_and_other_decisions_only_while_they_last() {
     if !has_tools() {
         return;
     }
@@ -35,10 +35,10 @@ fn an_innocent_packet_meets_one_lookup_unless_a_decision_needs_more() {
         let (mut backend, blocked) = (Nftables::default(), block("192.0.2.1"));
         let service = Service { address: SERVICES[0].parse().unwrap(), protocol: Protocol::UDP, port: 53 };
         for (further, cost) in [
-            (block("2001:db8::/64"), (2, 1)),
-            (block("198.51.100.0/24"), (3, 2)),
-            (throttle("192.0.2.2"), (3, 2)),
-            (Element::shield(service), (8, 5)),
+            (block("2001:db8::/64"), (4, 2)),
+            (throttle("192.0.2.2"), (4, 2)),
+            (block("198.51.100.0/24"), (5, 3)),
+            (Element::shield(service), (9, 6)),
         ] {
             enforce(&mut backend, &[blocked, further]).await;
             assert_eq!(cost_of("input"), cost, "{further}");
@@ -49,18 +49,18 @@ fn an_innocent_packet_meets_one_lookup_unless_a_decision_needs_more() {
             enforce(&mut backend, &[blocked]).await;
             assert_eq!(
                 ["input", "sources6", "forward", "output"].map(cost_of),
-                [(2, 1), (1, 1), (3, 1), (2, 0)],
+                [(4, 2), (5, 4), (7, 5), (5, 3)],
                 "{further}"
             );
         }
         // `netguard run` keeps its coordinator's port open to blocked sources.
         enforce(&mut Nftables::new(opening(&["7443"])), &[blocked]).await;
-        assert_eq!(["input", "decoys"].map(cost_of), [(1, 0), (3, 1)]);
+        assert_eq!(["input", "decoys"].map(cost_of), [(1, 0), (5, 2)]);
         backend = Nftables::default();
         let many: Vec<_> =
             (0..33_000).map(|number| block(&Ipv4Addr::from(0x1400_0000 + number).to_string())).collect();
         enforce(&mut backend, &many).await;
-        assert_eq!(["input", "block4_h00"].map(cost_of), [(2, 1), (1, 1)]);
+        assert_eq!(["input", "block4_h00"].map(cost_of), [(4, 2), (1, 1)]);
     });
 }
 

@@ -228,17 +228,16 @@ fn changes_by_other_programs_to_shards_are_repaired() {
         for (damage, fault) in [
             ("flush chain inet netguard input", "the rules of chain input were altered"),
             ("flush chain inet netguard block4_h2a", "the rules of chain block4_h2a were altered"),
-            // The rules do not look here for elements of a sharded set.
-            (
-                "add element inet netguard block4 { 192.0.2.77 timeout 60s }",
-                "elements of set block4 were not in its shards",
-            ),
         ] {
             run(&["nft", damage]);
             assert!(backend.changed_by_others().await, "{damage}");
             assert_eq!(backend.survey(now()).await.unwrap().repaired, [fault], "{damage}");
             assert!(!backend.changed_by_others().await, "{damage}");
         }
+        // The rules do not look here for elements of a sharded set. A single element waits for the regular survey.
+        run(&["nft", "add element inet netguard block4 { 192.0.2.77 timeout 60s }"]);
+        let repaired = backend.survey(now()).await.unwrap().repaired;
+        assert_eq!(repaired, ["elements of set block4 were not in its shards"]);
         // The element is in its shard now, and can be removed like all others.
         assert!(held().await.contains(&block("192.0.2.77")));
         backend.apply(&[Action::Remove { element: block("192.0.2.77") }], now()).await.unwrap();
@@ -310,7 +309,7 @@ fn sets_of_prefixes_and_throttles_are_sharded_too() {
 }
 
 #[test]
-fn a_single_removal_among_many_elements_is_noticed_and_reported() {
+fn a_single_removal_among_many_elements_is_reported_by_the_regular_verification() {
     const HELD: u32 = 200_000;
     if !has_tools() {
         return;
@@ -345,7 +344,6 @@ fn a_single_removal_among_many_elements_is_noticed_and_reported() {
         let shard = run(&["nft", "list", "set", "inet", "netguard", "block4_h07"]);
         let victim = shard.split_once("elements = { ").unwrap().1.split_whitespace().next().unwrap();
         run(&["nft", &format!("delete element inet netguard block4_h07 {{ {victim} }}")]);
-        assert!(enforcer.backend_mut().changed_by_others().await);
         let began = Instant::now();
         let verified = enforcer.verify(true, now).await;
         println!("one of {HELD} elements was restored: {:?}", began.elapsed());

@@ -6,8 +6,8 @@ mod portable;
 mod ring;
 
 pub use interface::{Interface, LiveError};
-pub(crate) use ring::SynSocket;
 pub use ring::{FanoutGroup, PacketSockets, RingOptions, RingSource};
+pub(crate) use ring::{MAX_HANDOVER_DELAY, SynSocket};
 
 use crate::frame::{Frame, FrameSource, NextFrame};
 pub(super) use interface::find_interface;
@@ -122,6 +122,10 @@ impl LiveSource {
     /// Whether packets waited too long, so that the interface needs a larger ring.
     pub(super) fn is_nearly_full(&self) -> bool {
         matches!(self, Self::Ring(ring) if ring.is_nearly_full())
+    }
+
+    pub(super) fn is_half_full(&self) -> bool {
+        matches!(self, Self::Ring(ring) if ring.is_half_full())
     }
 
     /// Captures what arrives from now on, instead of `other`. For the returned duration `other` may still receive

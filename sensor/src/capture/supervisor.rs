@@ -50,7 +50,7 @@ const CHECK_EVERY: Duration = Duration::from_secs(5);
 const RETRY_EVERY: Duration = Duration::from_secs(1);
 /// How long to wait for a worker to give up a ring that was replaced. After that, the rings that were given up are
 /// closed without the others.
-const HANDOVER_TIMEOUT: Duration = Duration::from_millis(200);
+const HANDOVER_TIMEOUT: Duration = Duration::from_millis(400);
 /// Changes come in bursts. A check after this delay covers a whole burst.
 const BURST_DELAY: Duration = Duration::from_millis(50);
 

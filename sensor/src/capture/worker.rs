@@ -53,6 +53,8 @@ use tokio::sync::{mpsc, watch};
 const MAX_PENDING: usize = 1024;
 /// The longest sleep. Frames, commands and the end of the capture interrupt it, so this is only a safeguard.
 const MAX_SLEEP: Duration = Duration::from_secs(5);
+/// A flush may be this much early or late, so that it shares its wake-up with a block of frames.
+const FLUSH_SLACK: Duration = Duration::from_millis(25);
 /// Ended flows that may wait to be recorded: 2 MiB, some milliseconds of a flood. One batch of frames may exceed it.
 const MAX_FLOW_EVENTS: usize = 8_192;
 /// How often to check whether a loss has ended while no frames arrive.
@@ -171,7 +173,8 @@ impl Worker {
                 // A flood ends more flows than may wait for the next flush.
                 self.record_results(at, &[]);
             }
-            if self.flush_at.is_some_and(|due| at >= due) {
+            let slack = if has_frames && !self.is_busy() { FLUSH_SLACK } else { Duration::ZERO };
+            if self.flush_at.is_some_and(|due| due.since(at) <= slack) {
                 self.flush_periodically(at);
             } else if self.pipeline.is_hot() {
                 let records = self.pipeline.flush_hot(at);
@@ -186,13 +189,15 @@ impl Worker {
         self.record_open_flows();
     }
 
+    fn is_busy(&self) -> bool {
+        self.watched.iter().any(|watched| watched.is_ready || watched.source.poll_descriptor().is_none())
+    }
+
     /// Sleeps until a frame or a command arrives, or something is due. Does not sleep while a source has frames left
     /// from its last turn.
     fn wait(&mut self) {
-        let is_busy =
-            self.watched.iter().any(|watched| watched.is_ready || watched.source.poll_descriptor().is_none());
-        let due = self.flush_at.map_or(MAX_SLEEP, |due| due.since(now()).min(MAX_SLEEP));
-        let timeout = Timespec::try_from(if is_busy { Duration::ZERO } else { due }).ok();
+        let due = self.flush_at.map_or(MAX_SLEEP, |due| (due.since(now()) + FLUSH_SLACK).min(MAX_SLEEP));
+        let timeout = Timespec::try_from(if self.is_busy() { Duration::ZERO } else { due }).ok();
         let mut waiting = Vec::with_capacity(self.watched.len() + 1);
         waiting.push(PollFd::from_borrowed_fd(self.connections.wake.as_fd(), PollFlags::IN));
         let rings = self.watched.iter().filter_map(|watched| watched.source.poll_descriptor());

@@ -50,7 +50,9 @@ use tokio::sync::watch;
 /// Shortest interval between two checks.
 const CHECK_EVERY: Duration = Duration::from_secs(2);
 /// Interval at which units and processes are read although the same ports are open.
-const READ_HOST_EVERY: Duration = Duration::from_secs(30);
+const READ_HOST_EVERY: Duration = Duration::from_secs(600);
+/// Checks are frequent for this time after ports or gaps have changed. Units and processes are read again at its end.
+const SETTLING: Duration = Duration::from_secs(30);
 /// A check is followed by a pause of this many times its duration, which grows with the number of processes.
 const PAUSE_FACTOR: u32 = 200;
 /// How long a program may be silent at a source that has lines of any program. Scanners reach a port on the internet
@@ -77,7 +79,8 @@ pub(super) struct Coverage {
     started_at: Instant,
     check_at: Instant,
     host: HostView,
-    host_read_at: Instant,
+    read_host_at: Instant,
+    settled_at: Instant,
     sensing: Sensing,
     /// The gaps of the last check.
     found: Vec<LogStatus>,
@@ -109,7 +112,8 @@ impl Coverage {
             started_at: now,
             check_at: now + CHECK_EVERY / 2,
             host: HostView::default(),
-            host_read_at: now,
+            read_host_at: now + SETTLING,
+            settled_at: now + SETTLING,
             sensing,
             found,
             confirmed,
@@ -124,10 +128,17 @@ impl Coverage {
         if began >= self.check_at {
             if Path::new("/proc/sys/net/ipv4/conf").join(test_clients::INTERFACE).exists() {
                 self.ports.file.checked_at = now();
+                self.settled_at = began + SETTLING;
             }
+            let before = (self.host.sockets.len(), self.found.len(), self.ports.file.services());
             self.check();
             self.store();
-            self.check_at = began + (began.elapsed() * PAUSE_FACTOR).clamp(CHECK_EVERY, MAX_PAUSE);
+            if before != (self.host.sockets.len(), self.found.len(), self.ports.file.services()) {
+                self.settled_at = began + SETTLING;
+                self.read_host_at = self.read_host_at.min(self.settled_at);
+            }
+            let shortest = if began < self.settled_at { CHECK_EVERY } else { MAX_PAUSE };
+            self.check_at = began + (began.elapsed() * PAUSE_FACTOR).clamp(shortest, MAX_PAUSE);
         }
         let logs = with_gaps(describe(self.logs.reports()), &self.confirmed);
         LogReport { logs, services: self.ports.file.services() }
@@ -152,9 +163,9 @@ impl Coverage {
         }
         let rules = self.content.borrow_and_update().log_rules.clone();
         let rules = rules.as_deref();
-        let is_stale = self.host_read_at.elapsed() >= READ_HOST_EVERY;
+        let is_stale = Instant::now() >= self.read_host_at;
         if is_stale {
-            self.host_read_at = Instant::now();
+            self.read_host_at = Instant::now() + READ_HOST_EVERY;
         }
         // It is taken first, so that all logs that it names are among those below.
         let activity = self.sensing.witness.services.take_activity();

@@ -108,6 +108,10 @@ impl Discovery {
         std::mem::take(&mut self.wanted().has_changed)
     }
 
+    pub(super) fn has_change(&self) -> bool {
+        self.wanted().has_changed
+    }
+
     fn wanted(&self) -> MutexGuard<'_, Wanted> {
         self.wanted.lock().unwrap_or_else(PoisonError::into_inner)
     }

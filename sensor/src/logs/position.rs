@@ -1,8 +1,8 @@
 //! Stores on disk how far each log was read.
 //!
 //! Invariants: a position moves forward once the cluster has the evidence of everything before it. The file on disk
-//! is at most [`STORE_EVERY`] older. So after a kill, the sensor reads the lines of about a second twice, and
-//! misses none.
+//! follows within [`STORE_EVERY`] after evidence. So after a kill, the sensor reports the evidence of about a second twice,
+//! and misses no line.
 
 mod stored;
 
@@ -20,11 +20,12 @@ use std::{
 };
 use tokio::sync::oneshot;
 
-/// Interval at which changed positions are written to the file.
+/// Interval at which positions are written to the file after lines with evidence, and after other lines.
 pub(super) const STORE_EVERY: Duration = Duration::from_secs(1);
+const STORE_QUIET_EVERY: Duration = Duration::from_secs(30);
 /// Interval at which the file is also synchronised with the disk. Doing that each time would slow down other
 /// programs.
-const SYNC_EVERY: Duration = Duration::from_secs(60);
+const SYNC_EVERY: Duration = Duration::from_secs(300);
 /// The name of the file in the data directory.
 const FILE_NAME: &str = "log-positions.json";
 /// Largest size of the file. All that [`StoredPositions`] can contain is smaller.
@@ -58,6 +59,8 @@ struct Shared {
 struct State {
     positions: StoredPositions,
     is_changed: bool,
+    /// Until when a change may stay unwritten. `None`: not at all.
+    may_wait_until: Option<Instant>,
     synchronised_at: Option<Instant>,
     is_failing: bool,
 }
@@ -99,6 +102,10 @@ impl Positions {
             }
             PositionMark::Stored(log, position) => {
                 let mut state = self.lock();
+                // A log without a stored position is read from its end.
+                if state.positions.get(&log).is_none() {
+                    state.may_wait_until = None;
+                }
                 state.positions.advance(&log, position);
                 state.is_changed = true;
             }
@@ -122,6 +129,17 @@ impl Positions {
         self.0.stored_at
     }
 
+    /// Records that the cluster has new evidence, whose lines must not be judged again.
+    pub(super) fn store_soon(&self) {
+        self.lock().may_wait_until = None;
+    }
+
+    pub(super) fn store_if_due(&self) {
+        if self.lock().may_wait_until.is_none_or(|until| until <= Instant::now()) {
+            self.store();
+        }
+    }
+
     /// Writes the positions to the file if they have changed. An error is logged once, and the next call tries
     /// again.
     pub fn store(&self) {
@@ -131,6 +149,7 @@ impl Positions {
             if !std::mem::take(&mut state.is_changed) {
                 return;
             }
+            state.may_wait_until = Some(Instant::now() + STORE_QUIET_EVERY);
             (state.positions.encode(), state.synchronised_at.is_none_or(|at| at.elapsed() >= SYNC_EVERY))
         };
         let write = if synchronise { replace::file } else { replace::file_without_sync };

@@ -15,7 +15,7 @@ use std::{
     net::IpAddr,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError, RwLock,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     time::{Duration, Instant},
 };
@@ -67,6 +67,8 @@ pub struct Logs {
     all: Arc<RwLock<BTreeMap<LogId, Arc<Log>>>>,
     next_id: Arc<AtomicUsize>,
     pub(super) clients: Arc<LoggedClients>,
+    /// Set by the engine when lines look like an attack, and cleared by the reader of files.
+    pub(super) has_findings: Arc<AtomicBool>,
 }
 
 /// A log of this host.

@@ -46,7 +46,7 @@ impl LogSources {
         let (sink, lines) = LineSink::new(logs.clone(), metrics.clone());
         let statuses = watch::Sender::new(LogReport::default());
         let mut sources = Self { logs, positions, sink, statuses, stop, threads: Vec::new() };
-        sources.start_accounts(witness.clone(), data_dir, metrics)?;
+        standing_file::load(&witness.logins, data_dir);
         let sensing =
             Sensing { witness: witness.clone(), watched: watched.clone(), data_dir: data_dir.to_owned() };
         let discovery = Discovery::new(config);
@@ -64,26 +64,6 @@ impl LogSources {
         }
         sources.start_upkeep(config.clone(), discovery, content, sensing, metrics)?;
         Ok((sources, lines))
-    }
-
-    /// Loads the accepted logins, and starts the thread that stores them.
-    fn start_accounts(
-        &mut self,
-        witness: Arc<Witness>,
-        data_dir: &Path,
-        metrics: &LogMetrics,
-    ) -> io::Result<()> {
-        standing_file::load(&witness.logins, data_dir);
-        let (data_dir, stop) = (data_dir.to_owned(), self.stop.clone());
-        let run = move || {
-            while !stop.is_stopped() {
-                standing_file::store(&witness.logins, &data_dir, Some(netguard_evidence::now()));
-                stop.wait(STORE_EVERY, &[]);
-            }
-            standing_file::store(&witness.logins, &data_dir, None);
-        };
-        self.threads.push(spawn("accounts", self.stop.clone(), metrics.clone(), run)?);
-        Ok(())
     }
 
     fn start_files(&mut self, discovery: Discovery, metrics: &LogMetrics) -> io::Result<()> {
@@ -113,7 +93,7 @@ impl LogSources {
         Ok(())
     }
 
-    /// Starts the thread that stores positions and publishes the states of the logs.
+    /// Starts the thread that stores positions and standings, and publishes the states of the logs.
     fn start_upkeep(
         &mut self,
         config: LogsConfig,
@@ -140,8 +120,15 @@ impl LogSources {
                     has_changed
                 });
                 stop.wait(STORE_EVERY, &[]);
-                positions.store();
+                positions.store_if_due();
+                standing_file::store(
+                    &sensing.witness.logins,
+                    &sensing.data_dir,
+                    Some(netguard_evidence::now()),
+                );
             }
+            positions.store();
+            standing_file::store(&sensing.witness.logins, &sensing.data_dir, None);
         };
         self.threads.push(spawn("upkeep", self.stop.clone(), metrics.clone(), run)?);
         Ok(())

@@ -166,13 +166,14 @@ impl StopSignal {
     }
 
     /// Waits until the threads have to stop, one of `files` is readable, or the timeout has passed.
-    pub(super) fn wait(&self, timeout: Duration, files: &[BorrowedFd<'_>]) {
+    /// Returns false after the timeout.
+    pub(super) fn wait(&self, timeout: Duration, files: &[BorrowedFd<'_>]) -> bool {
         let files = files.iter().map(|file| PollFd::from_borrowed_fd(*file, PollFlags::IN));
         let mut waiting: Vec<_> = std::iter::once(PollFd::from_borrowed_fd(self.wake.as_fd(), PollFlags::IN))
             .chain(files)
             .collect();
         // An error means that a signal interrupted the wait. The callers check everything again.
-        let _ = poll(&mut waiting, Timespec::try_from(timeout).ok().as_ref());
+        poll(&mut waiting, Timespec::try_from(timeout).ok().as_ref()) != Ok(0)
     }
 }
 

@@ -95,6 +95,22 @@ fn read_until_quiet(source: &mut LiveSource, enough: usize, quiet_polls: u32) ->
 }
 
 #[test]
+fn a_pause_of_one_second_loses_no_frame_under_light_traffic() {
+    let Some(world) = World::make("pause") else { return };
+    let mut source =
+        inside(&world.host, || LiveSource::open("eth0", &LiveOptions::default(), &[], None)).unwrap();
+    let began = Instant::now();
+    let mut sent = 0;
+    while began.elapsed() < Duration::from_secs(1) {
+        send(&world, 2, 400, 1);
+        sent += 2;
+        thread::park_timeout(Duration::from_millis(5));
+    }
+    assert_eq!(read(&mut source, sent)[&20_000].len(), sent);
+    assert_eq!(source.dropped(), Some(0));
+}
+
+#[test]
 fn every_frame_is_seen_once_and_truncated_to_the_snap_length() {
     let Some(world) = World::make("ring") else { return };
     let mut source = inside(&world.host, || LiveSource::open("eth0", &ring(4 << 20), &[], None)).unwrap();

@@ -18,6 +18,7 @@ mod nginx_logins;
 mod one_host;
 mod outcomes;
 mod services;
+mod sizes;
 mod standing;
 mod stopping;
 mod trace;

@@ -229,6 +229,7 @@ impl TryFrom<v1::ImportRequest> for BlocklistImport {
             ttl_seconds: seconds(request.ttl_seconds),
             reason: request.reason,
             dry_run: request.dry_run,
+            list_entries: usize::try_from(request.list_entries).unwrap_or(usize::MAX),
             entries: request.entries.into_iter().map(ListEntry::from).collect(),
         })
     }

@@ -478,6 +478,8 @@ impl From<ClusterStatus> for v1::Status {
             critical_alerts: status.critical_alerts,
             collects_no_signs: status.collects_no_signs,
             backup_warning: status.backup_warning,
+            memory_budget: status.budget.memory.map_or(0, |size| size.0),
+            disk_budget: status.budget.disk.map_or(0, |size| size.0),
             simulates_strict_thresholds: status.simulates_strict_thresholds,
             settings_file: status.settings_file,
             incomplete_packs: status.incomplete_packs.into_iter().map(Into::into).collect(),

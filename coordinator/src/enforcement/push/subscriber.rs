@@ -12,7 +12,10 @@ use netguard_cluster::raft::{Consensus, RevisionChanges};
 use netguard_core::trace::TraceParent;
 use netguard_daemon::telemetry::LateSpan;
 use netguard_ledger::Ledger;
-use netguard_proto::v1::{self, push};
+use netguard_proto::{
+    SLOW_FROM_REPORT_AFTER_MS, SLOW_INTERVAL,
+    v1::{self, push},
+};
 use std::{
     pin::pin,
     sync::Arc,
@@ -25,7 +28,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
-/// The longest time without a digest.
+/// The longest time without a digest, except in a large fleet.
 const DIGEST_INTERVAL: Duration = Duration::from_secs(10);
 /// How long this coordinator may take to reach the revision that a subscriber already has.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -35,6 +38,8 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 const SHARED_FOR: Duration = Duration::from_secs(3);
 /// The first push format with packed changes.
 const PACKED_FORMAT: u32 = 2;
+/// Responders with an earlier push format end a stream that is silent for 35 s.
+const SLOW_FORMAT: u32 = 3;
 
 /// Pushes changes to one responder, as fast as it reads them.
 #[derive(Debug)]
@@ -115,6 +120,8 @@ impl Subscriber {
                 }
                 NextPush::Digest(digest) => {
                     self.metrics.digests.inc();
+                    let is_slow = self.push_format >= SLOW_FORMAT
+                        && self.report_after_ms() >= SLOW_FROM_REPORT_AFTER_MS;
                     let time = self.cluster_time(&tick.ledger);
                     drop(tick);
                     Box::pin(self.send_with(
@@ -123,7 +130,9 @@ impl Subscriber {
                         access.next(self.connection.id()),
                     ))
                     .await?;
-                    digest_due.as_mut().reset(Instant::now() + DIGEST_INTERVAL);
+                    digest_due
+                        .as_mut()
+                        .reset(Instant::now() + if is_slow { SLOW_INTERVAL } else { DIGEST_INTERVAL });
                 }
                 NextPush::Nothing => {
                     behind_until = None;
@@ -278,6 +287,10 @@ impl Subscriber {
         (trace.clone(), first)
     }
 
+    fn report_after_ms(&self) -> u32 {
+        super::ticks::pause(&self.consensus, &self.metrics).subsec_millis()
+    }
+
     fn cluster_time(&self, ledger: &Ledger) -> Option<v1::ClusterTime> {
         let at = self.consensus.time_for_ledger(ledger)?.as_micros();
         Some(v1::ClusterTime { at, set_at: ledger.clock_set_at() })
@@ -302,7 +315,7 @@ impl Subscriber {
             push::Of::Snapshot(_) | push::Of::Delta(_) => Default::default(),
         };
         // Earlier reports would delay the pushes to the last responders.
-        let report_after_ms = self.ticks.borrow().pause.subsec_millis();
+        let report_after_ms = self.report_after_ms();
         let reasons = super::reasons::of(&of, &self.consensus.ledger());
         let message = v1::Push {
             reasons,

@@ -59,12 +59,10 @@ impl Tick {
     }
 
     fn now(consensus: &Consensus, metrics: &PipelineMetrics) -> Arc<Self> {
-        let subscribers = u32::try_from(metrics.responders_connected.get()).unwrap_or_default();
-        let paced = if is_large_fleet(consensus, metrics) { subscribers } else { 0 };
         Arc::new(Self {
             consensus: consensus.clone(),
             ledger: consensus.ledger(),
-            pause: (PAUSE_PER_SUBSCRIBER * paced).min(MAX_PAUSE),
+            pause: pause(consensus, metrics),
             snapshot: OnceLock::new(),
             deltas: Mutex::default(),
         })
@@ -89,6 +87,13 @@ impl Tick {
         }
         messages
     }
+}
+
+/// Returns the shortest time between two ticks for the present fleet.
+pub(super) fn pause(consensus: &Consensus, metrics: &PipelineMetrics) -> Duration {
+    let subscribers = u32::try_from(metrics.responders_connected.get()).unwrap_or_default();
+    let paced = if is_large_fleet(consensus, metrics) { subscribers } else { 0 };
+    (PAUSE_PER_SUBSCRIBER * paced).min(MAX_PAUSE)
 }
 
 impl RevisionSource for Tick {

@@ -1,17 +1,14 @@
-//! Events of commands that make, lift or refuse decisions.
+//! Events of commands that make or refuse decisions.
 
 use netguard_core::{
     decision::{Decision, Origin, Target},
-    event::{
-        DecisionEvent, Event, EventDecision, ExpireEvent, HeldBackEvent, ImportEvent, RefusedEvent,
-        RolloutAction, UnblockEvent,
-    },
+    event::{DecisionEvent, Event, EventDecision, HeldBackEvent, ImportEvent, RefusedEvent, RolloutAction},
     location::Location,
 };
-use netguard_ledger::{Change, Command, FeedCommand, Outcome, Refusal};
+use netguard_ledger::{Change, Command, Outcome, Refusal};
 
 /// Returns the decisions that a command made, prolonged or lifted. If there are very many, only the first ones.
-fn decisions_in(outcome: &Outcome) -> &[Decision] {
+pub(super) fn decisions_in(outcome: &Outcome) -> &[Decision] {
     match outcome {
         Outcome::Decisions(decisions) | Outcome::Lifted { first: decisions, .. } => decisions,
         _ => &[],
@@ -53,68 +50,10 @@ pub(super) fn blocked(outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
     decisions_in(outcome).iter().map(made).chain(opened.map(Event::Rollout)).collect()
 }
 
-pub(super) fn lifted(outcome: &Outcome, why: &str) -> Vec<Event> {
-    let events = decisions_in(outcome).iter().map(|decision| {
-        Event::Unblock(UnblockEvent {
-            decision: decision.into(),
-            lifted_because: Some(why.to_owned()),
-            location: Location::default(),
-        })
-    });
-    events.collect()
-}
-
-/// Returns the events of the end of an import's claim. The decision may continue for other reasons.
-pub(super) fn released(outcome: &Outcome, why: &str) -> Vec<Event> {
-    match outcome {
-        Outcome::Released(decision) => vec![made(decision)],
-        _ => lifted(outcome, why),
-    }
-}
-
-/// Iterates over the enforced decisions that a command ended.
-pub(super) fn removed(changes: &[Change]) -> impl Iterator<Item = EventDecision> {
-    changes.iter().filter_map(|change| match change {
-        Change::Remove { verb, target } => Some(EventDecision::new(*verb, target)),
-        _ => None,
-    })
-}
-
-/// Returns the events of enforced decisions that gave way to new ones in a full list.
-pub(super) fn evicted(command: &Command, changes: &[Change]) -> Vec<Event> {
-    let is_of_feed = matches!(command, Command::Feed(feed) if matches!(**feed, FeedCommand::Block { .. }));
-    if !is_of_feed
-        && !matches!(
-            command,
-            Command::Propose { .. }
-                | Command::AdminBlock { .. }
-                | Command::AdminBlockAt { .. }
-                | Command::Import(_)
-                | Command::ImportAt { .. }
-        )
-    {
-        return Vec::new();
-    }
-    let why = "the list of decisions was full, and a more important decision needed the room";
-    let event = |decision| {
-        Event::Unblock(UnblockEvent {
-            decision,
-            lifted_because: Some(why.to_owned()),
-            location: Location::default(),
-        })
-    };
-    removed(changes).map(event).collect()
-}
-
-pub(super) fn expired(outcome: &Outcome, changes: &[Change]) -> Vec<Event> {
-    let Outcome::Expired { decisions, allowlist, tokens } = *outcome else { return Vec::new() };
-    let mut events: Vec<_> = removed(changes).map(ExpireEvent::Decision).map(Event::Expire).collect();
-    // Simulated decisions, allowlist entries and tokens were never sent to responders, so they are only counted.
-    let simulated_decisions = decisions.saturating_sub(events.len() as u64);
-    if simulated_decisions > 0 || allowlist > 0 || tokens > 0 {
-        events.push(Event::Expire(ExpireEvent::Counts { simulated_decisions, allowlist, tokens }));
-    }
-    events
+/// Returns the event of a decision that continues for other reasons after the end of an import's claim.
+pub(super) fn released(outcome: &Outcome) -> Option<Event> {
+    let Outcome::Released(decision) = outcome else { return None };
+    Some(made(decision))
 }
 
 /// Returns an event with the counts of an import, and one for each source that it added.

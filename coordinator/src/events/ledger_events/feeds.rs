@@ -3,8 +3,7 @@
 use super::decisions;
 use netguard_core::{
     decision::Origin,
-    event::{Event, EventDecision, FeedEvent, UnblockEvent},
-    location::Location,
+    event::{Event, FeedEvent},
 };
 use netguard_ledger::{Change, FeedCommand, FeedOutcome, Outcome};
 
@@ -13,15 +12,6 @@ pub(super) fn changed(command: &FeedCommand, outcome: &Outcome, changes: &[Chang
     match (command, outcome) {
         (FeedCommand::Block { .. }, _) => {
             decisions::imported(Origin::Feed, &format!("listed by the feed {name}"), outcome, changes)
-        }
-        // The outcome has only the first of many decisions.
-        (FeedCommand::Release { .. }, _) => {
-            let lifted = decisions::removed(changes).map(|decision| UnblockEvent {
-                decision: EventDecision { origin: Some(Origin::Feed.name().to_owned()), ..decision },
-                lifted_because: Some(format!("no longer blocked by the feed {name}")),
-                location: Location::default(),
-            });
-            lifted.map(Event::Unblock).collect()
         }
         (FeedCommand::Remove { .. }, _) => {
             vec![Event::Feed(FeedEvent {

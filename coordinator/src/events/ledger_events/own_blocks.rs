@@ -8,8 +8,7 @@ use netguard_core::{
 };
 use std::collections::BTreeMap;
 
-/// Gives these events all details, and adds one for each lifted block that has none: those of a reverted rollout, and those for
-/// which the outcome had no room. They come last, so that older coordinators give all others the same numbers.
+/// Gives these events all details, and adds one for each block that has got a hole.
 pub(super) fn complete(events: &mut Vec<Event>, entry: &AppliedEvent) {
     let mut blocks: BTreeMap<_, _> =
         entry.own_blocks.iter().map(|block| (block.decision.target, block)).collect();
@@ -23,13 +22,9 @@ pub(super) fn complete(events: &mut Vec<Event>, entry: &AppliedEvent) {
             *decision = describe(block);
         }
     }
-    events.extend(blocks.into_values().filter(|block| block.is_lifted || block.has_holes).map(|block| {
+    events.extend(blocks.into_values().filter(|block| !block.is_lifted && block.has_holes).map(|block| {
         let decision = describe(block);
-        if block.is_lifted {
-            Event::Unblock(UnblockEvent { decision, lifted_because: None, location: Location::default() })
-        } else {
-            Event::Decision(DecisionEvent { decision, extended: Some(true), location: Location::default() })
-        }
+        Event::Decision(DecisionEvent { decision, extended: Some(true), location: Location::default() })
     }));
 }
 

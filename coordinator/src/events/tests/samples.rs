@@ -223,7 +223,7 @@ fn commands_of_a_day() -> Vec<Command> {
 }
 
 /// A feed that cannot be read, blocks and releases an address, and is removed.
-fn feed_commands() -> [Command; 4] {
+pub(super) fn feed_commands() -> [Command; 4] {
     let name = || "partners".to_owned();
     let settings =
         FeedSettings { provider: Provider::Upload, action: FeedAction::Block, ..FeedSettings::default() };

@@ -21,6 +21,13 @@ const REVOKED: Option<u64> = None;
 
 /// Applies a command some seconds after noon. Returns the second at which each shared block ends, or [`REVOKED`].
 fn apply(ledger: &mut Ledger, second: u64, command: Command) -> Vec<Option<u64>> {
+    let entry = entry_of(ledger, second, command);
+    assert!(entry.applied.outcome.is_ok(), "{entry:?}");
+    let shared = events_of(&entry).into_iter().filter_map(|record| SharedBlock::of(&record.event, record.at));
+    shared.map(|block| (!block.is_revoked).then(|| block.until.as_secs() - NOON)).collect()
+}
+
+pub(super) fn entry_of(ledger: &mut Ledger, second: u64, command: Command) -> AppliedEvent {
     let (log_index, at) = (ledger.log_index() + 1, Timestamp::from_secs(NOON + second));
     let request = Request {
         id: RequestId(log_index.into()),
@@ -30,8 +37,7 @@ fn apply(ledger: &mut Ledger, second: u64, command: Command) -> Vec<Option<u64>>
         command,
     };
     let (applied, changes, own_blocks) = apply_with_own_blocks(ledger, log_index, &request);
-    assert!(applied.outcome.is_ok(), "{applied:?}");
-    let events = events_of(&AppliedEvent {
+    AppliedEvent {
         mode_before: Default::default(),
         is_by_lasting_responder: false,
         log_index,
@@ -40,12 +46,10 @@ fn apply(ledger: &mut Ledger, second: u64, command: Command) -> Vec<Option<u64>>
         applied,
         changes: changes.into(),
         own_blocks,
-    });
-    let shared = events.iter().filter_map(|record| SharedBlock::of(&record.event, record.at));
-    shared.map(|block| (!block.is_revoked).then(|| block.until.as_secs() - NOON)).collect()
+    }
 }
 
-fn enforcing() -> Ledger {
+pub(super) fn enforcing() -> Ledger {
     let mut ledger = Ledger::new();
     apply(&mut ledger, 0, Command::Initialise { cluster: "test".into(), never_block: Vec::new() });
     apply(&mut ledger, 0, Command::RaiseVersion { to: NEWEST_VERSION });

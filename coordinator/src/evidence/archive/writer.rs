@@ -23,6 +23,8 @@ use std::{
 const FRAME_BYTES: usize = 256 << 10;
 /// The longest time for which evidence is only in memory.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval at which old files are deleted while no evidence arrives.
+const CLEAN_UP_INTERVAL: Duration = Duration::from_secs(60);
 /// How long the writer waits for more commands before it continues. In this time a thousand sensors fill a tenth of the
 /// queue.
 const COALESCE_FOR: Duration = Duration::from_millis(10);
@@ -105,7 +107,8 @@ impl ArchiveWriter {
 
     pub(super) fn run(mut self, orders: &Receiver<WriterCommand>) {
         loop {
-            match orders.recv_timeout(FLUSH_INTERVAL) {
+            match orders.recv_timeout(if self.frame.is_empty() { CLEAN_UP_INTERVAL } else { FLUSH_INTERVAL })
+            {
                 Ok(order) => {
                     self.execute(order);
                     orders.try_iter().for_each(|order| self.execute(order));

@@ -64,7 +64,7 @@ impl Credits {
     pub(super) async fn supply(&self, sensors: impl Fn() -> usize) {
         let mut supply = self.max_bytes;
         loop {
-            let due = ticks::after(if is_small_fleet(sensors()) { 25 * TICK } else { TICK });
+            let due = ticks::after(if is_small_fleet(sensors()) { 50 * TICK } else { TICK });
             let connected = sensors();
             tokio::time::sleep_until(due).await;
             // A task that a timer wakes may pass those that wait.

@@ -48,6 +48,7 @@ impl Comparison {
         let Trial { before, after, commands } = trial;
         let made = made_or_extended(trial);
         let ended: Vec<&EndedDecision> = after.ended_after(before.ended_count()).collect();
+        let lifted_later = after.reverted_count().saturating_sub(before.reverted_count());
         let single = match commands.as_slice() {
             [single] => Some(single),
             _ => None,
@@ -63,7 +64,8 @@ impl Comparison {
             made: DecisionList::of(after, made.iter().copied()),
             ended: DecisionList {
                 first: ended.iter().take(MAX_LISTED).map(|it| ListedDecision::ended(&it.decision)).collect(),
-                count: usize::try_from(after.ended_count() - before.ended_count()).unwrap_or(usize::MAX),
+                count: usize::try_from(after.ended_count() - before.ended_count() + lifted_later)
+                    .unwrap_or(usize::MAX),
             },
             staying: DecisionList::of(after, overlapping.filter(is_other)),
             ends_at: made.iter().map(|decision| decision.expires_at).max(),

@@ -13,7 +13,7 @@ pub enum Lane {
     Ordinary,
     /// Raft, admins, consoles and relays, which must not wait for agents.
     Urgent,
-    /// An agent of a large fleet. It gets a message every 10 s, which makes pings unnecessary.
+    /// An agent of a large fleet. It needs no pings while it gets messages.
     Quiet,
 }
 

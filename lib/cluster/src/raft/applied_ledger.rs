@@ -26,6 +26,8 @@ const CHANGE_TEXT_BYTES: usize = 64;
 /// Estimated ratio of a command's size in memory to its encoded size, in which small numbers and short texts take
 /// single bytes.
 const DECODED_SIZE_FACTOR: usize = 4;
+/// A command with this number of changes counts as a step of a large change.
+const MIN_STEP_CHANGES: usize = 100;
 
 /// The ledger and its recent history as applied on this node, for readers. Only the state machine writes it.
 #[derive(Debug)]
@@ -167,6 +169,19 @@ impl AppliedLedger {
         let known = &recent.revisions.items;
         let place = known.partition_point(|(kept, _)| kept.revision < revision);
         known.get(place).filter(|(kept, _)| kept.revision == revision).map(|(kept, _)| kept.committed_at)
+    }
+
+    /// Waits for the history if a log entry was a step of a large change.
+    pub(super) async fn pace_after(&self, log_index: u64) {
+        let is_step = {
+            let recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
+            let known = &recent.events.items;
+            let place = known.partition_point(|(kept, _)| kept.log_index < log_index);
+            known.get(place).is_some_and(|(kept, _)| kept.changes.len() >= MIN_STEP_CHANGES)
+        };
+        if is_step {
+            self.recorded_events.wait_until_accepted(log_index).await;
+        }
     }
 
     /// Returns the log index after which all commands are known here.

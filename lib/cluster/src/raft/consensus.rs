@@ -140,6 +140,11 @@ impl Consensus {
         self.inner.published.recorded_events.release(log_index);
     }
 
+    /// Lets each step of a large change wait until `accepted` has reached its log index.
+    pub fn pace_steps_by(&self, accepted: watch::Receiver<u64>) {
+        self.inner.published.recorded_events.accepted.get_or_init(|| accepted);
+    }
+
     /// Returns the index up to which this node has purged its log.
     #[cfg(any(test, feature = "testing"))]
     pub fn purged_to(&self) -> u64 {

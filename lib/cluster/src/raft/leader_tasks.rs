@@ -46,6 +46,7 @@ pub(super) async fn expire_decisions(
                 if !commit_as_leader(node_id, &writer, Command::Expire).await {
                     tracing::debug!("the expiry was not committed, the next leader will repeat it");
                 }
+                published.recorded_events.wait_until_accepted(published.ledger().log_index()).await;
                 sleep(COMMAND_PAUSE).await;
             }
             _ => {

@@ -41,8 +41,8 @@ use tokio::{
 
 /// Interval at which every member pings every other.
 const PING_INTERVAL: Duration = Duration::from_millis(200);
-/// Interval at which the only member checks its clock.
-pub(super) const CHECK_ALONE_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval at which the only member looks at its state although Raft has reported no change.
+const SWEEP_ALONE_INTERVAL: Duration = Duration::from_secs(30);
 /// Time without an answer after which the connection to a member is opened again.
 const RECONNECT_AFTER: Duration = Duration::from_secs(2);
 /// Interval at which this node decides whether to stand for election while there is no leader.
@@ -105,7 +105,7 @@ impl ClusterMonitor {
             tokio::select! {
                 changed = metrics.changed() => if changed.is_err() { return },
                 () = sleep(ELECTION_CHECK_INTERVAL), if is_leaderless => {}
-                () = ticks::pause(CHECK_ALONE_INTERVAL), if is_alone => {}
+                () = ticks::pause(SWEEP_ALONE_INTERVAL), if is_alone => {}
                 _ = ticks.tick(), if !is_alone => {
                     for (node, address) in self.other_members(&metrics) {
                         let silent_since = last_answers.get(&node).or(redialled.get(&node)).copied();

@@ -51,6 +51,7 @@ pub fn apply_with_own_blocks(
             | Command::UnblockDecisions { .. }
             | Command::AllowlistAdd { .. }
             | Command::Allow(_)
+            | Command::Access(_)
             | Command::NeverBlockSet { .. }
             | Command::RolloutRevert { .. }
     );

@@ -88,6 +88,7 @@ impl Consensus {
                             self.applied().wait_for(|here| here.log_index >= applied.log_index),
                         )
                         .await;
+                        self.inner.published.pace_after(applied.log_index).await;
                         return Ok(applied);
                     }
                     Attempt::Stopped(why) => return Err(ProposeError::Stopped(why)),

@@ -1,11 +1,15 @@
 //! Delays snapshots until the events of the log entries in them are durable. A node that restarts applies only the
 //! entries after its snapshot, so it could not make the events of earlier ones again.
+//!
+//! Also paces the steps of large changes, which would make events faster than a disk stores them.
 
-use std::time::Duration;
+use std::{sync::OnceLock, time::Duration};
 use tokio::{sync::watch, time::timeout};
 
 /// The longest delay. A disk that cannot store events must not keep the log from being purged.
 const MAX_DELAY: Duration = Duration::from_secs(60);
+/// The longest delay of a step. A history that hangs must not stop the change.
+const MAX_STEP_DELAY: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
 pub(super) struct RecordedEvents {
@@ -13,6 +17,8 @@ pub(super) struct RecordedEvents {
     waiting: watch::Sender<u64>,
     /// The log index up to which events are durable, or `None` while nobody stores them.
     durable: watch::Sender<Option<u64>>,
+    /// The log index up to which the history has accepted the events.
+    pub(super) accepted: OnceLock<watch::Receiver<u64>>,
 }
 
 impl RecordedEvents {
@@ -31,6 +37,13 @@ impl RecordedEvents {
                 "the events up to this log entry are not on the disk, and would be missing in the history after a crash: check \
                  the disk"
             );
+        }
+    }
+
+    /// Waits until the history has accepted the events up to a log entry, for a limited time.
+    pub(super) async fn wait_until_accepted(&self, log_index: u64) {
+        if let Some(mut accepted) = self.accepted.get().cloned() {
+            let _ = timeout(MAX_STEP_DELAY, accepted.wait_for(|accepted| *accepted >= log_index)).await;
         }
     }
 

@@ -1,12 +1,14 @@
 //! Reports wrong clocks, and replaces a leader that has one.
 
-use super::{clock::ClockDifferences, consensus::Consensus, liveness::CHECK_ALONE_INTERVAL};
+use super::{clock::ClockDifferences, consensus::Consensus};
 use netguard_core::shard::NodeId;
 use netguard_daemon::ticks::Ticks;
 use std::{collections::BTreeSet, time::Duration};
 use tokio::time::Instant;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// Interval at which the only member checks its clock.
+const CHECK_ALONE_INTERVAL: Duration = Duration::from_secs(1);
 /// Time that a leader with a wrong clock waits for another member to take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Pause before such a leader tries again.

@@ -215,7 +215,7 @@ impl Problem {
         Self {
             kind: "flow.emergency",
             meaning: "connections arrive faster than the sensor has memory for",
-            remedy: "if there is no attack, double `memory_limit` in `netguard.yaml`",
+            remedy: "if there is no attack, raise `memory_limit` in `netguard.yaml`, for example to 512MiB",
         },
         Self {
             kind: "geoip.unreadable",
@@ -280,7 +280,7 @@ impl Problem {
         Self {
             kind: "memory.nearly-full",
             meaning: "a coordinator uses more than 90 % of its memory",
-            remedy: "raise its memory limit, or add two coordinators",
+            remedy: "raise `budget.memory` in `netguard.yaml` or the limit of its container, or add two coordinators",
         },
         Self {
             kind: "models.failing",

@@ -1,6 +1,6 @@
 //! Unpacks gzip and ZIP.
 
-use crate::{MAX_FEED_BYTES, UnreadableList, lists::decode::NotText};
+use crate::{UnreadableList, lists::decode::NotText};
 use flate2::read::MultiGzDecoder;
 use std::{
     borrow::Cow,
@@ -9,10 +9,10 @@ use std::{
 use zip::ZipArchive;
 
 /// Returns the one list in an archive, or the bytes themselves.
-pub(super) fn unpack(bytes: &[u8]) -> Result<Cow<'_, [u8]>, UnreadableList> {
+pub(super) fn unpack(bytes: &[u8], max_bytes: usize) -> Result<Cow<'_, [u8]>, UnreadableList> {
     match bytes {
-        _ if bytes.len() > MAX_FEED_BYTES => Err(UnreadableList::TooLarge),
-        [0x1f, 0x8b, ..] => read_all(&mut MultiGzDecoder::new(bytes)),
+        _ if bytes.len() > max_bytes => Err(UnreadableList::TooLarge(max_bytes)),
+        [0x1f, 0x8b, ..] => read_all(max_bytes, &mut MultiGzDecoder::new(bytes)),
         [b'P', b'K', 3, 4, ..] => {
             let mut archive = ZipArchive::new(Cursor::new(bytes)).map_err(|_| UnreadableList::Damaged)?;
             let count = archive.len();
@@ -29,14 +29,14 @@ pub(super) fn unpack(bytes: &[u8]) -> Result<Cow<'_, [u8]>, UnreadableList> {
                 );
                 return Err(NotText { what, how }.into());
             };
-            read_all(&mut archive.by_index(index).map_err(|_| UnreadableList::Damaged)?)
+            read_all(max_bytes, &mut archive.by_index(index).map_err(|_| UnreadableList::Damaged)?)
         }
         _ => Ok(bytes.into()),
     }
 }
 
-fn read_all(file: &mut dyn Read) -> Result<Cow<'static, [u8]>, UnreadableList> {
+fn read_all(max_bytes: usize, file: &mut dyn Read) -> Result<Cow<'static, [u8]>, UnreadableList> {
     let mut bytes = Vec::new();
-    file.take(MAX_FEED_BYTES as u64 + 1).read_to_end(&mut bytes).map_err(|_| UnreadableList::Damaged)?;
-    if bytes.len() > MAX_FEED_BYTES { Err(UnreadableList::TooLarge) } else { Ok(bytes.into()) }
+    file.take(max_bytes as u64 + 1).read_to_end(&mut bytes).map_err(|_| UnreadableList::Damaged)?;
+    if bytes.len() > max_bytes { Err(UnreadableList::TooLarge(max_bytes)) } else { Ok(bytes.into()) }
 }

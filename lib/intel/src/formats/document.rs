@@ -56,7 +56,11 @@ impl<'a> Node<'a> {
         let mut fields = Vec::new();
         let _ = self.each(&mut |name, node| {
             fields.push((name, node, node.text()));
-            if fields.len() < MAX_FIELDS { Ok(()) } else { Err(UnreadableList::TooLarge) }
+            if fields.len() < MAX_FIELDS {
+                Ok(())
+            } else {
+                Err(UnreadableList::TooLarge(crate::MAX_FEED_BYTES))
+            }
         });
         Object(fields)
     }

@@ -201,3 +201,30 @@ fn the_blocked_share_of_all_addresses_is_bounded() {
     test.ledger = restored;
     test.decided(block(103, "100.0.0.0/16", 60));
 }
+
+#[test]
+fn a_large_revert_ends_enforcement_at_once_and_spares_later_decisions() {
+    let mut test = with_responders(2);
+    let source = |n: u128| format!("198.18.{}.{}", n / 250, n % 250);
+    for n in 0..2_502 {
+        test.accepted(staged(n, &source(n), 600));
+    }
+    test.accepted(stage(&["web-1"]));
+    let (_, changes) = test.apply(revert());
+    assert_eq!((&changes[0], changes.len()), (&hold(&[]), 1 + MAX_STEP));
+    assert_eq!(test.refused(promote()), Refusal::NoRollout { id: FIRST });
+
+    // The next leader may know only a snapshot.
+    test.ledger = Ledger::from_bytes(&test.ledger.to_bytes().unwrap()).unwrap();
+    test.accepted(block(9_000, &source(2_500), 600));
+    test.accepted(propose(proposal(9_001, &source(2_501))));
+    assert_eq!(test.ledger.unfinished_revert().map(|rollout| rollout.decisions), Some(1_500));
+    assert_eq!(test.apply(revert()).1.len(), MAX_STEP);
+    assert_eq!(test.apply(revert()).1[500..], [Change::Release(FIRST)]);
+
+    assert_eq!(test.accepted(revert()), Outcome::Unchanged);
+    assert_eq!(Vec::from_iter(test.ledger.entries().map(|entry| entry.decision.0)), [9_000, 9_001]);
+    let shown = test.ledger.rollout(FIRST).unwrap();
+    assert_eq!((shown.state, shown.decisions), (RolloutState::Reverted, 2_502));
+    assert_eq!(test.ledger.digest(), test.ledger.compute_digest());
+}

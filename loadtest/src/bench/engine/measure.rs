@@ -1,10 +1,10 @@
-//! Measures the engine and the floor with the same frames, in alternating rounds.
+//! Measures the engine with and without the parsers of payloads, in alternating rounds.
 //!
 //! Invariants: compared figures are measured one right after the other in the same run. Only the processor
 //! time of the measuring thread counts, so that other programs have little influence. The engine keeps its
 //! state from round to round, like a sensor that runs for a long time.
 
-use super::{floor, hash_map::ConversationCounter, recording::Recording};
+use super::recording::Recording;
 use crate::bench::capture::cpu_time;
 use netguard_core::{evidence::EvidenceRecord, time::Timestamp};
 use netguard_detect::application::ApplicationLimits;
@@ -21,14 +21,8 @@ const EXPIRY_TIME: Duration = Duration::from_secs(700);
 /// The results of all rounds. Each figure is the median.
 #[derive(Debug, Clone, Copy)]
 pub struct EngineMeasurement {
-    /// Processor time for all frames, of the engine and of the floor.
+    /// Processor time for all frames.
     pub engine: Duration,
-    pub floor: Duration,
-    /// The floor's time divided by the engine's, for each round. It would be 1 for an engine that needs no
-    /// time itself.
-    pub floor_ratio: f64,
-    /// The floor's time divided by that of the hash map.
-    pub hash_map_ratio: f64,
     /// The time of an engine that also parses application protocols, divided by the time of one that does
     /// not.
     pub l7_ratio: f64,
@@ -50,7 +44,7 @@ pub struct Allocations {
     pub flushing: u64,
 }
 
-/// Runs the engine and the floor `rounds` times each, after a first round that fills the tables.
+/// Runs the engine `rounds` times, after a first round that fills the tables.
 ///
 /// Errors: the machine does not report the resident memory.
 pub fn run(
@@ -61,7 +55,6 @@ pub fn run(
     let before = resident_bytes()?;
     let mut engine = Engine::new(settings.clone());
     let first = processor_time(|| engine.process_again(recording));
-    let _ = black_box(floor::hash_all(recording.frames_delayed_by(Duration::ZERO), settings.seed));
     engine.allocations = Allocations::default();
     let bytes = resident_bytes()?;
     // The same settings as in sensors that write no records for other tools.
@@ -69,42 +62,19 @@ pub fn run(
     let l7_settings = PipelineSettings { application, transactions: false, ..settings.clone() };
     let mut l7_engine = Engine::new(l7_settings);
     l7_engine.process_again(recording);
-    let (mut engine_times, mut floor_times) = (Vec::new(), Vec::new());
-    let (mut floor_ratios, mut hash_map_ratios, mut l7_ratios) = (Vec::new(), Vec::new(), Vec::new());
-    let mut hash_map = ConversationCounter::new(settings.seed);
-    let _ = black_box(hash_map.count_all(recording.frames_delayed_by(Duration::ZERO)));
-    for round in 0..rounds.max(1) {
+    let mut engine_times = Vec::new();
+    let mut l7_ratios = Vec::new();
+    for _ in 0..rounds.max(1) {
         engine.expire_flows();
         l7_engine.expire_flows();
-        let measure_floor = || {
-            processor_time(|| {
-                floor::hash_all(black_box(recording).frames_delayed_by(Duration::ZERO), settings.seed)
-            })
-        };
-        // The order alternates, because the second one finds the data in the processor's cache.
-        let (engine, floor) = if round % 2 == 0 {
-            let floor = measure_floor();
-            (processor_time(|| engine.process_again(recording)), floor)
-        } else {
-            (processor_time(|| engine.process_again(recording)), measure_floor())
-        };
-        floor_ratios.push(floor.as_secs_f64() / engine.as_secs_f64().max(f64::MIN_POSITIVE));
-        let hash_map_time =
-            processor_time(|| hash_map.count_all(black_box(recording).frames_delayed_by(Duration::ZERO)));
-        hash_map_ratios.push(floor.as_secs_f64() / hash_map_time.as_secs_f64().max(f64::MIN_POSITIVE));
+        let engine = processor_time(|| engine.process_again(recording));
         let l7_time = processor_time(|| l7_engine.process_again(recording));
         l7_ratios.push(l7_time.as_secs_f64() / engine.as_secs_f64().max(f64::MIN_POSITIVE));
         engine_times.push(engine);
-        floor_times.push(floor);
     }
-    [&mut floor_ratios, &mut hash_map_ratios, &mut l7_ratios]
-        .into_iter()
-        .for_each(|values| values.sort_by(f64::total_cmp));
+    l7_ratios.sort_by(f64::total_cmp);
     Ok(EngineMeasurement {
         engine: median(&mut engine_times),
-        floor: median(&mut floor_times),
-        floor_ratio: floor_ratios.get(floor_ratios.len() / 2).copied().unwrap_or(0.0),
-        hash_map_ratio: hash_map_ratios.get(hash_map_ratios.len() / 2).copied().unwrap_or(0.0),
         l7_ratio: l7_ratios.get(l7_ratios.len() / 2).copied().unwrap_or(0.0),
         first_round: first,
         rounds: rounds.max(1),
@@ -225,6 +195,6 @@ mod tests {
         assert!(counters.keys().all(|name| !name.starts_with("decode") && !name.starts_with("martian")));
         assert!(engine.max_flows > 5_000, "{}", engine.max_flows);
         let measured = run(&recording, &PipelineSettings::live(Mix::monitored_networks(), 1), 2).unwrap();
-        assert!(measured.floor_ratio > 0.0 && measured.engine > Duration::ZERO);
+        assert!(measured.engine > Duration::ZERO);
     }
 }

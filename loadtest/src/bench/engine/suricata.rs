@@ -1,12 +1,13 @@
-//! Measures Suricata with the same packets, if it is installed: without rules, without output, and with one
-//! packet thread.
+//! Measures Suricata with the same packets, if it is installed: with rules for what the engine finds, without output, and
+//! with one packet thread.
 
 use super::recording::Recording;
-use anyhow::{Context, bail};
+use anyhow::{Context, ensure};
 use std::{
     env,
     fs::File,
     io::{BufWriter, Write as _},
+    os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
     process::{Command, Stdio},
 };
@@ -18,59 +19,76 @@ pub fn find() -> Option<PathBuf> {
     env::split_paths(&path).map(|directory| directory.join("suricata")).find(|path| path.is_file())
 }
 
-/// Returns million packets per second, calculated from Suricata's own log. The time includes reading the
-/// file.
+/// Scans, floods and guessing by their rates, and a few requests by their text.
+const RULES: &str = r#"alert tcp any any -> any any (flags:S,12; threshold:type both,track by_src,count 100,seconds 60; sid:1;)
+alert tcp any any -> any any (flags:S,12; threshold:type both,track by_dst,count 5000,seconds 5; sid:2;)
+alert tcp any any -> any 22 (flags:S,12; threshold:type both,track by_src,count 10,seconds 60; sid:3;)
+alert tcp any any -> any any (flags:0; sid:4;)
+alert tcp any any -> any any (flags:FPU; sid:5;)
+alert udp any any -> any any (threshold:type both,track by_dst,count 50000,seconds 5; sid:6;)
+alert icmp any any -> any any (itype:8; threshold:type both,track by_src,count 100,seconds 10; sid:7;)
+alert http any any -> any any (http.uri.raw; content:"../"; sid:8;)
+alert http any any -> any any (http.uri; content:"union"; nocase; content:"select"; nocase; distance:0; sid:9;)
+alert http any any -> any any (http.stat_code; content:"401"; threshold:type both,track by_dst,count 10,seconds 60; sid:10;)
+alert dns any any -> any any (dns.query; bsize:>100; sid:11;)
+"#;
+/// The length of a pcap file without packets.
+const HEADER_BYTES: u64 = 24;
+
+/// Returns million packets for each second of CPU time in user space, without the time that Suricata needs to start.
 ///
-/// Errors: Suricata cannot be started or fails, or its log contains no number of packets or no duration.
+/// Errors: Suricata cannot be started or fails.
 pub fn run(program: &Path, recording: &Recording) -> anyhow::Result<f64> {
     let scratch = tempfile::tempdir()?;
-    let (pcap, rules) = (scratch.path().join("mix.pcap"), scratch.path().join("none.rules"));
-    let mut out = BufWriter::with_capacity(1 << 20, File::create(&pcap)?);
+    let file = File::create(scratch.path().join("mix.pcap"))?;
+    let mut out = BufWriter::with_capacity(1 << 20, &file);
     recording.write_pcap(&mut out)?;
     out.flush()?;
-    File::create(&rules)?;
+    std::fs::write(scratch.path().join("mix.rules"), RULES)?;
+    let all = cpu_seconds(program, scratch.path())?;
+    file.set_len(HEADER_BYTES + first_record_bytes(&scratch.path().join("mix.pcap"))?)?;
+    let seconds = all - cpu_seconds(program, scratch.path())?;
+    ensure!(seconds > 0.0, "Suricata needs more packets for a measurement");
+    Ok(recording.frames() as f64 / seconds / 1e6)
+}
+
+/// Suricata refuses a file without any packet.
+fn first_record_bytes(pcap: &Path) -> anyhow::Result<u64> {
+    let mut length = [0; 4];
+    File::open(pcap)?.read_exact_at(&mut length, HEADER_BYTES + 8)?;
+    Ok(16 + u64::from(u32::from_le_bytes(length)))
+}
+
+fn cpu_seconds(program: &Path, directory: &Path) -> anyhow::Result<f64> {
+    let before = cpu_seconds_of_children()?;
     let output = Command::new(program)
-        .args(["-v", "--runmode", "single", "-r"])
-        .arg(&pcap)
-        .arg("-l")
-        .arg(scratch.path())
-        .arg("-S")
-        .arg(&rules)
+        .current_dir(directory)
+        .args([
+            "--init-errors-fatal",
+            "--runmode",
+            "single",
+            "-k",
+            "none",
+            "-r",
+            "mix.pcap",
+            "-l",
+            ".",
+            "-S",
+            "mix.rules",
+        ])
         .args(["--set", "outputs.0.fast.enabled=no", "--set", "outputs.1.eve-log.enabled=no"])
-        .args(["--set", "stats.enabled=no"])
         .stdin(Stdio::null())
         .output()
         .with_context(|| format!("cannot start {}", program.display()))?;
-    let output_text =
-        [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-    if !output.status.success() {
-        bail!("{} failed ({}): {}", program.display(), output.status, output_text.concat().trim());
-    }
-    let (packets, seconds) = parse_packets_and_seconds(&output_text.concat())
-        .context("Suricata's log contains no number of packets or no duration")?;
-    Ok(packets / seconds / 1e6)
+    let printed = [output.stdout, output.stderr].concat();
+    ensure!(output.status.success(), "{} failed: {}", program.display(), String::from_utf8_lossy(&printed));
+    Ok(cpu_seconds_of_children()? - before)
 }
 
-/// Parses the number of packets and the seconds from lines such as "time elapsed 1.215s" and "read 1 file,
-/// 50000 packets, 2700000 bytes".
-fn parse_packets_and_seconds(log: &str) -> Option<(f64, f64)> {
-    let text_after =
-        |marker: &str| log.lines().find_map(|line| line.split_once(marker).map(|(_, rest)| rest));
-    let seconds = text_after("time elapsed ")?.trim().strip_suffix('s')?.parse().ok()?;
-    let packets = text_after(" file, ")?.split_whitespace().next()?.parse().ok()?;
-    (seconds > 0.0).then_some((packets, seconds))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_log_of_suricata_is_parsed() {
-        let log = "Notice: threads: Threads created -> W: 1 FM: 1 FR: 1   Engine started.\n\
-                    Info: suricata: time elapsed 1.215s\n\
-                    Notice: pcap: read 1 file, 50000 packets, 2700000 bytes\n";
-        assert_eq!(parse_packets_and_seconds(log), Some((50_000.0, 1.215)));
-        assert_eq!(parse_packets_and_seconds("Info: suricata: time elapsed 0.000s\n"), None);
-    }
+/// Reads the field `cutime` of `proc_pid_stat(5)`.
+fn cpu_seconds_of_children() -> anyhow::Result<f64> {
+    let statistics = std::fs::read_to_string("/proc/self/stat")?;
+    let ticks =
+        statistics.rsplit_once(") ").and_then(|(_, fields)| fields.split(' ').nth(13)?.parse::<f64>().ok());
+    Ok(ticks.context("/proc/self/stat has too few fields")? / 100.0)
 }

@@ -8,7 +8,8 @@ use std::net::Ipv4Addr;
 
 /// The path and size of the large file on each server.
 pub(super) const DOWNLOAD: (&str, usize) = ("/video.mp4", 4 << 20);
-const BROWSER: &str = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0";
+pub(super) const BROWSER: &str =
+    "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]

@@ -1,6 +1,11 @@
 //! A host with nginx and iperf3, and the programs that protect it.
 
-use super::{fail2ban, load::DOWNLOAD, usage::read_position};
+use super::{
+    calls::Trace,
+    fail2ban,
+    load::DOWNLOAD,
+    usage::{Usage, read_position},
+};
 use crate::{
     fleet::{Binaries, path_to_string},
     logs::{crowdsec::CrowdSec, live_crowdsec::LiveCrowdSec, rule_set::RuleSet},
@@ -17,6 +22,7 @@ use std::{
     io::{BufRead as _, BufReader, Seek as _, SeekFrom},
     net::Ipv4Addr,
     path::Path,
+    slice,
     time::Duration,
 };
 
@@ -50,8 +56,18 @@ pub(super) struct Server {
     pub(super) protection: Protection,
     /// The one that reads the log comes first.
     pub(super) daemons: Vec<Process>,
-    services: [Process; 2],
+    pub(super) services: [Process; 2],
     files: HostFiles,
+    /// Only NetGuard has them.
+    pub(super) first_decisions: Option<FirstDecisions>,
+}
+
+/// What is measured before the list is imported.
+#[derive(Clone, Copy)]
+pub(super) struct FirstDecisions {
+    /// For the first throttle and the first blocks of websites, mail and SSH.
+    pub(super) programs_started: f64,
+    pub(super) anonymous_mib: f64,
 }
 
 impl Server {
@@ -74,9 +90,14 @@ impl Server {
         iperf.wait_until(DEADLINE, "iperf3 listens", || host.listens(IPERF_PORT)).await?;
 
         let blocked: Vec<_> = (1..=blocks).map(|number| benchmark_address(number).to_string()).collect();
+        let mut first_decisions = None;
         let mut daemons = match protection {
             Protection::Nothing => Vec::new(),
-            Protection::Netguard => vec![start_netguard(&files, binaries, &blocked).await?],
+            Protection::Netguard => {
+                let (netguard, first) = start_netguard(&files, binaries, &blocked).await?;
+                first_decisions = Some(first);
+                vec![netguard]
+            }
             Protection::Fail2ban => vec![fail2ban::start(&files, &blocked).await?],
             Protection::Crowdsec => start_crowdsec(&files, crowdsec, &blocked).await?,
         };
@@ -87,11 +108,15 @@ impl Server {
             };
             enforcer.wait_until(DEADLINE, "the kernel has all blocks", has_all).await?;
         }
-        Ok(Self { protection, daemons, services: [nginx, iperf], files })
+        Ok(Self { protection, daemons, services: [nginx, iperf], files, first_decisions })
     }
 
     pub(super) fn address(&self) -> Ipv4Addr {
         self.files.namespace().address()
+    }
+
+    pub(super) async fn trace(&self, name: &str) -> anyhow::Result<Trace> {
+        Trace::start(&self.daemons, self.files.directory(), name).await
     }
 
     pub(super) fn begin_turn(&self) {
@@ -164,7 +189,7 @@ async fn start_netguard(
     files: &HostFiles,
     binaries: &Binaries,
     blocked: &[String],
-) -> anyhow::Result<Process> {
+) -> anyhow::Result<(Process, FirstDecisions)> {
     let (host, directory) = (files.namespace(), files.directory());
     let (data, config) =
         (path_to_string(&directory.join("netguard"))?, path_to_string(&directory.join("defaults.yaml"))?);
@@ -186,8 +211,20 @@ async fn start_netguard(
     };
     let is_reading = || admin(&["status", "-o", "json"], "").is_ok_and(|status| status.contains(ACCESS_LOG));
     netguard.wait_until(DEADLINE, "NetGuard follows its log", is_reading).await?;
+    let trace = Trace::start(slice::from_ref(&netguard), directory, "first-decisions").await?;
+    for kind in ["--throttle", "--ports=web", "--ports=mail", "--ports=ssh"] {
+        admin(&["block", "203.0.113.9", "--duration", "1d", kind], "")?;
+    }
+    let has_all =
+        || host.run("nft", &["list ruleset"]).is_ok_and(|rules| rules.matches("203.0.113.9 ").count() >= 4);
+    netguard.wait_until(DEADLINE, "the kernel has the first decisions", has_all).await?;
+    let first = FirstDecisions {
+        programs_started: trace.finish().of(&["execve"]),
+        anonymous_mib: Usage::of(slice::from_ref(&netguard))?.anonymous_mib,
+    };
+    admin(&["block", "198.51.100.0/24", "--duration", "1d"], "")?;
     admin(&["import", "-", "--strict", "--duration", "1d"], &blocked.join("\n"))?;
-    Ok(netguard)
+    Ok((netguard, first))
 }
 
 async fn start_crowdsec(

@@ -8,6 +8,7 @@ use crate::{
 use anyhow::Context as _;
 use serde::Serialize;
 use std::{
+    collections::BTreeMap,
     fs,
     path::Path,
     time::{Duration, Instant},
@@ -19,10 +20,11 @@ const CLOCK_TICK: Duration = Duration::from_millis(10);
 /// What the running threads of some processes have used so far.
 pub(super) struct Usage {
     at: Instant,
-    cpu: Duration,
+    pub(super) cpu: Duration,
+    pub(super) written_bytes: u64,
     wake_ups: u64,
     memory_mib: f64,
-    anonymous_mib: f64,
+    pub(super) anonymous_mib: f64,
 }
 
 #[derive(Serialize)]
@@ -40,11 +42,14 @@ impl Usage {
             at: Instant::now(),
             cpu: Duration::ZERO,
             wake_ups: 0,
+            written_bytes: 0,
             memory_mib: 0.0,
             anonymous_mib: 0.0,
         };
         for pid in processes.iter().map(Process::pid) {
             usage.cpu += cpu_time_of_threads(pid, "")?;
+            usage.written_bytes += number_in(Path::new(&format!("/proc/{pid}/io")), "write_bytes:")
+                .context("the kernel counts no writes")?;
             usage.memory_mib += memory_mib(pid, "VmRSS")?;
             usage.anonymous_mib += memory_mib(pid, "RssAnon")?;
             for thread in fs::read_dir(format!("/proc/{pid}/task"))? {
@@ -73,6 +78,22 @@ pub(super) fn machine_cpu_time() -> anyhow::Result<Duration> {
     let [user, nice, system, _, _, hard, soft] =
         ticks.first_chunk().context("/proc/stat has too few columns")?;
     Ok(CLOCK_TICK.mul_f64((user + nice + system + hard + soft) as f64))
+}
+
+/// Measures the share of a core that the kernel's workers take, which walk the sets of all firewalls.
+pub(super) async fn kernel_percent(length: Duration) -> anyhow::Result<f64> {
+    let workers = || -> anyhow::Result<BTreeMap<u32, Duration>> {
+        let pids =
+            fs::read_dir("/proc")?.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+        Ok(pids.filter_map(|pid| Some((pid, cpu_time_of_threads(pid, "kworker/").ok()?))).collect())
+    };
+    let before = workers()?;
+    tokio::time::sleep(length).await;
+    let used: Duration = workers()?
+        .iter()
+        .map(|(pid, after)| after.saturating_sub(before.get(pid).copied().unwrap_or_default()))
+        .sum();
+    Ok(used.as_secs_f64() * 100.0 / length.as_secs_f64())
 }
 
 /// Returns how far a process has read a file, if it has that open.

@@ -12,6 +12,7 @@ fn a_busy_web_server_serves_its_client_and_no_blocked_address_with_each_protecti
         lab::run(&["bench", "host", "--blocks", "20", "--rounds", "1", "--rest-seconds", "1"]);
     assert!(status.success() && figures["ok"] == true, "{figures}");
     let netguard = &figures["costs"][0];
+    assert_eq!(netguard["programs_for_first_decisions"], 0.0, "{figures}");
     assert!(netguard["unread_lines"].as_u64().unwrap() < netguard["lines"].as_u64().unwrap(), "{figures}");
 }
 

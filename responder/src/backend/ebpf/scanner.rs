@@ -13,6 +13,8 @@ use tokio::task::{JoinHandle, spawn_blocking};
 const PAUSE_FACTOR: u32 = 200;
 const MIN_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
+/// The longest pause applies once the interfaces have not changed for this time.
+const SETTLING: Duration = Duration::from_secs(30);
 
 /// What the program has to know about the interfaces.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -28,12 +30,19 @@ pub(super) struct Scanner {
     decoys: BTreeSet<DecoyEndpoint>,
     running: Option<JoinHandle<(io::Result<Scan>, Duration)>>,
     due: Instant,
+    changed_at: Instant,
 }
 
 impl Scanner {
     /// Returns after the first scan.
     pub(super) async fn start(decoys: BTreeSet<DecoyEndpoint>) -> Self {
-        let mut scanner = Self { latest: Scan::default(), decoys, running: None, due: Instant::now() };
+        let mut scanner = Self {
+            latest: Scan::default(),
+            decoys,
+            running: None,
+            due: Instant::now(),
+            changed_at: Instant::now(),
+        };
         scanner.begin();
         scanner.finish().await;
         scanner
@@ -59,7 +68,11 @@ impl Scanner {
     async fn finish(&mut self) -> bool {
         let Some(running) = self.running.take() else { return false };
         let Ok((scan, took)) = running.await else { return false };
-        self.due = Instant::now() + (took * PAUSE_FACTOR).clamp(MIN_PAUSE, MAX_PAUSE);
+        if scan.as_ref().is_ok_and(|scan| *scan != self.latest) {
+            self.changed_at = Instant::now();
+        }
+        let shortest = if self.changed_at.elapsed() < SETTLING { MIN_PAUSE } else { MAX_PAUSE };
+        self.due = Instant::now() + (took * PAUSE_FACTOR).clamp(shortest, MAX_PAUSE);
         match scan {
             Ok(scan) => std::mem::replace(&mut self.latest, scan) != self.latest,
             Err(error) => {

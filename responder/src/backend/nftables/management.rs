@@ -42,10 +42,15 @@ impl Nftables {
         }
     }
 
+    pub(super) fn has_management_peers(&mut self) -> Result<bool, BackendError> {
+        let held = self.read_endpoints(MANAGEMENT_SETS.map(|(name, _)| name))?;
+        Ok(self.management_peers.as_ref().is_none_or(|wanted| *wanted == held))
+    }
+
     /// Writes the endpoints to the kernel if it has others. Returns whether it had.
     pub(super) async fn repair_management_peers(&mut self) -> Result<bool, BackendError> {
         let Some(wanted) = self.management_peers.clone() else { return Ok(false) };
-        if self.read_endpoints(MANAGEMENT_SETS.map(|(name, _)| name))? == wanted {
+        if self.has_management_peers()? {
             return Ok(false);
         }
         self.write_through_nft(&management_peers_script(&wanted)).await?;

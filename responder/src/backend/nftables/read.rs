@@ -1,4 +1,4 @@
-//! Reads elements and their counters from the kernel.
+//! Reads elements from the kernel.
 
 use super::{
     Elements, Nftables,
@@ -8,24 +8,13 @@ use super::{
     sets::Set,
     shards::{KernelSet, ShardedSets},
 };
-use crate::backend::{BackendError, Stopped};
-use netguard_core::{decision::Verb, plan::Element, time::Timestamp};
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
+use crate::backend::BackendError;
+use netguard_core::{plan::Element, time::Timestamp};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// If at least this many elements of one set are wanted, the whole set is read, which is faster than one
 /// request for each.
 const READ_WHOLE_SET_FROM: usize = 512;
-
-/// The elements that stopped most packets. Reading 10,000 takes 10 ms, so they are kept while nothing changes.
-#[derive(Debug)]
-pub(super) struct Counted {
-    /// The ruleset's generation, the number of all blocked packets, and the most elements that were requested.
-    state: (u32, u64, usize),
-    most: Vec<(Element, Stopped)>,
-}
 
 impl Nftables {
     /// Returns all elements of the table. Remembers which sharded sets have elements outside their shards, so
@@ -110,31 +99,6 @@ impl Nftables {
         let mut held = Vec::new();
         self.read_into(&mut held, place, (now, std::time::Instant::now()))?;
         Ok(held.into_iter().collect())
-    }
-
-    /// Returns the `limit` elements that stopped most packets.
-    pub(super) fn read_top_stopped(&mut self, limit: usize) -> Result<Vec<(Element, Stopped)>, BackendError> {
-        let [blocked] = self.read_counters(["blocked"])?;
-        let state = (self.netlink()?.generation().map_err(netlink_error)?, blocked, limit);
-        if let Some(last) = self.last_counted.as_ref().filter(|last| last.state == state) {
-            return Ok(last.most.clone());
-        }
-        let places: Vec<KernelSet> =
-            self.config.kernel_sets().filter(|place| place.set.verb() == Verb::Block).collect();
-        let mut most = Vec::new();
-        for place in places {
-            let counted = self.netlink()?.dump(&place.to_string(), |raw| {
-                (raw.stopped.packets > 0).then_some(())?;
-                Some((place.set.element(raw.key)?, raw.stopped))
-            });
-            most.append(&mut counted.map_err(netlink_error)?);
-            most.sort_unstable_by_key(|(element, stopped): &(Element, Stopped)| {
-                (Reverse(stopped.packets), *element)
-            });
-            most.truncate(limit);
-        }
-        self.last_counted = Some(Counted { state, most: most.clone() });
-        Ok(most)
     }
 
     /// Counts the elements of each set.

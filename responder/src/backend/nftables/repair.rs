@@ -8,6 +8,7 @@ use super::{
     read::oversized_sets,
     ruleset::{RulesetConfig, TABLE, UNTRACK, optional_lookups},
     script,
+    sentinels::Sentinels,
     sets::Set,
 };
 use crate::backend::{BackendError, Survey, add_flood_sets, shielded::shielded_services};
@@ -42,6 +43,7 @@ impl Nftables {
                 listing = self.list()?;
             }
         }
+        let read_at = std::time::Instant::now();
         let mut elements = match &listing {
             Some(listing) => self.read_all(listing, now)?,
             None => Elements::new(),
@@ -80,7 +82,15 @@ impl Nftables {
             repaired.push("the list of connections to keep open was altered".to_owned());
         }
         let throttle_per_minute = Some(self.config.throttle_per_minute);
-        Ok(Survey { actual: Actual { elements, throttle_per_minute }, repaired })
+        self.sentinels = Sentinels::among(&elements, &self.config.sharded, (now, read_at));
+        if let Some(counted) = &mut self.last_counted {
+            counted.most.retain(|element, _| elements.contains_key(element));
+        }
+        Ok(Survey {
+            actual: Actual { elements, throttle_per_minute },
+            repaired,
+            is_watched: self.sentinels.is_some(),
+        })
     }
 
     /// Compares an existing table with what its elements need, `floods` among them, and repairs it. Returns what was

@@ -22,6 +22,8 @@ mod set_matches;
 mod syn_proxy;
 mod throttles;
 
+pub(super) use dynamic_sets::STOPPED_SETS;
+
 use super::{
     sets::Set,
     shards::{KernelSet, ShardedSets, shards_of},
@@ -38,7 +40,10 @@ pub(super) const TABLE: &str = "netguard";
 /// Name of the table that exists while enforcement is switched off on this host (`netguard-responder flush`).
 pub(super) const OFF_TABLE: &str = "netguard_off";
 /// Incremented with every change of the rules below. A table of another schema is replaced at the next start.
-const SCHEMA: u32 = 10;
+const SCHEMA: u32 = 11;
+
+/// How often the kernel frees the expired elements of decisions.
+const COLLECTION: &str = "gc-interval 1m;";
 
 /// A chain, with its hook if it is a base chain.
 #[derive(Debug, Clone)]
@@ -69,13 +74,16 @@ const SOURCES6: Chain = Chain::new("sources6", None);
 const RECORD_SERVED: Chain = Chain::new("record_served", None);
 /// Skips the lookup of sources for packets to decoys. Exists only while these are open to blocked sources.
 const DECOY_CHAINS: &[Chain] = &[Chain::new("decoys", None)];
-/// Hooked in before DNAT (priority -100), where a packet still has the port that its client chose. Exists only while
-/// there are scoped blocks.
-const SCOPED_CHAINS: &[Chain] = &[Chain::new("scoped", Some(("prerouting", -160)))];
+/// Hooked in before DNAT (priority -100), where a packet still has the port that its client chose.
+const SCOPED: Chain = Chain::new("scoped", Some(("prerouting", -160)));
+/// Look up the scoped blocks of one group of ports.
+const GROUP_CHAINS: [Chain; 3] =
+    [Chain::new("at_web", None), Chain::new("at_mail", None), Chain::new("at_ssh", None)];
 /// Stops what this host and those behind it begin. Exists only while there are outgoing blocks.
 const OUTGOING_CHAINS: &[Chain] = &[Chain::new("outgoing", Some(("postrouting", -10)))];
 /// Ends the packets of scoped blocks. Before Linux 5.11, nothing can be rejected at that hook.
 const STOP_SCOPED: Chain = Chain::new("stop_scoped", None);
+const STOP_OUTGOING: Chain = Chain::new("stop_outgoing", None);
 const THROTTLE: Chain = Chain::new("throttle", None);
 const RECORD_SENT: Chain = Chain::new("record_sent", None);
 /// Lets `synproxy` answer for shielded services behind this host. (`synproxy` itself is a reserved word of
@@ -123,8 +131,9 @@ const CALLED_CHAINS: &[Chain] = &[
     PROBES,
     STOP,
     STOP_SCOPED,
+    STOP_OUTGOING,
 ];
-const TOP_LEVEL_CHAINS: &[Chain] = &[SOURCES6, INPUT, FORWARD, OUTPUT];
+const TOP_LEVEL_CHAINS: &[Chain] = &[SOURCES6, SCOPED, INPUT, FORWARD, OUTPUT];
 
 pub(super) const COUNTERS: &[&str] =
     &["blocked", "throttled", "shielded", "proxied", PROBE_COUNTERS[0], PROBE_COUNTERS[1]];
@@ -204,14 +213,18 @@ impl RulesetConfig {
                 .filter(|(_, is_needed)| *is_needed)
                 .flat_map(|(chains, _)| chains),
         );
-        CALLED_CHAINS.iter().cloned().chain(self.all_shard_chains()).chain(others.cloned())
+        CALLED_CHAINS
+            .iter()
+            .cloned()
+            .chain(self.all_shard_chains())
+            .chain(GROUP_CHAINS)
+            .chain(others.cloned())
     }
 
     /// Returns the chains that exist only when needed, and whether they are needed now.
-    fn optional_chains(&self) -> [(&'static [Chain], bool); 5] {
+    fn optional_chains(&self) -> [(&'static [Chain], bool); 4] {
         [
             (SYNPROXY_CHAINS, self.synproxy),
-            (SCOPED_CHAINS, self.on_demand_sets.iter().any(|set| set.ports.is_some() && !set.is_outgoing())),
             (OUTGOING_CHAINS, self.on_demand_sets.iter().any(Set::is_outgoing)),
             (FRAGMENT_CHAINS, self.limits_fragments()),
             (DECOY_CHAINS, !self.treatment.decoys.is_empty()),
@@ -235,7 +248,9 @@ impl RulesetConfig {
             let _ = writeln!(text, "add counter inet {TABLE} {name}");
         }
         for place in self.kernel_sets() {
-            let size = self.set_size.map(|size| format!(" size {size};")).unwrap_or_default();
+            // The kernel would walk each set every second. Expired elements match nothing, but they count for a size.
+            let size =
+                self.set_size.map_or_else(|| format!(" {COLLECTION}"), |size| format!(" size {size};"));
             let _ = writeln!(text, "add set inet {TABLE} {place} {{ {}{size} }}", place.set.declaration());
         }
         for (name, declaration) in MANAGEMENT_SETS {
@@ -281,7 +296,8 @@ impl RulesetConfig {
                 let _ = writeln!(text, "flush chain inet {TABLE} {name}\ndelete chain inet {TABLE} {name}");
             }
             for place in shards_of(set) {
-                let _ = writeln!(text, "add set inet {TABLE} {place} {{ {} }}", set.declaration());
+                let _ =
+                    writeln!(text, "add set inet {TABLE} {place} {{ {} {COLLECTION} }}", set.declaration());
                 let _ = writeln!(text, "delete set inet {TABLE} {place}");
             }
         }
@@ -334,9 +350,9 @@ impl RulesetConfig {
     }
 }
 
-/// Returns the sets that can be idle. The first block must not wait for a new rule, so unsharded sets of blocks cannot.
+/// Returns the sets that can be idle. The first block or throttle must not wait for a new rule.
 pub(super) fn optional_lookups(sharded: &ShardedSets) -> impl Iterator<Item = Set> {
-    Set::ALWAYS.iter().filter(|set| set.verb() != Verb::Block).chain(&sharded.0).copied()
+    Set::ALWAYS.iter().filter(|set| set.verb() == Verb::Shield).chain(&sharded.0).copied()
 }
 
 /// Returns the kernel's number of a hook of the inet family (linux/netfilter.h).

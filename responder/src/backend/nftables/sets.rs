@@ -15,7 +15,7 @@ use std::{
 /// A set for decisions with one verb, IP version, prefix length and flood signature. It is a plain hash set
 /// with timeouts, so the cost of a change does not depend on its size, and prefixes may overlap.
 ///
-/// A packet costs one hash lookup for each set of its IP version. Sets of single addresses and services
+/// A packet costs one hash lookup for each set of its IP version. The sets that detections usually fill
 /// always exist, all others only while they are in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Set {
@@ -39,7 +39,20 @@ impl Set {
         Self::always_present(Verb::Throttle, false),
         Self::always_present(Verb::Shield, true),
         Self::always_present(Verb::Shield, false),
+        Self::of_detections(Verb::Block, false, None),
+        Self::of_detections(Verb::Throttle, false, None),
+        Self::of_detections(Verb::Block, true, Some(Ports::Web)),
+        Self::of_detections(Verb::Block, false, Some(Ports::Web)),
+        Self::of_detections(Verb::Block, true, Some(Ports::Mail)),
+        Self::of_detections(Verb::Block, false, Some(Ports::Mail)),
+        Self::of_detections(Verb::Block, true, Some(Ports::Ssh)),
+        Self::of_detections(Verb::Block, false, Some(Ports::Ssh)),
     ];
+
+    /// Detections name an address of IPv4, and a /64 of IPv6.
+    const fn of_detections(verb: Verb, ipv4: bool, ports: Option<Ports>) -> Self {
+        Self { prefix_len: if ipv4 { 32 } else { 64 }, ports, ..Self::always_present(verb, ipv4) }
+    }
 
     const fn always_present(verb: Verb, ipv4: bool) -> Self {
         Self {
@@ -108,7 +121,7 @@ impl Set {
             format!("{}_at_{ports}", Self { ports: None, ..self }.name())
         } else if !self.signature.is_any() {
             format!("{}{family}_{}_{:08x}", self.verb, self.prefix_len, self.signature.code())
-        } else if self.is_on_demand() {
+        } else if self != Self::always_present(self.verb, self.ipv4) {
             format!("{}{family}_{}", self.verb, self.prefix_len)
         } else {
             format!("{}{family}", self.verb)
@@ -117,7 +130,7 @@ impl Set {
 
     /// Whether the set exists only while its prefix length or flood signature is in use.
     pub(super) fn is_on_demand(self) -> bool {
-        self != Self::always_present(self.verb, self.ipv4)
+        !Self::ALWAYS.contains(&self)
     }
 
     pub(super) fn is_outgoing(&self) -> bool {
@@ -184,6 +197,12 @@ impl Set {
         format!("{family} {address} & {mask}")
     }
 
+    /// Returns the element of this set of sources that would match an address.
+    pub(super) fn element_for(self, address: IpAddr) -> Option<Element> {
+        let target = Target::of_source(Prefix::containing(address, self.prefix_len), self.ports);
+        (address.is_ipv4() == self.ipv4).then_some(Element { verb: self.verb, target })
+    }
+
     /// Returns the element as the kernel's key. A prefix is represented by its first address.
     pub(super) fn key(element: &Element) -> Vec<u8> {
         match element.target {
@@ -223,7 +242,7 @@ impl Set {
         Some(if self.signature.is_any() { Element::shield(service) } else { Element::shield_from(flood) })
     }
 
-    fn address(self, key: &[u8]) -> Option<IpAddr> {
+    pub(super) fn address(self, key: &[u8]) -> Option<IpAddr> {
         if self.ipv4 {
             <[u8; 4]>::try_from(key).ok().map(IpAddr::from)
         } else {

@@ -170,6 +170,14 @@ impl Nftables {
         let moved = std::mem::take(&mut self.outside_shards);
         self.counts.retain(|set, _| !moved.contains(set));
         for action in actions {
+            if let Some(sentinels) = &mut self.sentinels {
+                sentinels.follow(action, &self.config.sharded);
+            }
+            if let (Some(counted), Action::Add { element, .. } | Action::Remove { element }) =
+                (&mut self.last_counted, action)
+            {
+                counted.most.remove(element);
+            }
             match action {
                 Action::Add { element, .. } => {
                     if let Some(set) = Set::for_element(element) {

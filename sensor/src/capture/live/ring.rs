@@ -35,20 +35,19 @@ use sys::{REJECT_ALL, RingGeometry, RingSocket};
 
 /// Number of blocks in a ring, and the sizes of a block. One is read while others are filled, and under load a thread
 /// wakes up once for each.
-const BLOCKS: usize = 8;
-const BLOCK_BYTES: std::ops::RangeInclusive<usize> = (32 << 10)..=(512 << 10);
-/// Smaller rings than this belong to a host with many interfaces.
-const SMALL_RING: usize = 1 << 20;
+const BLOCKS: usize = 32;
+const BLOCK_BYTES: std::ops::RangeInclusive<usize> = (8 << 10)..=(512 << 10);
 /// The kernel's headers in a block in front of a frame. A packet of the largest size has to fit after them.
 const BLOCK_OVERHEAD: usize = 512;
-/// How long a packet waits at most until the kernel hands over its block. A quarter of it would cause four times as
-/// many wake-ups under little load, and a decision takes longer than this anyway.
-const RETIRE_MS: u32 = 4;
-/// The same for small rings. There are many of these, and the kernel checks each one at this interval.
-const SMALL_RETIRE_MS: u32 = 10;
+/// Interval at which the kernel hands over a block that is not full. Under light traffic, a thread wakes up this often,
+/// and the blocks of a ring last for 1.6 s. A flood fills its blocks, and so does not wait.
+const RETIRE_MS: u32 = 50;
 /// The longest tick of the kernel's clock, which ticks at least a hundred times a second. Kernels before 6.18 check a
 /// block only with a tick.
 const SLOWEST_TICK_MS: u32 = 10;
+/// The longest time for which the kernel keeps a packet: it hands a block over at the second check that finds it unchanged.
+pub(crate) const MAX_HANDOVER_DELAY: Duration =
+    Duration::from_millis(2 * (RETIRE_MS + SLOWEST_TICK_MS) as u64);
 /// How long `next` waits on a silent interface: half of the interval between two flushes of evidence.
 const POLL_TIMEOUT: Timespec = Timespec { tv_sec: 0, tv_nsec: 50_000_000 };
 
@@ -102,22 +101,16 @@ impl Default for RingOptions {
 
 /// Divides a ring into at least two blocks, each large enough for a frame of the snap length.
 fn geometry(options: &RingOptions) -> io::Result<RingGeometry> {
-    let is_small = options.bytes < SMALL_RING;
-    let block = (options.bytes / BLOCKS).next_power_of_two().clamp(*BLOCK_BYTES.start(), *BLOCK_BYTES.end());
+    let block =
+        (options.bytes / BLOCKS / 2 + 1).next_power_of_two().clamp(*BLOCK_BYTES.start(), *BLOCK_BYTES.end());
     let frame = usize::try_from(options.snap_length).map_err(io::Error::other)? + BLOCK_OVERHEAD;
     let block = block.max(frame.next_power_of_two());
     let blocks = options.bytes.div_ceil(block).max(2);
     Ok(RingGeometry {
         block_bytes: u32::try_from(block).map_err(io::Error::other)?,
         blocks: u32::try_from(blocks).map_err(io::Error::other)?,
-        retire_ms: if is_small { SMALL_RETIRE_MS } else { RETIRE_MS },
+        retire_ms: RETIRE_MS,
     })
-}
-
-/// Returns how long the kernel keeps a block that is not full, if it checks blocks at this interval: it hands a block
-/// over at the second check that finds it unchanged.
-fn max_handover_delay(retire_ms: u32) -> Duration {
-    Duration::from_millis(u64::from(2 * retire_ms.next_multiple_of(SLOWEST_TICK_MS) + 1))
 }
 
 /// The rings of one interface among which the kernel distributes the packets, by the hash of the flow. Clones refer to
@@ -262,6 +255,10 @@ impl RingSource {
         self.was_nearly_full
     }
 
+    pub(super) fn is_half_full(&self) -> bool {
+        self.ring.block(self.index + self.ring.blocks() / 2).is_some()
+    }
+
     /// Captures what arrives from now on, and makes `other` capture nothing more. Packets that arrive in the
     /// microseconds in between are in both.
     ///
@@ -273,8 +270,7 @@ impl RingSource {
             self.ring.filter(&program).map_err(|error| self.interface.to_live_error(error))?;
         }
         other.ring.filter(&REJECT_ALL).map_err(|error| self.interface.to_live_error(error))?;
-        let retire = geometry(&other.options).map_or(SMALL_RETIRE_MS, |geometry| geometry.retire_ms);
-        Ok(max_handover_delay(retire))
+        Ok(MAX_HANDOVER_DELAY)
     }
 
     /// Waits until the kernel hands over a block, or until a timeout.
@@ -383,14 +379,6 @@ impl RingClock {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_delay_of_the_last_block_allows_for_a_slow_kernel_clock() {
-        // 100 ticks a second, and a check with each.
-        for retire in [RETIRE_MS, SMALL_RETIRE_MS] {
-            assert!(max_handover_delay(retire) > Duration::from_millis(2 * 10));
-        }
-    }
 
     #[test]
     fn timestamps_follow_the_sensors_clock_and_never_go_back() {

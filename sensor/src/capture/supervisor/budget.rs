@@ -1,6 +1,6 @@
 //! Divides memory among the capture rings: a few rings are large, many are small, and their total is limited.
 
-/// Bytes of the smallest ring: four blocks of 32 KiB, which hold some 20 ms of 10,000 packets a second cut to 512
+/// Bytes of the smallest ring: 16 blocks of 8 KiB, which hold some 20 ms of 10,000 packets a second cut to 512
 /// bytes. Containers with more traffic than that share their host with fewer others, and have larger rings.
 pub(crate) const MIN_RING_BYTES: usize = 128 << 10;
 

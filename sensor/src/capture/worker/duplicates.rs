@@ -22,7 +22,7 @@ use std::{
 /// interface to the other.
 const MAX_PACKETS: usize = 16_384;
 /// Longest interval between two interfaces that show the same packet. Rings are read one after the other, and the
-/// kernel keeps blocks for up to 10 ms; on a host under load it takes several times as long.
+/// kernel keeps blocks for up to 120 ms; on a host under load it takes longer.
 const MAX_INTERVAL: Duration = Duration::from_millis(500);
 /// Bytes compared after the IP header: a whole TCP header, and enough to distinguish datagrams of the same size.
 const COMPARED_PAYLOAD_BYTES: usize = 40;

@@ -22,9 +22,11 @@ impl Worker {
                 continue;
             }
             let CapturedInterface { id, source, previous, frames, bytes, is_ready, .. } = watched;
+            let has_previous = previous.is_some();
             let (source, until) = match previous {
-                Some(previous) => (&mut previous.source, Some(previous.until)),
-                None => (source, None),
+                // Frames keep their order, unless waiting for the last block of the old ring would lose new ones.
+                Some(previous) if !source.is_half_full() => (&mut previous.source, Some(previous.until)),
+                _ => (source, None),
             };
             // Checked before reading, so that everything the source contains at that time is still read.
             let is_finished = until.is_some_and(|until| now() >= until);
@@ -48,7 +50,7 @@ impl Worker {
                     }
                 }
             }
-            *is_ready |= until.is_some();
+            *is_ready |= has_previous;
         }
         finished.into_iter().for_each(|id| self.retire_previous_source(id));
         failed.into_iter().for_each(|(id, error)| self.remove_failed(id, error));

@@ -11,11 +11,16 @@ use std::{
 use tokio::sync::watch;
 
 /// Interval at which a runtime and changes of the watched interfaces are noticed.
-const CHECK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_EVERY: Duration = Duration::from_secs(5);
+/// Interval of the attempts to open the socket.
+const RETRY_EVERY: Duration = Duration::from_secs(1);
 /// Interval at which interfaces are looked up regardless, since one may return under its old name.
 const LOOK_UP_EVERY: Duration = Duration::from_secs(30);
-/// Pause after reading, which limits the processor time during a SYN flood.
-const PAUSE: Duration = Duration::from_millis(5);
+/// Pause after reading, which limits the processor time during a SYN flood. The socket's buffer holds a few hundred
+/// packets, so the long pause applies only while none has been dropped lately.
+const SHORT_PAUSE: Duration = Duration::from_millis(5);
+const PAUSE: Duration = Duration::from_millis(50);
+const BUSY_FOR: Duration = Duration::from_secs(3_600);
 
 /// Runs until the sensor stops.
 pub(in crate::logs) fn capture_connections(
@@ -29,7 +34,8 @@ pub(in crate::logs) fn capture_connections(
     let report =
         sink.register(NewLog { name: "of containers", program: "any", format: AccessFormat::default() });
     let socket = loop {
-        if containers.has_runtime() && !watched.borrow().interfaces.is_empty() {
+        let has_runtime = containers.has_runtime();
+        if has_runtime && !watched.borrow().interfaces.is_empty() {
             match clients.open(now()) {
                 Ok(socket) => break socket,
                 Err(error) => report.set_fault(LogFault {
@@ -38,13 +44,14 @@ pub(in crate::logs) fn capture_connections(
                 }),
             };
         }
-        stop.wait(CHECK_EVERY, &[]);
+        stop.wait(if has_runtime { RETRY_EVERY } else { CHECK_EVERY }, &[]);
         if stop.is_stopped() {
             return;
         }
     };
     report.set_gone();
     let mut look_up_at = Instant::now();
+    let mut busy_until = look_up_at;
     while !stop.is_stopped() {
         if watched.has_changed().unwrap_or(false) || Instant::now() >= look_up_at {
             let names = watched.borrow_and_update().interfaces.clone();
@@ -54,8 +61,9 @@ pub(in crate::logs) fn capture_connections(
         clients.update(now());
         if let dropped @ 1.. = socket.take_dropped() {
             sink.dropped().count_many("logs", "container_handshakes", dropped);
+            busy_until = Instant::now() + BUSY_FOR;
         }
-        stop.wait(PAUSE, &[]);
+        stop.wait(if Instant::now() < busy_until { SHORT_PAUSE } else { PAUSE }, &[]);
         stop.wait(CHECK_EVERY, &[socket.as_fd()]);
     }
 }

@@ -132,6 +132,7 @@ impl Delivery {
                         .into_iter()
                         .flat_map(|group| group.marks)
                         .for_each(|mark| self.positions.commit(mark));
+                    self.positions.store_soon();
                     return Ok(());
                 }
             }

@@ -7,7 +7,7 @@ use std::{
 };
 
 /// Longest time from the arrival of a packet until a capture thread has processed it, on a busy host.
-const DELAY: Duration = Duration::from_millis(100);
+const DELAY: Duration = crate::capture::MAX_HANDOVER_DELAY.saturating_add(Duration::from_millis(50));
 /// Most findings that wait. If a flood of forged lines exceeds it, the oldest are judged at once.
 const MAX_WAITING: usize = 4_096;
 

@@ -12,9 +12,8 @@ mod open_file;
 pub(in crate::logs) mod splitter;
 #[cfg(test)]
 mod tests;
-mod watches;
 
-use super::{LineSink, StopSignal, Stopped};
+use super::{LineSink, RETRY, StopSignal, Stopped};
 use crate::logs::{
     discovery::{Discovery, FoundLog},
     line::LineBatch,
@@ -24,28 +23,31 @@ use crate::logs::{
 };
 use directories::Directories;
 use log_reader::{LogReader, Reading, Start};
+use netguard_daemon::watches::{Changed, Watches};
 use open_file::CHUNK_BYTES;
 use std::{
     collections::BTreeMap,
     ops::Bound,
     path::{Path, PathBuf},
+    sync::atomic::Ordering,
     time::{Duration, Instant, SystemTime},
 };
-use watches::Watches;
 
 /// Interval at which all logs are checked if the kernel reports no changes, as on NFS.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval of that check otherwise, and at which a new container runtime is noticed.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
+/// Interval at which containers are searched. The log of a new one is read from its beginning.
+const CONTAINERS_EVERY: Duration = Duration::from_secs(2);
 /// Interval at which new logs are searched.
 const DISCOVER_EVERY: Duration = Duration::from_secs(60);
 /// The kernel may note a change up to this time too early.
 const TICK: Duration = Duration::from_millis(50);
-/// Shortest and longest pause after reading. A busy web server changes its log with each request, and each wake-up of
-/// this thread and the engine takes time from other threads.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(50));
-/// Shortest pause while the engine is busy. If its batches are small, it soon needs more.
-const PAUSE_FOR_ENGINE: Duration = Duration::from_millis(1);
-/// The pause is this many times as long as reading took, so that many logs use a limited share of a processor.
-const PAUSE_FACTOR: u32 = 10;
+/// The pause after reading. A busy web server changes its log with each request, and wake-ups cost more than lines.
+const PAUSE: Duration = Duration::from_millis(100);
+/// The pause for [`HURRY_FOR`] after a finding, since a fast scanner gets an answer in each millisecond.
+const SHORT_PAUSE: Duration = Duration::from_millis(10);
+const HURRY_FOR: Duration = Duration::from_millis(300);
 
 /// Largest file of a new container that is read from its beginning. The kubelet rotates at 10 MiB.
 const MAX_BACKLOG_BYTES: u64 = 16 << 20;
@@ -68,6 +70,8 @@ pub(in crate::logs) struct FileSource {
     /// When logs were last searched. A file that is created later is read from its beginning.
     discovered_at: Option<SystemTime>,
     has_searched_containers: bool,
+    hurry_until: Instant,
+    paused_at: Instant,
 }
 
 impl FileSource {
@@ -89,6 +93,8 @@ impl FileSource {
             buffer: vec![0; CHUNK_BYTES],
             waiting: None,
             has_searched_containers: false,
+            hurry_until: Instant::now(),
+            paused_at: Instant::now(),
             continue_at: PathBuf::new(),
         }
     }
@@ -96,27 +102,39 @@ impl FileSource {
     /// Reads until the sensor stops.
     pub(in crate::logs) fn run(mut self) {
         let (mut discover_at, mut check_at) = (Instant::now(), Instant::now());
-        let (mut containers_at, mut is_active) = (check_at, false);
+        let mut containers_at = check_at;
+        let mut is_active = false;
         while !self.stop.is_stopped() {
             let now = Instant::now();
-            let has_new_names = self.watches.have_names_changed() | self.discovery.take_change();
+            let has_new_names = (self.watches.take() == Changed::Names) | self.discovery.take_change();
             if now >= discover_at || has_new_names {
                 self.discover(now >= discover_at);
                 if now >= discover_at {
                     discover_at = now + DISCOVER_EVERY;
+                    check_at = now;
                 }
             }
             if now >= containers_at && self.discovery.is_on() {
-                self.follow_containers();
-                (containers_at, check_at) = (now + CHECK_INTERVAL, now);
+                if self.follow_containers() {
+                    check_at = now;
+                }
+                containers_at = now
+                    + if self.discovery.containers.has_runtime() { CONTAINERS_EVERY } else { SWEEP_INTERVAL };
             }
             if now >= check_at || has_new_names || self.readers.values().any(LogReader::is_rewritten) {
                 self.check(now);
-                check_at = now + CHECK_INTERVAL;
+                // A rotation takes several steps, and the directory of a missing log may not exist to be watched.
+                let is_settled = !has_new_names
+                    && !self.watches.needs_polling()
+                    && self.readers.values().all(LogReader::is_reading);
+                check_at = now + if is_settled { SWEEP_INTERVAL } else { CHECK_INTERVAL };
             }
             match self.read(now) {
                 Ok(true) => is_active = true,
-                Ok(false) => is_active = self.wait(now.elapsed(), check_at, is_active),
+                Ok(false) if self.discovery.is_on() => {
+                    is_active = self.wait(check_at.min(containers_at), is_active)
+                }
+                Ok(false) => is_active = self.wait(check_at, is_active),
                 Err(Stopped) => return,
             }
         }
@@ -159,8 +177,8 @@ impl FileSource {
         }
     }
 
-    /// Starts to follow the logs of new containers, and closes those of containers that have ended.
-    fn follow_containers(&mut self) {
+    /// Starts to follow the logs of new containers, and closes those of containers that have ended. Returns whether there are new ones.
+    fn follow_containers(&mut self) -> bool {
         let found = self.discovery.containers.files(&self.sink);
         self.readers.retain(|path, reader| {
             let is_current = self.sink.has(reader.log().id());
@@ -172,6 +190,7 @@ impl FileSource {
             is_current
         });
         let is_new = std::mem::replace(&mut self.has_searched_containers, true);
+        let known = self.readers.len();
         for (path, log) in found {
             self.readers.entry(path).or_insert_with_key(|path| {
                 let small = path.metadata().ok().filter(|file| is_new && file.len() <= MAX_BACKLOG_BYTES);
@@ -179,6 +198,7 @@ impl FileSource {
                 LogReader::new(path.clone(), log, self.positions.clone(), start, false)
             });
         }
+        self.readers.len() > known
     }
 
     /// Reports a file that the configuration names although it is an older file of a log that is read.
@@ -254,15 +274,32 @@ impl FileSource {
 
     /// Waits until a log changes, or until the engine may be able to take more. Pauses first if logs were active.
     /// Returns whether they are active now.
-    fn wait(&self, worked: Duration, check_at: Instant, was_active: bool) -> bool {
-        let shortest = if self.waiting.is_some() { PAUSE_FOR_ENGINE } else { PAUSES.0 };
-        if was_active || self.waiting.is_some() {
-            self.stop.wait((worked * PAUSE_FACTOR).clamp(shortest, PAUSES.1), &[]);
+    fn wait(&mut self, until: Instant, was_active: bool) -> bool {
+        if self.waiting.is_some() {
+            self.stop.wait(RETRY, &[]);
+            return true;
         }
-        if self.waiting.is_none() {
-            let changes: Vec<_> = self.watches.as_fd().into_iter().collect();
-            self.stop.wait(check_at.saturating_duration_since(Instant::now()), &changes);
+        if was_active {
+            self.pause();
         }
-        Instant::now() < check_at
+        let changes: Vec<_> = self.watches.as_fd().into_iter().collect();
+        while let Some(left) =
+            until.checked_duration_since(Instant::now()).filter(|_| !self.discovery.has_change())
+        {
+            if self.stop.wait(left.min(CHECK_INTERVAL), &changes) {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn pause(&mut self) {
+        let now = Instant::now();
+        // The first lines after a silence are not judged yet, and may be those of a scanner.
+        let was_silent = now.duration_since(std::mem::replace(&mut self.paused_at, now)) > HURRY_FOR;
+        if self.sink.logs.has_findings.swap(false, Ordering::Relaxed) {
+            self.hurry_until = now + HURRY_FOR;
+        }
+        self.stop.wait(if was_silent || now < self.hurry_until { SHORT_PAUSE } else { PAUSE }, &[]);
     }
 }

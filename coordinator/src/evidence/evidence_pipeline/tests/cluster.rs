@@ -200,7 +200,7 @@ impl Cluster {
             archive,
             history,
             netguard_intel::Locations::default(),
-            crate::memory::MemoryLimit::default(),
+            Default::default(),
             &mut metrics,
             stop.clone(),
         )

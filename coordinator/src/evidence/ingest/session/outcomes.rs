@@ -11,6 +11,7 @@ use netguard_core::{
     time::Timestamp,
 };
 use netguard_ledger::Ledger;
+use netguard_proto::{MANY_HOSTS, SLOW_INTERVAL};
 use std::{net::IpAddr, time::Duration};
 
 const BLOCK_INEFFECTIVE: &str = "block.ineffective";
@@ -98,7 +99,9 @@ impl SensorSession {
         leaks.extend(found.map(|leak| (self.sensor.to_string(), leak)));
         if let Some(leak) = leaks.get_mut(&*self.sensor) {
             let stopped = self.shared.agents.stopped_packets(&self.sensor, leak.decision);
-            if now.since(leak.seen_at) < COUNTED_WITHIN {
+            let delay =
+                if ledger.sensor_count() >= MANY_HOSTS as usize { SLOW_INTERVAL } else { Duration::ZERO };
+            if now.since(leak.seen_at) < COUNTED_WITHIN + delay {
                 leak.stopped = stopped;
             } else if stopped > leak.stopped && leak.port != EvidenceRecord::THROUGH_PROXY {
                 leaks.remove(&*self.sensor);
@@ -120,6 +123,7 @@ impl SensorSession {
         let block = ledger.decisions_covering(source, Verb::Block).find(|it| {
             !it.is_simulated()
                 && !ledger.is_confined(it.id)
+                && !ledger.is_held_back_from(ledger.rollout_of(it.id).map(|rollout| rollout.id), &self.sensor)
                 && it.target.ports().is_none_or(|ports| ports.contains(port))
                 && at.since(it.created_at) >= ENFORCED_WITHIN
                 && it.expires_at.since(at) >= ENFORCED_WITHIN

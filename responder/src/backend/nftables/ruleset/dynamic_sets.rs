@@ -8,35 +8,41 @@ const DYNAMIC_SET_SIZE: u32 = 65_536;
 const DYNAMIC_SETS: &[(&str, &str)] = &[
     // Sources that completed a handshake in the last hour, because they were sent data over an open
     // connection.
-    ("proven4", "type ipv4_addr; flags dynamic, timeout; timeout 1h;"),
-    ("proven6", "type ipv6_addr; flags dynamic, timeout; timeout 1h;"),
+    ("proven4", "type ipv4_addr; flags dynamic, timeout; timeout 1h; gc-interval 1m;"),
+    ("proven6", "type ipv6_addr; flags dynamic, timeout; timeout 1h; gc-interval 1m;"),
     // The services that sent them this data.
-    ("served4", "type ipv4_addr . inet_service; flags dynamic, timeout; timeout 1h;"),
-    ("served6", "type ipv6_addr . inet_service; flags dynamic, timeout; timeout 1h;"),
+    ("served4", "type ipv4_addr . inet_service; flags dynamic, timeout; timeout 1h; gc-interval 1m;"),
+    ("served6", "type ipv6_addr . inet_service; flags dynamic, timeout; timeout 1h; gc-interval 1m;"),
     // Those that were renewed a moment ago, so that further segments cost one lookup and write nothing.
-    ("just_served4", "type ipv4_addr . inet_service; flags dynamic, timeout; timeout 10s;"),
-    ("just_served6", "type ipv6_addr . inet_service; flags dynamic, timeout; timeout 10s;"),
-    ("served_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10m;"),
-    ("served_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10m;"),
+    ("just_served4", "type ipv4_addr . inet_service; flags dynamic, timeout; timeout 10s; gc-interval 3s;"),
+    ("just_served6", "type ipv6_addr . inet_service; flags dynamic, timeout; timeout 10s; gc-interval 3s;"),
+    ("served_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10m; gc-interval 1m;"),
+    ("served_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10m; gc-interval 1m;"),
     // Dropped connection attempts of throttled sources. A TCP stack repeats the same SYN after 1, 3 and 7 s
     // (RFC 6298 section 5), a scanner hardly ever does.
-    ("dropped_syn4", "type ipv4_addr . inet_service . inet_service; flags dynamic, timeout; timeout 10s;"),
-    ("dropped_syn6", "type ipv6_addr . inet_service . inet_service; flags dynamic, timeout; timeout 10s;"),
-    ("retry_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10m;"),
-    ("retry_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10m;"),
+    (
+        "dropped_syn4",
+        "type ipv4_addr . inet_service . inet_service; flags dynamic, timeout; timeout 10s; gc-interval 3s;",
+    ),
+    (
+        "dropped_syn6",
+        "type ipv6_addr . inet_service . inet_service; flags dynamic, timeout; timeout 10s; gc-interval 3s;",
+    ),
+    ("retry_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10m; gc-interval 1m;"),
+    ("retry_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10m; gc-interval 1m;"),
     // Rates of throttled sources. IPv6 is counted per /64, since one host can use all its addresses.
-    ("rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10m;"),
-    ("rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10m;"),
+    ("rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10m; gc-interval 1m;"),
+    ("rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10m; gc-interval 1m;"),
     // Rates of sources that send datagrams to shielded services.
-    ("udp_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10s;"),
-    ("udp_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10s;"),
+    ("udp_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10s; gc-interval 3s;"),
+    ("udp_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10s; gc-interval 3s;"),
     // Rates of ICMP messages and of new TCP connections to hosts under a flood.
-    ("icmp_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10s;"),
-    ("icmp_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10s;"),
-    ("connection_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 1m;"),
-    ("connection_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 1m;"),
-    ("sent4_other", "type ipv4_addr . inet_proto; flags dynamic, timeout; timeout 3m;"),
-    ("sent6_other", "type ipv6_addr . inet_proto; flags dynamic, timeout; timeout 3m;"),
+    ("icmp_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 10s; gc-interval 3s;"),
+    ("icmp_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 10s; gc-interval 3s;"),
+    ("connection_rate4", "type ipv4_addr; flags dynamic, timeout; timeout 1m; gc-interval 10s;"),
+    ("connection_rate6", "type ipv6_addr; flags dynamic, timeout; timeout 1m; gc-interval 10s;"),
+    ("sent4_other", "type ipv4_addr . inet_proto; flags dynamic, timeout; timeout 3m; gc-interval 10s;"),
+    ("sent6_other", "type ipv6_addr . inet_proto; flags dynamic, timeout; timeout 3m; gc-interval 10s;"),
 ];
 
 /// Sources whose first datagram to a shielded service was just dropped. They are remembered for longer than a
@@ -51,8 +57,8 @@ const UDP_SEEN_ONCE_SETS: &[(&str, &str)] = &[
 /// 300,000 packets a second from random IPv4 addresses (the flood's rate, times the number of remembered
 /// sources, divided by 2³²).
 const UDP_ADMITTED_SETS: &[(&str, &str)] = &[
-    ("udp_admitted4", "type ipv4_addr; flags dynamic, timeout; timeout 1h;"),
-    ("udp_admitted6", "type ipv6_addr; flags dynamic, timeout; timeout 1h;"),
+    ("udp_admitted4", "type ipv4_addr; flags dynamic, timeout; timeout 1h; gc-interval 1m;"),
+    ("udp_admitted6", "type ipv6_addr; flags dynamic, timeout; timeout 1h; gc-interval 1m;"),
 ];
 
 /// What this host sent recently, so that replies are recognised: to throttled sources, and to any destination
@@ -61,13 +67,20 @@ const UDP_ADMITTED_SETS: &[(&str, &str)] = &[
 const SENT_SETS: &[(&str, &str)] = &[
     (
         "sent4",
-        "type ipv4_addr . inet_proto . inet_service . inet_service; flags dynamic, timeout; timeout 3m;",
+        "type ipv4_addr . inet_proto . inet_service . inet_service; flags dynamic, timeout; timeout 3m; gc-interval 10s;",
     ),
     (
         "sent6",
-        "type ipv6_addr . inet_proto . inet_service . inet_service; flags dynamic, timeout; timeout 3m;",
+        "type ipv6_addr . inet_proto . inet_service . inet_service; flags dynamic, timeout; timeout 3m; gc-interval 10s;",
     ),
 ];
+
+/// The addresses whose packets blocks have stopped lately. Only the counters of their blocks have to be read.
+pub(in crate::backend::nftables) const STOPPED_SETS: &[(&str, &str)] = &[
+    ("stopped4", "type ipv4_addr; flags dynamic, timeout; timeout 30s; gc-interval 10s;"),
+    ("stopped6", "type ipv6_addr; flags dynamic, timeout; timeout 30s; gc-interval 10s;"),
+];
+const STOPPED_SET_SIZE: u32 = 4_096;
 
 /// Returns the name and declaration of each set; `seen_once` is the number of first datagrams that are
 /// remembered at a time.
@@ -77,6 +90,7 @@ pub(super) fn dynamic_sets(seen_once: u32) -> impl Iterator<Item = (&'static str
     };
     sized(DYNAMIC_SETS, DYNAMIC_SET_SIZE)
         .chain(sized(UDP_SEEN_ONCE_SETS, seen_once))
+        .chain(sized(STOPPED_SETS, STOPPED_SET_SIZE))
         .chain(sized(SENT_SETS, seen_once))
         .chain(sized(UDP_ADMITTED_SETS, (seen_once / 4).max(1)))
 }

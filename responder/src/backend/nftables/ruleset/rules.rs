@@ -3,13 +3,13 @@
 use super::{
     Chain, RulesetConfig,
     rule::Rules,
-    set_matches::{BLOCKED, OUTGOING, SCOPED, SENT_TO_THROTTLED, THROTTLED},
+    set_matches::{BLOCKED, OUTGOING, SCOPED, SENT_TO_THROTTLED, SetMatch, THROTTLED},
 };
 use crate::{
     backend::{Log, Refusal, nftables::sets::Set},
     probe::{SOURCE4, SOURCE6},
 };
-use netguard_core::decision::Verb;
+use netguard_core::decision::{Ports, Verb};
 use std::net::IpAddr;
 
 /// The index of the loopback interface in every network namespace. It is faster to compare than the name.
@@ -32,13 +32,19 @@ impl RulesetConfig {
             "input" => self.input_rules(),
             "forward" => self.forward_rules(),
             "output" => self.output_rules(),
-            "sources6" => self.source_lookups(false),
-            "decoys" => self.decoy_rules("").rules(self.source_rules()),
+            "sources6" => self.family_lookup_rules(BLOCKED, false).rules(self.last_throttle_lookups(false)),
+            "decoys" => self.decoy_rules("").rules(self.last_source_rules()),
             "management" => Rules::default()
                 .rule("forwarded", "meta oif != 0 return")
                 .rule("management$v", "$ip saddr . th sport @management$v accept"),
             "record_served" => Self::record_served_rules(),
             "scoped" => self.scoped_rules(),
+            "at_web" => self.lookup_rules(SetMatch::of_group(Ports::Web)),
+            "at_mail" => self.lookup_rules(SetMatch::of_group(Ports::Mail)),
+            "at_ssh" => self.lookup_rules(SetMatch::of_group(Ports::Ssh)),
+            "stop_outgoing" => Rules::default()
+                .rule("stopped$v", "update @stopped$v { $ip daddr }")
+                .rule("drop", "counter name \"blocked\" drop"),
             "outgoing" => Rules::default()
                 .rule("open tcp", format!("{OPEN_TCP} accept"))
                 .rules(self.lookup_rules(OUTGOING)),
@@ -68,13 +74,16 @@ impl RulesetConfig {
     }
 
     fn input_rules(&self) -> Rules {
+        let has_further_rules = self.has_shields() || !self.flood_sets.is_empty();
         // Decoys are exempted before the lookup, which counts a packet as stopped.
-        let sources = if self.treatment.decoys.is_empty() {
+        let sources = if !self.treatment.decoys.is_empty() {
+            Rules::default().rule("decoys", "jump decoys")
+        } else if has_further_rules {
             self.source_rules()
         } else {
-            Rules::default().rule("decoys", "jump decoys")
+            self.last_source_rules()
         };
-        if !self.has_shields() && self.flood_sets.is_empty() {
+        if !has_further_rules {
             return sources;
         }
         let shields = Rules::default()
@@ -98,11 +107,23 @@ impl RulesetConfig {
     }
 
     fn source_rules(&self) -> Rules {
-        self.source_lookups(true).rule("sources6", "meta nfproto ipv6 jump sources6")
+        self.block_rules().rules(self.family_lookup_rules(THROTTLED, true))
     }
 
-    fn source_lookups(&self, is_ipv4: bool) -> Rules {
-        self.family_lookup_rules(BLOCKED, is_ipv4).rules(self.family_lookup_rules(THROTTLED, is_ipv4))
+    /// Returns the same for the end of a chain.
+    fn last_source_rules(&self) -> Rules {
+        self.block_rules().rules(self.last_throttle_lookups(true))
+    }
+
+    fn block_rules(&self) -> Rules {
+        self.family_lookup_rules(BLOCKED, true).rule("sources6", "meta nfproto ipv6 jump sources6")
+    }
+
+    /// Most packets belong to open TCP connections, which no throttle concerns.
+    fn last_throttle_lookups(&self, is_ipv4: bool) -> Rules {
+        Rules::default()
+            .rule("open tcp", "tcp flags & ack == ack return")
+            .rules(self.family_lookup_rules(THROTTLED, is_ipv4))
     }
 
     /// Returns the rules that exempt packets to decoys from blocks and throttles. Shields still apply to them.
@@ -121,9 +142,13 @@ impl RulesetConfig {
     }
 
     fn scoped_rules(&self) -> Rules {
+        let jumps = Ports::GROUPS
+            .iter()
+            .flat_map(|group| group.numbers().iter().map(move |port| format!("{port} : jump at_{group}")));
         Rules::default()
-            .rule("without ports", "meta l4proto != { 6, 17 } accept")
+            .rule("without ports", "meta l4proto != 6 meta l4proto != 17 accept")
             .rules(self.decoy_rules("fib daddr type local "))
+            .rule("groups", format!("th dport vmap {{ {} }}", Vec::from_iter(jumps).join(", ")))
             .rules(self.lookup_rules(SCOPED))
     }
 
@@ -165,7 +190,9 @@ impl RulesetConfig {
     /// Returns the rules that end blocked packets.
     fn stop_rules(&self, action: Refusal) -> Rules {
         const COUNTED: &str = "counter name \"blocked\"";
-        let mut rules = Self::exemption_rules("goto probes");
+        // A full set ends the rule that updates it, so that one must not be the rule that drops.
+        let mut rules =
+            Self::exemption_rules("goto probes").rule("stopped$v", "update @stopped$v { $ip saddr }");
         if let Some(Log { prefix, per_second }) = &self.treatment.log {
             rules = rules.rule(
                 format!("log {per_second}/second {prefix}"),

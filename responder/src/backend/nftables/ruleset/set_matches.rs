@@ -5,13 +5,15 @@ use crate::backend::nftables::{
     sets::Set,
     shards::{KernelSet, shard_expression, shards_of},
 };
-use netguard_core::decision::Verb;
+use netguard_core::decision::{Ports, Verb};
 
 /// How packets from or to the elements of a verb's sets are handled.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SetMatch {
     verb: Verb,
     is_scoped: bool,
+    /// The group of ports whose chain has the rules.
+    group: Option<Ports>,
     /// Prefix of the rules' names.
     name: &'static str,
     /// Spares packets the lookup if its result would not matter.
@@ -25,6 +27,7 @@ pub(super) struct SetMatch {
 pub(super) const SENT_TO_THROTTLED: SetMatch = SetMatch {
     verb: Verb::Throttle,
     is_scoped: false,
+    group: None,
     name: "sent to ",
     condition: "meta l4proto != 6 ",
     address: "daddr",
@@ -34,6 +37,7 @@ pub(super) const SENT_TO_THROTTLED: SetMatch = SetMatch {
 pub(super) const BLOCKED: SetMatch = SetMatch {
     verb: Verb::Block,
     is_scoped: false,
+    group: None,
     name: "",
     condition: "",
     address: "saddr",
@@ -43,6 +47,7 @@ pub(super) const BLOCKED: SetMatch = SetMatch {
 pub(super) const THROTTLED: SetMatch = SetMatch {
     verb: Verb::Throttle,
     is_scoped: false,
+    group: None,
     name: "",
     condition: "",
     address: "saddr",
@@ -53,9 +58,13 @@ pub(super) const THROTTLED: SetMatch = SetMatch {
 pub(super) const SCOPED: SetMatch = SetMatch { is_scoped: true, statement: "goto stop_scoped", ..BLOCKED };
 
 pub(super) const OUTGOING: SetMatch =
-    SetMatch { address: "daddr", statement: "counter name \"blocked\" drop", ..SCOPED };
+    SetMatch { address: "daddr", statement: "goto stop_outgoing", ..SCOPED };
 
 impl SetMatch {
+    pub(super) const fn of_group(group: Ports) -> Self {
+        Self { group: Some(group), ..SCOPED }
+    }
+
     fn applies_to(self, set: Set) -> bool {
         (self.verb, self.is_scoped) == (set.verb(), set.ports.is_some())
             && set.is_outgoing() == (self.is_scoped && self.address == OUTGOING.address)
@@ -97,9 +106,12 @@ impl RulesetConfig {
         let mut rules = Rules::default();
         for set in self.sets_of_verb(verb).filter(|set| matched.applies_to(*set) && set.is_ipv4() == is_ipv4)
         {
+            if set.ports.filter(|ports| Ports::GROUPS.contains(ports)) != matched.group {
+                continue;
+            }
             let ports = set
                 .ports
-                .filter(|_| !set.is_outgoing())
+                .filter(|ports| matches!(ports, Ports::One(_)))
                 .map(|it| format!("th dport {{ {} }} ", it.list()))
                 .unwrap_or_default();
             if !self.idle_sets.contains(&set) {

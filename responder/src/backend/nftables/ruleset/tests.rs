@@ -17,21 +17,23 @@ fn the_rules_are_those_of_this_schema() {
     let all_features = RulesetConfig {
         throttle_per_minute: 60,
         synproxy: true,
-        on_demand_sets: &sets(&["block4_24", "throttle6_64"]) | &flood_sets,
+        on_demand_sets: &sets(&["block4_24", "throttle6_48", "block4_at_8081"]) | &flood_sets,
         flood_sets,
         idle_sets: BTreeSet::new(),
         treatment: Treatment { action: Refusal::Reject, log: Some(Log::default()), ..Treatment::default() },
         ..RulesetConfig::default()
     };
-    for (config, expected) in [
-        (default, include_str!("expected/default.nft")),
-        (all_features, include_str!("expected/all_features.nft")),
-    ] {
+    for (config, name) in [(default, "default"), (all_features, "all_features")] {
         let found = all_rules(&config);
+        let file = format!("{}/src/backend/nftables/ruleset/expected/{name}.nft", env!("CARGO_MANIFEST_DIR"));
+        if std::env::var_os("NETGUARD_BLESS").is_some() {
+            std::fs::write(&file, &found).unwrap();
+        }
+        let expected = std::fs::read_to_string(file).unwrap();
         let difference = found.lines().zip(expected.lines()).find(|(found, expected)| found != expected);
         assert_eq!(
             difference, None,
-            "other rules need another schema number, and other files in expected/:\n{found}"
+            "other rules need another schema number, and NETGUARD_BLESS=1 writes the files in expected/"
         );
         assert_eq!(found.len(), expected.len());
     }

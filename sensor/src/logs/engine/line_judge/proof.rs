@@ -9,7 +9,7 @@ use netguard_detect::{
     logins::{Credential, Observer},
     logs::{LogFact, LogFinding, Trust},
 };
-use std::{net::IpAddr, time::Instant};
+use std::{net::IpAddr, sync::atomic::Ordering, time::Instant};
 
 /// Returns the end of a log's name if the whole name is too long for evidence.
 fn shortened(name: &str) -> &str {
@@ -26,6 +26,7 @@ impl LineJudge {
         if netguard_core::net::test_clients::contains(source) {
             return;
         }
+        self.logs.has_findings.store(true, Ordering::Relaxed);
         if let Found::Fact(LogFact { service: Some(service), .. }) = finding.found {
             let Some(batch) = batch else { return self.attribute_refusal(finding, service, now) };
             if let Some(oldest) = self.waiting.add(finding, batch, Instant::now()) {

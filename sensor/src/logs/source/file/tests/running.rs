@@ -1,6 +1,6 @@
 //! Reads files on a thread, as the sensor does.
 
-use super::super::{DISCOVER_EVERY, FileSource, open_file::CHUNK_BYTES, watches::Watches};
+use super::super::{DISCOVER_EVERY, FileSource, Watches, open_file::CHUNK_BYTES};
 use crate::logs::{
     config::{LogFileConfig, LogsConfig},
     discovery::Discovery,
@@ -82,7 +82,7 @@ impl Drop for Running {
 
 #[test]
 fn a_log_is_followed_with_and_without_notifications_of_the_kernel() {
-    for watches in [Watches::new(), Watches::none()] {
+    for watches in [Watches::new(), Watches::default()] {
         let mut running = Running::start(watches);
         running.write(0..3);
         assert_eq!(running.receive(2), [0, 1, 2]);
