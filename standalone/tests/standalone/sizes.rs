@@ -24,10 +24,15 @@ async fn a_small_server_refuses_a_long_list_and_survives_a_flood_of_sources() ->
     in_world(async |world| {
         let memory = MemoryLimit::create("small", 512 << 20)?;
         let namespace = &world.hosts[0];
+        // `ip netns exec` mounts a /sys without control groups, so the script begins with the mounts of this test.
+        let mounts = format!("--mount=/proc/{}/ns/mnt", std::process::id());
         let script = "echo $$ >\"$1\" && mount -t tmpfs -o size=2g small /var/lib && mount -t tmpfs logs /var/log &&
+            mkdir /var/lib/groups && mount --rbind /sys/fs/cgroup /var/lib/groups && mount -t sysfs sys /sys &&
+            mount --rbind /var/lib/groups /sys/fs/cgroup &&
             echo {} >/var/lib/defaults.yaml && exec \"$0\" run --enforce --config /var/lib/defaults.yaml --data-dir /var/lib/data";
         let members = memory.members_file().display().to_string();
-        let netguard = Process::start(namespace, world.scratch(), "netguard", "unshare", &["--mount", "sh", "-c", script, PROGRAM, &members])?;
+        let arguments = [&mounts, "unshare", "--mount", "sh", "-c", script, PROGRAM, &members];
+        let netguard = Process::start(namespace, world.scratch(), "netguard", "nsenter", &arguments)?;
         crate::one_host::wait_for_output(&netguard, "enforces its decisions").await?;
         let inside = namespace.with_mount_namespace_of(netguard.pid());
         let host = Host { namespace: &inside, scratch: "/var/lib".into(), netguard };
