@@ -235,11 +235,11 @@ impl Firewall {
         Ok((manager.namespace().clone(), Some(manager)))
     }
 
-    /// Returns everything that the host's firewall contains, as text.
+    /// Returns everything that the host's firewall contains, as text, except the sources of stopped packets.
     pub fn list(&self, host: &Namespace) -> anyhow::Result<String> {
         let mut listed = String::new();
         for listing in self.listings {
-            listed.push_str(&run(host, listing)?);
+            listed.push_str(&without_stopped_sets(&run(host, listing)?));
             listed.push('\n');
         }
         Ok(listed)
@@ -281,6 +281,18 @@ fn run(host: &Namespace, command: &[&str]) -> anyhow::Result<String> {
     host.run(program, arguments)
 }
 
+/// Removes the sets that remember the sources of stopped packets. They block nothing, and name an address for 30 s
+/// after its block has ended.
+fn without_stopped_sets(listed: &str) -> String {
+    let mut is_inside = false;
+    let kept = listed.lines().filter(|line| {
+        let is_left_out = is_inside || line.trim_start().starts_with("set stopped");
+        is_inside = is_left_out && line.trim() != "}";
+        !is_left_out
+    });
+    kept.collect::<Vec<_>>().join("\n")
+}
+
 /// Returns the lines of a listing that belong to NetGuard.
 #[must_use]
 pub fn netguard_lines(listed: &str) -> Vec<&str> {
@@ -313,6 +325,13 @@ mod tests {
         assert_eq!(Firewall::named(&[]).unwrap().len(), FIREWALLS.len());
         let refused = Firewall::named(&["pf".into()]).unwrap_err().to_string();
         assert!(refused.contains("`pf`") && refused.contains("nftables"), "{refused}");
+    }
+
+    #[test]
+    fn the_source_of_a_stopped_packet_is_not_listed() {
+        let stopped = "\tset stopped4 {\n\t\telements = { 10.77.0.102 expires 29s }\n\t}\n";
+        let blocks = "\tset block4 {\n\t\telements = { 10.77.0.101 timeout 5s }\n\t}";
+        assert_eq!(without_stopped_sets(&format!("{stopped}{blocks}")), blocks);
     }
 
     #[test]

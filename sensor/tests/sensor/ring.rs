@@ -100,11 +100,14 @@ fn a_pause_of_one_second_loses_no_frame_under_light_traffic() {
     let mut source =
         inside(&world.host, || LiveSource::open("eth0", &LiveOptions::default(), &[], None)).unwrap();
     let began = Instant::now();
-    let mut sent = 0;
+    let mut sent = 0_usize;
     while began.elapsed() < Duration::from_secs(1) {
-        send(&world, 2, 400, 1);
-        sent += 2;
-        thread::park_timeout(Duration::from_millis(5));
+        // The clock sets the rate, since a parked thread may wake early.
+        if began.elapsed() >= Duration::from_micros(2_500 * sent as u64) {
+            send(&world, 1, 400, 1);
+            sent += 1;
+        }
+        thread::park_timeout(Duration::from_millis(1));
     }
     assert_eq!(read(&mut source, sent)[&20_000].len(), sent);
     assert_eq!(source.dropped(), Some(0));
