@@ -47,6 +47,9 @@ pub struct Running {
 /// Errors: a description of what the operator has to check. Roles that were already started stop with `drain`.
 pub(crate) fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
     Box::pin(async move {
+        if options.coordinator.listen.agents.ip().is_loopback() {
+            netguard_client::connection::expect_only_local_peers();
+        }
         let admin_dir = options.data_dir.join("admin");
         let coordinator_dir = options.data_dir.join("coordinator");
         prepare_cluster(&options, &coordinator_dir, &admin_dir)?;

@@ -20,6 +20,7 @@ use netguard_core::event::LogRecord;
 use netguard_daemon::{
     backoff::Backoff,
     metrics::{DropCounters, Metrics},
+    ticks::Ticks,
 };
 use position::StoredPosition;
 use prometheus_client::{
@@ -28,10 +29,7 @@ use prometheus_client::{
 };
 use receiver::{Receiver, SendError};
 use std::time::Duration;
-use tokio::{
-    sync::watch,
-    time::{MissedTickBehavior, interval, timeout},
-};
+use tokio::{sync::watch, time::timeout};
 use tokio_stream::{Stream, StreamExt as _};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
@@ -175,8 +173,7 @@ impl Relay {
 
     /// Sends events until there are no more, or until another node has to send them.
     async fn send_all(&mut self, mut events: impl Stream<Item = WatchedEvent> + Unpin) {
-        let mut store_ticks = interval(STORE_INTERVAL);
-        store_ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut store_ticks = Ticks::every(STORE_INTERVAL);
         loop {
             let next = tokio::select! {
                 next = events.next() => next,

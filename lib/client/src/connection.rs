@@ -11,7 +11,12 @@ use crate::{
     identity::{Identity, IdentityError},
 };
 pub use lane::Lane;
-use std::{error::Error as _, io::ErrorKind, time::Duration};
+use std::{
+    error::Error as _,
+    io::ErrorKind,
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
 pub(crate) use tls::Connector;
 use tonic::transport::{Channel, Endpoint};
 
@@ -19,6 +24,22 @@ use tonic::transport::{Channel, Endpoint};
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval at which an idle connection is probed, and longest wait for the reply.
 pub const KEEPALIVE: Duration = Duration::from_secs(5);
+/// That interval where no network is involved. The kernel closes the connections of a program that has ended.
+const LOCAL_KEEPALIVE: Duration = Duration::from_secs(60);
+
+static ARE_PEERS_LOCAL: AtomicBool = AtomicBool::new(false);
+
+/// Makes later connections and listeners of this process send few pings. Call it if the process has its own coordinator,
+/// and no other host can connect.
+pub fn expect_only_local_peers() {
+    ARE_PEERS_LOCAL.store(true, Ordering::Relaxed);
+}
+
+/// Returns the interval at which this process probes an idle connection.
+#[must_use]
+pub fn keepalive() -> Duration {
+    if ARE_PEERS_LOCAL.load(Ordering::Relaxed) { LOCAL_KEEPALIVE } else { KEEPALIVE }
+}
 
 /// The reason why there is no connection.
 #[derive(Debug, thiserror::Error)]
@@ -122,7 +143,7 @@ pub(crate) fn endpoint(address: &str) -> Result<Endpoint, ClientError> {
             why: "it contains characters that are not allowed in an address",
         })?
         .connect_timeout(CONNECT_TIMEOUT)
-        .http2_keep_alive_interval(KEEPALIVE)
+        .http2_keep_alive_interval(keepalive())
         .keep_alive_timeout(KEEPALIVE)
         .keep_alive_while_idle(true))
 }

@@ -10,7 +10,7 @@ use std::{fs, path::Path};
 const MIN_BYTES: u64 = 128 << 20;
 /// Control groups of version 1 have a huge number in place of no limit.
 const MAX_LIMIT: u64 = 1 << 40;
-/// In the ledger and in the responder together, as `netguard-lab bench host` measures it.
+/// In the ledger and in the responder together. The latest events and the index of reports add a fifth, up to their own limits.
 const BYTES_PER_DECISION: u64 = 1_536;
 
 /// What NetGuard takes of a host.

@@ -26,7 +26,7 @@ pub use tls::{
 };
 pub use tls_listener::{TlsListener, bind, incoming, incoming_apart};
 
-use crate::client::KEEPALIVE;
+use crate::client::keepalive;
 use std::time::Duration;
 
 /// A connection ends after this number of streams that broke the protocol. tonic removes the same limit of h2.
@@ -36,7 +36,7 @@ const MAX_FAULTY_STREAMS: usize = 1_024;
 #[must_use]
 pub fn grpc() -> tonic::transport::Server {
     tonic::transport::Server::builder()
-        .http2_keepalive_interval(Some(KEEPALIVE))
+        .http2_keepalive_interval(Some(keepalive()))
         .http2_keepalive_timeout(Some(Duration::from_secs(10)))
         .http2_max_local_error_reset_streams(Some(MAX_FAULTY_STREAMS))
         .max_concurrent_streams(Some(MAX_STREAMS))

@@ -16,13 +16,16 @@ use super::{
     rotated_name::{is_compressed, is_rotated},
     services::{LOGIN_LOGS, SERVICES},
 };
-use crate::switch::Switch;
+use crate::{capture::Wake, switch::Switch};
 use netguard_detect::logs::AccessFormat;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     io::ErrorKind,
-    os::unix::ffi::OsStrExt as _,
+    os::{
+        fd::{AsFd as _, BorrowedFd},
+        unix::ffi::OsStrExt as _,
+    },
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
@@ -72,6 +75,8 @@ pub(super) struct Discovery {
     config: LogsConfig,
     /// Clones share it.
     wanted: Arc<Mutex<Wanted>>,
+    /// `None` if no file descriptor was left. Then a change waits for the reader's next sweep.
+    changed: Option<Wake>,
     pub(super) containers: Arc<Containers>,
 }
 
@@ -92,7 +97,7 @@ impl Discovery {
         if config.discover == Switch::On {
             config.files.retain(|file| !containers.owns(&file.path));
         }
-        Self { root: root.to_owned(), config, containers, wanted: Arc::default() }
+        Self { root: root.to_owned(), config, containers, wanted: Arc::default(), changed: Wake::new().ok() }
     }
 
     /// Records which services listen, and which have parsers in packs.
@@ -100,16 +105,22 @@ impl Discovery {
         let mut known = self.wanted();
         if known.logs != logs {
             *known = Wanted { logs, has_changed: true };
+            self.changed.iter().for_each(Wake::wake);
         }
     }
 
     /// Returns whether the wanted logs have changed since the last call.
     pub(super) fn take_change(&self) -> bool {
-        std::mem::take(&mut self.wanted().has_changed)
+        let mut known = self.wanted();
+        if known.has_changed {
+            self.changed.iter().for_each(Wake::reset);
+        }
+        std::mem::take(&mut known.has_changed)
     }
 
-    pub(super) fn has_change(&self) -> bool {
-        self.wanted().has_changed
+    /// Returns a file that is readable while there is a change to take.
+    pub(super) fn changes(&self) -> Option<BorrowedFd<'_>> {
+        self.changed.as_ref().map(|changed| changed.as_fd())
     }
 
     fn wanted(&self) -> MutexGuard<'_, Wanted> {

@@ -85,11 +85,11 @@ impl Ownership {
         self.live.borrow().clone()
     }
 
-    /// Waits until the live set changes, for at most `limit`.
+    /// Waits until the live set changes, for about `limit` at most.
     pub(crate) async fn changed_within(&self, limit: Duration) {
         let mut live = self.live.subscribe();
         // The caller continues in both cases.
-        drop(tokio::time::timeout(limit, live.changed()).await);
+        drop(tokio::time::timeout_at(netguard_daemon::ticks::after(limit), live.changed()).await);
     }
 
     /// Returns a counter that changes after subjects have moved to other owners and the live set has settled.

@@ -1,6 +1,6 @@
 //! The purpose of a connection, which a listener learns before any cryptography.
 
-use super::KEEPALIVE;
+use super::keepalive;
 use crate::identity::Identity;
 use netguard_core::identity::Role;
 use std::time::Duration;
@@ -41,9 +41,9 @@ impl Lane {
 
     /// Returns the time without a message after which a client sends a ping.
     #[must_use]
-    pub const fn keepalive(self) -> Duration {
+    pub fn keepalive(self) -> Duration {
         match self {
-            Self::Ordinary | Self::Urgent => KEEPALIVE,
+            Self::Ordinary | Self::Urgent => keepalive(),
             Self::Quiet => Duration::from_secs(15),
         }
     }

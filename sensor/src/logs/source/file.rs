@@ -282,15 +282,8 @@ impl FileSource {
         if was_active {
             self.pause();
         }
-        let changes: Vec<_> = self.watches.as_fd().into_iter().collect();
-        while let Some(left) =
-            until.checked_duration_since(Instant::now()).filter(|_| !self.discovery.has_change())
-        {
-            if self.stop.wait(left.min(CHECK_INTERVAL), &changes) {
-                return true;
-            }
-        }
-        false
+        let changes: Vec<_> = self.watches.as_fd().into_iter().chain(self.discovery.changes()).collect();
+        until.checked_duration_since(Instant::now()).is_some_and(|left| self.stop.wait(left, &changes))
     }
 
     fn pause(&mut self) {
