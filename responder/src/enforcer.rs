@@ -71,6 +71,8 @@ pub struct Enforcer<B> {
     max_apply_time: Duration,
     /// Whether the next plan covers all elements.
     plans_all: bool,
+    /// Whether the last verification met `panic`, which removes all rules itself.
+    was_switched_off: bool,
     /// See [`crate::backend::Survey::is_watched`].
     is_watched: bool,
     /// Number of dropped packets that were sent by `netguard services --test`.
@@ -93,6 +95,7 @@ impl<B: Backend> Enforcer<B> {
     pub fn new(backend: B, metrics: ResponderMetrics) -> Self {
         Self {
             backend,
+            was_switched_off: false,
             mirror: Mirror::default(),
             actual: Actual::default(),
             changed: BTreeSet::new(),

@@ -19,6 +19,10 @@ impl<B: Backend> Enforcer<B> {
                 return self.record_error(&error, clock());
             }
         };
+        let is_resumed = std::mem::take(&mut self.was_switched_off);
+        if is_resumed {
+            drift.clear();
+        }
         let Some(revision) = self.mirror.position().map(|position| position.revision) else {
             return Verified { drift, is_restored: true };
         };
@@ -44,7 +48,7 @@ impl<B: Backend> Enforcer<B> {
         });
         // A difference has another explanation if changes are waiting, or if a part of the firewall was
         // missing.
-        if drift.is_empty() && !self.is_pending() {
+        if drift.is_empty() && !self.is_pending() && !is_resumed {
             drift = drift::describe_drift(wrong);
         }
         if !drift.is_empty() {
@@ -95,7 +99,8 @@ impl<B: Backend> Enforcer<B> {
         self.plans_all = true;
         self.record_refusal(&error.to_string(), now);
         // `panic` is a condition of the host, and no change by another program.
-        let drift = (!matches!(error, BackendError::SwitchedOff)).then(|| error.to_string());
+        self.was_switched_off = matches!(error, BackendError::SwitchedOff);
+        let drift = (!self.was_switched_off).then(|| error.to_string());
         Verified { drift: Vec::from_iter(drift), is_restored: false }
     }
 }
@@ -172,5 +177,10 @@ mod tests {
             verified,
             Verified { drift: vec!["block 192.0.2.2 was missing".into()], is_restored: true }
         );
+
+        // What `panic` has removed is no drift either.
+        enforcer.backend_mut().inner.apply(&[Action::Remove { element: removed }], now()).await.unwrap();
+        enforcer.record_error(&BackendError::SwitchedOff, now());
+        assert_eq!(enforcer.verify(true, now).await, Verified { drift: Vec::new(), is_restored: true });
     }
 }
