@@ -32,14 +32,14 @@ pub(crate) use decoys::{DecoyCommand, HoneytokenCommand, PortArgs, SessionArgs};
 pub(crate) use feeds::{CampaignCommand, FeedCommand, FeedName, FeedOptions, FeedTest};
 pub(crate) use hosts::{HostArgs, HostCommand};
 pub(crate) use members::{
-    AdminCommand, AgentCommand, BouncerCommand, ClusterCommand, RegistryCommand, SnapshotCommand,
+    AdminCommand, AgentCommand, BackupArgs, BouncerCommand, ClusterCommand, RegistryCommand, SnapshotCommand,
     SupportCommand, TokenCommand,
 };
 pub(crate) use models::{ModelCommand, QualityArgs, QualityCommand};
 pub(crate) use names::{ModeName, OriginName, Shell, VerbName};
 pub(crate) use outputs::OutputCommand;
 pub(crate) use past::{BlocklistArgs, ReportArgs, ReportFormat};
-pub(crate) use people::{ApiTokenCommand, PeopleCommand};
+pub(crate) use people::{ApiTokenCommand, PeopleCommand, PersonRole};
 pub(crate) use rules::{AllowlistCommand, BreakerCommand, PolicyCommand, RolloutCommand};
 pub(crate) use suspects::SuspectCommand;
 
@@ -71,7 +71,7 @@ const GLOBAL_OPTIONS: &str = "Options of all commands";
         netguard-admin explain 203.0.113.7\n  \
         netguard-admin report --since 7d\n  \
         netguard-admin -o json blocklist | jq -r '.decisions[].target'\n  \
-        netguard-admin policy apply --mode enforce\n\n\
+        netguard-admin enforce\n\n\
         Exit codes: 0 done, 1 refused by the cluster (doctor and status --check: something needs attention), 2 wrong usage, 3 no coordinator reached."
 )]
 pub struct Cli {
@@ -104,6 +104,9 @@ pub struct Connection {
     /// Show what the command would change and which sources, hosts and people it affects, without changing anything
     #[arg(long, global = true, help_heading = GLOBAL_OPTIONS)]
     pub preview: bool,
+    /// Show whole tables, also if they are wider than the terminal
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS)]
+    pub wide: bool,
 }
 
 /// Selects the decisions to lift together: those that match every option given.
@@ -147,20 +150,40 @@ pub enum Command {
     /// Check the cluster and this host for problems, with a remedy for each
     #[command(
         after_help = "Checks coordinators, certificates, clocks, versions and agents. Run as root, it also checks what the NetGuard \
-                      programs on this host need: kernel, firewall, interfaces. Exit code 1 when it finds a fault."
+                      programs on this host need: kernel, firewall, interfaces. Exit code 1 when it finds a fault.\n\nExample:\n  netguard-admin doctor"
     )]
     Doctor,
     /// Collect information for a support request
+    #[command(after_help = "Example:\n  netguard-admin support dump")]
     Support {
         #[command(subcommand)]
         command: SupportCommand,
     },
     /// List, add, replace or remove the coordinators
+    #[command(after_help = "Example:\n  netguard-admin cluster status")]
     Cluster {
         #[command(subcommand)]
         command: ClusterCommand,
     },
-    /// Save a backup of decisions, settings and keys
+    /// Switch blocking on, for all hosts; until then, automatic decisions are only shown
+    #[command(after_help = "Examples:\n  netguard-admin enforce\n  netguard-admin enforce --off")]
+    Enforce {
+        /// Only show new automatic decisions again
+        #[arg(long)]
+        off: bool,
+    },
+    /// Print a link that signs you in to the web console; a new name gets an account as owner
+    #[command(after_help = "Example:\n  netguard-admin sign-in alice")]
+    SignIn {
+        /// Name of your account
+        name: String,
+    },
+    /// Save decisions, settings and keys in one file
+    #[command(
+        after_help = "Examples:\n  netguard-admin backup netguard.backup\n  netguard-admin backup netguard.backup --key-file /root/backup.key\n\nAnybody who has the file, and its key if it is encrypted, can issue certificates for any role. `netguard restore FILE` goes back to it."
+    )]
+    Backup(BackupArgs),
+    /// The earlier name of `backup`
     #[command(after_help = "Example:\n  netguard-admin snapshot save netguard.backup")]
     Snapshot {
         #[command(subcommand)]
@@ -175,6 +198,7 @@ pub enum Command {
         command: Option<TokenCommand>,
     },
     /// Keep the settings of the whole fleet in one file
+    #[command(after_help = "Example:\n  netguard-admin config export")]
     Config {
         #[command(subcommand)]
         command: ConfigCommand,
@@ -224,6 +248,7 @@ pub enum Command {
         command: AuthorityCommand,
     },
     /// List or revoke the certificates that may run these commands
+    #[command(after_help = "Example:\n  netguard-admin admins")]
     Admins {
         #[command(subcommand)]
         command: Option<AdminCommand>,
@@ -235,6 +260,7 @@ pub enum Command {
         command: Option<PeopleCommand>,
     },
     /// Give programs a token for the REST API
+    #[command(after_help = "Example:\n  netguard-admin api-tokens")]
     ApiTokens {
         #[command(subcommand)]
         command: Option<ApiTokenCommand>,
@@ -336,11 +362,13 @@ pub enum Command {
     )]
     Report(ReportArgs),
     /// Follow, finish or take back large changes, which a few hosts (canaries) enforce first
+    #[command(after_help = "Example:\n  netguard-admin rollouts")]
     Rollouts {
         #[command(subcommand)]
         command: Option<RolloutCommand>,
     },
     /// Add detection rules of your own, of CrowdSec or of Sigma
+    #[command(after_help = "Example:\n  netguard-admin content")]
     Content {
         #[command(subcommand)]
         command: Option<ContentCommand>,
@@ -365,12 +393,14 @@ pub enum Command {
         command: Option<DecoyCommand>,
     },
     /// Create fake credentials that raise an alert when they are used
+    #[command(after_help = "Example:\n  netguard-admin honeytoken")]
     #[command(alias = "honeytokens")]
     Honeytoken {
         #[command(subcommand)]
         command: Option<HoneytokenCommand>,
     },
     /// Show, train and activate the models that learn what is usual for this fleet
+    #[command(after_help = "Example:\n  netguard-admin models")]
     Models {
         #[command(subcommand)]
         command: Option<ModelCommand>,
@@ -388,6 +418,7 @@ pub enum Command {
         command: Option<AgentCommand>,
     },
     /// Check the delivery of events to your SIEM, to Kafka and to other systems
+    #[command(after_help = "Example:\n  netguard-admin outputs")]
     Outputs {
         #[command(subcommand)]
         command: Option<OutputCommand>,
@@ -401,6 +432,7 @@ pub enum Command {
         command: Option<AlertCommand>,
     },
     /// Let NetGuard block again after it has stopped itself from cutting off your usual clients
+    #[command(after_help = "Example:\n  netguard-admin breaker reset")]
     Breaker {
         #[command(subcommand)]
         command: BreakerCommand,
@@ -513,7 +545,7 @@ pub enum Command {
         #[arg(long, visible_alias = "limit", default_value_t = 50)]
         last: usize,
     },
-    /// Switch blocking on or off, and tune thresholds and durations
+    /// Tune thresholds and durations, and choose what is enforced
     #[command(
         after_help = "Examples:\n  netguard-admin policy set mode=enforce\n  netguard-admin policy show"
     )]
@@ -522,6 +554,7 @@ pub enum Command {
         command: PolicyCommand,
     },
     /// Show who changed what, or check that nobody has changed the record of it
+    #[command(after_help = "Example:\n  netguard-admin audit --last 10")]
     #[command(args_conflicts_with_subcommands = true)]
     Audit {
         #[command(subcommand)]

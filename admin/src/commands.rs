@@ -58,7 +58,7 @@ use crate::{
     Failure,
     args::{
         AdminCommand, AllowlistCommand, AuditCommand, BlocklistArgs, BouncerCommand, Command, ContentCommand,
-        Shell, TokenCommand,
+        ModeName, PolicyCommand, Shell, SnapshotCommand, TokenCommand,
     },
     cluster::Cluster,
     output::Output,
@@ -91,7 +91,19 @@ pub(crate) async fn execute(
         Command::Doctor => Ok(()),
         Command::Support { command } => support::execute(command, cluster, output).await,
         Command::Cluster { command } => coordinators::execute(command, cluster, output).await,
-        Command::Snapshot { command } => snapshot::execute(command, cluster, output).await,
+        Command::Backup(args) | Command::Snapshot { command: SnapshotCommand::Save(args) } => {
+            snapshot::execute(args, cluster, output).await
+        }
+        Command::Enforce { off } => {
+            let mode = Some(if off { ModeName::Simulate } else { ModeName::Enforce });
+            Box::pin(policy::execute(
+                PolicyCommand::Apply { file: None, mode, dry_run: false, base: 0 },
+                cluster,
+                output,
+            ))
+            .await
+        }
+        Command::SignIn { name } => people::sign_in(name, cluster, output).await,
         Command::Token { command } => {
             tokens::execute(command.unwrap_or(TokenCommand::List), cluster, output).await
         }

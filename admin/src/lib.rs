@@ -15,7 +15,7 @@ mod trace_url;
 pub use args::{Cli, EVERYDAY_COMMANDS, ProxyConfigArgs, with_groups};
 pub use commands::services::describe_services;
 pub use netguard_client::failure::{Failure, failure_from_status as refused_by};
-pub use output::table;
+pub use output::{table, terminal::fit_tables};
 
 use clap::Parser as _;
 use netguard_client::{
@@ -162,6 +162,7 @@ async fn execute_parsed(
 
 /// Runs the program with the arguments of this process and returns its exit code.
 pub fn main(arguments: Vec<std::ffi::OsString>) -> ExitCode {
+    fit_tables(&arguments);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     match runtime {
         Ok(runtime) => {

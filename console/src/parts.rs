@@ -15,6 +15,7 @@ mod missing;
 mod page;
 mod range;
 mod ranking;
+mod services;
 mod table;
 mod tile;
 mod view;
@@ -35,7 +36,9 @@ pub(crate) use chart::{Bar, Chart, Daily, Series, chart, millionths};
 pub(crate) use conversations::{
     Talks, affected_peers, agent_address, central_address, count_once, data_size, host_names, recent_flows,
 };
-pub(crate) use decisions::{Enforcement, count, counted, decisions_table, explain_link};
+pub(crate) use decisions::{
+    Enforcement, attackers, attackers_and_floods, count, counted, decisions_table, explain_link,
+};
 pub(crate) use export::{Batch, Row};
 pub(crate) use list::{
     Listing, MAX_SELECTED, checkbox, choices, export_link, list_page, page_links, page_of, selectable,
@@ -46,6 +49,7 @@ pub(crate) use missing::{Gap, describe_gap, find_gaps, gap, host_link, notices};
 pub(crate) use page::{head, page, prose};
 pub(crate) use range::{Range, range_links};
 pub(crate) use ranking::{Rank, Ranking, ranking};
+pub(crate) use services::{services_line, services_tile};
 pub(crate) use table::{Column, Field, filters, next_page, table};
 pub(crate) use tile::{Tile, change, short_count, tiles};
 pub(crate) use view::View;

@@ -26,6 +26,18 @@ pub(crate) fn first_hosts(limit: u32) -> HostQuery {
     HostQuery { limit: Some(limit), without_revoked: true, ..HostQuery::default() }
 }
 
+/// Returns the request for the newest attackers with a decision in force. Its total is the one that all pages show.
+pub(crate) fn newest_attackers(limit: u32) -> ListDecisionsRequest {
+    ListDecisionsRequest {
+        newest: true,
+        group_lists: true,
+        by_source: true,
+        with_total: true,
+        limit,
+        ..ListDecisionsRequest::default()
+    }
+}
+
 impl Visitor {
     pub(crate) async fn status(&self) -> Result<Status, Problem> {
         Ok(self.cluster().get_status(GetStatusRequest {}).await?.into_inner().into())

@@ -2,6 +2,7 @@
 
 mod filter;
 mod row;
+mod service_counts;
 
 pub use filter::{InvalidQuery, STATES};
 pub use row::{Gap, Row};
@@ -97,7 +98,10 @@ impl HostPage {
         let gaps = || host.iter().filter_map(Row::gap);
         let worst = gaps().min();
         self.hosts += 1;
-        self.attention += u32::from(worst.is_some());
+        let suspected = host.iter().find(|row| row.is_suspected).map(|row| row.id.to_owned());
+        self.attention += u32::from(worst.is_some() || suspected.is_some());
+        self.suspected.extend(suspected);
+        self.services.get_or_insert_default().add_host(host);
         self.missing += u32::from(gaps().any(|gap| gap != Gap::Impaired));
         let behind = host.iter().any(|row| row.is_behind).then_some("behind");
         if let Some(state) = worst.map(Gap::name).or(behind) {

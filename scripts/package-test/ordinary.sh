@@ -103,7 +103,7 @@ visit 15 443 "/search?q=union+select+explained" / /index.html
 [ "$(own -o json blocklist | grep -cE '10\.1\.0\.1[45]')" = 0 ] || fail "an ordinary user has a decision: $(own blocklist)"
 
 say "after one command the same attacks are blocked in the kernel"
-run_documented 'policy apply --mode enforce' >/dev/null
+run_documented 'netguard enforce' >/dev/null
 guess 21 8 wrong
 visit 22 443 "${attacks[@]}"
 visit 23 8443 "${attacks[@]}"

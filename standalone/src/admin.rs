@@ -53,9 +53,7 @@ impl Admin {
         let Some(name) = name.or(people.iter().all(is_unused).then_some(FIRST_PERSON)) else {
             return Ok(None);
         };
-        let is_known = people.iter().any(|person| person["name"] == name);
-        let command: &[&str] = if is_known { &["link"] } else { &["add", "--role", "owner"] };
-        let printed = self.run(&[&["people"], command, &["--", name]].concat()).await?;
+        let printed = self.run(&["sign-in", "--", name]).await?;
         // The command knows the console's address only after the console has connected.
         let path = printed.find(netguard_proto::SIGN_IN_LINK_PATH).and_then(|start| printed.get(start..));
         Ok(Some(format!(

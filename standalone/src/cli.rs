@@ -12,9 +12,7 @@ use netguard_daemon::program;
 use std::{ffi::OsString, process::ExitCode};
 use tokio::runtime::Builder;
 
-const OTHER_COMMANDS: &str = "`netguard COMMAND --help` has examples. `netguard admin --help` lists further commands, such as `policy`, \
-    `feeds` and `decoys`; they work without the word `admin` too. This file also contains the program of each role: see `netguard sensor \
-    --help`, and likewise with console, coordinator, decoy, relay and responder.";
+const OTHER_COMMANDS: &str = "`netguard COMMAND --help` has examples.";
 
 /// Blocks attackers on this host, or on a whole fleet.
 #[derive(Debug, Parser)]
@@ -89,6 +87,11 @@ enum Command {
 pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
     netguard_daemon::crypto::install();
     let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default();
+    if word == forwarding::HELP_ALL {
+        netguard_daemon::say!("{}", forwarding::help_all().trim_end());
+        return ExitCode::SUCCESS;
+    }
+    netguard_admin::fit_tables(&arguments);
     let is_own = word == "services" && arguments.iter().any(|it| it == "--test" || it == "--allow-reading");
     let command = match Cli::try_parse_from(&arguments).map(|cli| cli.command) {
         // A workstation has an identity, but no role whose state could be shown.

@@ -19,6 +19,25 @@ use std::{
 
 const LOCAL: &str = "local";
 const UNDO: &str = "undo";
+pub(crate) const HELP_ALL: &str = "--help-all";
+
+/// The headings of the help, with a command for each task of the manual.
+const TASKS: [(&str, &str); 6] = [
+    ("Get started", "replay run enforce sign-in migrate"),
+    ("Every day", EVERYDAY_COMMANDS),
+    ("Protect more", "policy proxy-config access feeds import content decoys honeytoken suspects models"),
+    ("Several hosts and people", "init join token cluster config people admins api-tokens outputs"),
+    ("What happened", "events audit rollouts"),
+    ("When something is wrong", "doctor panic resume breaker backup restore support stop leave"),
+];
+/// What only the help with all commands lists.
+const FURTHER: [(&str, &str); 3] = [
+    ("Look closer", "watch detections flows campaigns capture quality"),
+    ("Rare tasks", "export bouncers forget ca completions snapshot"),
+    ("Single roles", "sensors responders relays consoles agents"),
+];
+const ROLE_PROGRAMS: &str = "This file also contains the program of each role: see `netguard sensor --help`, and likewise with \
+    console, coordinator, decoy, relay and responder.";
 
 /// Returns the command line of `netguard-admin`, in which `explain` and `unblock` can also turn to the responder of this host.
 fn admin_command() -> Command {
@@ -48,21 +67,27 @@ fn with_own_examples(command: Command) -> Command {
 /// Returns all that `netguard` accepts after its name, for its help, its manual pages and its completions.
 pub(crate) fn whole_command() -> Command {
     let (own, admin) = (Cli::command(), admin_command());
-    let is_everyday = |command: &Command| EVERYDAY_COMMANDS.split(' ').any(|name| name == command.get_name());
     let others = admin.get_subcommands().filter(|command| own.find_subcommand(command.get_name()).is_none());
-    let others = others.map(|it| it.clone().args(admin.get_arguments().cloned()).hide(!is_everyday(it)));
-    let groups = [
-        ("Get started", "replay run init join migrate"),
-        ("Every day", EVERYDAY_COMMANDS),
-        ("When something is wrong", "panic resume doctor restore stop leave"),
-    ];
-    let mut whole = own.clone().subcommands(others);
+    let others = others.map(|it| it.clone().args(admin.get_arguments().cloned()));
+    let help_all = Arg::new("help-all").long(&HELP_ALL[2..]).action(ArgAction::SetTrue);
+    let mut whole = own
+        .clone()
+        .subcommands(others)
+        .arg(help_all.help("Print help with all commands, also those for single roles"));
     // With the options of `netguard-admin`, these commands are passed on too.
     for name in ["status", "services"] {
         let options = admin.find_subcommand(name).into_iter().flat_map(Command::get_arguments).cloned();
         whole = whole.mut_subcommand(name, |command| command.args(options));
     }
-    with_groups(whole, &groups)
+    with_groups(whole, &TASKS)
+}
+
+/// Returns the help with all commands.
+pub(crate) fn help_all() -> String {
+    with_groups(whole_command(), &[&TASKS[..], &FURTHER[..]].concat())
+        .after_help(ROLE_PROGRAMS)
+        .render_help()
+        .to_string()
 }
 
 /// Returns whether `netguard-admin` has the command that follows the program's name, or an option that may precede one.
@@ -179,18 +204,20 @@ mod tests {
     }
 
     #[test]
-    fn the_help_lists_every_visible_command_and_names_no_other_program() {
+    fn the_help_has_a_command_with_examples_for_each_task_and_help_all_has_the_rest() {
         let mut whole = whole_command();
         whole.clone().debug_assert();
-        let help = whole.render_help().to_string();
+        let (help, all) = (whole.render_help().to_string(), help_all());
         for command in whole.get_subcommands().filter(|it| !it.is_hide_set() && it.get_name() != "help") {
-            assert!(help.contains(&format!("\n  {} ", command.get_name())), "{}", command.get_name());
+            let (name, line) = (command.get_name(), format!("\n  {} ", command.get_name()));
             let examples = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-            assert!(
-                examples.contains("  netguard ") && !examples.contains("netguard-admin"),
-                "{}",
-                command.get_name()
-            );
+            assert!(all.contains(&line) && !examples.contains("  netguard-admin"), "{name}");
+            assert!(!help.contains(&line) || examples.contains("  netguard "), "{name} has no example");
+        }
+        for (name, is_task) in
+            [("enforce", true), ("backup", true), ("doctor", true), ("sign-in", true), ("sensors", false)]
+        {
+            assert_eq!(help.contains(&format!("\n  {name} ")), is_task, "{name}");
         }
     }
 }

@@ -14,12 +14,12 @@ const GROUPS: [(&str, &str); 7] = [
     ("Investigate", "suspects events watch detections flows campaigns capture audit"),
     (
         "Detection and enforcement",
-        "policy access forget rollouts breaker content feeds decoys honeytoken models quality",
+        "enforce policy access forget rollouts breaker content feeds decoys honeytoken models quality",
     ),
     ("Other systems", "import export outputs bouncers proxy-config"),
     ("Fleet", "config token sensors responders relays consoles agents cluster"),
-    ("Access", "people api-tokens admins ca"),
-    ("Maintenance", "doctor snapshot support completions"),
+    ("Access", "sign-in people api-tokens admins ca"),
+    ("Maintenance", "doctor backup snapshot support completions"),
 ];
 
 /// The names of the option that says how long something lasts. A command that has one of them takes all.

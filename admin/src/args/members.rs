@@ -56,20 +56,20 @@ pub enum ClusterCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum SnapshotCommand {
-    /// Save everything needed to restore the cluster, including the keys of its certificate authorities, in one file
-    #[command(
-        after_help = "Examples:\n  netguard-admin snapshot save netguard.backup\n  netguard-admin snapshot save netguard.backup --key-file /root/backup.key\n\nAnybody who has the file, and its key if it is encrypted, can issue certificates for any role. `netguard-coordinator recover --from FILE` restores the cluster from it, and NETGUARD_KEY_FILE names the key."
-    )]
-    Save {
-        /// Path of the backup, which only its owner can read; an existing file is replaced
-        file: PathBuf,
-        /// Encrypt the backup with the key in this file, such as the output of `openssl rand -hex 32`
-        #[arg(long, value_name = "FILE")]
-        key_file: Option<PathBuf>,
-        /// Include the stored events, from which reports are made
-        #[arg(long, visible_alias = "history")]
-        with_history: bool,
-    },
+    /// The same as `backup`
+    Save(BackupArgs),
+}
+
+#[derive(Debug, clap::Args)]
+pub struct BackupArgs {
+    /// Path of the backup, which only its owner can read; an existing file is replaced
+    pub file: PathBuf,
+    /// Encrypt the backup with the key in this file, such as the output of `openssl rand -hex 32`
+    #[arg(long, value_name = "FILE")]
+    pub key_file: Option<PathBuf>,
+    /// Include the stored events, from which reports are made
+    #[arg(long, visible_alias = "history")]
+    pub with_history: bool,
 }
 
 #[derive(Debug, Subcommand)]

@@ -147,7 +147,9 @@ impl View for Hosts {
             let latest = agents.max_by_key(|agent| agent.last_seen_us);
             let cells = [
                 Some(host.name.clone()),
-                sensor.map(sensor_state),
+                sensor
+                    .map(sensor_state)
+                    .map(|state| if host.suspected { format!("MAY BE COMPROMISED, {state}") } else { state }),
                 responder.map(responder_state),
                 responder.map(|it| it.backend.clone()),
                 latest.map(|agent| ago(agent.last_seen_us, now)),

@@ -11,7 +11,7 @@ use crate::{
     cluster::{Cluster, Retry},
     escape,
     moment::{ago, cluster_now, time_after, time_left},
-    output::{Output, View, table},
+    output::{Output, View, table, terminal},
 };
 use netguard_core::net::dns_name;
 use netguard_intel::Indicator;
@@ -27,7 +27,11 @@ const PAGE_SIZE: u32 = 5_000;
 
 impl View for Allowlist {
     fn text(&self, now: u64) -> String {
-        let rows = self.entries.iter().map(|entry| {
+        let mut entries: Vec<&AllowlistEntry> = self.entries.iter().collect();
+        if terminal::width().is_some() {
+            entries.sort_by_key(|entry| entry.never_block);
+        }
+        let rows = entries.into_iter().map(|entry| {
             [
                 entry.prefix.clone(),
                 if entry.never_block { "never-block" } else { "operator" }.to_owned(),

@@ -3,7 +3,7 @@
 use crate::{
     escape,
     moment::time_left,
-    output::{View, table},
+    output::{View, table, terminal},
 };
 use netguard_proto::json::{Decision, SHORT_ID_DIGITS, WriteResult};
 
@@ -39,7 +39,11 @@ fn row(decision: &Decision, state: &str, now: u64) -> [String; 8] {
 }
 
 pub(super) fn decisions_table(decisions: &[Decision], now: u64) -> String {
-    let rows = decisions.iter().map(|decision| {
+    let mut decisions: Vec<&Decision> = decisions.iter().collect();
+    if terminal::width().is_some() {
+        decisions.sort_by_key(|decision| decision.origin != "admin");
+    }
+    let rows = decisions.into_iter().map(|decision| {
         let [target, verb, state, left, rest @ ..] = row(decision, state(decision), now);
         let [origin, kinds, id, reason] = rest;
         let id = id.get(id.len().saturating_sub(SHORT_ID_DIGITS)..).unwrap_or(&id).to_owned();

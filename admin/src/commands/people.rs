@@ -3,7 +3,7 @@
 use super::{change, preview, request::new_request_id};
 use crate::{
     Failure,
-    args::PeopleCommand,
+    args::{PeopleCommand, PersonRole},
     cluster::{Cluster, Retry},
     moment::{ago, time_left},
     output::{Format, Output, View, table},
@@ -61,7 +61,7 @@ pub(super) async fn execute(
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {
     let change = match command.unwrap_or(PeopleCommand::List) {
-        PeopleCommand::List => return list(cluster, output).await,
+        PeopleCommand::List => return output.show(&fetch(cluster).await?),
         PeopleCommand::Remove { name } => return remove(name, cluster, output).await,
         PeopleCommand::SignOut { name } => return sign_out(name, cluster, output).await,
         PeopleCommand::Add { name, role, ttl } => {
@@ -104,15 +104,29 @@ pub(super) async fn execute(
     output.show(&changed)
 }
 
+/// Prints a link for a person, who becomes an owner if the name is new.
+pub(super) async fn sign_in(
+    name: String,
+    cluster: &mut Cluster,
+    output: &mut Output<'_>,
+) -> Result<(), Failure> {
+    let command = if fetch(cluster).await?.people.iter().any(|person| person.name == name) {
+        PeopleCommand::Link { name, ttl: None }
+    } else {
+        PeopleCommand::Add { name, role: PersonRole::Owner, ttl: None }
+    };
+    execute(Some(command), cluster, output).await
+}
+
 fn with_link(request: SetPersonRequest, ttl: Option<u64>) -> SetPersonRequest {
     SetPersonRequest { link: true, link_ttl_seconds: ttl.unwrap_or_default(), ..request }
 }
 
-async fn list(cluster: &mut Cluster, output: &mut Output<'_>) -> Result<(), Failure> {
+async fn fetch(cluster: &mut Cluster) -> Result<People, Failure> {
     let request = ListPeopleRequest::default();
     let listed =
         cluster.call(Retry::Safe, async |mut client| client.list_people(request.clone()).await).await?;
-    output.show(&People::from(listed))
+    Ok(listed.into())
 }
 
 async fn remove(name: String, cluster: &mut Cluster, output: &mut Output<'_>) -> Result<(), Failure> {

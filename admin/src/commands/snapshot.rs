@@ -2,7 +2,7 @@
 
 use crate::{
     Failure,
-    args::SnapshotCommand,
+    args::BackupArgs,
     cluster::{Client, Cluster, Retry},
     failure::failure_from_status,
     output::Output,
@@ -20,7 +20,7 @@ use tonic::Streaming;
 
 /// Writes the file completely or not at all. Only its owner can read it, from the first byte on.
 pub(super) async fn execute(
-    SnapshotCommand::Save { file, key_file, with_history }: SnapshotCommand,
+    BackupArgs { file, key_file, with_history }: BackupArgs,
     cluster: &mut Cluster,
     output: &mut Output<'_>,
 ) -> Result<(), Failure> {

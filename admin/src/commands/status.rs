@@ -88,7 +88,8 @@ impl View for Status {
             .chain(self.notices.iter().map(|notice| format!("\n  - {notice}")))
             .collect();
         let mode = if self.mode == "simulate" {
-            "simulate: automatic decisions are shown, not enforced (to enforce them: netguard-admin policy apply --mode enforce)".to_owned()
+            "simulate: automatic decisions are shown, not enforced (to enforce them: netguard-admin enforce)"
+                .to_owned()
         } else {
             self.mode.clone()
         };

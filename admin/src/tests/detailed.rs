@@ -373,6 +373,7 @@ pub(super) fn preview() -> PreviewResponse {
         canaries: texts(["web-1"]),
         affected: Some(affected),
         fingerprint: vec![0xf0, 0x0d],
+        undo_steps: Vec::new(),
         undo: Some(PreviewRequest {
             change: Some(preview_request::Change::Unblock(undo)),
             after: Vec::new(),

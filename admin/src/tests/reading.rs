@@ -12,7 +12,7 @@ async fn the_status_is_shown_in_every_format() {
         "prod (version 1.2.3): 2 problems",
         "! 1 of 4 sensors are not connected: `netguard-admin sensors` shows which",
         "! no responder has joined yet",
-        "policy apply --mode enforce",
+        "netguard-admin enforce",
         "coordinator 2, term 7",
         "3 of 4 connected",
         "1 of 1 live",

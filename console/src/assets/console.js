@@ -1,4 +1,4 @@
-// Keeps open pages up to date, shows times in the browser's zone, lets people drag a period, and sends no form twice.
+// Keeps open pages up to date, shows changes in a dialog, shows times in the browser's zone, lets people drag a period, and sends no form twice.
 // Everything else works without it.
 //
 // The console sends which topics have changed. The page then reads itself again, and replaces the parts that differ. A part in which
@@ -76,6 +76,83 @@
     for (const box of event.target.closest("table").querySelectorAll("tbody input[type=checkbox]")) box.checked = event.target.checked;
   });
 
+  // On a phone, a list shows only its search and the filters that are set.
+  document.addEventListener("click", (event) => event.target.closest?.(".unfolds")?.form.classList.add("unfolded"));
+
+  // ---- changes in a dialog
+
+  // A preview, its result and its undo are pages of their own. Their main part is shown above the page on which the change began.
+  const isPreview = (address) => /^\/ui\/preview($|[/?])/.test(address);
+  let dialog = null;
+  // Where to go if a change has removed what this page is about. `null`: nothing was changed.
+  let afterChange = null;
+
+  function createDialog() {
+    const created = document.createElement("dialog");
+    created.setAttribute("aria-labelledby", "dialog-title");
+    created.addEventListener("close", async () => {
+      created.remove();
+      dialog = null;
+      if (!afterChange) return;
+      const answer = await fetch(location.href, { method: "HEAD" }).catch(() => null);
+      if (answer?.status === 404) location.assign(afterChange);
+      else location.reload();
+    });
+    return document.querySelector("main").appendChild(created);
+  }
+
+  function showInDialog(page) {
+    localise(page);
+    nameCountries(page);
+    // The page below has some of these ids too.
+    for (const element of page.querySelectorAll("main [id]")) element.id = "dialog-" + element.id;
+    for (const label of page.querySelectorAll("main label[for]")) label.htmlFor = "dialog-" + label.htmlFor;
+    const closes = Object.assign(document.createElement("button"), { className: "closes", textContent: "×", ariaLabel: "Close" });
+    closes.toggleAttribute("data-closes");
+    dialog ??= createDialog();
+    dialog.replaceChildren(closes, ...document.importNode(page.querySelector("main"), true).childNodes);
+    const title = Object.assign(dialog.querySelector("h1"), { id: "dialog-title", tabIndex: -1 });
+    if (!dialog.open) dialog.showModal();
+    title.focus();
+    sentAt = -DOUBLE_CLICK;
+  }
+
+  // `otherwise` does what the browser would have done, such as showing that there is no connection.
+  function openDialog(address, fields, otherwise) {
+    const loading = new XMLHttpRequest();
+    loading.responseType = "document";
+    loading.open(fields ? "POST" : "GET", address);
+    loading.onerror = otherwise;
+    loading.onload = () => {
+      const page = loading.response;
+      if (new URL(loading.responseURL).pathname === "/ui/sign-in" || !page?.querySelector("main h1")) return otherwise();
+      if (fields) afterChange = page.querySelector("a[data-closes]")?.getAttribute("href") ?? "/ui/";
+      showInDialog(page);
+    };
+    loading.send(fields);
+  }
+
+  document.addEventListener("click", (event) => {
+    const control = event.target.closest?.("a[href], button[data-closes]");
+    if (!control || event.ctrlKey || event.metaKey || event.shiftKey) return;
+    if (dialog && control.matches("[data-closes]")) dialog.close();
+    else if (isPreview(control.getAttribute("href")) && !isPreview(location.pathname)) openDialog(control.href, null, () => location.assign(control.href));
+    else return;
+    event.preventDefault();
+  });
+
+  document.addEventListener("submit", (event) => {
+    const [form, button] = [event.target, event.submitter];
+    const address = form.getAttribute("action");
+    // The buttons below a list lead to a preview too.
+    const changesRows = form.matches(".rows") && button?.name === "act" && button.value !== "export";
+    if (event.defaultPrevented || isPreview(location.pathname) || !(changesRows || isPreview(address))) return;
+    event.preventDefault();
+    const fields = new URLSearchParams(new FormData(form, button));
+    if (form.method === "post") openDialog(address, fields, () => form.submit());
+    else openDialog(address + "?" + fields, null, () => location.assign(address + "?" + fields));
+  });
+
   // ---- choosing a period
 
   for (const form of document.querySelectorAll(".period form")) {
@@ -120,16 +197,9 @@
   let countedAt = -COUNT_PAUSE;
   let nextCount = null;
 
-  // On a phone the menu is wider than the screen.
-  function showCurrent() {
-    const current = document.querySelector("header nav [aria-current]");
-    if (current && matchMedia("(max-width: 48rem)").matches) current.parentElement.scrollLeft = current.offsetLeft - innerWidth / 2;
-  }
-
   function count() {
     if (nextCount || !document.querySelector("header nav")) return;
     nextCount = setTimeout(async () => {
-      const isFirst = countedAt < 0;
       [nextCount, countedAt] = [null, performance.now()];
       // Without an answer, the menu keeps what it has.
       const counts = await fetch("/ui/counts", { headers: { "netguard-refresh": "1" } }).then((answer) => answer.json()).catch(() => ({}));
@@ -138,7 +208,6 @@
         entry.querySelector("b")?.remove();
         if (number !== "0") entry.append(Object.assign(document.createElement("b"), { textContent: number, title: meaning }));
       }
-      if (isFirst) showCurrent();
     }, countedAt + COUNT_PAUSE - performance.now());
   }
 
@@ -149,7 +218,6 @@
     for (const zone of document.querySelectorAll("#zone, .zone")) zone.textContent = Intl.DateTimeFormat().resolvedOptions().timeZone;
     count();
   });
-  showCurrent();
 
   const main = document.querySelector("main[data-topics]");
   if (!main || !main.dataset.topics) return;

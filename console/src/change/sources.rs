@@ -160,7 +160,7 @@ fn unblock(Trial { change, preview, .. }: Trial<'_>) -> Words {
     } else if is_simulated {
         words.effects.push(html! { "It is simulated and stops nothing, so no traffic changes." });
     } else {
-        words.effects.push(html! { "It gets through again on all hosts, within a second." });
+        words.effects.push(html! { "It gets through again within a second, on " (counted(preview.hosts, "connected host")) "." });
     }
     let packets = decisions.iter().fold(0_u64, |sum, decision| sum.saturating_add(decision.packets));
     if packets > 0 {

@@ -126,6 +126,8 @@ pub(super) struct DecisionList {
     simulated: Option<bool>,
     /// Name imported lists in `lists`, and leave out their decisions. A period implies it, unless `origin` is given.
     group_lists: bool,
+    /// Of the decisions about one source, list and count only the one that stops most.
+    by_source: bool,
     /// The order, descending with `-`. By default `-time`.
     sort: Option<Sort>,
     limit: Limit,
@@ -153,6 +155,7 @@ pub(super) async fn list(context: Context, query: DecisionList) -> Result<Page<B
         order: order.into(),
         ascending,
         group_lists: query.group_lists,
+        by_source: query.by_source,
         search: query.search,
         verb: query.verb.map_or(v1::Verb::Unspecified, Into::into).into(),
         origin: query.origin.map_or(v1::Origin::Unspecified, Into::into).into(),

@@ -30,20 +30,20 @@ pub(super) async fn show(
     let (entries, next) = visitor.allowlist(ListAllowlistRequest { limit: PAGE, page: start }).await?;
     let (computed, added): (Vec<_>, Vec<_>) = entries.iter().partition(|entry| entry.never_block);
     let main = html! {
-        h1 { "Never blocked" }
+        h1 { "Allowlist" }
         @if visitor.may_operate() { (add()) }
         section #allowlist data-part {
             h2 { "Added by people" }
             @if added.is_empty() { p.empty { "None on this page." } } @else { (by_people(&visitor, &added)) }
         }
         section #computed data-part {
-            @if !computed.is_empty() { h2 { "Needed by the cluster" } (by_cluster(&computed)) }
+            @if !computed.is_empty() { h2 { "Needed by NetGuard" } (by_cluster(&computed)) }
         }
         @if !next.is_empty() {
             p { a.button rel="next" href=(link("/ui/allowlist", &[("page", &next)])) { "Next page" } }
         }
     };
-    Ok(page(&visitor, Place::Allowlist, "Never blocked", "allowlist", &main))
+    Ok(page(&visitor, Place::Allowlist, "Allowlist", "allowlist", &main))
 }
 
 fn add() -> Markup {

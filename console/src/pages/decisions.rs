@@ -1,16 +1,16 @@
-//! `/ui/decisions`: what is in force, or what was decided in a period. The cluster searches, sorts and counts.
+//! `/ui/decisions`: the attackers of now or of a period, each with its strongest decision. The cluster searches, sorts and counts.
 
 mod rows;
 
 use crate::{
     change::{Act, Change},
     parts::{
-        Batch, DECISIONS, Enforcement, Field, Listing, Place, Range, Shown, View, choices, count, counted,
-        export_link, filters, head, list_page, location_credit, page_links, range_links, selectable,
-        selection,
+        Batch, DECISIONS, Enforcement, Field, Listing, Place, Range, Shown, View, attackers_and_floods,
+        choices, count, counted, export_link, filters, head, list_page, location_credit, page_links,
+        range_links, selectable, selection,
     },
     problem::Problem,
-    queries::first_hosts,
+    queries::{first_hosts, newest_attackers},
     session::Visitor,
     untrusted::sentence,
 };
@@ -36,11 +36,12 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     let range = Range::of(view, visitor.now)?;
     let range = range.as_ref();
     let batch = move |page: String| async move {
-        // A file of what is in force has each entry of an import.
+        // A file has each decision, and of those in force each entry of an import.
         let request = ListDecisionsRequest {
             page,
             limit: BATCH,
             group_lists: false,
+            by_source: false,
             with_total: false,
             ..request(view, range)
         };
@@ -51,13 +52,13 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
         return Ok(answer);
     }
     let controls = html! {
-        (range_links(view, range, Some("In force")))
+        (range_links(view, range, Some("Now")))
         (export_link(view))
         @if visitor.may_operate() { (block_form()) }
     };
-    let top = html! { (head(&html! { "Decisions" }, &controls)) (form(view)) };
+    let top = html! { (head(&html! { "Attackers" }, &controls)) (form(view)) };
     let list = list(visitor, view, range).await;
-    list_page(visitor, (Place::Decisions, "Decisions"), "decisions rollouts hosts", &top, list)
+    list_page(visitor, (Place::Decisions, "Attackers"), "decisions rollouts hosts", &top, list)
 }
 
 /// Returns what the cluster has to list.
@@ -75,11 +76,8 @@ fn request(view: &View, range: Option<&Range>) -> ListDecisionsRequest {
         ascending,
         // A search for an address also has to find it in a list.
         group_lists: ["q", "source", "origin"].iter().all(|name| view.get(name).is_empty()),
-        newest: true,
-        with_total: true,
-        limit: PAGE,
         page: view.get("page").to_owned(),
-        ..ListDecisionsRequest::default()
+        ..newest_attackers(PAGE)
     }
 }
 
@@ -130,13 +128,13 @@ async fn list(visitor: &Visitor, view: &View, range: Option<&Range>) -> Result<M
         .as_ref()
         .zip(charted)
         .map(|(report, range)| Shown { report, range, only: &only, now }.chart("Attackers over time"));
-    let when = range.map_or_else(|| html! { "in force" }, |range| range.words(now));
+    let when = range.map_or_else(|| html! { "now" }, |range| range.words(now));
     let listed = found.decisions.len() as u64;
     let total = found.total.unwrap_or(listed);
     let imported: u64 = found.lists.iter().map(|list| list.decisions).sum();
     let caption = html! {
         @if total > listed { (count(listed)) " of " }
-        (counted(total, "decision")) " " (when) ", " (order(view).2)
+        (attackers_and_floods(&found)) " " (when) ", " (order(view).2)
         @if imported > 0 { ", and " (count(imported)) " from " (counted(found.lists.len(), "imported list")) }
     };
     let is_filtered = view.parameters().any(|(name, _)| !["range", "from", "to", "sort"].contains(&name));
@@ -146,14 +144,14 @@ async fn list(visitor: &Visitor, view: &View, range: Option<&Range>) -> Result<M
             h2.hidden { "List" }
             @if found.decisions.is_empty() && found.lists.is_empty() {
                 p.empty {
-                    "No decision " (when) @if is_filtered { " matches" } ". "
+                    "No attacker " (when) @if is_filtered { " matches" } ". "
                     @match range {
                         None => { a href=(view.with(&[("range", "7d")])) { "Show those of the last 7 days" } }
                         Some(range) => { @if is_filtered { a href=(range.link(DECISIONS, &[])) { "Remove the filters" } } }
                     }
                 }
             } @else {
-                (selectable(visitor, view, &CHANGES, &rows::list(&caption, &found, &enforcement, view, now)))
+                (selectable(visitor, view, &CHANGES, &rows::list(visitor, &caption, &found, &enforcement, view)))
             }
             // A chart has the same notes.
             @if chart.is_none() { @for note in &found.notes { p.hint { "Note: " (sentence(note.trim_end_matches('.'))) "." } } }
@@ -178,7 +176,7 @@ fn form(view: &View) -> Markup {
     let origins = [("detector", "detection"), ("admin", "a person"), ("import", "an import")];
     let origins = choices("anybody", origins, view.get("origin"));
     let fields = [
-        Field::Text("q", "Address, service, host or word"),
+        Field::Text("q", "Address, host or word"),
         Field::Choice("category", "Attack", &categories),
         Field::Choice("verb", "State", &verbs),
         Field::Choice("simulated", "Mode", &modes),

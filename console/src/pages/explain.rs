@@ -7,8 +7,8 @@ mod verdict;
 use super::search;
 use crate::{
     parts::{
-        Moment, Place, Range, Shown, Talks, View, count, count_once, head, latest_attacks, link,
-        listings_card, location_credit, page, prose, range_links, recent_flows,
+        Moment, Place, Range, Shown, Talks, View, count_once, head, latest_attacks, link, listings_card,
+        location_credit, page, prose, range_links, recent_flows,
     },
     problem::Problem,
     session::Visitor,
@@ -91,7 +91,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Response, Probl
         (location_credit(&explanation.locations))
     };
     let topics = "decisions allowlist hosts rollouts policy";
-    Ok(page(&visitor, Place::Other, &target, topics, &main).into_response())
+    Ok(page(&visitor, Place::Decisions, &target, topics, &main).into_response())
 }
 
 /// Returns what a text is about, and its explanation. The id of a decision stands for its target, about which there may be
@@ -167,7 +167,7 @@ fn timeline(past: &Result<(Report, Blocklist), Problem>, source: &str, range: &R
             @if !list.decisions.is_empty() {
                 div.head {
                     h2 { "Decisions " (range.words(now)) }
-                    a href=(shown.list(&[])) { "All " (count(report.total.decisions)) }
+                    a href=(shown.list(&[])) { "As a list" }
                 }
                 (latest_attacks(&list.decisions, &[], MAX_LISTED.into(), now))
             }

@@ -19,6 +19,8 @@ use rows::Past;
 /// Events on a page, and in a batch of a file.
 const PAGE: u32 = 50;
 const BATCH: u32 = 1_000;
+/// The number of events from which an action is read in larger steps.
+const LARGE_ACTION: u64 = 10;
 /// Most searches for one page. Each reads 50,000 events in some tenths of a second.
 const MAX_SEARCHES: usize = 8;
 /// By how much the console may know the cluster's clock wrongly.
@@ -83,6 +85,11 @@ pub(super) async fn show(visitor: Visitor, listing: Listing) -> Result<Response,
     list_page(visitor, (Place::Events, "Events"), topics, &top, list)
 }
 
+/// Returns whether the page has one row for each action and no bookkeeping, since the person does not filter.
+fn is_brief(view: &View) -> bool {
+    ["type", "q", "severity"].iter().all(|name| view.get(name).is_empty())
+}
+
 /// Returns the events before the place `page` that one search finds, and up to which time it went.
 async fn search(
     visitor: &Visitor,
@@ -93,7 +100,7 @@ async fn search(
 ) -> Result<(Batch<Past>, u64), Problem> {
     let (since, until) = range.map_or((0, 0), |range| range.limits(visitor.now));
     let lowest = view.get("severity").parse::<Severity>().ok();
-    let is_brief = ["type", "q", "severity"].iter().all(|name| view.get(name).is_empty());
+    let is_brief = is_brief(view);
     let types: Vec<&str> = match view.get("type") {
         _ if is_brief => {
             Event::TYPES.iter().map(|(name, _)| *name).filter(|name| !BOOKKEEPING.contains(name)).collect()
@@ -126,12 +133,28 @@ async fn search(
     Ok((Batch { rows, next: found.next_page, is_cut: false }, found.searched_to))
 }
 
+/// Returns how many events from the place `page` on belong to the last row, if that is a large action such as an import.
+async fn rest_of_action(
+    visitor: &Visitor,
+    view: &View,
+    range: Option<&Range>,
+    page: &str,
+    last: Option<&Past>,
+) -> Result<u32, Problem> {
+    let Some(last) = last.filter(|last| last.earlier >= LARGE_ACTION) else { return Ok(0) };
+    let (batch, _) = search(visitor, view, range, page.to_owned(), BATCH - PAGE).await?;
+    Ok(u32::try_from(batch.rows.iter().take_while(|event| last.is_like(event)).count()).unwrap_or(0))
+}
+
 async fn list(visitor: &Visitor, view: &View, range: Option<&Range>) -> Result<Markup, Problem> {
     let (mut events, mut next, mut searched_to) = (Vec::<Past>::new(), view.get("page").to_owned(), 0);
     for _ in 0..MAX_SEARCHES {
         let missing = PAGE.saturating_sub(u32::try_from(events.len()).unwrap_or(PAGE));
-        let (batch, reached) = search(visitor, view, range, next, missing).await?;
-        events.extend(batch.rows);
+        let limit = missing + rest_of_action(visitor, view, range, &next, events.last()).await?;
+        let (batch, reached) = search(visitor, view, range, next, limit).await?;
+        for event in batch.rows {
+            if is_brief(view) { event.fold_into(&mut events) } else { events.push(event) }
+        }
         (next, searched_to) = (batch.next, reached);
         if next.is_empty() || events.len() >= PAGE as usize {
             break;
@@ -140,7 +163,7 @@ async fn list(visitor: &Visitor, view: &View, range: Option<&Range>) -> Result<M
     let (now, is_sorted) = (visitor.now, sort(&mut events, view));
     let when = html! { @if let Some(range) = range { " " (range.words(now)) } };
     let caption = html! {
-        (counted(events.len(), "event")) (when)
+        (counted(events.iter().map(|row| row.earlier + 1).sum::<u64>(), "event")) (when)
         @if !is_sorted { ", newest first" } @else if !next.is_empty() || !view.get("page").is_empty() { ", sorted within this page" }
     };
     let cells = html! { @for event in &events { (event.row(now)) } };

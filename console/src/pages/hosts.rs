@@ -10,7 +10,8 @@ mod rollouts;
 use crate::{
     parts::{
         Column, DECISIONS, Field, Gap, Moment, Place, Range, Tile, Tone, View, agent_address, badge, count,
-        counted, describe_gap, filters, gap, head, host_link, page, range_links, table, tiles,
+        counted, describe_gap, filters, gap, head, host_link, link, page, range_links, services_line,
+        services_tile, table, tiles,
     },
     problem::Problem,
     queries::first_hosts,
@@ -18,10 +19,12 @@ use crate::{
     untrusted::text,
 };
 use maud::{Markup, html};
-use netguard_core::alert::FIREWALL_BYPASSED;
+use netguard_core::alert::{ENFORCEMENT_STOPPED, FIREWALL_BYPASSED};
 use netguard_proto::{
+    convert::AgentStatus,
+    hosts::Row,
     json::{Report, Status},
-    v1::{Agent, GetReportRequest, HostPage, HostQuery},
+    v1::{Agent, GetReportRequest, HostPage, HostQuery, ServiceCounts},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -41,6 +44,7 @@ const FILTERS: [Field<'static>; 4] = [
             ("", "All"),
             ("attention", "Need attention"),
             ("reporting", "Reporting"),
+            ("compromised", "May be compromised"),
             ("silent", "Silent"),
             ("ignored", "Ignored"),
             ("impaired", "Impaired"),
@@ -57,11 +61,11 @@ const FILTERS: [Field<'static>; 4] = [
 const COLUMNS: [Column; 7] = [
     Column::new("Host", "name", ""),
     Column::new("State", "state", "grows"),
+    Column::new("Services", "", ""),
+    Column::new("Attackers", "-decisions", "number"),
     Column::new("Address", "", "wide"),
-    Column::new("Decisions", "-decisions", "number"),
     Column::new("Rules", "", "wide"),
     Column::new("Version", "version", "wide"),
-    Column::new("Change", "", ""),
 ];
 
 /// A host with its agents.
@@ -70,14 +74,23 @@ struct Host<'a> {
     agents: Vec<&'a Agent>,
     /// The worst problem of its agents.
     gap: Option<Gap>,
-    /// The decisions about attacks on it, if they are known.
-    decisions: Option<u64>,
+    /// Whether an alert says that it may be compromised.
+    is_suspected: bool,
+    /// The number of its attackers, if that is known.
+    attackers: Option<u64>,
 }
 
 impl<'a> Host<'a> {
-    fn new(id: &'a str, agents: Vec<&'a Agent>) -> Self {
+    fn new(id: &'a str, agents: Vec<&'a Agent>, all: &HostPage) -> Self {
         let gap = agents.iter().filter_map(|agent| gap(agent)).min();
-        Self { id, agents, gap, decisions: None }
+        Self { id, agents, gap, is_suspected: all.suspected.iter().any(|name| name == id), attackers: None }
+    }
+
+    fn services(&self) -> ServiceCounts {
+        let agents: Vec<AgentStatus> = self.agents.iter().map(|agent| Agent::clone(agent).into()).collect();
+        let mut counts = ServiceCounts::default();
+        counts.add_host(&agents.iter().map(|agent| Row::of(agent, 0)).collect::<Vec<_>>());
+        counts
     }
 
     fn addresses(&self) -> BTreeSet<IpAddr> {
@@ -91,6 +104,7 @@ impl<'a> Host<'a> {
 
     fn state(&self) -> (Tone, &'static str) {
         match self.gap {
+            _ if self.is_suspected => (Tone::Bad, "may be compromised"),
             None if self.agents.iter().all(|agent| agent.revoked) => (Tone::Neutral, "revoked"),
             None if self.agents.iter().any(|agent| agent.revoked) => (Tone::Warning, "partly revoked"),
             None => (Tone::Good, "reporting"),
@@ -109,6 +123,7 @@ impl<'a> Host<'a> {
 
     fn problems(&self, now: Moment) -> Markup {
         html! {
+            @if self.is_suspected { div { a href=(link("/ui/suspects", &[("host", self.id)])) { "Look at its signs" } } }
             @for agent in &self.agents {
                 @if let Some(gap) = gap(agent) { div.capital { (describe_gap(agent, gap, now)) } }
             }
@@ -132,11 +147,11 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
     let sorted = View::new(&view.path, address.split_once('?').unwrap_or_default().1);
     let number: usize = view.get("page").parse().unwrap_or_default();
     let (agents, all) = visitor.hosts(query(&sorted, number, report.as_ref().ok())).await?;
-    let shown = group(&agents, report.as_ref().ok());
-    let rows = html! { @for host in &shown { (row(&visitor, host, &range, status.revision)) } };
+    let shown = group(&agents, &all, report.as_ref().ok());
+    let rows = html! { @for host in &shown { (row(&visitor, host, &range, &status)) } };
     let caption = html! {
         @if all.total < all.hosts { (count(all.total.into())) " of " } (counted(all.hosts, "host"))
-        ", with the decisions about attacks on them " (range.words(now)) "."
+        ", with their attackers " (range.words(now)) "."
         @if report.as_ref().is_ok_and(|report| report.cut.contains_key("top_hosts")) {
             " Only those of the " (count(MAX_RANKED.into())) " most attacked hosts are counted."
         }
@@ -162,15 +177,15 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
 }
 
 /// Groups agents by their hosts, in the order of the page.
-fn group<'a>(agents: &'a [Agent], report: Option<&Report>) -> Vec<Host<'a>> {
+fn group<'a>(agents: &'a [Agent], all: &HostPage, report: Option<&Report>) -> Vec<Host<'a>> {
     let ranked = report.into_iter().flat_map(|report| &report.top_hosts);
-    let ranked: BTreeMap<&str, u64> = ranked.map(|row| (row.key.as_str(), row.tally.decisions)).collect();
+    let ranked: BTreeMap<&str, u64> = ranked.map(|row| (row.key.as_str(), row.tally.attackers)).collect();
     let unranked = report.filter(|report| !report.cut.contains_key("top_hosts")).map(|_| 0);
     let host = |agents: &'a [Agent]| {
         let id = agents.first()?.id.as_str();
         Some(Host {
-            decisions: ranked.get(id).copied().or(unranked),
-            ..Host::new(id, agents.iter().collect())
+            attackers: ranked.get(id).copied().or(unranked),
+            ..Host::new(id, agents.iter().collect(), all)
         })
     };
     agents.chunk_by(|a, b| a.id == b.id).filter_map(host).collect()
@@ -185,7 +200,7 @@ fn query(view: &View, number: usize, report: Option<&Report>) -> HostQuery {
     };
     let mut ranked: Vec<_> = report.iter().flat_map(|report| &report.top_hosts).collect();
     ranked.retain(|row| order == "ranking" && row.tally.decisions > 0);
-    ranked.sort_by_key(|row| (std::cmp::Reverse(row.tally.decisions), &row.key));
+    ranked.sort_by_key(|row| (std::cmp::Reverse(row.tally.attackers), &row.key));
     let [search, state, problem, log, service] =
         ["q", "state", "problem", "log", "service"].map(|name| view.get(name).to_owned());
     HostQuery {
@@ -235,31 +250,41 @@ fn numbers(hosts: &HostPage, status: &Status, report: Option<&Report>, range: &R
         tile(
             "Need attention",
             count(hosts.attention.into()),
-            "silent, impaired or not effective",
+            "suspect, silent, impaired or not effective",
             &[("state", "attention")],
         ),
+        services_tile(hosts.services.unwrap_or_default()),
         tile("Enforcing", enforcing, "responders have all decisions in force", &[]),
         tile("Attacked", attacked, "hosts in this period", &[("sort", "-decisions")]),
     ];
     html! { div #numbers data-part { (tiles(&all)) } }
 }
 
-fn row(visitor: &Visitor, host: &Host<'_>, range: &Range, revision: u64) -> Markup {
+fn row(visitor: &Visitor, host: &Host<'_>, range: &Range, status: &Status) -> Markup {
+    let addresses = host.addresses();
+    // The agents beside a coordinator connect from no address of their own.
+    let coordinator = status.coordinators.iter().find(|it| it.host == host.id && addresses.is_empty());
+    let own = coordinator
+        .and_then(|it| it.agent_address.rsplit_once(':'))
+        .map(|(name, _)| name.trim_matches(['[', ']']));
     html! {
         tr {
             th.short scope="row" { a href=(host_link(host.id)) { (text(host.id)) } }
             td.grows { (host.badge()) " " (manage::labels(&host.agents)) div.hint { (host.problems(visitor.now)) } }
-            td.wide { @for address in host.addresses() { div.short { (address.to_string()) } } }
-            td.number {
-                @match host.decisions {
+            td.short.later { (services_line(host.services())) }
+            td.number.later data-label="Attackers" {
+                @match host.attackers {
                     None => { span.quiet { "–" } }
                     Some(0) => { span.quiet { "0" } }
                     Some(number) => { a href=(range.link(DECISIONS, &[("host", host.id)])) { (count(number)) } }
                 }
             }
-            td.wide.short { (rules(host, revision)) }
+            td.wide {
+                @for address in &addresses { div.short { (address.to_string()) } }
+                @if let Some(own) = own { div.short { (text(own)) } }
+            }
+            td.wide.short { (rules(host, status.revision)) }
             td.wide { (text(&host.versions())) }
-            td { @if visitor.is_owner() { (manage::menu(host.id)) } }
         }
     }
 }
@@ -270,6 +295,9 @@ fn rules(host: &Host<'_>, revision: u64) -> Markup {
         @match host.agents.iter().find(|agent| agent.role == "responder") {
             None => span.quiet { "no responder" },
             Some(agent) if agent.conditions.iter().any(|name| name == FIREWALL_BYPASSED) => span.warning { "may be bypassed" },
+            Some(agent) if !agent.connected => span.quiet { "not known" },
+            Some(agent) if agent.conditions.iter().any(|name| name == ENFORCEMENT_STOPPED) => span.bad { "switched off" },
+            Some(agent) if gap(agent) == Some(Gap::NotEffective) => span.warning { "not all in force" },
             Some(agent) if agent.effective_revision >= revision => { "all in force, " (text(&agent.backend)) }
             Some(_) => span.warning { "not up to date" },
         }

@@ -42,7 +42,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
     };
     let report = visitor.report(request).await;
     let main = html! {
-        (head(&html! { "Intelligence" }, &html! { @if visitor.is_owner() { a.button href="#catalogue" { "Add a feed" } } (range_links(&view, Some(&range), None)) }))
+        (head(&html! { "Feeds" }, &html! { @if visitor.is_owner() { a.button href="#catalogue" { "Add a feed" } } (range_links(&view, Some(&range), None)) }))
         @match &report {
             Ok(report) => {
                 div #numbers data-part { (numbers(&list, report, &range.words(now))) (notices(&list.notes)) }
@@ -55,7 +55,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
         (feeds::catalogue(&visitor, &list))
         p.credit { "Techniques are those of MITRE ATT&CK®. Other systems can read this fleet's blocks over TAXII 2.1, at " code { "/taxii2/" } "." }
     };
-    Ok(page(&visitor, Place::Intel, "Intelligence", "content alerts", &main))
+    Ok(page(&visitor, Place::Intel, "Feeds", "content alerts", &main))
 }
 
 fn numbers(list: &Feeds, report: &Report, period: &Markup) -> Markup {

@@ -12,7 +12,7 @@ use crate::{
         location_credit, page, range_links,
     },
     problem::Problem,
-    queries::first_hosts,
+    queries::{first_hosts, newest_attackers},
     session::Visitor,
     untrusted::text,
 };
@@ -39,7 +39,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
     let past = async { Ok::<_, Problem>(read_past(&visitor, usual.clone(), chosen.is_none()).await) };
     let (status, (in_force, _), alerts, (agents, hosts), changes, past) = tokio::try_join!(
         visitor.status(),
-        visitor.decisions(newest(1)),
+        visitor.decisions(newest_attackers(1)),
         visitor.alerts(ListAlertsRequest { limit: MAX_ALERTS, ..ListAlertsRequest::default() }),
         visitor.hosts(HostQuery { state: "attention".to_owned(), ..first_hosts(SMALL_FLEET) }),
         changes_by_people(&visitor),
@@ -62,11 +62,11 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
                 @let shown = Shown { report, range, only: &[], now };
                 (review::likely_mistakes(&visitor, shown, status.mode == "simulate"))
                 @if is_new { (checklist::checklist(&status, has_channel)) }
+                (numbers::numbers(shown, &status, &in_force, &hosts))
                 @if is_new && report.total.decisions == 0 && report.imports.is_empty() {
                     // The script loads the page again when this part is gone.
                     section #no-attacks data-part data-until-gone { p.empty { "No attack so far. Charts appear here with the first one." } }
                 } @else {
-                    (numbers::numbers(shown, &status, &in_force, &hosts))
                     (happened(shown, latest))
                 }
             }
@@ -93,10 +93,6 @@ struct Past {
     is_new: bool,
 }
 
-fn newest(limit: u32) -> ListDecisionsRequest {
-    ListDecisionsRequest { newest: true, group_lists: true, limit, ..ListDecisionsRequest::default() }
-}
-
 /// Reads a period. If it is only the default one, a history of less than an hour gets the steps of an hour.
 async fn read_past(visitor: &Visitor, range: Range, is_default: bool) -> Result<Past, Problem> {
     let read = async |range: Range| {
@@ -107,7 +103,11 @@ async fn read_past(visitor: &Visitor, range: Range, is_default: bool) -> Result<
             with_previous: true,
             ..GetReportRequest::default()
         };
-        let latest = ListDecisionsRequest { period: Some(range.period()), ..newest(MAX_ATTACKS.into()) };
+        let latest = ListDecisionsRequest {
+            period: Some(range.period()),
+            with_total: false,
+            ..newest_attackers(MAX_ATTACKS.into())
+        };
         let (report, (latest, _)) = tokio::try_join!(visitor.report(counts), visitor.decisions(latest))?;
         let is_new = is_default && report.series.first().is_some_and(|step| step.incomplete);
         Ok::<_, Problem>(Past { range, report, latest, is_new })
@@ -130,7 +130,7 @@ fn happened(shown: Shown<'_>, latest: &Blocklist) -> Markup {
         (rankings([Ranks::Sources, Ranks::Networks, Ranks::Hosts]))
         section #latest data-part {
             @if !latest.decisions.is_empty() || !imports.is_empty() {
-                div.head { h2 { "Latest attacks" } a href=(shown.range.link(DECISIONS, &[])) { "All decisions" } }
+                div.head { h2 { "Latest attacks" } a href=(shown.range.link(DECISIONS, &[])) { "All attackers" } }
                 (latest_attacks(&latest.decisions, imports, MAX_ATTACKS.into(), shown.now))
             }
         }

@@ -97,7 +97,9 @@ fn changes(person: &Person, own_name: &str) -> Markup {
     html! {
         details.menu {
             summary { "Change" span.hidden { " " (text(&person.name)) } }
-            @for (act, word) in acts.into_iter().chain(factor) { a href=(Change::new(act, &person.name).preview_link()) { (word) " …" } }
+            div {
+                @for (act, word) in acts.into_iter().chain(factor) { a href=(Change::new(act, &person.name).preview_link()) { (word) " …" } }
+            }
         }
     }
 }

@@ -36,8 +36,8 @@ struct Confirmation {
     request: [u8; 16],
     /// The outcome that the person saw.
     fingerprint: String,
-    /// The change that takes it back. After the change, the cluster could not find that out any more.
-    undo: Option<Change>,
+    /// The changes that take it back. After the change, the cluster could not find that out any more.
+    undo: Vec<Change>,
 }
 
 /// The form as a browser sends it: the sealed part, and the reason that the person wrote.
@@ -99,7 +99,7 @@ fn confirmation(
             }
             p.actions {
                 button.primary { (change.button(outcome.name())) }
-                a.button href=(back(change)) { "Back" }
+                a.button href=(back(change)) data-closes { "Cancel" }
             }
         }
     })
@@ -189,11 +189,11 @@ pub(super) async fn confirm(visitor: Visitor, Form(form): Form<ConfirmForm>) -> 
     }
     // If the form was sent twice, this returns the result of the first time.
     let done = change.carry_out(&visitor, &request).await?;
-    Ok(result(&visitor, &change, outcome.name(), &done, undo.as_ref()).into_response())
+    Ok(result(&visitor, &change, outcome.name(), &done, &undo).into_response())
 }
 
 /// Says what was done, and how to take it back.
-fn result(visitor: &Visitor, change: &Change, name: &str, done: &Done, undo: Option<&Change>) -> Markup {
+fn result(visitor: &Visitor, change: &Change, name: &str, done: &Done, undo: &[Change]) -> Markup {
     let main = html! {
         h1 { "Done: " (change.title(name)) }
         section {
@@ -209,9 +209,9 @@ fn result(visitor: &Visitor, change: &Change, name: &str, done: &Done, undo: Opt
                 @if let Some(content) = &new.text { pre.commands { (content) } }
                 p { a.button.primary download=(new.file_name) href={ "data:application/octet-stream;base64," (new.content_base64) } { "Download " (new.file_name) } }
             }
-            p.actions {
-                @if let Some(undo) = undo { a.button href=(undo.preview_link()) { "Undo …" } }
-                a.button.primary[done.honeytoken.is_none()] href=(back(change)) { "Go on" }
+            div.actions {
+                (several::undo_button(visitor, undo))
+                a.button.primary[done.honeytoken.is_none()] href=(back(change)) data-closes { "Close" }
             }
         }
     };

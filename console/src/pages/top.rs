@@ -63,5 +63,5 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Markup, Problem
         section #ranking data-part { (table(&caption, &columns, None, &cells)) }
         (location_credit(&report.locations))
     };
-    Ok(page(&visitor, Place::Now, "Rankings", "decisions", &main))
+    Ok(page(&visitor, Place::Rankings, "Rankings", "decisions", &main))
 }

@@ -115,9 +115,9 @@ impl Shown<'_> {
         )
     }
 
-    /// Returns the tiles of attackers, decisions and stopped packets, each against the period before.
-    pub(crate) fn tiles(&self) -> [Tile<'static>; 3] {
-        let Self { report, range, only, .. } = *self;
+    /// Returns the tiles of attackers and stopped packets, each against the period before.
+    pub(crate) fn tiles(&self) -> [Tile<'static>; 2] {
+        let Self { report, range, .. } = *self;
         let counts = |label, href, of: fn(&Tally) -> u64| Tile {
             label,
             value: short_count(of(&report.total)),
@@ -126,8 +126,7 @@ impl Shown<'_> {
             trend: report.series.iter().map(|step| of(&step.total)).collect(),
         };
         [
-            counts("Attackers", range.link("/ui/top", only), |tally| tally.attackers),
-            counts("Decisions", self.list(&[]), |tally| tally.decisions),
+            counts("Attackers", self.list(&[]), |tally| tally.attackers),
             counts("Packets stopped", self.list(&[("sort", "-packets")]), |tally| tally.packets),
         ]
     }

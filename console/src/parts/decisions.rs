@@ -3,7 +3,10 @@
 use super::{Moment, attack, link, state_badge};
 use crate::untrusted::text;
 use maud::{Markup, html};
-use netguard_proto::{json::Decision, v1::HostPage};
+use netguard_proto::{
+    json::{Blocklist, Decision},
+    v1::HostPage,
+};
 
 /// On how many hosts decisions are in force, by the revision up to which each host enforces all of them.
 #[derive(Debug, Clone, Default)]
@@ -65,6 +68,22 @@ fn row(decision: &Decision, enforcement: &Enforcement, now: Moment) -> Markup {
             td { (now.until(decision.expires_at_us)) }
             td.wide.number { (count(decision.packets)) }
         }
+    }
+}
+
+/// Returns the number of attackers on all pages of a list by source.
+pub(crate) fn attackers(list: &Blocklist) -> u64 {
+    list.total.unwrap_or(list.decisions.len() as u64).saturating_sub(list.floods.unwrap_or(0))
+}
+
+/// Returns what such a list has in words, such as "10 attackers and 1 flood".
+pub(crate) fn attackers_and_floods(list: &Blocklist) -> String {
+    match (attackers(list), list.floods) {
+        (0, Some(floods)) => counted(floods, "flood"),
+        (attackers, Some(floods)) => {
+            format!("{} and {}", counted(attackers, "attacker"), counted(floods, "flood"))
+        }
+        (attackers, None) => counted(attackers, "attacker"),
     }
 }
 

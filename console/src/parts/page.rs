@@ -2,7 +2,7 @@
 
 use super::{
     Moment,
-    menu::{Place, menu},
+    menu::{Place, menu, tabs},
     shell,
 };
 use crate::{
@@ -13,7 +13,7 @@ use crate::{
 use maud::{Markup, PreEscaped, html};
 use netguard_client::program_names::for_reader;
 
-const SEARCH: &str = "Address, host, service or word";
+const SEARCH: &str = "Address, host or word";
 
 /// Returns a whole page. `topics` are the changes after which the script reads it again, such as `decisions alerts`.
 pub(crate) fn page(visitor: &Visitor, place: Place, title: &str, topics: &str, main: &Markup) -> Markup {
@@ -21,8 +21,8 @@ pub(crate) fn page(visitor: &Visitor, place: Place, title: &str, topics: &str, m
         a.skip href="#main" { "Skip to the content" }
         header {
             a.brand href="/ui/" { span aria-hidden="true" { (PreEscaped(include_str!("../assets/icon.svg"))) } "NetGuard" }
-            (menu(visitor, place))
-            a.account href="/ui/account" aria-current=[(place == Place::Account).then_some("page")] { (text(&visitor.name)) }
+            (menu(place))
+            a.account href="/ui/account" { (text(&visitor.name)) }
         }
         div.content {
             form.search role="search" action="/ui/search" {
@@ -30,6 +30,7 @@ pub(crate) fn page(visitor: &Visitor, place: Place, title: &str, topics: &str, m
                 input #what type="search" name="what" placeholder=(SEARCH) maxlength="200" required;
                 button { "Search" }
             }
+            (tabs(visitor, place))
             main #main tabindex="-1" data-topics=(topics) data-now=(visitor.now.0 / 1_000) { (outage(visitor)) (main) }
             footer {
                 p #live { "As of " (visitor.now.clock(visitor.now.0)) }

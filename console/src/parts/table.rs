@@ -80,7 +80,7 @@ pub(crate) fn filters(view: &View, fields: &[Field<'_>]) -> Markup {
                         label { (label) input type="search" name=(name) value=(view.get(name)) maxlength="200"; }
                     }
                     Field::Choice(name, label, choices) => {
-                        label {
+                        label.further[view.get(name).is_empty()] {
                             (label)
                             select name=(name) {
                                 @for (value, words) in choices { option value=(value) selected[*value == view.get(name)] { (words) } }
@@ -91,6 +91,9 @@ pub(crate) fn filters(view: &View, fields: &[Field<'_>]) -> Markup {
                 }
             }
             button { "Filter" }
+            @if fields.iter().any(|field| matches!(field, Field::Choice(name, ..) if view.get(name).is_empty())) {
+                button.unfolds type="button" { "More filters" }
+            }
             @for field in fields {
                 @if let Field::Linked(name, label) = *field {
                     @if !view.get(name).is_empty() {

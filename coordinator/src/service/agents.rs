@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{enforcement::agents::Fleet, single_host};
 use netguard_cluster::wall_clock;
-use netguard_core::{identity::Role, net::Prefix, time::Timestamp};
+use netguard_core::{alert::Concern, identity::Role, kind::Kind, net::Prefix, time::Timestamp};
 use netguard_ledger::{self as ledger, Command, Outcome, ReportedNetworks};
 use netguard_proto::{
     convert::{self, AgentStatus},
@@ -51,6 +51,13 @@ impl Service {
             self.shared.consensus.committed_at(*revision).is_none_or(|at| now.since(at) >= BEHIND_AFTER)
         };
         let due = (0..=ledger.revision()).rev().find(is_due).unwrap_or_default();
+        let alerts =
+            ledger.alerts().iter().filter(|it| it.kind == Kind::Compromised.name() && it.is_open(now));
+        let suspected: HashSet<&str> = alerts
+            .filter_map(
+                |alert| if let Concern::Host(name) = &alert.concern { Some(name.as_str()) } else { None },
+            )
+            .collect();
         let rows = ledger.agents().filter(|row| is_listed(row, roles)).map(|row| {
             let (live, revision) =
                 fleet.member(row.role, &row.id).map_or((&unknown, 0), |it| (&*it.agent, it.revision));
@@ -61,6 +68,7 @@ impl Service {
                 is_gone: row.has_expired(now) && !live.connected,
                 is_unrenewed: unrenewed.contains(&(row.role, &row.id)),
                 has_unconfirmed_networks: row.place.as_ref().is_some_and(|it| !it.unconfirmed.is_empty()),
+                is_suspected: row.revoked.is_none() && suspected.contains(row.id.as_str()),
                 revision,
                 is_behind: live.connected && row.role == Role::Responder && revision < due,
                 live,

@@ -68,6 +68,8 @@ pub(crate) struct DecisionQuery {
     pub(crate) ascending: bool,
     /// Whether imported lists stand in the place of their decisions.
     pub(crate) group_lists: bool,
+    /// Whether the decision that stops most stands in the place of all about its source.
+    pub(crate) by_source: bool,
     /// Where sources are, and for [`Order::Packets`] what decisions have stopped. The service adds both.
     pub(crate) locations: Locations,
     pub(crate) packets: HashMap<DecisionId, u64>,
@@ -103,6 +105,8 @@ pub(crate) struct DecisionPage {
     pub(crate) next: Option<PageEnd>,
     /// The number of decisions that match, on all pages, if it was requested.
     pub(crate) total: Option<usize>,
+    /// In a list by source: how many of them are shields.
+    pub(crate) floods: usize,
     /// What these decisions have stopped, summed over the connected responders.
     pub(crate) stopped: Vec<Stopped>,
     /// On the first page: the lists whose decisions are left out, and a note if not all of them are named.
@@ -149,6 +153,21 @@ pub(crate) struct NoPageEnd;
 impl DecisionQuery {
     /// Returns whether a decision is listed by itself. `buffer` is reused for all decisions.
     fn matches(&self, ledger: &Ledger, decision: &Decision, buffer: &mut String) -> bool {
+        self.may_list(ledger, decision, buffer)
+            && !(self.by_source && self.has_stronger(ledger, decision, buffer))
+    }
+
+    /// Returns whether another decision about the same source stops more, and may be listed.
+    fn has_stronger(&self, ledger: &Ledger, decision: &Decision, buffer: &mut String) -> bool {
+        let strength =
+            |it: &Decision| (!it.is_simulated(), it.verb == Verb::Block, it.target.ports().is_none(), it.id);
+        let Some(source) = decision.target.source() else { return false };
+        let mut others =
+            [Verb::Block, Verb::Throttle].into_iter().flat_map(|verb| ledger.decisions_about(source, verb));
+        others.any(|other| strength(other) > strength(decision) && self.may_list(ledger, other, buffer))
+    }
+
+    fn may_list(&self, ledger: &Ledger, decision: &Decision, buffer: &mut String) -> bool {
         !(self.group_lists && lists::is_entry(ledger, decision)) && self.selects(ledger, decision, buffer)
     }
 
@@ -186,6 +205,7 @@ impl DecisionQuery {
             order: _,
             ascending: _,
             group_lists,
+            by_source,
             locations: _,
             packets: _,
         } = self;
@@ -198,6 +218,7 @@ impl DecisionQuery {
             && search.is_empty()
             && *only == Only::default()
             && !group_lists
+            && !by_source
     }
 
     /// Returns the number of decisions that match.
@@ -258,6 +279,11 @@ pub(super) fn page_size(requested: u32, default: usize, max: usize) -> usize {
 /// Returns one page. The first one also has the lists, if the query groups them.
 fn page_with_lists(ledger: &Ledger, query: &DecisionQuery) -> DecisionPage {
     let mut page = page(ledger, query);
+    if query.by_source && query.with_total {
+        let mut buffer = String::new();
+        let shields = ledger.decisions().filter(|decision| decision.verb == Verb::Shield);
+        page.floods = shields.filter(|decision| query.matches(ledger, decision, &mut buffer)).count();
+    }
     if query.group_lists && query.after.is_none() {
         let mut buffer = String::new();
         let entries = ledger.decisions().filter(|decision| lists::is_entry(ledger, decision));

@@ -47,6 +47,7 @@ impl Service {
         let mut response = v1::ListDecisionsResponse {
             revision: self.ledger().revision(),
             total: page.total,
+            floods: page.floods,
             period: Some(v1::Period { since: period.start, until: period.end, seconds: 0 }),
             lists: write_lists(page.lists),
             notes,
@@ -139,6 +140,7 @@ fn read_query(request: v1::ListDecisionsRequest) -> Result<(v1::Period, ListQuer
         limit: page_size(request.limit, DEFAULT_PAGE, MAX_PAGE),
         after,
         with_total: request.with_total,
+        by_source: request.by_source,
     };
     Ok((period, query))
 }

@@ -4,16 +4,20 @@ use crate::{
     best::Best,
     imports::ImportedList,
     index::Index,
-    row::Row,
+    row::{Code as _, Row, Source},
     selection::{Filter, Selection},
     table::{Chunk, Section},
     words::Search,
 };
 use netguard_core::{
-    decision::{DecisionId, Origin},
+    decision::{DecisionId, Origin, Verb},
     location::Location,
 };
-use std::{collections::BTreeMap, io, ops::Range};
+use std::{
+    collections::{BTreeMap, HashMap},
+    io,
+    ops::Range,
+};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Order {
@@ -49,6 +53,8 @@ pub struct ListQuery {
     /// The last decision of the previous page.
     pub after: Option<Position>,
     pub with_total: bool,
+    /// Whether the decision that stops most stands in the place of all about its source.
+    pub by_source: bool,
 }
 
 /// What the index knows about a decision besides the event that made it.
@@ -75,8 +81,17 @@ pub struct Page {
     pub has_more: bool,
     /// The number of decisions on all pages, if it was requested.
     pub total: Option<u64>,
+    /// In a list by source: how many of them are shields.
+    pub floods: u64,
     /// On the first page of a query without an origin: the lists whose decisions are left out.
     pub lists: Vec<ImportedList>,
+}
+
+/// Orders the decisions about one source: an enforced block first, and of equal ones the latest.
+type Strength = (bool, bool, u64, u128);
+
+fn strength(row: &Row) -> Strength {
+    (row.simulated == 0, row.verb == Verb::Block.code(), row.at, row.id)
 }
 
 impl ListQuery {
@@ -110,6 +125,15 @@ impl Index {
             id: *id,
         });
         let filter = Filter::new(&query.only, &self.names);
+        let strongest =
+            if query.by_source { self.strongest(&chunks, query, &filter)? } else { HashMap::new() };
+        let is_listed = |row: &Row| {
+            filter.matches(row)
+                && (!query.by_source
+                    || !row.has_source()
+                    || strongest.get(&row.source()) == Some(&strength(row)))
+        };
+        let mut floods = 0;
         // The extra decision shows whether another page follows.
         let mut best: Best<Position<&str>, Row> = Best::new(query.limit + 1, query.is_ascending);
         let (mut total, mut buffer, mut text) = (0, Vec::new(), String::new());
@@ -117,12 +141,13 @@ impl Index {
             if query.can_skip(chunk, best.last()) {
                 continue;
             }
-            for row in self.table.rows(chunk, &query.period, &mut buffer)?.filter(|row| filter.matches(row)) {
+            for row in self.table.rows(chunk, &query.period, &mut buffer)?.filter(is_listed) {
                 let position = self.position(&row, query.order);
                 let follows = |after| if query.is_ascending { position > after } else { position < after };
                 let is_wanted = after.is_none_or(follows) && best.admits(&position);
                 if (is_wanted || query.with_total) && self.finds(&query.search, &row, &mut text)? {
                     total += 1;
+                    floods += u64::from(query.by_source && query.with_total && !row.has_source());
                     if is_wanted {
                         best.offer(position, || row);
                     }
@@ -135,6 +160,7 @@ impl Index {
             decisions: found.iter().take(query.limit).map(|(_, row)| self.listed(row, query.order)).collect(),
             has_more: found.len() > query.limit,
             total: query.with_total.then_some(total),
+            floods,
             lists: if has_lists { self.lists(query, &filter)? } else { Vec::new() },
         })
     }
@@ -144,6 +170,25 @@ impl Index {
     /// Errors: those of the storage.
     pub fn find(&self, id: DecisionId) -> io::Result<Option<Listed>> {
         Ok(self.decision(id)?.map(|(_, row)| self.listed(&row, Order::Time)))
+    }
+
+    fn strongest(
+        &self,
+        chunks: &[&Chunk],
+        query: &ListQuery,
+        filter: &Filter<'_>,
+    ) -> io::Result<HashMap<Source, Strength>> {
+        let (mut found, mut buffer, mut text) =
+            (HashMap::<Source, Strength>::new(), Vec::new(), String::new());
+        for chunk in chunks {
+            for row in self.table.rows(chunk, &query.period, &mut buffer)? {
+                if row.has_source() && filter.matches(&row) && self.finds(&query.search, &row, &mut text)? {
+                    let known = found.entry(row.source()).or_default();
+                    *known = strength(&row).max(*known);
+                }
+            }
+        }
+        Ok(found)
     }
 
     fn lists(&self, query: &ListQuery, filter: &Filter<'_>) -> io::Result<Vec<ImportedList>> {

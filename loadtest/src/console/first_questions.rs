@@ -29,9 +29,9 @@ const ranking = (id) => all(id + " li").map((row) => [row.querySelector(".name")
 const total = (bar) => all(".tip b", bar).reduce((sum, value) => sum + number(value), 0);
 const bar = all("#attackers a.bar").sort((one, other) => total(other) - total(one))[0];
 const period = new URL(bar.href).searchParams;
-const [attackers, decisions] = all("a.tile strong").map(number);
+const [attackers] = all("a.tile strong").map(number);
 return {
-  attackers, decisions, change: document.querySelector("a.tile .hint").textContent,
+  attackers, change: document.querySelector("a.tile .hint").textContent,
   sources: ranking("#sources"), hosts: ranking("#hosts"),
   bar: { href: bar.getAttribute("href"), from: period.get("from"), to: period.get("to"), summary: bar.querySelector(".hint").textContent },
 };
@@ -47,7 +47,6 @@ return { words: words(document.querySelector("main")), table: [...document.query
 #[derive(Debug, Deserialize)]
 struct Overview {
     attackers: u64,
-    decisions: u64,
     change: String,
     sources: Vec<(String, u64)>,
     hosts: Vec<(String, u64)>,
@@ -178,14 +177,14 @@ impl Person<'_> {
 
         let list =
             self.click(&format!("//div[@class='bars']//a[@href='{}']", bar.href), "/ui/decisions").await?;
+        let expected = counts.attackers();
         ensure!(
-            list.words.contains(&decisions.to_string()),
-            "the list does not say that it has {decisions} decisions"
+            list.words.contains(&expected.to_string()),
+            "the list does not say that it has {expected} attackers"
         );
         let is_attack = |row: &&Vec<String>| row.iter().any(|word| counts.by_source.contains_key(word));
         let listed = list.table.iter().filter(is_attack).count() as u64;
-        // A page lists at least 25, and the shields of a flood name no source.
-        let expected = counts.by_source.values().sum::<u64>();
+        // A page lists at least 25.
         ensure!(
             (expected.min(25)..=expected).contains(&listed),
             "the list has {listed} of the bar's {expected} sources"
@@ -195,9 +194,8 @@ impl Person<'_> {
 
     async fn trend(&self) -> anyhow::Result<()> {
         let (overview, today, before) = self.overview().await?;
-        let (shown, counted) =
-            ((overview.attackers, overview.decisions), (today.attackers(), today.decisions));
-        ensure!(shown == counted, "the tiles have {shown:?} attackers and decisions, the events {counted:?}");
+        let (shown, counted) = (overview.attackers, today.attackers());
+        ensure!(shown == counted, "the tile has {shown} attackers, the events {counted}");
         let (today, before) = (today.attackers(), before.attackers());
         let expected = match (today.abs_diff(before) * 100 + before / 2).checked_div(before) {
             None => bail!("the events have no attacker on the day before"),

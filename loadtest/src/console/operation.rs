@@ -1,8 +1,13 @@
-//! Blocks an address and undoes it: with the mouse in a browser without JavaScript, and by keyboard.
+//! Blocks an address and undoes it: with the mouse in a browser without JavaScript, and by keyboard. Frees a customer on a phone.
 
-use super::{browser::Browser, figures::ConsoleFigures, keyboard::move_to, stage::Stage};
+use super::{
+    accessibility::PHONE, browser::Browser, figures::ConsoleFigures, keyboard::move_to, stage::Stage,
+};
+use crate::fleet::admin_client::request_id;
 use anyhow::ensure;
 use fantoccini::key::Key;
+use netguard_proto::v1::{BlockRequest, Verb};
+use serde_json::json;
 
 /// The device with which a person uses a page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,6 +20,11 @@ enum Hand {
 const NOT_BLOCKED: &str = "//main[contains(., 'is not blocked')]";
 const PREVIEW: &str = "//main[contains(., 'Nothing has been changed yet')]";
 const DONE: &str = "//h1[starts-with(normalize-space(.), 'Done')]";
+/// Returns the page below the dialog, and whether one of them scrolls sideways.
+const READ_DIALOG: &str = r#"
+const scrolls = [document.documentElement, document.querySelector("dialog")].some((it) => it.scrollWidth > it.clientWidth);
+return { path: location.pathname, scrolls };
+"#;
 
 pub(super) async fn check(stage: &Stage<'_>, figures: &mut ConsoleFigures) -> anyhow::Result<()> {
     for (name, hand, has_scripts, address) in [
@@ -27,6 +37,42 @@ pub(super) async fn check(stage: &Stage<'_>, figures: &mut ConsoleFigures) -> an
         }
         browser.close().await?;
     }
+    let browser = stage.open_browser("on-a-phone", "operator", true).await?;
+    if let Err(error) = unblock_and_undo(stage, &browser, "198.51.100.79").await {
+        figures.problems.push(format!("an unblock and its undo on a phone: {error:#}"));
+    }
+    browser.close().await
+}
+
+/// Frees an address that is both throttled and blocked from its one row, and takes that back, without leaving the list.
+async fn unblock_and_undo(stage: &Stage<'_>, browser: &Browser, address: &str) -> anyhow::Result<()> {
+    for verb in [Verb::Throttle, Verb::Block] {
+        let request = BlockRequest {
+            prefix: address.to_owned(),
+            ttl_seconds: 3_600,
+            verb: verb.into(),
+            request_id: request_id(),
+            ..BlockRequest::default()
+        };
+        stage.fleet.admin.block(&request).await?;
+    }
+    browser.set_size(Some(PHONE)).await?;
+    browser.open(&stage.address(&format!("/ui/decisions?q={address}"))).await?;
+    browser.find("//caption[starts-with(., '1 attacker now')]").await?;
+    browser.click("//tbody//a[starts-with(., 'Unblock')]").await?;
+    browser.click("//dialog//button[starts-with(., 'Unblock')]").await?;
+    browser.find(DONE).await?;
+    ensure!(!is_blocked(stage, address).await?, "a decision about the address is left");
+
+    browser.click("//dialog//button[. = 'Undo …']").await?;
+    browser.find(PREVIEW).await?;
+    let shown = browser.run(READ_DIALOG, Vec::new()).await?;
+    ensure!(shown == json!({ "path": "/ui/decisions", "scrolls": false }), "the dialog has {shown}");
+    browser.click("//dialog//button[contains(@class, 'primary')]").await?;
+    browser.find(DONE).await?;
+    let explained = stage.fleet.admin.explain(address).await?;
+    let restored = explained.decisions.iter().filter(|decision| decision.active).count();
+    ensure!(restored == 2, "the undo has brought back {restored} of 2 decisions");
     Ok(())
 }
 

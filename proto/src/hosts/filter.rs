@@ -10,9 +10,10 @@ use std::{
 };
 
 /// The states by which hosts can be selected.
-pub const STATES: [&str; 11] = [
+pub const STATES: [&str; 12] = [
     "attention",
     "reporting",
+    "compromised",
     "silent",
     "ignored",
     "impaired",
@@ -110,8 +111,12 @@ impl<'a> Filter<'a> {
         };
         match self.query.state.as_str() {
             "" => true,
-            "attention" => rows.any(|row| row.gap().is_some()),
-            "reporting" => rows.all(|row| row.gap().is_none()) && host.iter().any(|row| !row.is_revoked),
+            "attention" => rows.any(|row| row.is_suspected || row.gap().is_some()),
+            "compromised" => rows.any(|row| row.is_suspected),
+            "reporting" => {
+                rows.all(|row| !row.is_suspected && row.gap().is_none())
+                    && host.iter().any(|row| !row.is_revoked)
+            }
             "behind" => rows.any(|row| row.is_behind),
             "unprotected" => rows.any(|row| row.live.services.iter().any(is_open)),
             "unrenewed" => rows.any(|row| row.is_unrenewed),

@@ -41,6 +41,8 @@ pub struct Row<'a> {
     /// Whether it still needs a certificate of the new authorities.
     pub is_unrenewed: bool,
     pub has_unconfirmed_networks: bool,
+    /// Whether an alert says that its host may be compromised.
+    pub is_suspected: bool,
     /// The revision that a responder enforces, and whether it is connected and should have a newer one by now.
     pub revision: u64,
     pub is_behind: bool,
@@ -57,6 +59,7 @@ impl<'a> Row<'a> {
             is_revoked: agent.revoked,
             is_gone: agent.gone,
             is_unrenewed: false,
+            is_suspected: false,
             has_unconfirmed_networks: !agent.unconfirmed_networks.is_empty(),
             revision: agent.effective_revision,
             is_behind: agent.connected && agent.role == "responder" && agent.effective_revision < revision,
@@ -89,11 +92,12 @@ impl<'a> Row<'a> {
     /// Returns a digit that puts exceptions first. Hosts that are gone need the least attention of these.
     pub(super) fn rank(&self) -> u8 {
         match self.gap() {
+            _ if self.is_suspected => 0,
             None if self.is_revoked => 9,
             None if self.is_behind => 6,
             None => 8,
             Some(Gap::Gone) => 7,
-            Some(gap) => gap as u8,
+            Some(gap) => gap as u8 + 1,
         }
     }
 }

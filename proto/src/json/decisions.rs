@@ -109,6 +109,9 @@ shown! {
         /// The number of decisions that match, if it was requested.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub total: Option<u64>,
+        /// In a list by source: how many of `total` are shields against floods.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub floods: Option<u64> = Some(page.floods).filter(|floods| *floods > 0),
         /// The imported lists whose decisions are left out.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub lists: Vec<ImportedList> = page.lists.into_iter().map(Into::into).collect(),

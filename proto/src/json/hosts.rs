@@ -10,6 +10,8 @@ use serde::Serialize;
 pub struct Host {
     pub name: String,
     pub labels: std::collections::BTreeMap<String, String>,
+    /// Whether an alert says that it may be compromised.
+    pub suspected: bool,
     pub sensor: Option<Sensor>,
     pub responder: Option<Responder>,
 }
@@ -32,6 +34,7 @@ impl From<v1::ListAgentsResponse> for Hosts {
             let mut host = hosts.pop_if(|host| host.name == agent.id).unwrap_or_default();
             host.name.clone_from(&agent.id);
             host.labels.extend(agent.labels.clone());
+            host.suspected = found.page.as_ref().is_some_and(|page| page.suspected.contains(&agent.id));
             if agent.role == "sensor" {
                 host.sensor = Some(agent.into());
             } else {

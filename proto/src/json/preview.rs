@@ -46,7 +46,7 @@ shown! {
         /// The same as long as the outcome is the same, apart from times.
         pub fingerprint: String = hex(&preview.fingerprint),
         /// The command of `netguard-admin` that takes the change back.
-        pub undo: Option<String> = preview.undo.and_then(|undo| command_of(&undo.change?)),
+        pub undo: Option<String> = commands_of(preview.undo.into_iter().chain(preview.undo_steps)),
     }
 }
 
@@ -77,6 +77,12 @@ shown! {
     }
 }
 
+/// Returns the commands for all these changes in one line.
+fn commands_of(changes: impl Iterator<Item = v1::PreviewRequest>) -> Option<String> {
+    let commands: Option<Vec<String>> = changes.map(|it| command_of(&it.change?)).collect();
+    commands.map(|commands| commands.join("; ")).filter(|line| !line.is_empty())
+}
+
 /// Returns the command that makes a change, without the reason. `None` if no single command does.
 fn command_of(change: &Change) -> Option<String> {
     let mut command = "netguard-admin ".to_owned();
@@ -85,7 +91,9 @@ fn command_of(change: &Change) -> Option<String> {
         Change::Unblock(request) => write!(command, "unblock {}", request.what),
         Change::Block(request) => {
             let throttle = if request.verb() == Verb::Throttle { " --throttle" } else { "" };
-            write!(command, "block {} --ttl {}s{throttle}", request.prefix, request.ttl_seconds)
+            let ports =
+                if request.ports.is_empty() { String::new() } else { format!(" --ports {}", request.ports) };
+            write!(command, "block {} --ttl {}s{throttle}{ports}", request.prefix, request.ttl_seconds)
         }
         Change::AddAllowlist(entry) => write!(command, "allowlist add {}", entry.prefix),
         Change::RemoveAllowlist(request) => write!(command, "allowlist remove {}", request.prefix),

@@ -81,7 +81,7 @@ impl Init {
         let mut text = String::from(if enforces {
             " Decisions are enforced."
         } else {
-            " Decisions are only shown until you run `sudo netguard policy apply --mode enforce`."
+            " Decisions are only shown until you run `sudo netguard enforce`."
         });
         text += &(notes + allowed.as_str());
         let [agents, peers] = addresses;

@@ -33,6 +33,9 @@ pub(crate) struct Services {
     /// Output format
     #[arg(short, long, value_enum, default_value = "table")]
     output: Format,
+    /// Show whole tables, also if they are wider than the terminal
+    #[arg(long = "wide")]
+    _wide: bool,
 }
 
 impl Services {

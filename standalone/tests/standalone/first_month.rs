@@ -88,7 +88,7 @@ mod long {
             host.run(&format!("allowlist add {ATTACKER} --reason customer"))?;
             assert!(host.run(&format!("block {ATTACKER}")).is_err());
             let status = host.output("status");
-            assert!(status.contains("netguard policy") && !status.contains("netguard-admin"), "{status}");
+            assert!(status.contains("netguard enforce") && !status.contains("netguard-admin"), "{status}");
             Ok(())
         })
         .await

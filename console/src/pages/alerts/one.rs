@@ -36,7 +36,7 @@ pub(super) async fn show(visitor: &Visitor, id: u64) -> Result<Markup, Problem> 
                 @if crate::parts::is_of_honeytoken(&alert) {
                     dt { "What to do" } dd { "Find out who could read that place, and change the real secrets that are stored with it." }
                 }
-                @if alert.kind == "intel" { dt { "Earlier matches" } dd { a href="/ui/intel#matches" { "on the page Intelligence" } } }
+                @if alert.kind == "intel" { dt { "Earlier matches" } dd { a href="/ui/intel#matches" { "on the page Feeds" } } }
                 dt { "Where" } dd { (place(&alert)) }
                 dt { "Kind" } dd { code { (text(&alert.kind)) } }
                 dt { "First" } dd { (now.clock(alert.first_at_us)) }
@@ -101,7 +101,7 @@ fn attackers(alert: &Alert) -> Markup {
     let others = alert.sources.saturating_sub(alert.named_sources.len() as u64);
     html! {
         section #sources data-part {
-            div.head { h2 { @if alert.kind == "model" { "Sources" } @else { "Attackers" } } a href=(period.link(DECISIONS, &only)) { "Decisions" } }
+            div.head { h2 { @if alert.kind == "model" { "Sources" } @else { "Attackers" } } a href=(period.link(DECISIONS, &only)) { "List" } }
             ul.lines {
                 @for source in &alert.named_sources { li { a href=(explain_link(source)) { (text(source)) } } }
                 @if others > 0 { li.quiet { "and " (count(others)) " more" } }

@@ -1,44 +1,47 @@
-//! Decisions as the rows of the page and of its file.
+//! Attackers as the rows of the page, and decisions as those of its file.
 
 use crate::{
-    change::Act,
+    change::{Act, Change},
     parts::{
         Column, Enforcement, Moment, Row, Tone, View, actor, attack, attack_title, attacked_hosts, badge,
         checkbox, count, counted, decision_end, explain_link, location, state, state_badge, table,
     },
+    session::Visitor,
     untrusted::text,
 };
 use maud::{Markup, html};
+use netguard_core::net::Prefix;
 use netguard_proto::json::{Blocklist, Decision, ImportedList};
 
 const COLUMNS: [Column; 9] = [
     Column::SELECT,
-    Column::new("Start", "-time", ""),
+    Column::new("Since", "-time", ""),
     Column::new("Source", "source", ""),
     Column::new("State", "", ""),
     Column::new("Attack", "kind", "grows"),
     Column::new("Host", "", "wide"),
-    Column::new("Effective on", "", "wide"),
     Column::new("Ends", "ends", "wide"),
     Column::new("Packets", "-packets", "number wide"),
+    Column::new("Change", "", ""),
 ];
 
 /// Returns the table. Imported lists come first, since they have no place in its order.
 pub(super) fn list(
+    visitor: &Visitor,
     caption: &Markup,
     found: &Blocklist,
     enforcement: &Enforcement,
     view: &View,
-    now: Moment,
 ) -> Markup {
     let rows = html! {
-        @for list in &found.lists { (imported(list, view, now)) }
-        @for decision in &found.decisions { (row(decision, enforcement, now)) }
+        @for list in &found.lists { (imported(list, view, visitor.now)) }
+        @for decision in &found.decisions { (row(visitor, decision, enforcement)) }
     };
     table(caption, &COLUMNS, Some(view), &rows)
 }
 
-fn row(decision: &Decision, enforcement: &Enforcement, now: Moment) -> Markup {
+fn row(visitor: &Visitor, decision: &Decision, enforcement: &Enforcement) -> Markup {
+    let now = visitor.now;
     let (holds, hosts) = enforcement.at(decision.revision);
     let has_ended = decision.lifted_at_us > 0 || (1..=now.0).contains(&decision.expires_at_us);
     html! {
@@ -50,15 +53,23 @@ fn row(decision: &Decision, enforcement: &Enforcement, now: Moment) -> Markup {
                 a href=(explain_link(if has_ended { subject(decision) } else { decision.id.as_str() })) { (text(&decision.target_text())) }
                 " " (location(decision.location.as_ref()))
             }
-            td { (state_badge(decision)) }
+            td {
+                (state_badge(decision))
+                @if holds < hosts && !has_ended && !decision.simulated && decision.held_by_rollout == 0 {
+                    " " small.warning { "on " (holds) " of " (counted(hosts, "host")) }
+                }
+            }
             td.grows { (attack(decision)) }
             td.wide.short { (attacked_hosts(decision)) }
-            td.wide.short {
-                @if has_ended || decision.simulated || decision.held_by_rollout > 0 { "–" }
-                @else { span.warning[holds < hosts] { (holds) " of " (hosts) } }
-            }
             td.wide { (decision_end(decision, now)) }
             td.number.wide { (count(decision.packets)) }
+            td.short.later {
+                @if visitor.may_operate() && !has_ended && !decision.simulated {
+                    a href=(Change::new(Act::Unblock, Decision::subject(&decision.key(), Act::Unblock.name())).preview_link()) {
+                        "Unblock" span.hidden { " " (text(&decision.target)) } " …"
+                    }
+                }
+            }
         }
     }
 }
@@ -77,8 +88,8 @@ fn imported(list: &ImportedList, view: &View, now: Moment) -> Markup {
             td.grows { "List " (text(&list.name)) @if !list.actor.is_empty() { span.quiet { " by " (actor(&list.actor)) } } }
             td.wide {}
             td.wide {}
-            td {}
             td.wide {}
+            td {}
         }
     }
 }
@@ -124,6 +135,8 @@ impl Row for Decision {
     }
 
     fn subject<'a>(key: &'a str, act: &str) -> &'a str {
-        key.split_once(' ').map_or(key, |(id, source)| if act == Act::Unblock.name() { id } else { source })
+        // A source is free only without all of its decisions. A shield is lifted by its id.
+        let is_shield = |target: &str| act == Act::Unblock.name() && target.parse::<Prefix>().is_err();
+        key.split_once(' ').map_or(key, |(id, target)| if is_shield(target) { id } else { target })
     }
 }

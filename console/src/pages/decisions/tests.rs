@@ -59,12 +59,18 @@ async fn the_cluster_searches_and_counts_and_the_next_page_keeps_the_filter() {
         (request.search.as_str(), request.verb(), request.origin()),
         ("ssh 198.51.100.0/24", Verb::Block, Origin::Feed)
     );
-    assert!(request.newest && request.with_total && !request.group_lists && request.period.is_none());
-    assert!(first.text().contains("3 of 4,321 decisions in force, newest first"), "{}", first.text());
+    assert!(
+        request.newest
+            && request.by_source
+            && request.with_total
+            && !request.group_lists
+            && request.period.is_none()
+    );
+    assert!(first.text().contains("3 of 4,321 attackers now, newest first"), "{}", first.text());
     let next = "/ui/decisions?q=ssh+198.51.100.0%2F24&verb=block&origin=feed&page=n%262";
     assert!(first.body.contains(&next.replace('&', "&amp;")), "{}", first.body);
     let last = browser.get(next).await;
-    assert!(last.text().contains("2 of 4,321 decisions") && !last.text().contains("Next page"));
+    assert!(last.text().contains("2 of 4,321 attackers") && !last.text().contains("Next page"));
 }
 
 #[tokio::test]
@@ -86,7 +92,7 @@ async fn the_past_has_the_chart_of_the_same_selection_and_its_titles_sort() {
     assert_eq!((listed.order(), listed.ascending), (DecisionOrder::Packets, false));
     assert_eq!(listed.only, Some(Selection { country: "NL".into(), ..Selection::default() }));
     assert_eq!((counted.period, counted.only), (listed.period, listed.only));
-    for expected in ["Attackers over time", "4,321 decisions in the last 7 d, by packets stopped"] {
+    for expected in ["Attackers over time", "4,321 attackers in the last 7 d, by packets stopped"] {
         assert!(page.text().contains(expected), "{expected}: {}", page.text());
     }
     assert!(page.body.contains("/ui/decisions?range=7d&amp;country=nl&amp;sort=packets\""), "{}", page.body);
@@ -124,7 +130,7 @@ async fn selected_rows_lead_to_a_preview_or_a_file_and_viewers_only_export() {
     );
     let rows = format!("/ui/decisions?host=web-1&row={one}+198.51.100.1&row={two}+198.51.100.2");
     let unblock = browser.get(&format!("{rows}&act=unblock")).await;
-    assert_eq!(unblock.header("location"), format!("/ui/preview?act=unblock&what={one}&what={two}"));
+    assert_eq!(unblock.header("location"), "/ui/preview?act=unblock&what=198.51.100.1&what=198.51.100.2");
     let allow = browser.get(&format!("{rows}&act=allow")).await;
     assert_eq!(allow.header("location"), "/ui/preview?act=allow&what=198.51.100.1&what=198.51.100.2");
     assert_eq!(browser.get(&format!("{rows}&act=export")).await.body.lines().count(), 3);
@@ -142,7 +148,7 @@ async fn selected_rows_lead_to_a_preview_or_a_file_and_viewers_only_export() {
 #[tokio::test]
 async fn an_empty_list_a_refused_search_and_a_coordinator_without_a_past_are_explained() {
     let (_fake, browser) = cluster().await;
-    assert!(browser.get("/ui/decisions?q=nothing").await.text().contains("No decision in force matches."));
+    assert!(browser.get("/ui/decisions?q=nothing").await.text().contains("No attacker now matches."));
     let page = browser.get("/ui/decisions?q=x%22").await;
     assert!(page.status == 422 && page.text().contains("at most 200 bytes"), "{}", page.text());
     assert!(page.body.contains("value=\"x&quot;\""), "{}", page.body);

@@ -172,7 +172,11 @@ async fn the_advice_fits_a_block_that_no_host_has_and_an_address_that_is_never_b
         Ok(v1::Explanation { never_blocked: true, ..Default::default() })
     });
     let page = explain(&fake, "203.0.113.7").await;
-    assert!(page.text().contains("It is on the list") && !page.body.contains("act=block"), "{}", page.text());
+    assert!(
+        page.text().contains("It is on the allowlist") && !page.body.contains("act=block"),
+        "{}",
+        page.text()
+    );
 }
 
 #[tokio::test]

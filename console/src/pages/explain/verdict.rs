@@ -102,7 +102,7 @@ pub(super) fn card(
                 dt { "What you can do" }
                 dd {
                     @if leading.is_none() && explanation.never_blocked {
-                        "Nothing is needed. It is on the list of addresses that are " a href="/ui/allowlist" { "never blocked" } "."
+                        "Nothing is needed. It is on the " a href="/ui/allowlist" { "allowlist" } ", so it is never blocked."
                     } @else {
                         @if rule.is_some() && visitor.may_operate() {
                             "If it is a customer or your own, change " a href="/ui/access" { "the rule" } " or choose Never block."

@@ -65,3 +65,28 @@ async fn filters_reach_the_cluster_and_a_search_says_how_far_it_went() {
         "an older coordinator does not select: {severe}"
     );
 }
+
+#[tokio::test]
+async fn the_events_of_one_action_are_one_row_unless_a_person_filters() {
+    let fake = FakeCoordinator::start().await;
+    fake.answer("ListEvents", |request: v1::ListEventsRequest| {
+        let first: u32 = request.page.parse().unwrap_or(0);
+        let end = (first + request.limit).min(700);
+        let not_effective = |number: u32| {
+            let responder = if number < 698 { "web-1" } else { "web-2" };
+            event(&number.to_string(), "not_effective", &json!({ "responder": responder, "why": "panic" }))
+        };
+        let next_page = if end < 700 { end.to_string() } else { String::new() };
+        Ok(v1::ListEventsResponse {
+            events: (first..end).map(not_effective).collect(),
+            next_page,
+            searched_to: AT,
+        })
+    });
+    let browser = Browser::open(&fake).await;
+    let rows = |page: &str| page.matches("name=\"row\"").count();
+    let page = browser.get("/ui/history").await;
+    assert_eq!(rows(&page.body), 2, "{}", page.text());
+    assert!(page.text().contains("700 events") && page.text().contains("and 697 more"), "{}", page.text());
+    assert_eq!(rows(&browser.get("/ui/history?type=not_effective").await.body), 50);
+}

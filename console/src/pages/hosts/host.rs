@@ -1,24 +1,25 @@
-//! One host: its attacks, its traffic, its logs, its sensor and its responder.
+//! One host: what is wrong there, its services, its attacks, its traffic, its logs, its sensor and its responder.
 
-use super::{Host, capture, manage};
+use super::{Host, capture, manage, rules};
 use crate::{
     parts::{
-        DECISIONS, Gap, Moment, Place, Range, Ranks, Shown, Talks, Tile, Tone, View, badge, central_address,
-        count, counted, describe_gap, gap, head, latest_attacks, link, location_credit, page, prose,
-        range_links, recent_flows, tiles,
+        DECISIONS, Gap, Moment, Place, Range, Ranks, Shown, Talks, Tile, Tone, View, alert_title, badge,
+        central_address, count, counted, describe_gap, gap, head, latest_attacks, link, location_credit,
+        page, prose, range_links, recent_flows, tiles,
     },
     problem::Problem,
+    queries::newest_attackers,
     session::Visitor,
     untrusted::text,
 };
 use maud::{Markup, html};
 use netguard_core::logs::Protection;
-use netguard_core::{logs::LogState, net::Prefix};
+use netguard_core::{alert::AGENT_GONE, logs::LogState, net::Prefix};
 use netguard_proto::{
-    json::{Blocklist, ListeningService, Status},
+    json::{Alert, Blocklist, Hosts, ServiceOnHost, Services, Status},
     v1::{
-        Agent, GetReportRequest, HostQuery, ListDecisionsRequest, ListFlowsRequest, ListPausesRequest,
-        LogStatus, Selection, ServiceStatus,
+        Agent, GetReportRequest, HostQuery, ListAgentsResponse, ListAlertsRequest, ListDecisionsRequest,
+        ListFlowsRequest, ListPausesRequest, LogStatus, Selection,
     },
 };
 use std::collections::BTreeMap;
@@ -26,12 +27,14 @@ use std::collections::BTreeMap;
 /// Rows of a ranking, and of the latest attacks.
 const RANKS: u16 = 5;
 const MAX_ATTACKS: u16 = 8;
+/// Alerts that are read, which are the most that a cluster has.
+const MAX_ALERTS: u32 = 2_000;
 
 pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Result<Markup, Problem> {
     let (name, now) = (view.get("name"), visitor.now);
     let query = HostQuery { names: vec![name.to_owned()], with_decoys: true, ..HostQuery::default() };
-    let ((agents, _), status) = tokio::try_join!(visitor.hosts(query), visitor.status())?;
-    let host = Host::new(name, agents.iter().collect());
+    let ((agents, fleet), status) = tokio::try_join!(visitor.hosts(query), visitor.status())?;
+    let host = Host::new(name, agents.iter().collect(), &fleet);
     if host.agents.is_empty() {
         return Err(Problem::NotFound);
     }
@@ -47,15 +50,16 @@ pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Resul
     let latest = ListDecisionsRequest {
         period: Some(range.period()),
         only: Some(selection),
-        newest: true,
-        limit: MAX_ATTACKS.into(),
-        ..ListDecisionsRequest::default()
+        with_total: false,
+        ..newest_attackers(MAX_ATTACKS.into())
     };
     let seen = ListFlowsRequest { sensor: name.to_owned(), ..recent_flows() };
     let pauses = async { visitor.cluster().list_pauses(ListPausesRequest {}).await };
     let sensor = host.agents.iter().find(|agent| agent.role == "sensor" && !agent.revoked);
-    let (report, latest, flows, pauses) =
-        tokio::join!(visitor.report(counts), visitor.decisions(latest), visitor.flows(seen), pauses);
+    let open = visitor.alerts(ListAlertsRequest { limit: MAX_ALERTS, ..ListAlertsRequest::default() });
+    let (report, latest, flows, pauses, open) =
+        tokio::join!(visitor.report(counts), visitor.decisions(latest), visitor.flows(seen), pauses, open);
+    let open = open.map(|open| open.alerts).unwrap_or_default();
     let networks = host.agents.iter().flat_map(|agent| &agent.networks).filter_map(|it| it.parse().ok());
     let mut own: Vec<Prefix> = host.addresses().into_iter().map(Prefix::host).chain(networks).collect();
     // A host beside its coordinator connects from no address of its own.
@@ -66,12 +70,16 @@ pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Resul
     let peers = visitor.agents_at(None, flows.as_ref().ok()).await;
     let talks = Talks { name, flows: &flows, own: &own, agents: &peers, all, now };
     let title = html! { (text(name)) " " span #state data-part { (host.badge()) } };
+    let open = needing_a_person(&host, &open);
+    let tone = if host.state().0 == Tone::Good && !open.is_empty() { Tone::Warning } else { host.state().0 };
     let main = html! {
         (head(&title, &range_links(view, Some(range), None)))
-        section #host.verdict.(host.state().0.class()) data-part {
-            @if host.gap.is_some() { (host.problems(now)) }
+        section #host.verdict.(tone.class()) data-part {
+            (alerts(&open, now))
+            (host.problems(now))
             @if visitor.is_owner() && matches!(host.gap, Some(Gap::Silent | Gap::Gone)) { (manage::endings(name)) }
         }
+        section #listening data-part { (services(&agents)) }
         @match &report {
             Ok(report) => {
                 @let shown = Shown { report, range, only: &only, now };
@@ -88,25 +96,45 @@ pub(super) async fn show(visitor: &Visitor, view: &View, range: &Range) -> Resul
         (talks.card())
         @if let Ok((latest, _)) = &latest { (attacks(latest, &range.link(DECISIONS, &only), now)) }
         div #agents.columns data-part {
-            @for agent in &host.agents { section { (details(agent, &status, now)) } }
+            @for agent in &host.agents { section { (details(&host, agent, &status, now)) } }
         }
         section #capture data-part {
             @if let (Some(sensor), Ok(listed)) = (sensor, &pauses) { (capture::card(visitor, sensor, &listed.get_ref().pauses)) }
         }
         section #manage { (manage::card(visitor, name, &host.agents)) }
-        section #listening data-part { @if let Some(sensor) = sensor { (services(&sensor.services)) } }
         section #logs data-part { @for agent in &host.agents { @if !agent.logs.is_empty() { (logs(&agent.logs)) } } }
         @if let Ok(report) = &report { (location_credit(&report.locations)) }
     };
     Ok(page(visitor, Place::Hosts, name, "hosts decisions", &main))
 }
 
+/// Returns the alerts about a host that need a person, except those about the problems of its agents.
+fn needing_a_person<'a>(host: &Host<'_>, open: &'a [Alert]) -> Vec<&'a Alert> {
+    let is_problem =
+        |kind: &String| kind == AGENT_GONE || host.agents.iter().any(|agent| agent.conditions.contains(kind));
+    let own = open
+        .iter()
+        .filter(|it| it.host.as_deref() == Some(host.id) && !it.needs_nobody() && !is_problem(&it.kind));
+    own.collect()
+}
+
+fn alerts(open: &[&Alert], now: Moment) -> Markup {
+    html! {
+        @for alert in open {
+            p {
+                (badge(Tone::of_severity(&alert.severity), &alert.severity)) " "
+                a href=(link("/ui/alerts", &[("id", &alert.id.to_string())])) { (text(&alert_title(alert))) } " "
+                span.quiet { (now.since(alert.last_at_us)) }
+            }
+        }
+    }
+}
+
 fn numbers(shown: Shown<'_>, talks: &Talks<'_>) -> Markup {
-    let [attackers, decisions, packets] = shown.tiles();
+    let [attackers, packets] = shown.tiles();
     let peers = count(talks.peers().len() as u64);
     let all = [
         attackers,
-        decisions,
         packets,
         Tile {
             label: "Peers",
@@ -127,14 +155,14 @@ fn attacks(latest: &Blocklist, all: &str, now: Moment) -> Markup {
     html! {
         section #latest data-part {
             @if !latest.decisions.is_empty() {
-                div.head { h2 { "Latest attacks" } a href=(all) { "All decisions" } }
+                div.head { h2 { "Latest attacks" } a href=(all) { "All attackers" } }
                 (latest_attacks(&latest.decisions, &[], MAX_ATTACKS.into(), now))
             }
         }
     }
 }
 
-fn details(agent: &Agent, status: &Status, now: Moment) -> Markup {
+fn details(host: &Host<'_>, agent: &Agent, status: &Status, now: Moment) -> Markup {
     // In the order of their names, so that the page stays the same as long as nothing changes.
     let lost: BTreeMap<&str, u64> = agent
         .losses
@@ -154,7 +182,7 @@ fn details(agent: &Agent, status: &Status, now: Moment) -> Markup {
             dt { "Last seen" } dd { (now.since(agent.last_seen)) " at " (text(&agent.address)) ", by coordinator " (text(&status.coordinator_title(agent.coordinator))) }
             dt { "Version" } dd { (text(&agent.version)) }
             dt { "Certificate" } dd { "expires " (now.until(agent.certificate_expires_at)) }
-            @if agent.role == "responder" { (responder_facts(agent, status.revision)) }
+            @if agent.role == "responder" { (responder_facts(host, agent, status.revision)) }
             @if agent.role == "decoy" { dt { "Listeners" } dd { a href="/ui/decoys#listeners" { "on the page Decoys" } } }
             @if !agent.networks.is_empty() { dt { "Networks" } dd { (text(&agent.networks.join(", "))) } }
             @if !agent.unconfirmed_networks.is_empty() {
@@ -179,13 +207,12 @@ fn details(agent: &Agent, status: &Status, now: Moment) -> Markup {
     }
 }
 
-fn responder_facts(agent: &Agent, revision: u64) -> Markup {
+fn responder_facts(host: &Host<'_>, agent: &Agent, revision: u64) -> Markup {
     html! {
         dt { "Firewall" } dd { (text(&agent.backend)) ", " (counted(agent.entries, "rule")) }
         dt { "Decisions" }
         dd {
-            @if agent.effective_revision >= revision { "all in force" }
-            @else { span.warning { "the newest are not in force yet" } }
+            (rules(host, revision))
             @if !agent.digest_equal { ", " strong.bad { "and its rules differ from the cluster's" } }
         }
         dt { "Test packet" }
@@ -207,14 +234,17 @@ fn responder_facts(agent: &Agent, revision: u64) -> Markup {
     }
 }
 
-fn services(services: &[ServiceStatus]) -> Markup {
+fn services(agents: &[Agent]) -> Markup {
+    let agents = agents.iter().filter(|agent| agent.role != "decoy" && !agent.revoked).cloned().collect();
+    let services =
+        Services::from(Hosts::from(ListAgentsResponse { agents, ..ListAgentsResponse::default() })).services;
     if services.is_empty() {
         return html! {};
     }
     html! {
-        h2 { "Listening services" }
+        h2 { "Services" }
         ul.lines {
-            @for service in services.iter().cloned().map(ListeningService::from) {
+            @for ServiceOnHost { service, connected, .. } in &services {
                 @let tone = match service.state {
                     Protection::Protected => Tone::Good,
                     Protection::Unprotected if !service.accepted => Tone::Bad,
@@ -222,7 +252,8 @@ fn services(services: &[ServiceStatus]) -> Markup {
                 };
                 li {
                     code { (text(&service.title())) } " on port " (service.port_list()) " "
-                    (badge(tone, service.state.words()))
+                    @if !connected { (badge(Tone::Bad, "unprotected")) " while its sensor is silent; before that " }
+                    (badge(if *connected { tone } else { Tone::Neutral }, service.state.words()))
                     @if service.accepted { " (accepted)" }
                     @if service.state == Protection::Protected { " by " (service.protected_by.join(" and ")) }
                     @if !service.why.is_empty() { ": " (prose(&service.why)) }

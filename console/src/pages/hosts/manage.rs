@@ -2,7 +2,6 @@
 
 use crate::{
     change::{Act, Change},
-    parts::host_link,
     session::Visitor,
     untrusted::text,
 };
@@ -13,18 +12,6 @@ use std::collections::BTreeMap;
 pub(super) fn labels(agents: &[&Agent]) -> Markup {
     let labels: BTreeMap<_, _> = agents.iter().flat_map(|agent| &agent.labels).collect();
     html! { @for (key, value) in labels { code { (text(key)) "=" (text(value)) } " " } }
-}
-
-/// Returns the menu in the row of a host.
-pub(super) fn menu(name: &str) -> Markup {
-    html! {
-        details.menu {
-            summary { "Change" span.hidden { " " (text(name)) } }
-            a.short href={ (host_link(name)) "#manage" } { "Rename or label" }
-            a.short href=(Change::new(Act::ReplaceHost, name).preview_link()) { "Replace …" }
-            a.short href=(Change::new(Act::RemoveHost, name).preview_link()) { "Remove …" }
-        }
-    }
 }
 
 /// Returns the buttons for a host whose machine is gone, or is to go.

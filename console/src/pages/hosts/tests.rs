@@ -89,7 +89,7 @@ async fn hosts_with_problems_come_first() {
     assert!(text.contains("Need attention 2"), "{text}");
     let at = |part: &str| text.find(part).unwrap_or_else(|| panic!("{part} is missing: {text}"));
     assert!(at("no data from its sensor since") < at("not effective: 1 rule"), "{text}");
-    assert!(at("not up to date") < at("app-1"), "{text}");
+    assert!(at("not all in force") < at("app-1"), "{text}");
     assert!(page.body.contains("/ui/preview?act=revert&amp;what=4"), "{}", page.body);
     assert!(at("rollout-16") < at("rollout-12") && !text.contains("rollout-11"), "the newest five: {text}");
     assert!(!page.body.contains("<script>alert") && !page.body.contains('\u{202e}'), "{}", page.body);
@@ -98,9 +98,18 @@ async fn hosts_with_problems_come_first() {
 #[tokio::test]
 async fn a_host_has_its_details_and_an_unknown_one_does_not_exist() {
     let page = get("/ui/hosts?name=db-1").await;
-    for text in ["Rules that are not effective", "unprotected", "by log and packets"] {
-        assert!(page.text().contains(text), "{}", page.text());
-    }
+    let order = [
+        "not effective: 1 rule",
+        "Services",
+        "unprotected",
+        "by log and packets",
+        "Rules that are not effective",
+    ];
+    let text = page.text();
+    assert!(
+        order.map(|part| text.find(part).unwrap_or_else(|| panic!("{part}: {text}"))).is_sorted(),
+        "{text}"
+    );
     assert!(!page.body.contains("<script>alert"), "{}", page.body);
     assert_eq!(get("/ui/hosts?name=db-9").await.status, 404);
     let found = get("/ui/hosts?q=WEB").await.text();
@@ -123,7 +132,7 @@ async fn hosts_are_sorted_by_their_attacks_and_an_empty_fleet_says_how_to_add_on
     let page = browser.get("/ui/hosts?sort=-decisions").await;
     let rows = page.body.split_once("<tbody>").unwrap().1;
     assert!(rows.find("app-1").unwrap() < rows.find("db-1").unwrap(), "{rows}");
-    assert!(rows.contains("range=24h&amp;host=app-1\">7<") && rows.contains("10.0.0.2"), "{rows}");
+    assert!(rows.contains("range=24h&amp;host=app-1\">3<") && rows.contains("10.0.0.2"), "{rows}");
     fake.answer("ListAgents", |_: v1::ListAgentsRequest| Ok(v1::ListAgentsResponse::default()));
     let text = browser.get("/ui/hosts").await.text();
     assert!(text.contains("No host has joined yet") && text.contains("token create"), "{text}");
@@ -167,4 +176,37 @@ async fn the_command_for_new_hosts_is_shown_once_and_never_to_another_website() 
     browser.set("sec-fetch-site", "cross-site");
     assert_eq!(browser.post("/ui/hosts/add", &form).await.status, 403);
     assert_eq!(fake.calls("CreateToken"), 1);
+}
+
+#[tokio::test]
+async fn a_host_that_may_be_compromised_never_looks_healthy() {
+    let fake = cluster().await;
+    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+        let page = v1::HostPage { hosts: 1, total: 1, suspected: vec!["app-1".into()], ..Default::default() };
+        Ok(v1::ListAgentsResponse {
+            agents: vec![agent("app-1", "sensor", |_| ())],
+            revision: 7,
+            page: Some(page),
+        })
+    });
+    fake.answer("ListAlerts", |_: v1::ListAlertsRequest| {
+        let alert = |id, host: &str| v1::Alert {
+            id,
+            state: "open".into(),
+            severity: v1::Severity::Warning.into(),
+            kind: "compromised".into(),
+            host: host.into(),
+            ..v1::Alert::default()
+        };
+        Ok(v1::ListAlertsResponse { alerts: vec![alert(7, "app-1"), alert(8, "db-1")], count: 2 })
+    });
+    let browser = Browser::open(&fake).await;
+    let (list, own) = (browser.get("/ui/hosts").await.body, browser.get("/ui/hosts?name=app-1").await.body);
+    for page in [&list, &own] {
+        assert!(
+            page.contains("badge bad\"><bdi>may be compromised") && page.contains("/ui/suspects?host=app-1"),
+            "{page}"
+        );
+    }
+    assert!(own.contains("/ui/alerts?id=7") && !own.contains("/ui/alerts?id=8"), "{own}");
 }

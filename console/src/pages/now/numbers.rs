@@ -1,6 +1,6 @@
 //! The tiles of the first page.
 
-use crate::parts::{DECISIONS, Shown, Tile, count, counted, short_count, tiles};
+use crate::parts::{DECISIONS, Shown, Tile, attackers, count, counted, services_tile, short_count, tiles};
 use maud::{Markup, html};
 use netguard_proto::{
     json::{Blocklist, Status},
@@ -8,21 +8,27 @@ use netguard_proto::{
 };
 
 pub(super) fn numbers(shown: Shown<'_>, status: &Status, in_force: &Blocklist, fleet: &HostPage) -> Markup {
-    let [attackers, decisions, packets] = shown.tiles();
-    let all = [attackers, decisions, packets, stopped_now(status, in_force), hosts(fleet)];
+    let [in_period, packets] = shown.tiles();
+    let services = services_tile(fleet.services.unwrap_or_default());
+    let all = [in_period, attackers_now(status, in_force), packets, services, hosts(fleet)];
     html! { div #numbers data-part { (tiles(&all)) } }
 }
 
-fn stopped_now(status: &Status, in_force: &Blocklist) -> Tile<'static> {
+fn attackers_now(status: &Status, in_force: &Blocklist) -> Tile<'static> {
     let imported: u64 = in_force.lists.iter().map(|list| list.decisions).sum();
     let lists =
         (imported > 0).then(|| format!("{} from {}", count(imported), counted(in_force.lists.len(), "list")));
-    let simulated = (status.simulated > 0).then(|| format!("{} simulated", count(status.simulated)));
-    let others: Vec<_> = lists.into_iter().chain(simulated).collect();
+    let others: Vec<_> =
+        in_force.floods.map(|floods| counted(floods, "flood")).into_iter().chain(lists).collect();
     Tile {
-        label: "Stopped now",
-        value: short_count(status.decisions.saturating_sub(imported)),
-        note: html! { @if others.is_empty() { "blocks, throttles and shields" } @else { "and " (others.join(", ")) } },
+        label: "Attackers now",
+        value: short_count(attackers(in_force)),
+        note: html! {
+            @if status.simulated == 0 { "blocked or throttled" }
+            @else if status.decisions == 0 { "only simulated" }
+            @else { "some only simulated" }
+            @if !others.is_empty() { "; also " (others.join(", ")) }
+        },
         href: DECISIONS.to_owned(),
         trend: Vec::new(),
     }

@@ -1,6 +1,6 @@
 //! The first sentence of the first page.
 
-use crate::parts::{Moment, counted};
+use crate::parts::{Moment, attackers_and_floods, counted};
 use maud::{Markup, html};
 use netguard_proto::json::{Blocklist, Status};
 
@@ -64,7 +64,7 @@ pub(super) fn judge(status: &Status, newest: &Blocklist, now: Moment) -> (&'stat
         (false, _) => ("warning", "Partly handled"),
     };
     let sentence = html! {
-        (word) ": " (counted(status.decisions, "decision")) " in force on " (responders_effective) " of " (counted(responders, "host"))
+        (word) ": " (attackers_and_floods(newest)) " now. Decisions are in force on " (responders_effective) " of " (counted(responders, "host"))
         (decided) "." (sight)
     };
     (tone, sentence)
@@ -87,7 +87,8 @@ mod tests {
             ..v1::Status::default()
         };
         change(&mut status);
-        let (tone, sentence) = judge(&status.into(), &Blocklist::default(), Moment(0));
+        let in_force = Blocklist { total: Some(3), floods: Some(1), ..Blocklist::default() };
+        let (tone, sentence) = judge(&status.into(), &in_force, Moment(0));
         (tone, sentence.into_string())
     }
 
@@ -117,9 +118,18 @@ mod tests {
     #[test]
     fn an_attack_is_handled_when_all_hosts_enforce_the_decisions() {
         let (tone, text) = sentence(|status| status.decisions = 3);
-        assert_eq!((tone, &*text), ("good", "Handled: 3 decisions in force on 12 of 12 hosts."));
+        assert_eq!(
+            (tone, &*text),
+            ("good", "Handled: 2 attackers and 1 flood now. Decisions are in force on 12 of 12 hosts.")
+        );
         let (tone, text) = sentence(|status| (status.decisions, status.responders_effective) = (3, 11));
-        assert_eq!((tone, &*text), ("warning", "Partly handled: 3 decisions in force on 11 of 12 hosts."));
+        assert_eq!(
+            (tone, &*text),
+            (
+                "warning",
+                "Partly handled: 2 attackers and 1 flood now. Decisions are in force on 11 of 12 hosts."
+            )
+        );
         let (tone, _) = sentence(|status| (status.decisions, status.responders) = (3, 0));
         assert_eq!(tone, "bad");
     }

@@ -120,7 +120,7 @@ async fn the_first_page_separates_handled_needs_you_and_not_seen() {
     let page = Browser::open(&fake).await.get("/ui/").await;
     let text = page.text();
     for expected in [
-        "Handled: 1 decision in force on 1 of 1 host",
+        "Handled: 1 attacker now. Decisions are in force on 1 of 1 host",
         "Silent: 1 of 2 sensors",
         "Needs you (1)",
         "Not seen (1)",
@@ -229,7 +229,7 @@ async fn an_empty_past_says_so_and_one_that_cannot_be_read_leaves_the_verdict() 
         Err(Status::unimplemented(""))
     });
     let text = browser.get("/ui/").await.text();
-    assert!(text.contains("Handled: 1 decision") && text.contains("too old for this page"), "{text}");
+    assert!(text.contains("Handled: 1 attacker") && text.contains("too old for this page"), "{text}");
 }
 
 #[tokio::test]

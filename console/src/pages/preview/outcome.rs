@@ -16,8 +16,8 @@ pub(super) struct Outcome {
     preview: Preview,
     words: Words,
     enforcement: Enforcement,
-    /// The change that takes this one back.
-    pub(super) undo: Option<Change>,
+    /// The changes that take this one back.
+    pub(super) undo: Vec<Change>,
 }
 
 impl Outcome {
@@ -31,7 +31,8 @@ impl Outcome {
             Err(Problem::Refused(why)) => return Ok(Self::refused(why)),
             found => found?,
         };
-        let undo = found.undo.take().and_then(|undo| Change::from_request(undo.change?, visitor.now));
+        let steps = found.undo.take().into_iter().chain(std::mem::take(&mut found.undo_steps));
+        let undo = steps.filter_map(|undo| Change::from_request(undo.change?, visitor.now)).collect();
         let mut preview = Preview::from(found);
         if matches!(change.act, Act::AddPerson | Act::LinkPerson) {
             // The link is created when the change is confirmed, and this page says so in its own words.
@@ -96,7 +97,7 @@ impl Outcome {
         let Self { preview, words, .. } = self;
         html! {
             @if let Some(why) = &preview.refused {
-                p.problem role="alert" { "The cluster would refuse this: " (prose(why)) "." }
+                p.problem role="alert" { "NetGuard would refuse this: " (prose(why)) "." }
             } @else if !self.has_effect() {
                 p.note { "Everything is like that already, so there is nothing to do." }
             }

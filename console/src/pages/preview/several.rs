@@ -80,8 +80,7 @@ pub(in crate::pages) async fn show(visitor: Visitor, uri: Uri) -> Result<Respons
 /// Returns what the subjects of an act are called, if it can have several.
 const fn noun(act: Act) -> Option<&'static str> {
     match act {
-        Act::Block | Act::Throttle | Act::Allow | Act::Disallow => Some("address"),
-        Act::Unblock => Some("decision"),
+        Act::Block | Act::Throttle | Act::Unblock | Act::Allow | Act::Disallow => Some("address"),
         Act::Acknowledge | Act::Resolve => Some("alert"),
         _ => None,
     }
@@ -125,6 +124,19 @@ fn seal(visitor: &Visitor, entries: &[Entry]) -> Result<Markup, Problem> {
     Ok(Sealed::new(&visitor.credential, PURPOSE, &about, visitor.console.cluster.now()).fields())
 }
 
+/// Returns the button that leads to the preview of these changes, which take others back. There is none if they are too long for a form.
+pub(super) fn undo_button(visitor: &Visitor, changes: &[Change]) -> Markup {
+    let unseen = |change: &Change| Entry { change: change.clone(), request: [0; 16], seen: String::new() };
+    let fields = || seal(visitor, &changes.iter().map(unseen).collect::<Vec<_>>()).ok();
+    html! {
+        @match changes {
+            [] => {}
+            [change] => { a.button href=(change.preview_link()) { "Undo …" } }
+            _ => { @if let Some(fields) = fields() { form method="post" action=(CONFIRM) { (fields) button { "Undo …" } } } }
+        }
+    }
+}
+
 async fn preview(visitor: &Visitor, changes: Vec<Change>, notice: Option<&str>) -> Result<Response, Problem> {
     let (place, back) = home(changes.first());
     if let Some(missing) = changes.iter().find_map(Change::missing) {
@@ -158,7 +170,7 @@ async fn preview(visitor: &Visitor, changes: Vec<Change>, notice: Option<&str>) 
                 }
                 p.actions {
                     @if effective > 0 { button.primary { (title(&changes, effective)) } }
-                    a.button href=(back) { "Back" }
+                    a.button href=(back) data-closes { "Cancel" }
                 }
             }
             (options(&changes, false))

@@ -175,7 +175,7 @@ async fn a_refusal_of_the_ledger_is_in_the_preview() {
     let browser = Browser::open(&fake).await;
     for wrong in ["127.0.0.1", "010.0.0.1", "1.2.3.4/33", "<script>"] {
         let page = browser.get(&Change::new(Act::Block, wrong).preview_link()).await;
-        let refusal = format!("The cluster would refuse this: {wrong} is never blocked");
+        let refusal = format!("NetGuard would refuse this: {wrong} is never blocked");
         assert!(page.status == 422 && page.text().contains(&refusal), "{wrong}: {}", page.text());
         assert!(!page.body.contains("name=\"seal\""), "{wrong}: there is nothing to confirm");
     }

@@ -68,6 +68,9 @@ fn refused(why: &str) -> v1::PreviewResponse {
 }
 
 fn with_outcome(preview: Preview, written: v1::WriteResponse) -> v1::PreviewResponse {
+    let request = |undo: Undo| v1::PreviewRequest { change: Some(undo.into()), after: Vec::new() };
+    let mut undo_steps: Vec<_> = preview.undo.into_iter().map(request).collect();
+    let undo = if undo_steps.len() == 1 { undo_steps.pop() } else { None };
     v1::PreviewResponse {
         refused: String::new(),
         repeated: preview.is_repeated,
@@ -82,7 +85,8 @@ fn with_outcome(preview: Preview, written: v1::WriteResponse) -> v1::PreviewResp
         canaries: preview.canaries,
         affected: preview.affected.map(Into::into),
         fingerprint: preview.fingerprint.to_vec(),
-        undo: preview.undo.map(|undo| v1::PreviewRequest { change: Some(undo.into()), after: Vec::new() }),
+        undo,
+        undo_steps,
         stopped: preview.stopped.into_iter().map(Into::into).collect(),
     }
 }

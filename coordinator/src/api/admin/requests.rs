@@ -197,6 +197,7 @@ impl TryFrom<v1::ListDecisionsRequest> for DecisionQuery {
             order,
             ascending: request.ascending,
             group_lists: request.group_lists,
+            by_source: request.by_source,
             ..Self::default()
         })
     }

@@ -68,6 +68,7 @@ impl From<DecisionPage> for v1::ListDecisionsResponse {
             next_page: page.next.map_or_else(String::new, |last| last.to_string()),
             stopped: page.stopped.into_iter().map(Into::into).collect(),
             total: page.total.map(|total| total as u64),
+            floods: page.floods as u64,
             period: None,
             lists: page.lists.into_iter().map(Into::into).collect(),
             notes: page.note.into_iter().collect(),

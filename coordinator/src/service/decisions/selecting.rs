@@ -95,3 +95,25 @@ fn an_import_is_one_row_and_hides_no_decision_of_a_person() {
     let lists: Vec<_> = shown.lists.iter().map(|list| (list.name.as_str(), list.decisions)).collect();
     assert_eq!((lists, shown.total, ids(&ledger, query)), (vec![("spam", 3), ("drop", 2)], Some(1), vec![1]));
 }
+
+#[test]
+fn a_list_by_source_has_the_strongest_matching_decision_of_each() {
+    // Decision 1 blocks the first address, and decision 2 throttles the second one.
+    let mut ledger = ledger_with_blocks(2);
+    let command = Command::AdminBlock {
+        id: DecisionId(3),
+        verb: Verb::Block,
+        prefix: "192.0.2.1".parse().unwrap(),
+        ttl_seconds: 60,
+        reason: "again".into(),
+        canary: false,
+    };
+    let actor = Actor::Identity(SpiffeId { cluster: "c".into(), role: Role::AdminOwner, id: "a".into() });
+    let (id, at) = (RequestId(3), Timestamp::from_secs(1_001));
+    ledger.apply(3, &Request { id, at, actor, trace: TraceParent::default(), command }).0.outcome.unwrap();
+    let all = DecisionQuery { limit: 1, newest: true, with_total: true, ..DecisionQuery::default() };
+    let by_source = DecisionQuery { by_source: true, ..all.clone() };
+    assert_eq!(ids(&ledger, all), [3, 2, 1]);
+    assert_eq!((page(&ledger, &by_source).total, ids(&ledger, by_source.clone())), (Some(2), vec![3, 1]));
+    assert_eq!(ids(&ledger, DecisionQuery { verb: Some(Verb::Throttle), ..by_source }), [2]);
+}

@@ -116,7 +116,7 @@ fn may_be_unproven(kind: Kind) -> bool {
 
 fn reason_from_mode(mode: Mode, simulated: bool) -> String {
     let other_mode = if simulated {
-        "`netguard-admin policy apply --mode enforce` enforces such decisions"
+        "`netguard-admin enforce` enforces such decisions"
     } else {
         "under `simulate` it would be simulated"
     };
@@ -243,7 +243,7 @@ pub(super) mod tests {
                 vec![],
                 Kind::PortScan,
                 scanner,
-                "the policy's mode is `simulate`; `netguard-admin policy apply --mode enforce` enforces such decisions",
+                "the policy's mode is `simulate`; `netguard-admin enforce` enforces such decisions",
             ),
             (
                 vec![enforcing(None, 600)],

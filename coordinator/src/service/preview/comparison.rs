@@ -40,7 +40,7 @@ pub(super) struct Comparison {
     pub(super) stopped: Option<Prefix>,
     /// The encoded outcome without absolute times, from which the fingerprint is computed.
     pub(super) outcome: Vec<u8>,
-    pub(super) undo: Option<Undo>,
+    pub(super) undo: Vec<Undo>,
 }
 
 impl Comparison {
@@ -72,7 +72,7 @@ impl Comparison {
             rollout: rollout.filter(|rollout| rollout.ended_at.is_none()).cloned(),
             stopped: single.and_then(|tried| newly_stopped(tried, before)).filter(|_| !made.is_empty()),
             outcome: encode_outcome(trial, &made, &ended),
-            undo: single.and_then(|tried| undo_of(tried, before, after)),
+            undo: single.map(|tried| undo_of(tried, before, after)).unwrap_or_default(),
         }
     }
 }

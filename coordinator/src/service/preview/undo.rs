@@ -35,19 +35,27 @@ pub(crate) enum Undo {
     RemovePerson(String),
 }
 
-/// Returns the change that undoes a command, or `None` if a single change cannot.
-pub(super) fn undo_of(tried: &TriedCommand, before: &Ledger, after: &Ledger) -> Option<Undo> {
+/// The most lifted decisions that an undo brings back.
+const MAX_STEPS: usize = 20;
+
+/// Returns the changes that undo a command. There are none if that is not possible.
+pub(super) fn undo_of(tried: &TriedCommand, before: &Ledger, after: &Ledger) -> Vec<Undo> {
+    match (&tried.command, &tried.applied.outcome) {
+        (Command::UnblockPrefix { .. } | Command::UnblockDecision { .. }, Ok(Outcome::Decisions(lifted)))
+            if lifted.len() <= MAX_STEPS =>
+        {
+            lifted.iter().filter_map(|lifted| block_again(lifted, after)).collect()
+        }
+        _ => Vec::from_iter(single_undo(tried, before)),
+    }
+}
+
+fn single_undo(tried: &TriedCommand, before: &Ledger) -> Option<Undo> {
     let outcome = tried.applied.outcome.as_ref().ok().filter(|outcome| **outcome != Outcome::Unchanged)?;
     match (&tried.command, outcome) {
         // A decision with another id existed before, and lasts longer now.
         (Command::AdminBlock { id, .. } | Command::AdminBlockAt { id, .. }, Outcome::Decisions(made)) => {
             made.iter().any(|decision| decision.id == *id).then_some(Undo::Unblock(*id))
-        }
-        (Command::UnblockPrefix { .. } | Command::UnblockDecision { .. }, Outcome::Decisions(lifted)) => {
-            match lifted.as_slice() {
-                [lifted] => block_again(lifted, after),
-                _ => None,
-            }
         }
         // The state before a repeated request is not available.
         _ if tried.is_repeated => None,

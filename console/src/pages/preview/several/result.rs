@@ -1,6 +1,6 @@
 //! Carries out several changes, and says what became of each.
 
-use super::{COLUMNS, CONFIRM, Entry, Outcome, digest_of, home, seal};
+use super::{COLUMNS, Entry, Outcome, digest_of, home, undo_button};
 use crate::{
     parts::{Tone, badge, counted, page, prose, table},
     problem::Problem,
@@ -42,30 +42,24 @@ pub(super) async fn carry_out(visitor: &Visitor, entries: &[Entry], outcomes: &[
         };
         is_stopped |= fate == Fate::Unknown;
         done += usize::from(fate == Fate::Done);
-        let back = outcome.undo.as_ref().filter(|_| fate == Fate::Done);
-        undo.extend(back.map(|change| Entry {
-            change: change.clone(),
-            request: [0; 16],
-            seen: String::new(),
-        }));
+        let back = if fate == Fate::Done { outcome.undo.as_slice() } else { &[] };
+        undo.extend_from_slice(back);
         rows.push(html! {
             tr {
                 th scope="row" { (entry.change.title(outcome.name())) }
                 td { (fate.badge()) }
-                td.grows { (words) @if let Some(back) = back { " " a href=(back.preview_link()) { "Undo …" } } }
+                td.grows { (words) @if let [back] = back { " " a href=(back.preview_link()) { "Undo this …" } } }
             }
         });
     }
     let (place, list) = home(entries.first().map(|entry| &entry.change));
-    // If they are too long for one form, each row still has its link.
-    let undo_all = seal(visitor, &undo).ok().filter(|_| undo.len() > 1);
     let main = html! {
         h1 { "Done: " (done) " of " (counted(entries.len(), "change")) }
         section {
             (table(&html! { "What became of each" }, &COLUMNS, None, &html! { @for row in &rows { (row) } }))
-            form.actions method="post" action=(CONFIRM) {
-                @if let Some(fields) = &undo_all { (fields) button { "Undo " (counted(undo.len(), "change")) " …" } }
-                a.button.primary href=(list) { "Go on" }
+            div.actions {
+                (undo_button(visitor, &undo))
+                a.button.primary href=(list) data-closes { "Close" }
             }
         }
     };

@@ -60,9 +60,7 @@ async fn several_changes_have_one_preview_one_confirmation_and_one_undo() {
     }
     assert!(!preview.body.contains("<script>alert") && fake.calls("AddAllowlist") == 0, "{}", preview.body);
     let done = send(&browser, &preview).await;
-    for expected in
-        ["Done: 2 of 3 changes", "192.0.2.2 is allowed: office", "is no address", "Undo 2 changes"]
-    {
+    for expected in ["Done: 2 of 3 changes", "192.0.2.2 is allowed: office", "is no address", "Undo …"] {
         assert!(done.text().contains(expected), "{expected}: {}", done.text());
     }
     assert!(done.body.contains("/ui/preview?act=disallow&amp;what=192.0.2.1"), "{}", done.body);
@@ -117,5 +115,5 @@ async fn a_hundred_are_the_limit_and_a_verdict_is_chosen_first() {
     );
     assert_eq!(fake.calls("Preview"), 0);
     let done = send(&browser, &browser.get(&many(100)).await).await.text();
-    assert!(done.contains("Done: 100 of 100 changes") && done.contains("Undo 100 changes"), "{done}");
+    assert!(done.contains("Done: 100 of 100 changes") && done.contains("Undo …"), "{done}");
 }

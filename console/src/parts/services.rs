@@ -1,0 +1,40 @@
+//! How many services are protected, in the same words on all pages.
+
+use super::{Tile, count};
+use maud::{Markup, html};
+use netguard_proto::v1::ServiceCounts;
+
+fn share(counts: ServiceCounts) -> String {
+    format!("{} of {}", count(counts.protected.into()), count(counts.total().into()))
+}
+
+/// Says why the others are not protected.
+fn others(counts: ServiceCounts) -> Markup {
+    html! {
+        @if counts.unprotected > 0 { span.bad { (count(counts.unprotected.into())) " unprotected" } }
+        @if counts.unprotected > 0 && counts.not_yet_seen > 0 { ", " }
+        @if counts.not_yet_seen > 0 { (count(counts.not_yet_seen.into())) " not yet seen" }
+    }
+}
+
+pub(crate) fn services_tile(counts: ServiceCounts) -> Tile<'static> {
+    Tile {
+        label: "Services protected",
+        value: share(counts),
+        note: html! {
+            @if counts.total() == 0 { "none is known" }
+            @else if counts.protected == counts.total() { "all with logins or requests" }
+            @else { (others(counts)) }
+        },
+        href: "/ui/hosts".to_owned(),
+        trend: Vec::new(),
+    }
+}
+
+/// Returns the same for a row.
+pub(crate) fn services_line(counts: ServiceCounts) -> Markup {
+    html! {
+        @if counts.total() == 0 { span.quiet { "none known" } }
+        @else { (share(counts)) " protected" div.hint { (others(counts)) } }
+    }
+}
