@@ -43,7 +43,7 @@ commands() {
         sed -e ':more; /\\$/ { N; s/ *\\\n */ /; b more }' -e 's/ *#.*//' -e '/^$/d'
 }
 for page in install-debian fleet reference/debian; do commands docs/$page.md; done >"$shared/commands"
-for page in recovery reference/{hosts,recovery,outputs,console}; do commands docs/$page.md | grep '^sudo '; done >>"$shared/commands"
+for page in recovery reference/{hosts,outputs,console}; do commands docs/$page.md | grep '^sudo '; done >>"$shared/commands"
 commands README.md | grep '^sudo ' >>"$shared/commands"
 # The packages above were built in the same way as by this command.
 echo 'make package' >"$shared/executed"

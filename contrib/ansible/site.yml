@@ -1,4 +1,4 @@
-# Protects every host of the inventory: see docs/reference/fleet-file.md.
+# Protects every host of the inventory: see docs/reference/hosts.md.
 - name: Protect the fleet with NetGuard
   hosts: all
   become: true

@@ -167,9 +167,9 @@ sensor:
       memory: 448Mi
   # -- The number or share of nodes that may be without a sensor during an upgrade
   maxUnavailable: 20%
-  # -- Mount the logs of the node's pods, in which sensors find those of web servers. See docs/reference/containers.md
+  # -- Mount the logs of the node's pods, in which sensors find those of web servers. See docs/reference/logs.md
   podLogs: true
-  # -- A directory of the nodes with the logs of Zeek, which sensors find under the same path. See docs/reference/zeek.md
+  # -- A directory of the nodes with the logs of Zeek, which sensors find under the same path. See docs/reference/logs.md
   zeekDir: ""
   # -- Further settings of the configuration file, such as `save_packets: "on"`, see docs/reference/configuration.md
   config: {}
@@ -186,7 +186,7 @@ responder:
       memory: 32Mi
     limits:
       memory: 384Mi
-  # -- Also enforce with an eBPF program: `auto` where traffic bypasses the firewall, `on` or `off`. See docs/reference/ebpf.md
+  # -- Also enforce with an eBPF program: `auto` where traffic bypasses the firewall, `on` or `off`. See docs/reference/scaling.md
   ebpf: auto
   # -- The number or share of nodes that may be without a responder during an upgrade. Their rules stay in the kernel
   maxUnavailable: 20%

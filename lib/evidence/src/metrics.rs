@@ -6,7 +6,7 @@ use netguard_daemon::metrics::prometheus_client::{
 };
 use netguard_proto::v1::EvidenceTotals;
 
-/// The reasons for which records are shed, see `docs/reference/overload.md`.
+/// The reasons for which records are shed, see `docs/reference/scaling.md`.
 const REASONS: [&str; 12] = [
     "unproven",
     "services",

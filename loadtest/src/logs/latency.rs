@@ -86,12 +86,12 @@ pub(super) async fn run(args: &LatencyArgs) -> anyhow::Result<ExitCode> {
     .await?;
     let Percentiles { p50, p99, max } = figures.line_to_enforced_ms;
     let mut table = format!(
-        "| measured | p50 | p99 | max | goal p99 |\n|---|---|---|---|---|\n\
-         | line in an access log → rule in the kernel of all four hosts | {p50:.1} ms | {p99:.1} ms | {max:.1} ms | {P99:.0} ms |"
+        "| measured | p50 | p99 | max |\n|---|---|---|---|\n\
+         | line in an access log → rule in the kernel of all four hosts | {p50:.1} ms | {p99:.1} ms | {max:.1} ms |"
     );
     if let Some(Percentiles { p50, p99, max }) = figures.crowdsec_line_to_enforced_ms {
         table += &format!(
-            "\n| the same for CrowdSec and its bouncer, on a single host | {p50:.1} ms | {p99:.1} ms | {max:.1} ms | – |"
+            "\n| the same for CrowdSec and its bouncer, on a single host | {p50:.1} ms | {p99:.1} ms | {max:.1} ms |"
         );
     }
     println!("\n{table}");

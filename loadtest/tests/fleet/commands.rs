@@ -111,6 +111,9 @@ fn every_command_in_the_documentation_is_accepted() {
             if !is_command || arguments.len() < 2 {
                 continue;
             }
+            // `netguard` passes a line that begins with an option on to `netguard-admin`.
+            let is_passed_on = program.get_name() == "netguard" && arguments[1].starts_with('-');
+            let program = if is_passed_on { &netguard_admin::Cli::command() } else { program };
             let result = program.clone().try_get_matches_from(&arguments);
             assert!(result.is_ok(), "{}: {arguments:?}: {}", page.display(), result.unwrap_err());
             found += 1;

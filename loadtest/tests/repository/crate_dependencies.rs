@@ -250,6 +250,24 @@ fn every_crate_depends_only_on_those_it_may() {
 }
 
 #[test]
+fn the_code_map_lists_each_crate_below_those_that_it_depends_on() {
+    let metadata = metadata();
+    let page = fs::read_to_string(metadata.workspace_root.join("docs/architecture.md")).unwrap();
+    let cells: String = page.lines().filter_map(|line| line.strip_prefix("| ")?.split('|').next()).collect();
+    let place = |package: &Package| {
+        let directory =
+            package.manifest_path.parent().unwrap().strip_prefix(&metadata.workspace_root).unwrap();
+        cells.find(&format!("`{directory}/`")).unwrap_or_else(|| panic!("the code map lacks {directory}"))
+    };
+    let packages = metadata.workspace_packages();
+    for package in &packages {
+        for needed in packages.iter().filter(|other| dependencies(package).contains(other.name.as_str())) {
+            assert!(place(needed) < place(package), "{} belongs below {}", package.name, needed.name);
+        }
+    }
+}
+
+#[test]
 fn tests_of_sibling_crates_do_not_depend_on_each_other() {
     let siblings = [
         "netguard-sensor",

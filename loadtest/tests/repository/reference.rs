@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
 
 mod access;
-mod commands;
+pub(crate) mod commands;
 mod configuration;
 mod errors;
 mod rates;

@@ -51,7 +51,7 @@ pub(super) fn status(report: LogReport) -> LogStatus {
         return LogStatus { state, log, why: shortened(why), remedy: shortened(remedy) };
     }
     if let Some(why) = report.unused_rows {
-        let remedy = "see docs/reference/zeek.md".to_owned();
+        let remedy = "see docs/reference/logs.md".to_owned();
         return LogStatus { state: LogState::NotUnderstood, log, why, remedy };
     }
     match (report.not_understood, report.proxy) {

@@ -1,4 +1,4 @@
-//! Compares whole events with what docs/reference/events-and-records.md describes. Each test writes one small transaction to a
+//! Compares whole events with what docs/reference/outputs.md describes. Each test writes one small transaction to a
 //! capture, and reads it as an operator would.
 #![allow(
     clippy::unwrap_used,

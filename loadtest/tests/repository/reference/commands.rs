@@ -1,4 +1,4 @@
-//! Renders a page for each program with its commands and options, as clap parses them.
+//! Renders the commands and options of all programs, as clap parses them.
 
 use super::{BLESS_COMMAND, check_page, format_cell, format_list};
 use clap::{Arg, Command, CommandFactory as _};
@@ -103,23 +103,15 @@ fn write_after_help(page: &mut String, command: &Command) {
     }
 }
 
-fn render(mut program: Command) -> String {
+/// Returns the text about one program.
+pub(crate) fn render(mut program: Command) -> String {
     program.build();
     let name = program.get_name().to_owned();
     let about = |command: &Command| format_cell(&command.get_about().unwrap_or_default().to_string());
     let mut page = format!("# {name}\n\n{}\n", about(&program));
     write_options(&mut page, &program, true);
     write_after_help(&mut page, &program);
-    let mut commands = subcommands_of(&program, &name);
-    if name == "netguard" {
-        let admin = netguard_admin::Cli::command();
-        let is_own = |word: &str| {
-            ["status", "services", "explain", "unblock"].contains(&word)
-                || admin.find_subcommand(word).is_none()
-        };
-        commands.retain(|(path, _)| path.split(' ').nth(1).is_some_and(is_own));
-        page.push_str("\nIt also takes all commands of [`netguard-admin`](netguard-admin.md).\n");
-    }
+    let commands = subcommands_of(&program, &name);
     page.push_str("\n| command | |\n|---|---|\n");
     for (path, command) in &commands {
         writeln!(page, "| [`{path}`](#{}) | {} |", anchor(path), about(command)).unwrap();
@@ -131,16 +123,22 @@ fn render(mut program: Command) -> String {
         write_options(&mut page, command, false);
         write_after_help(&mut page, command);
     }
-    write!(page, "\nThis page is rendered from the program's command line: `{BLESS_COMMAND}`.\n").unwrap();
     page
 }
 
 #[test]
-fn every_program_has_a_page_with_all_its_commands() {
-    for program in netguard::pages::programs() {
-        let name = format!("{}.md", program.get_name());
-        check_page(&name, &render(program));
-    }
+fn the_reference_has_every_command_once() {
+    let [netguard, admin, roles @ ..] = netguard::pages::programs();
+    let origin = format!("\nThis page is rendered from the command line: `{BLESS_COMMAND}`.\n");
+    let mut common = "\n## Options for a fleet\n\nEvery command that turns to a coordinator takes these, also as `netguard-admin COMMAND`.\n".to_owned();
+    write_options(&mut common, &admin, true);
+    let after_help = admin.get_after_help().unwrap().to_string();
+    writeln!(common, "\n{}", after_help.lines().last().unwrap()).unwrap();
+    check_page("netguard.md", &(render(netguard) + &common + &origin));
+    // The titles of programs and commands are one level deeper there.
+    let roles = roles.map(|role| format!("\n#{}", render(role).replace("\n## ", "\n### "))).concat();
+    let introduction = "# Programs of single roles\n\n`netguard` starts them for you. `netguard sensor` is the same as `netguard-sensor`.\n";
+    check_page("netguard-roles.md", &format!("{introduction}{roles}{origin}"));
 }
 
 #[test]

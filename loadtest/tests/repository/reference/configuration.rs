@@ -270,7 +270,8 @@ fn the_page_of_settings_matches_the_types_of_the_configuration_files() {
         let (name, program) = (file.name, file.read_by);
         write!(
             page,
-            "\n## {name}\n\n`/etc/netguard/{name}`, read by [`{program} run`]({program}.md#{program}-run).\n\n"
+            "\n## {name}\n\n`/etc/netguard/{name}`, read by [`{program} run`]({page}.md#{program}-run).\n\n",
+            page = if program == "netguard" { "netguard" } else { "netguard-roles" }
         )
         .unwrap();
         write_table(&mut page, &file.schema);

@@ -7,8 +7,14 @@ use std::{fs, path::Path};
 
 pub(super) fn read(root: &Path, surface: &mut Surface) {
     let page = |name: &str| fs::read_to_string(root.join("docs/reference").join(name)).unwrap();
-    for program in ["", "-admin", "-console", "-coordinator", "-decoy", "-relay", "-responder", "-sensor"] {
-        add_commands(&page(&format!("netguard{program}.md")), surface);
+    for program in netguard::pages::programs() {
+        // Releases up to 0.4.0 have a page for each program.
+        let text = if root.join("docs/reference/netguard-admin.md").exists() {
+            page(&format!("{}.md", program.get_name()))
+        } else {
+            crate::reference::commands::render(program)
+        };
+        add_commands(&text, surface);
     }
     add_settings(&page("configuration.md"), surface);
     // The former name of that file is read with the same type.
