@@ -23,7 +23,7 @@ BUILD = $(CARGO) build --locked
 BUILD_DEMO = $(BUILD) --profile demo --workspace
 BUILD_LAB = $(BUILD) --release --workspace --bins
 MEASUREMENTS := access logs relay console intel decoys learn simulate fleet host
-TIMED := scripts/timed.sh
+TIMED := scripts/gate/timed.sh
 
 .PHONY: help run demo shop check test test-system test-full lint-release test-long load-test peers-test access-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test servers-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
 
@@ -58,36 +58,36 @@ help:
 	@echo "  make release-test  builds a release twice, and compares the files"
 
 run:
-	scripts/install-tools.sh nft
+	scripts/setup/install-tools.sh nft
 	$(BUILD_DEMO) --bin netguard
 	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard run --sign-in me $(RUN_ARGS)
 
 demo:
-	scripts/install-tools.sh ip nft sysctl nmap hping3 hydra sshd sshpass curl
+	scripts/setup/install-tools.sh ip nft sysctl nmap hping3 hydra sshd sshpass curl
 	$(BUILD_DEMO) --bins
 	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab demo $(DEMO_ARGS)
 
 shop:
 	$(BUILD_DEMO) --bins
-	scripts/install-shop.sh
+	scripts/setup/install-shop.sh
 	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab shop $(SHOP_ARGS)
 
 check:
-	scripts/check.sh
+	scripts/gate/check.sh
 
 test:
-	scripts/test.sh
+	scripts/gate/test.sh
 
 test-system: setup-test
-	$(TIMED) chart scripts/chart.sh
-	scripts/test-system.sh
+	$(TIMED) chart scripts/gate/chart.sh
+	scripts/gate/test-system.sh
 
 test-long: test-system
 
 test-full: export PROPTEST_RNG_SEED := $(or $(PROPTEST_RNG_SEED),$(shell date +%s))
 test-full:
 	@echo "PROPTEST_RNG_SEED=$$PROPTEST_RNG_SEED repeats the inputs of this run"
-	scripts/summary.sh $(MAKE) --no-print-directory test test-system load-test lint-release
+	scripts/gate/summary.sh $(MAKE) --no-print-directory test test-system load-test lint-release
 
 # This profile has no debug assertions, like releases.
 lint-release:
@@ -100,17 +100,17 @@ measure:
 	$(MAKE) --no-print-directory $(WHAT)-test
 
 load-test: setup-test setup-long go-tools
-	NEXTEST_PROFILE=load scripts/test-system.sh
+	NEXTEST_PROFILE=load scripts/gate/test-system.sh
 
 peers-test: setup-test
-	scripts/install-traefik.sh
-	scripts/test-system.sh traefik
+	scripts/setup/install-traefik.sh
+	scripts/gate/test-system.sh traefik
 
 logs-test:
 	$(BUILD_LAB)
-	scripts/install-tools.sh
-	scripts/unpack.sh crowdsec
-	scripts/install-shop.sh
+	scripts/setup/install-tools.sh
+	scripts/setup/unpack.sh crowdsec
+	scripts/setup/install-shop.sh
 	@failed=; for command in "logs rotate" "logs fleet" "logs latency" "logs hub --data $(NETGUARD_DATA)" "logs compare" \
 		"bench capture --logs --rounds 9 --lasting 2s" "shop --without-attackers --quiet-seconds 600"; do \
 		echo "netguard-lab $$command"; \
@@ -119,7 +119,7 @@ logs-test:
 
 relay-test:
 	$(BUILD_LAB) --features netguard-relay/kafka
-	scripts/install-tools.sh
+	scripts/setup/install-tools.sh
 	scripts/peers/relay.sh
 	[ ! -d target/tools/relay/ntfy ] || $(CARGO) test --locked -p netguard-relay --lib real_ntfy -- --ignored
 	@failed=; for command in "outputs --to all" "outputs --to all --faults --seeds 50" "outputs" "alerts"; do \
@@ -129,7 +129,7 @@ relay-test:
 
 console-test:
 	$(BUILD_LAB)
-	scripts/install-tools.sh
+	scripts/setup/install-tools.sh
 	@set -e; for peer in browser oidc mcp openapi; do scripts/peers/$$peer.sh; done
 	target/release/netguard-lab console --routes
 	scripts/as-root.sh target/release/netguard-lab console --json
@@ -137,14 +137,14 @@ console-test:
 
 intel-test:
 	$(BUILD_LAB)
-	scripts/install-tools.sh
+	scripts/setup/install-tools.sh
 	scripts/peers/intel.sh
 	scripts/as-root.sh target/release/netguard-lab intel --data $(NETGUARD_DATA) --json
 
 decoys-test:
 	$(BUILD_LAB)
-	scripts/install-tools.sh
-	scripts/install-clients.sh
+	scripts/setup/install-tools.sh
+	scripts/setup/install-clients.sh
 	scripts/peers/decoys.sh
 	scripts/as-root.sh target/release/netguard-lab decoys --data $(NETGUARD_DATA) --json
 
@@ -155,7 +155,7 @@ learn-test:
 
 screenshots:
 	$(BUILD_DEMO) --bins
-	scripts/install-tools.sh ip nft sysctl curl
+	scripts/setup/install-tools.sh ip nft sysctl curl
 	scripts/peers/browser.sh
 	scripts/as-root.sh $(DEMO_PROGRAMS)/netguard-lab console --screenshots target/screenshots $(SCREENSHOTS_ARGS)
 	install -D -m 644 target/screenshots/now-light.png docs/images/console.png
@@ -166,55 +166,55 @@ simulate-test:
 
 fleet-test:
 	$(BUILD_LAB)
-	scripts/install-tools.sh
-	scripts/as-root.sh scripts/fleet-test.sh target/release/netguard-lab $(HOSTS)
+	scripts/setup/install-tools.sh
+	scripts/as-root.sh scripts/tests/fleet-test.sh target/release/netguard-lab $(HOSTS)
 
 # Trusted lists, access rules and the challenge, with four firewalls, four proxies, browsers and certbot.
 access-test:
 	$(BUILD_LAB)
-	scripts/install-tools.sh
-	scripts/install-traefik.sh
-	scripts/unpack.sh locations
-	scripts/install-packages.sh chromium firefox-esr lynx python3-scrapy pebble certbot dnsmasq-base libnss-wrapper
+	scripts/setup/install-tools.sh
+	scripts/setup/install-traefik.sh
+	scripts/setup/unpack.sh locations
+	scripts/setup/install-packages.sh chromium firefox-esr lynx python3-scrapy pebble certbot dnsmasq-base libnss-wrapper
 	scripts/as-root.sh target/release/netguard-lab access --json
 	target/release/netguard-lab bench gate --entries 100000 --json
 
 host-test:
 	$(BUILD_LAB)
-	scripts/install-tools.sh
-	scripts/unpack.sh crowdsec
+	scripts/setup/install-tools.sh
+	scripts/setup/unpack.sh crowdsec
 	scripts/as-root.sh target/release/netguard-lab bench drop --json
 	scripts/as-root.sh target/release/netguard-lab bench host --json | tee target/host.txt
-	scripts/host_chart.py target/host.txt >target/host.svg
+	scripts/docs/host_chart.py target/host.txt >target/host.svg
 
 upgrade-test: FROM ?= 0.4.0
 upgrade-test:
 	$(BUILD) --workspace --bins
-	scripts/install-tools.sh
-	released=$$(scripts/released.sh $(FROM)) && scripts/as-root.sh target/debug/netguard-lab upgrade --from "$$released"
+	scripts/setup/install-tools.sh
+	released=$$(scripts/setup/released.sh $(FROM)) && scripts/as-root.sh target/debug/netguard-lab upgrade --from "$$released"
 
 package:
 	$(BUILD) --release --bin netguard --features netguard-relay/kafka
-	scripts/package.sh release
+	scripts/release/package.sh release
 
 package-test:
 	$(CARGO) build --locked --workspace --bins
 	which debootstrap systemd-nspawn ip ansible-playbook >/dev/null || \
 		scripts/as-root.sh apt-get install -y -qq debootstrap systemd-container iproute2 ansible-core
-	scripts/released.sh 0.4.0
-	scripts/as-root.sh scripts/package-test.sh debug
+	scripts/setup/released.sh 0.4.0
+	scripts/as-root.sh scripts/package-test/run.sh debug
 
 # SERVERS selects some directories of scripts/servers-test.
 servers-test:
 	$(CARGO) build --locked --workspace --bins
 	scripts/servers-test/prepare.sh $(SERVERS)
-	scripts/as-root.sh scripts/servers-test.sh $(SERVERS)
+	scripts/as-root.sh scripts/servers-test/run.sh $(SERVERS)
 
 verify:
-	scripts/verify.sh
+	scripts/gate/verify.sh
 
 docs:
-	scripts/docs.sh
+	scripts/docs/docs.sh
 
 rustdoc:
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --locked --workspace --no-deps --lib
@@ -224,32 +224,32 @@ fix:
 	$(CARGO) clippy --locked --workspace --all-targets --fix --allow-dirty --allow-staged
 
 fuzz:
-	scripts/fuzz.sh $(FUZZ_SECONDS)
+	scripts/tests/fuzz.sh $(FUZZ_SECONDS)
 
 image:
-	scripts/image.sh
+	scripts/release/image.sh
 
 release:
-	scripts/release.sh
+	scripts/release/release.sh
 
 release-test:
-	scripts/release-test.sh
+	scripts/tests/release-test.sh
 
 kube-test:
-	scripts/kube-test.sh
+	scripts/kube-test/run.sh
 
 monitoring-test:
 	$(BUILD) --workspace --bins
-	scripts/install-tools.sh && scripts/install-kube.sh && scripts/install-jaeger.sh
-	scripts/as-root.sh scripts/monitoring-test.sh target/debug/netguard
+	scripts/setup/install-tools.sh && scripts/setup/install-kube.sh && scripts/setup/install-jaeger.sh
+	scripts/as-root.sh scripts/tests/monitoring-test.sh target/debug/netguard
 
 setup-test:
-	$(TIMED) "tools of the system tests" sh -c 'scripts/install-tools.sh && scripts/install-clients.sh && \
-		scripts/unpack.sh persistent log-senders crowdsec locations && scripts/peers/relay.sh debian && \
-		scripts/peers/browser.sh && scripts/install-helm.sh'
+	$(TIMED) "tools of the system tests" sh -c 'scripts/setup/install-tools.sh && scripts/setup/install-clients.sh && \
+		scripts/setup/unpack.sh persistent log-senders crowdsec locations && scripts/peers/relay.sh debian && \
+		scripts/peers/browser.sh && scripts/setup/install-helm.sh'
 
 setup-long:
-	$(TIMED) "tools of the load tests" sh -c 'scripts/install-shop.sh && scripts/peers/intel.sh'
+	$(TIMED) "tools of the load tests" sh -c 'scripts/setup/install-shop.sh && scripts/peers/intel.sh'
 
 go-tools:
-	$(TIMED) "Helm and Jaeger" sh -c 'scripts/install-helm.sh && scripts/install-jaeger.sh'
+	$(TIMED) "Helm and Jaeger" sh -c 'scripts/setup/install-helm.sh && scripts/setup/install-jaeger.sh'

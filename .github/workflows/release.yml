@@ -86,17 +86,17 @@ jobs:
           # The name of each file but the installer contains its architecture.
           for built in target/built/*; do cp "$built"/* target/dist; done
       - name: Pack the chart, with the image of this repository
-        run: scripts/publish.sh chart "ghcr.io/${GITHUB_REPOSITORY,,}"
+        run: scripts/release/publish.sh chart "ghcr.io/${GITHUB_REPOSITORY,,}"
       - name: Write and sign the checksums
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
-        run: scripts/sign.sh target/dist
+        run: scripts/release/sign.sh target/dist
       - name: Publish the image and the chart of a signed release
         if: hashFiles('target/dist/SHA256SUMS.sig') != ''
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          scripts/publish.sh push "ghcr.io/${GITHUB_REPOSITORY,,}"
+          scripts/release/publish.sh push "ghcr.io/${GITHUB_REPOSITORY,,}"
       - name: Publish
         run: |
           options=()

@@ -32,7 +32,7 @@ jobs:
           - make image
           - make release-test
           - make fuzz
-          - scripts/miri.sh
+          - scripts/tests/miri.sh
           - make measure WHAT=access
           - make measure WHAT=relay
           - make measure WHAT=console

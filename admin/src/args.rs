@@ -147,7 +147,7 @@ pub enum Command {
         #[arg(long)]
         once: bool,
     },
-    /// Check the cluster and this host for problems, with a remedy for each
+    /// Check the fleet and this host for problems, with a remedy for each
     #[command(
         after_help = "Checks coordinators, certificates, clocks, versions and agents. Run as root, it also checks what the NetGuard \
                       programs on this host need: kernel, firewall, interfaces. Exit code 1 when it finds a fault.\n\nExample:\n  netguard-admin doctor"
@@ -160,10 +160,11 @@ pub enum Command {
         command: SupportCommand,
     },
     /// List, add, replace or remove the coordinators
-    #[command(after_help = "Example:\n  netguard-admin cluster status")]
+    #[command(after_help = "Example:\n  netguard-admin coordinators status")]
+    #[command(name = "coordinators", alias = "cluster")]
     Cluster {
         #[command(subcommand)]
-        command: ClusterCommand,
+        command: Option<ClusterCommand>,
     },
     /// Switch blocking on, for all hosts; until then, automatic decisions are only shown
     #[command(after_help = "Examples:\n  netguard-admin enforce\n  netguard-admin enforce --off")]
@@ -367,8 +368,9 @@ pub enum Command {
         #[command(subcommand)]
         command: Option<RolloutCommand>,
     },
-    /// Add detection rules of your own, of CrowdSec or of Sigma
-    #[command(after_help = "Example:\n  netguard-admin content")]
+    /// Add packs of detection rules: your own, those of CrowdSec or of Sigma
+    #[command(after_help = "Example:\n  netguard-admin packs")]
+    #[command(name = "packs", alias = "content")]
     Content {
         #[command(subcommand)]
         command: Option<ContentCommand>,
@@ -623,9 +625,7 @@ pub enum Command {
         ports: Option<Ports>,
     },
     /// Print the completion script for a shell
-    #[command(
-        after_help = "Example:\n  netguard-admin completions bash > /etc/bash_completion.d/netguard-admin"
-    )]
+    #[command(after_help = "Example:\n  netguard completions bash > /etc/bash_completion.d/netguard")]
     Completions {
         /// The shell
         shell: Shell,

@@ -57,8 +57,8 @@ mod watch;
 use crate::{
     Failure,
     args::{
-        AdminCommand, AllowlistCommand, AuditCommand, BlocklistArgs, BouncerCommand, Command, ContentCommand,
-        ModeName, PolicyCommand, Shell, SnapshotCommand, TokenCommand,
+        AdminCommand, AllowlistCommand, AuditCommand, BlocklistArgs, BouncerCommand, ClusterCommand, Command,
+        ContentCommand, ModeName, PolicyCommand, Shell, SnapshotCommand, TokenCommand,
     },
     cluster::Cluster,
     output::Output,
@@ -90,7 +90,9 @@ pub(crate) async fn execute(
         // Runs without a cluster too: see `crate::execute`.
         Command::Doctor => Ok(()),
         Command::Support { command } => support::execute(command, cluster, output).await,
-        Command::Cluster { command } => coordinators::execute(command, cluster, output).await,
+        Command::Cluster { command } => {
+            coordinators::execute(command.unwrap_or(ClusterCommand::Status), cluster, output).await
+        }
         Command::Backup(args) | Command::Snapshot { command: SnapshotCommand::Save(args) } => {
             snapshot::execute(args, cluster, output).await
         }
@@ -233,7 +235,7 @@ pub(crate) async fn execute(
             import::import(&file, options, cluster, output).await
         }
         Command::Export { format, verb, ports } => export::run(format, verb, ports, cluster, output).await,
-        Command::Completions { shell } => completions(shell, output),
+        Command::Completions { shell } => completions(shell, crate::Cli::command(), output),
     }
 }
 
@@ -243,13 +245,18 @@ fn unless_list(filter: Option<String>) -> Option<String> {
 }
 
 /// Prints a completion script. It needs no cluster.
-pub(crate) fn completions(shell: Shell, output: &mut Output<'_>) -> Result<(), Failure> {
+pub(crate) fn completions(
+    shell: Shell,
+    mut program: clap::Command,
+    output: &mut Output<'_>,
+) -> Result<(), Failure> {
     let shell = match shell {
         Shell::Bash => clap_complete::Shell::Bash,
         Shell::Zsh => clap_complete::Shell::Zsh,
         Shell::Fish => clap_complete::Shell::Fish,
     };
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut crate::Cli::command(), "netguard-admin", &mut script);
+    let name = program.get_name().to_owned();
+    clap_complete::generate(shell, &mut program, name, &mut script);
     output.write(&String::from_utf8_lossy(&script))
 }

@@ -98,6 +98,15 @@ impl Cli {
         }
     }
 
+    /// Prints the completion script of a program that has further commands, and returns the exit code. `None`: the command is another one.
+    #[must_use]
+    pub fn print_completions(&self, program: fn() -> clap::Command) -> Option<u8> {
+        let args::Command::Completions { shell } = self.command else { return None };
+        let (mut out, mut err) = (stdout(), stderr());
+        let mut output = output::Output::new(self.connection.output, &mut out, &mut err);
+        Some(report(commands::completions(shell, program(), &mut output), &mut stderr()))
+    }
+
     /// Returns whether the command is to be carried out, and its result printed for people.
     #[must_use]
     pub fn is_plain(&self) -> bool {
@@ -130,7 +139,7 @@ async fn execute_parsed(
     let mut output =
         output::Output::new(cli.connection.output, out, err).with_preview(cli.connection.preview);
     if let args::Command::Completions { shell } = cli.command {
-        return commands::completions(shell, &mut output);
+        return commands::completions(shell, <Cli as clap::CommandFactory>::command(), &mut output);
     }
     if let args::Command::Config { command: args::ConfigCommand::Schema } = cli.command {
         return commands::show_schema(&mut output);
@@ -161,8 +170,8 @@ async fn execute_parsed(
 }
 
 /// Runs the program with the arguments of this process and returns its exit code.
-pub fn main(arguments: Vec<std::ffi::OsString>) -> ExitCode {
-    fit_tables(&arguments);
+pub fn main(mut arguments: Vec<std::ffi::OsString>) -> ExitCode {
+    fit_tables(&mut arguments);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     match runtime {
         Ok(runtime) => {

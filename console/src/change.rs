@@ -70,6 +70,7 @@ acts! {
     Resolve "resolve" = alerts::RESOLVE,
     Silence "silence" = alerts::SILENCE,
     Unsilence "unsilence" = alerts::UNSILENCE,
+    RemoveChannel "remove-channel" = alerts::REMOVE_CHANNEL,
     /// Lets all hosts enforce what is limited to canaries.
     Promote "promote" = enforcement::PROMOTE,
     /// Takes back what is limited to canaries.

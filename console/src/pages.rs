@@ -45,6 +45,7 @@ pub(crate) fn routes() -> Router<Console> {
         .route("/ui/decisions", get(decisions::show))
         .route("/ui/allowlist", get(allowlist::show))
         .route("/ui/alerts", get(alerts::show))
+        .route("/ui/alerts/channel", get(alerts::show_form).post(alerts::add_channel))
         .route("/ui/alerts/test", post(alerts::test_channel))
         .route("/ui/history", get(history::show))
         .route("/ui/traffic", get(traffic::show))

@@ -87,7 +87,7 @@ impl Problem {
     }
 
     /// Returns what happened, for the heading of a page.
-    fn title(&self) -> &'static str {
+    pub(crate) fn title(&self) -> &'static str {
         match self {
             Self::SignedOut { .. } => "You are not signed in",
             Self::ForeignForm => "This form was not sent by NetGuard",
@@ -95,8 +95,8 @@ impl Problem {
             Self::Refused(_) => "Refused",
             Self::NotFound => "There is no such page",
             Self::TooMany { .. } => "Too many requests",
-            Self::Unavailable(_) => "The cluster does not answer",
-            Self::Failed(_) => "The cluster has an error",
+            Self::Unavailable(_) => "No coordinator answers",
+            Self::Failed(_) => "A coordinator has an error",
         }
     }
 

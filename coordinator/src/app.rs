@@ -307,10 +307,12 @@ impl Running {
     /// without a token that is sent over the network.
     ///
     /// Errors: there is no leader, or the registry refuses the agent.
-    pub fn local_identity<'a>(&'a self, role: Role, id: &'a str) -> BoxFuture<'a, anyhow::Result<Identity>> {
+    pub fn local_identity(&self, role: Role, id: &str) -> BoxFuture<'static, anyhow::Result<Identity>> {
+        let (consensus, ring, node) = (self.consensus.clone(), self.ring.clone(), self.node.clone());
+        let id = id.to_owned();
         Box::pin(async move {
-            let id = crate::single_host::resolve(&self.consensus.ledger(), id.to_owned());
-            local_agents::issue_identity(&self.consensus, &self.ring, &self.node, role, &id).await
+            let id = crate::single_host::resolve(&consensus.ledger(), id);
+            local_agents::issue_identity(&consensus, &ring, &node, role, &id).await
         })
     }
 

@@ -218,7 +218,7 @@ impl Backups {
         }
         let backups = self.clone();
         let channels = spawn_blocking(move || backups.store_channels()).await??;
-        Ok(FleetChannels { channels, first_rank: ranks.into_iter().min() })
+        Ok(FleetChannels { channels, first_rank: ranks.into_iter().min(), ..FleetChannels::default() })
     }
 
     fn store_channels(&self) -> anyhow::Result<Option<ChannelBackup>> {
@@ -247,7 +247,7 @@ impl Backups {
             return String::new();
         }
         format!(
-            "no backup is known to have left the coordinators within 7 days: copy {} to another machine regularly and set `backups.copied: true`, or run `netguard-admin snapshot save FILE` on a workstation",
+            "no backup is known to have left the coordinators within 7 days: copy {} to another machine regularly and set `backups.copied: true`, or run `netguard-admin backup FILE` on a workstation",
             self.data_dir.join(DIRECTORY).display()
         )
     }

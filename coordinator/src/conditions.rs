@@ -7,7 +7,7 @@ mod relay;
 
 pub(crate) use feeds::{of_feed, of_unused_sets};
 pub(crate) use models::NO_ROOM_FOR_MODELS;
-pub(crate) use relay::has_channels;
+pub(crate) use relay::{START_RELAY, has_channels};
 
 use crate::enforcement::agents::{COMPONENT_ROLE, Fleet};
 use netguard_core::{alert::Problem, identity::Role, logs::LogState, policy::Policy, time::Timestamp};
@@ -123,7 +123,9 @@ pub(crate) fn describe_own(mut agent: AgentStatus, ledger: &Ledger) -> Vec<Strin
     explain(&mut agent, ledger);
     let logs = agent.logs.iter().filter(|log| log.state.is_problem());
     let logs = logs.map(|log| format!("the log {}: {} ({})", log.log, log.why, log.remedy));
-    agent.explained.iter().map(|condition| condition.what.clone()).chain(logs).collect()
+    // A host that can query this has joined again.
+    let conditions = agent.explained.iter().filter(|condition| condition.name != HOST_UNKNOWN);
+    conditions.map(|condition| condition.what.clone()).chain(logs).collect()
 }
 
 /// Returns the problems in the report of a decoy.

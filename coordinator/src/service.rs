@@ -38,6 +38,7 @@ pub(crate) mod bouncers;
 mod campaigns;
 mod capture;
 pub(crate) mod changes;
+mod channels;
 mod chunks;
 pub(crate) mod content;
 pub(crate) mod decisions;

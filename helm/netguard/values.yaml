@@ -239,6 +239,8 @@ decoy:
   tolerations: []
 
 relay:
+  # -- Run relays also without the next three values, for channels that people add in the console
+  enabled: false
   # -- The systems that get all events, as `outputs` in docs/outputs.md. Parquet files need an `s3://` address here
   outputs: []
   # -- The channels through which people are notified, as `alerts` in docs/alerts.md

@@ -37,7 +37,7 @@ pub struct ShopArgs {
     /// Keep the logs even if everything succeeds.
     #[arg(long)]
     pub keep_logs: bool,
-    /// Locust, as scripts/install-shop.sh installs it.
+    /// Locust, as scripts/setup/install-shop.sh installs it.
     #[arg(long, default_value = "target/tools/locust/bin/locust")]
     pub locust: PathBuf,
     #[command(flatten)]
@@ -47,11 +47,11 @@ pub struct ShopArgs {
 /// Runs the demonstration. The exit code is a failure if one of its checks fails.
 pub async fn run(args: &ShopArgs) -> anyhow::Result<ExitCode> {
     for needed in [tools::WORLD, tools::WEBSITE, tools::JOURNAL, tools::SHOP] {
-        tools::require(needed, false).context("scripts/install-shop.sh installs everything")?;
+        tools::require(needed, false).context("scripts/setup/install-shop.sh installs everything")?;
     }
     let binaries = Binaries::find(args.common.bin_dir.as_deref())?;
     let locust = args.locust.canonicalize().with_context(|| {
-        format!("Locust is not at {}: run scripts/install-shop.sh", args.locust.display())
+        format!("Locust is not at {}: run scripts/setup/install-shop.sh", args.locust.display())
     })?;
     let (outcome, failures) = in_world_with_hosts(HOSTS, async |world| {
         let (outcome, failures) = demonstration::demonstrate(world, &binaries, &locust, args).await?;

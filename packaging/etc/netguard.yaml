@@ -9,7 +9,7 @@
 # "auto" stands for those with an address, except loopback and containers, also if they appear later.
 #interfaces: ["auto"]
 
-# With false, decisions are only logged (netguard watch) until you run `netguard policy apply --mode enforce`. Review them
+# With false, decisions are only logged (netguard watch) until you run `netguard enforce`. Review them
 # for a while before you do that, or set this to true. The mode that the command sets stays after a restart.
 #enforce: false
 

@@ -13,6 +13,7 @@ mod agent;
 mod agent_event;
 mod alerts;
 mod audit;
+mod channel;
 mod content;
 mod decision;
 mod decoy;
@@ -76,6 +77,8 @@ pub enum ConvertError {
     UnknownNumber { field: &'static str, value: i32 },
     #[error("{field} is not a time between 1970 and 9999: check the sender's clock")]
     Time { field: &'static str },
+    #[error("`{field}` takes {takes}")]
+    UnknownName { field: &'static str, takes: &'static str },
     #[error("{field} is before {other}")]
     Order { field: &'static str, other: &'static str },
     #[error("{field} is not a name: {NAME_FORM}")]

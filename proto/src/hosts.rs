@@ -2,7 +2,7 @@
 
 mod filter;
 mod row;
-mod service_counts;
+pub(crate) mod service_counts;
 
 pub use filter::{InvalidQuery, STATES};
 pub use row::{Gap, Row};

@@ -57,13 +57,13 @@ impl Address {
     }
 }
 
-/// Returns the parts of a secret address that servers may repeat in their answers without the others: the path, a
-/// password, and everything random in path and parameters, such as the signature in an address of Teams.
+/// Returns the parts of a secret address that servers may repeat in their answers without the others: the path, the
+/// parameters, a password, and everything random in them, such as the signature in an address of Teams.
 fn secret_parts(url: &Url) -> Vec<Secret> {
     let path = url.path().trim_start_matches('/');
     let parameters = url.query().unwrap_or_default().split(['&', '=']);
     let random = path.split('/').chain(parameters).filter(|part| part.len() >= MIN_SECRET_PART);
-    let parts = iter::once(path).chain(url.password()).chain(random);
+    let parts = iter::once(path).chain(url.query()).chain(url.password()).chain(random);
     parts.map(|part| Secret::from(part.to_owned())).collect()
 }
 

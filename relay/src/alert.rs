@@ -64,6 +64,8 @@ pub(crate) struct Relay {
     pub(crate) may_send: watch::Receiver<bool>,
     pub(crate) metrics: RelayMetrics,
     pub(crate) conditions: Conditions,
+    /// The names of its channels that people have added.
+    pub(crate) added: Vec<String>,
 }
 
 /// Sends alerts and reports until the drain starts.
@@ -86,7 +88,7 @@ pub(crate) async fn run(
         reporters.spawn(reporter.run(notifier.records(), relay.may_send.clone()));
     }
     let routes = for_alerts.iter().map(|channel| (&channel.route()).into()).collect();
-    let request = WatchAlertsRequest { routes };
+    let request = WatchAlertsRequest { routes, added: relay.added };
     let (updates, received) = mpsc::channel(4);
     let (state, contact) = watch::channel(Contact::default());
     tokio::select! {

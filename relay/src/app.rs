@@ -1,13 +1,8 @@
 //! Assembles the relay. This is the only file that depends on all its components.
 
 use crate::{
-    alert,
-    config::RelayConfig,
-    coordinators::Coordinators,
-    fleet_channels,
-    installation::Installation,
-    metrics::RelayMetrics,
-    sender::{Duty, Sender},
+    alert, config::RelayConfig, coordinators::Coordinators, fleet_channels, installation::Installation,
+    metrics::RelayMetrics, sender::Sender,
 };
 use anyhow::Context as _;
 use netguard_client::{endpoints::Endpoints, enrolment::keep_renewed};
@@ -42,7 +37,7 @@ pub fn test_channel(
     Box::pin(alert::test(config.alerts, channel.to_owned(), installation, host.to_owned()))
 }
 
-/// Starts the relay. Without outputs it does nothing.
+/// Starts the relay. Without outputs and channels, it waits for a channel that a person adds.
 ///
 /// Errors: what is missing or already in use, with advice for the operator.
 pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
@@ -69,11 +64,8 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
         let (ready, coordinators) = (Readiness::new(), Coordinators::new(endpoints, identity));
         let installation = Installation::stored_in(&config.data_dir);
         installation.set_console_url(config.console_url.as_deref().unwrap_or_default());
-        let last_message = alert::LastMessage::new(
-            config.alerts.clone(),
-            (cluster.clone(), name.clone()),
-            installation.clone(),
-        );
+        let last_message =
+            alert::LastMessage::new(config.clone(), (cluster.clone(), name.clone()), installation.clone());
         let sender = Sender {
             config: config.clone(),
             coordinators,
@@ -83,18 +75,11 @@ pub fn run(config: RelayConfig, drain: Drain) -> BoxFuture<'static, anyhow::Resu
             metrics: relay_metrics,
             ready: ready.clone(),
         };
-        if config.fleet_channels && !config.private_channels {
-            fleet_channels::start(sender, &drain);
-        } else if config.outputs.is_empty() && config.alerts.is_empty() && config.heartbeat.is_none() {
-            tracing::warn!("there are no `outputs` and no `alerts` in the configuration, so nothing is sent");
-        } else {
-            if let Some(alerts) =
-                config.written_alerts.filter(|_| !config.private_channels && !config.alerts.is_empty())
-            {
-                drain.spawn_until_drain(crate::backup::keep_sending(alerts, sender.coordinators.clone()));
-            }
-            sender.start(Duty::default(), &drain);
+        let is_backed_up = !config.fleet_channels && !config.private_channels && !config.alerts.is_empty();
+        if let Some(alerts) = config.written_alerts.filter(|_| is_backed_up) {
+            drain.spawn_until_drain(crate::backup::keep_sending(alerts, sender.coordinators.clone()));
         }
+        fleet_channels::start(sender, &drain);
         let metrics =
             metrics::serve_until(config.metrics, shown.into_shared(), ready.clone(), drain.signal())
                 .await

@@ -23,6 +23,8 @@ const PING_AGAIN: Duration = Duration::from_secs(30);
 const PING_EVERY: Duration = Duration::from_secs(300);
 /// Begins the key of a condition that the server of a channel has.
 const SERVER_OF: &str = "server of ";
+/// Begins the key of a condition that the last test of a channel has found.
+const TEST_OF: &str = "test of ";
 
 /// The conditions of a relay. Clones share the same state.
 #[derive(Debug, Clone, Default)]
@@ -37,12 +39,20 @@ impl Conditions {
         }
     }
 
+    /// Records why the test of a channel has failed, or with `None` that it has accepted a message.
+    pub(crate) fn set_tested(&self, channel: &str, failure: Option<&String>) {
+        let remedy = format!("mend that, and run `netguard-admin alerts test {channel}`");
+        let what = failure.map(|why| format!("its last test has failed ({remedy}): {why}"));
+        self.set(&format!("{TEST_OF}{channel}"), "channel.failing", what);
+    }
+
     /// Returns the conditions that were recorded, and those of ports for metrics.
     pub(crate) fn current(&self) -> Vec<RelayCondition> {
         let mut known = BTreeMap::new();
         // A channel has one condition. That of its files comes first, since it is the cause of the other.
         for (component, found) in self.known().clone() {
-            let channel = component.strip_prefix(SERVER_OF).map(|name| format!("channel {name}"));
+            let channel = [SERVER_OF, TEST_OF].iter().find_map(|key| component.strip_prefix(key));
+            let channel = channel.map(|name| format!("channel {name}"));
             known.entry(channel.unwrap_or(component)).or_insert(found);
         }
         let recorded = known.into_iter().map(|(component, (name, what))| condition(component, name, &what));

@@ -182,6 +182,16 @@ impl OutputConfig {
 }
 
 impl RelayConfig {
+    /// Returns whether these settings give a relay something to send.
+    #[must_use]
+    pub fn has_targets(&self) -> bool {
+        !self.outputs.is_empty() || !self.alerts.is_empty() || self.heartbeat.is_some()
+    }
+
+    pub(crate) const fn shares_channels(&self) -> bool {
+        self.fleet_channels && !self.private_channels
+    }
+
     /// Returns the directories to which the relay writes. The parent directories of outputs are included, since a volume can
     /// be mounted again while the relay runs.
     #[must_use]

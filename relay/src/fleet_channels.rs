@@ -1,20 +1,22 @@
-//! Shares the alert channels among the relays of all coordinators, and stands in for a relay that has stopped.
+//! Gives a relay the alert channels that people have added and those of the other coordinators, and lets it stand in for a
+//! relay that has stopped.
 //!
 //! Invariant: a relay leaves the lease to one of an earlier rank, since outputs and a local mail server exist only on its host.
 
 mod channel_set;
 
 use crate::{
+    alert::ChannelConfig,
     backup::with_files,
     config::RelayConfig,
     sender::{Duty, Sender},
 };
 use channel_set::{ChannelSet, Known};
-use netguard_daemon::drain::Drain;
+use netguard_daemon::{drain::Drain, readiness::Blocker};
 use netguard_proto::v1::{
-    ReadChannelsRequest, RelayCondition, RelayRank, relay_service_client::RelayServiceClient,
+    ChannelBackup, ReadChannelsRequest, RelayCondition, RelayRank, relay_service_client::RelayServiceClient,
 };
-use std::time::Duration;
+use std::{path::PathBuf, time::Duration};
 use tokio::time::sleep;
 
 const EVERY: Duration = Duration::from_secs(5);
@@ -22,9 +24,19 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Rounds without an earlier rank after which a relay stands in. A restarted coordinator knows of none at first.
 const PATIENCE: u32 = 3;
 
+/// Returns the channels beyond its settings that a relay has stored.
+pub(crate) fn stored(config: &RelayConfig) -> Vec<ChannelConfig> {
+    Known::load(&directory(config)).further(config, &directory(config))
+}
+
+fn directory(config: &RelayConfig) -> PathBuf {
+    config.data_dir.join("channels")
+}
+
 pub(crate) fn start(sender: Sender, drain: &Drain) {
     let stop = drain.child();
-    let task = drain.spawn(run(sender, stop.clone()));
+    let starting = sender.ready.block("channels");
+    let task = drain.spawn(run(sender, starting, stop.clone()));
     drain.run_before_drain(async move {
         stop.start();
         // This task has a time limit of its own.
@@ -32,9 +44,9 @@ pub(crate) fn start(sender: Sender, drain: &Drain) {
     });
 }
 
-async fn run(sender: Sender, stop: Drain) {
-    let directory = sender.config.data_dir.join("channels");
-    let mut known = Known::load(&directory);
+async fn run(sender: Sender, starting: Blocker, stop: Drain) {
+    let mut starting = Some(starting);
+    let mut known = Known::load(&directory(&sender.config));
     let mut turn = Turn::new(rank_of(&sender.config));
     let mut duty = None;
     let mut sending = Drain::new();
@@ -48,6 +60,7 @@ async fn run(sender: Sender, stop: Drain) {
             }
             duty = next;
         }
+        drop(starting.take());
         let round = async {
             sleep(std::mem::replace(&mut pause, EVERY)).await;
             exchange(&sender, &mut known).await
@@ -69,13 +82,34 @@ async fn finish(sending: Drain, sender: &Sender) {
     sender.metrics.active.set(0);
 }
 
-/// Gives the fleet the changes of this host, and takes those of the others. Returns the earliest rank that reports.
+/// Takes the current channels from the coordinators. Returns the earliest rank that reports.
 async fn exchange(sender: &Sender, known: &mut Known) -> Result<Option<RelayRank>, String> {
     let Sender { coordinators, config, .. } = sender;
-    let read =
-        |channel| async move { RelayServiceClient::new(channel).read_channels(ReadChannelsRequest {}).await };
+    let request = ReadChannelsRequest { only_added: !config.shares_channels() };
+    let read = |channel| async move { RelayServiceClient::new(channel).read_channels(request).await };
     let answer = coordinators.call(TIMEOUT, read).await?;
-    let stored = answer.channels.filter(|channels| channels.is_shared).map(ChannelSet::from);
+    let mut next = if config.shares_channels() {
+        share(sender, known, answer.channels).await?
+    } else {
+        Known::default()
+    };
+    next.added = answer.added.into_iter().collect();
+    next.added_version = answer.added_version;
+    if next != *known {
+        match next.store(&directory(config)) {
+            Ok(()) => *known = next,
+            Err(error) => {
+                tracing::warn!(%error, "the channels of the fleet cannot be stored: check the disk")
+            }
+        }
+    }
+    Ok(answer.first_rank.and_then(|rank| rank.try_into().ok()))
+}
+
+/// Gives the fleet the changes of this host, and returns them with those of the others.
+async fn share(sender: &Sender, known: &Known, stored: Option<ChannelBackup>) -> Result<Known, String> {
+    let Sender { coordinators, config, .. } = sender;
+    let stored = stored.filter(|channels| channels.is_shared).map(ChannelSet::from);
     let own = with_files(config.written_alerts.clone().unwrap_or_default()).into();
     let next = known.updated(stored.clone(), own, &config.removed_channels);
     if next.fleet != stored.unwrap_or_default() {
@@ -86,19 +120,11 @@ async fn exchange(sender: &Sender, known: &mut Known) -> Result<Option<RelayRank
             })
             .await?;
     }
-    if next != *known {
-        match next.store(&config.data_dir.join("channels")) {
-            Ok(()) => *known = next,
-            Err(error) => {
-                tracing::warn!(%error, "the channels of the fleet cannot be stored: check the disk")
-            }
-        }
-    }
-    Ok(answer.first_rank.and_then(|rank| rank.try_into().ok()))
+    Ok(next)
 }
 
 const fn rank_of(config: &RelayConfig) -> RelayRank {
-    if !config.outputs.is_empty() || config.heartbeat.is_some() {
+    if !config.shares_channels() || !config.outputs.is_empty() || config.heartbeat.is_some() {
         RelayRank::Unspecified
     } else if config.alerts.is_empty() {
         RelayRank::Standby
@@ -134,15 +160,17 @@ impl Turn {
     }
 
     fn duty(&self, known: &Known, config: &RelayConfig) -> Option<Duty> {
-        let further_channels = known.of_other_hosts(config, &config.data_dir.join("channels"));
+        let further_channels = known.further(config, &directory(config));
         let condition = (self.stands_in_for == Some(RelayRank::Unspecified)).then(|| RelayCondition {
             component: "outputs".to_owned(),
             name: "output.waiting".to_owned(),
             what: "the relay that had them has stopped, and another one sends only alerts: start it, or add `outputs` on another coordinator. If you have ended them, restart netguard on the coordinators".to_owned(),
         });
-        let has_work = self.rank != RelayRank::Standby || !further_channels.is_empty();
+        let has_work = config.has_targets() || !further_channels.is_empty();
         (has_work && self.rounds_to_wait == 0).then_some(Duty {
             further_channels,
+            added: known.added_names(config),
+            added_version: known.added_version,
             rank: self.rank,
             condition,
         })
@@ -164,9 +192,13 @@ mod tests {
             None,
             Some(RelayRank::Unspecified),
         ];
+        let config = RelayConfig {
+            heartbeat: Some(crate::alert::HeartbeatConfig::default()),
+            ..RelayConfig::default()
+        };
         let reports_absence = seen.map(|first| {
             turn.observe(first);
-            turn.duty(&Known::default(), &RelayConfig::default()).map(|duty| duty.condition.is_some())
+            turn.duty(&Known::default(), &config).map(|duty| duty.condition.is_some())
         });
         assert_eq!(reports_absence, [Some(false), None, None, None, Some(true), None]);
     }

@@ -70,6 +70,7 @@ pub(crate) struct LeaseKeeper {
     /// Keeps the process from being ready until a coordinator has answered.
     starting: Option<Blocker>,
     rank: RelayRank,
+    added_version: u64,
     /// The answers in a row by which another relay has the lease.
     refusals: u32,
     /// A condition that holds as long as this keeper runs.
@@ -99,6 +100,7 @@ impl LeaseKeeper {
             unconfirmed: None,
             starting: Some(starting),
             rank: RelayRank::Unspecified,
+            added_version: 0,
             standing: None,
             refusals: 0,
         }
@@ -112,6 +114,11 @@ impl LeaseKeeper {
     /// Makes the keeper report a rank, and a condition that comes with it.
     pub(crate) fn ranked(self, rank: RelayRank, standing: Option<RelayCondition>) -> Self {
         Self { rank, standing, ..self }
+    }
+
+    /// Makes the keeper report the version of the newest added channel that it can test.
+    pub(crate) fn with_added_version(self, added_version: u64) -> Self {
+        Self { added_version, ..self }
     }
 
     /// Returns whether this relay has the lease, for other tasks that only one relay may perform.
@@ -188,6 +195,7 @@ impl LeaseKeeper {
                     conditions,
                     idle_outputs,
                     rank: self.rank.into(),
+                    added_version: self.added_version,
                 },
                 reported,
             )
@@ -279,8 +287,14 @@ impl LeaseKeeper {
                 return self.requests.carry_out(request.id, test);
             }
             let name = for_report.unwrap_or(&request.name).to_owned();
-            let test = alert::test(self.channels.clone(), name, self.installation.clone(), relay.to_owned());
-            return self.requests.carry_out(request.id, test);
+            let conditions = find(&name).map(|_| self.conditions.clone());
+            let test =
+                alert::test(self.channels.clone(), name.clone(), self.installation.clone(), relay.to_owned());
+            return self.requests.carry_out(request.id, async move {
+                let result = test.await;
+                conditions.inspect(|it| it.set_tested(&name, result.as_ref().err()));
+                result
+            });
         }
         let config = self.outputs.iter().find(|output| output.name() == request.name).cloned();
         let Some(config) = config else {

@@ -10,6 +10,7 @@ use crate::{
 };
 use netguard_daemon::{drain::Drain, readiness::Readiness};
 use netguard_proto::v1::{RelayCondition, RelayRank};
+use std::slice;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Sender {
@@ -26,6 +27,9 @@ pub(crate) struct Sender {
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Duty {
     pub(crate) further_channels: Vec<ChannelConfig>,
+    /// The names of those that people have added, and the version of the newest.
+    pub(crate) added: Vec<String>,
+    pub(crate) added_version: u64,
     pub(crate) rank: RelayRank,
     pub(crate) condition: Option<RelayCondition>,
 }
@@ -33,19 +37,29 @@ pub(crate) struct Duty {
 impl Sender {
     pub(crate) fn start(self, duty: Duty, drain: &Drain) {
         let Self { config, coordinators, cluster, name, installation, metrics, ready } = self;
-        let channels = [config.alerts, duty.further_channels].concat();
+        let mut channels = [config.alerts, duty.further_channels].concat();
         let configured = (config.outputs.clone(), channels.clone());
         let keeper =
             LeaseKeeper::new(coordinators.clone(), configured, metrics.clone(), ready.block("coordinator"))
                 .recording(installation.clone())
-                .ranked(duty.rank, duty.condition);
+                .ranked(duty.rank, duty.condition)
+                .with_added_version(duty.added_version);
         let conditions = keeper.conditions();
         drain.spawn_until_drain(conditions.clone().check_files(config.outputs, channels.clone()));
         for channel in &channels {
             drain.spawn_until_drain(conditions.clone().check_server(channel.clone()));
         }
-        let relay =
-            alert::Relay { cluster, name, installation, may_send: keeper.sends(), metrics, conditions };
+        // An invalid channel of another host or of a person must not stop the others. `check_files` reports it.
+        channels.retain(|channel| alert::validate(slice::from_ref(channel), None).is_ok());
+        let relay = alert::Relay {
+            cluster,
+            name,
+            installation,
+            may_send: keeper.sends(),
+            metrics,
+            conditions,
+            added: duty.added,
+        };
         // Alerts stop first, while the relay still has the lease to record what it sent.
         let first = drain.child();
         let alerts = drain.spawn(alert::run(channels, config.heartbeat, coordinators, relay, first.clone()));

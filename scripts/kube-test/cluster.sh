@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The first process of the cluster's namespaces: makes the network, and runs the control plane and two nodes.
 source scripts/kube-test/common.sh
-[ $$ = 1 ] || fail "start the cluster with scripts/kube-test.sh up"
+[ $$ = 1 ] || fail "start the cluster with scripts/kube-test/run.sh up"
 
 mount -t tmpfs tmpfs /run
 mkdir "$work/volumes"

@@ -4,7 +4,7 @@ source scripts/kube-test/common.sh
 
 is_up() { [ -e "$work/pid" ] && grep -qsF "$here/cluster.sh" "/proc/$(<"$work/pid")/cmdline"; }
 inside() {
-    is_up || fail "no cluster runs: start one with scripts/kube-test.sh up"
+    is_up || fail "no cluster runs: start one with scripts/kube-test/run.sh up"
     enter "$(<"$work/pid")" "$@"
 }
 has_started_or_failed() { [ -e "$work/ready" ] || ! kill -0 "$(<"$work/pid")"; }
@@ -27,7 +27,7 @@ down() {
 }
 
 up() {
-    if is_up; then fail "a cluster runs already: remove it with scripts/kube-test.sh down"; fi
+    if is_up; then fail "a cluster runs already: remove it with scripts/kube-test/run.sh down"; fi
     down
     rm -rf "$work"
     mkdir -m 700 "$work"
@@ -44,7 +44,7 @@ run() { inside bash -c 'source scripts/kube-test/stage.sh; "$@"' run "$@"; }
 
 stages() {
     local stage
-    is_up || fail "no cluster runs: start one with scripts/kube-test.sh up"
+    is_up || fail "no cluster runs: start one with scripts/kube-test/run.sh up"
     for stage in "$@"; do
         say "== $stage"
         inside bash "$here/stages/$stage.sh" && continue

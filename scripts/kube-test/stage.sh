@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # What all stages share: the release, the commands of the documentation, and queries of NetGuard.
 source scripts/kube-test/common.sh
-grep -qF "$here/cluster.sh" /proc/1/cmdline || fail "run stages with scripts/kube-test.sh"
+grep -qF "$here/cluster.sh" /proc/1/cmdline || fail "run stages with scripts/kube-test/run.sh"
 trap 'echo "kube-test: failed: $BASH_COMMAND" >&2' ERR
 trap 'jobs -p | xargs -r kill 2>/dev/null || true' EXIT
 

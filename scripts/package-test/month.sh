@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The order of the steps in a fleet's first month, for scripts/package-test.sh.
+# The order of the steps in a fleet's first month, for scripts/package-test/run.sh.
 step() { on "$1" month-steps.sh "${@:2}"; }
 
 # Checks that the first of these hosts counts all of them, and that each one stops a new guesser.

@@ -1,4 +1,4 @@
-# Common functions of the scripts that scripts/package-test.sh runs on its hosts.
+# Common functions of the scripts that scripts/package-test/run.sh runs on its hosts.
 set -euo pipefail
 export PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C DEBIAN_FRONTEND=noninteractive HOME=/root SYSTEMD_PAGER=
 cd /checkout

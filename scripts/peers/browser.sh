@@ -11,7 +11,7 @@ command -v chromium >/dev/null || missing+=(chromium fonts-liberation)
 [ -d /usr/share/fonts/opentype/inter ] || missing+=(fonts-inter)
 command -v chromedriver >/dev/null || missing+=(chromium-driver)
 [ -s "$place/axe-$AXE.js" ] || command -v npm >/dev/null || missing+=(npm)
-if [ ${#missing[@]} -gt 0 ]; then scripts/install-packages.sh "${missing[@]}"; fi
+if [ ${#missing[@]} -gt 0 ]; then scripts/setup/install-packages.sh "${missing[@]}"; fi
 if [ ! -s "$place/axe-$AXE.js" ]; then
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT

@@ -7,7 +7,7 @@ OIDC=v3.55.1
 place=$PWD/target/tools/console
 mkdir -p "$place"
 if [ ! -x "$place/oidc-$OIDC" ]; then
-    go=$(scripts/go.sh)
+    go=$(scripts/setup/go.sh)
     echo "building the OpenID Connect provider $OIDC"
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT

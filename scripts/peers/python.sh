@@ -5,7 +5,7 @@ cd "$(dirname "$0")/../.."
 requirements=scripts/peers/$1/requirements.txt
 place=$PWD/target/tools/console/$1
 cmp -s "$requirements" "$place/requirements.txt" && exit 0
-/usr/bin/python3 -c 'import ensurepip' 2>/dev/null || scripts/install-packages.sh python3-venv
+/usr/bin/python3 -c 'import ensurepip' 2>/dev/null || scripts/setup/install-packages.sh python3-venv
 echo "unpacking $(paste -sd ' ' "$requirements")"
 rm -rf "$place"
 mkdir -p "$(dirname "$place")"

@@ -46,7 +46,7 @@ for name in kafka hadoop; do
     fi
 done
 if [ ! -x "$place/collector" ]; then
-    go=$(scripts/go.sh)
+    go=$(scripts/setup/go.sh)
     echo "building the OpenTelemetry Collector (takes some minutes, only once)"
     (cd scripts/peers/collector && GOFLAGS=-buildvcs=false CGO_ENABLED=0 "$go" build -ldflags "-s -w" -o "$place/collector" .)
 fi

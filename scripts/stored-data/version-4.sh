@@ -1,4 +1,4 @@
-# The commands that version 4 of the ledger added. scripts/stored-data.sh reads this file while its cluster runs.
+# The commands that version 4 of the ledger added. scripts/stored-data/run.sh reads this file while its cluster runs.
 # shellcheck shell=bash disable=SC2154,SC2034,SC2086
 
 listed() { admin -o json "${@:2}" | jq -e "$1"; } # FILTER COMMAND…

@@ -1,4 +1,4 @@
-# The commands that version 5 of the ledger added, and the files that came with it. scripts/stored-data.sh reads this
+# The commands that version 5 of the ledger added, and the files that came with it. scripts/stored-data/run.sh reads this
 # file while its cluster runs.
 # shellcheck shell=bash disable=SC2154,SC2034,SC2317
 

@@ -18,7 +18,10 @@ use netguard_proto::convert::Condition;
 use netguard_relay::{alert::LastMessage, app as relay, config::RelayConfig};
 use netguard_responder::{app as responder, decoys::DecoyEndpoints};
 use netguard_sensor::app as sensor;
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::{Arc, OnceLock},
+};
 use tokio_stream::StreamExt as _;
 
 const DEFAULT_AGENTS: &str = "127.0.0.1:7443";
@@ -34,8 +37,8 @@ pub struct Running {
     pub admin_dir: PathBuf,
     /// The address of the web console. `None` if it could not be started yet.
     pub console_url: Option<String>,
-    /// `None` without a relay.
-    last_message: Option<LastMessage>,
+    /// Empty without a relay.
+    last_message: Arc<OnceLock<LastMessage>>,
     decoys: Vec<Listener>,
     enforces: bool,
     drain: Drain,
@@ -82,13 +85,8 @@ pub(crate) fn run(mut options: Options, drain: Drain) -> BoxFuture<'static, anyh
         let console_url = start_console(&coordinator, options.console.clone(), &drain).await?;
 
         options.relay.console_url.clone_from(&console_url);
-        let mut last_message = None;
-        if options.needs_relay() {
-            // The task before a drain belongs to the coordinator.
-            last_message = Some(start_relay(&coordinator, options.relay, drain.child()).await?);
-        } else {
-            components.expect_no_relay();
-        }
+        // The task before a drain belongs to the coordinator.
+        let last_message = start_relay(&coordinator, options.relay, drain.child()).await?;
 
         let identity = coordinator.local_identity(Role::Sensor, AGENT_ID).await?;
         identity.store(&options.sensor.data_dir.join("identity"))?;
@@ -173,15 +171,45 @@ async fn report_decoy_failure(error: anyhow::Error, components: Components) {
     }
 }
 
+/// Starts the relay at once if it has something to send, and otherwise when a person adds a channel.
 async fn start_relay(
     coordinator: &coordinator::Running,
     config: RelayConfig,
     drain: Drain,
-) -> anyhow::Result<LastMessage> {
+) -> anyhow::Result<Arc<OnceLock<LastMessage>>> {
     raise_version(coordinator).await?;
-    let identity = coordinator.local_identity(Role::Relay, AGENT_ID).await?;
-    identity.store(&config.data_dir.join("identity"))?;
-    Ok(relay::run(config, drain).await.context("the outputs cannot be started")?.last_message)
+    let consensus = coordinator.consensus.clone();
+    let mut applied = consensus.applied();
+    let has_channel = move || consensus.ledger().added_channels().next().is_some();
+    let is_needed = config.has_targets() || has_channel();
+    let components = coordinator.pipeline.agents().components().clone();
+    components.expect_relay(is_needed);
+
+    let last_message = Arc::new(OnceLock::new());
+    let (started, of_relay) = (Arc::clone(&last_message), drain.clone());
+    let identity = coordinator.local_identity(Role::Relay, AGENT_ID);
+    let start = async move {
+        components.expect_relay(true);
+        identity.await?.store(&config.data_dir.join("identity"))?;
+        let running = relay::run(config, of_relay).await.context("the outputs cannot be started")?;
+        started.get_or_init(|| running.last_message);
+        anyhow::Ok(())
+    };
+    if is_needed {
+        start.await?;
+    } else {
+        drain.spawn_until_drain(async move {
+            while !has_channel() {
+                if applied.changed().await.is_err() {
+                    return;
+                }
+            }
+            if let Err(error) = start.await {
+                tracing::error!("the relay for the added channel cannot be started: {error:#}");
+            }
+        });
+    }
+    Ok(last_message)
 }
 
 /// Starts the web console, and returns its address if it runs.
@@ -224,9 +252,9 @@ impl Running {
             (Some(url), Some(link)) => {
                 say!("The web console is at {url}. This link signs you in once: {link}")
             }
-            (Some(url), None) => say!(
-                "The web console is at {url}. This prints a link to sign in: {admin} people add NAME --role owner"
-            ),
+            (Some(url), None) => {
+                say!("The web console is at {url}. This prints a link to sign in: {admin} sign-in NAME")
+            }
             (None, _) => {}
         }
         if !self.decoys.is_empty() {
@@ -248,7 +276,7 @@ impl Running {
                 },
             }
         };
-        if let (Some(reason), Some(last_message)) = (&failure, self.last_message.clone()) {
+        if let (Some(reason), Some(last_message)) = (&failure, self.last_message.get().cloned()) {
             last_message.store_failed(reason).await;
         }
         let stopped = self.stop().await;

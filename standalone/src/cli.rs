@@ -60,6 +60,9 @@ enum Command {
     /// Stop NetGuard on this host; its blocks stay until they end
     #[command(after_help = "Example:\n  netguard stop")]
     Stop(Place),
+    /// Start NetGuard on this host again, after `stop`
+    #[command(after_help = "Example:\n  netguard start")]
+    Start(Place),
     /// Remove this host from its fleet, with its firewall rules and its data
     #[command(after_help = "Example:\n  netguard leave")]
     Leave(Leave),
@@ -84,14 +87,14 @@ enum Command {
 }
 
 /// Runs a command of `netguard` itself, and returns its exit code.
-pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
+pub(crate) fn main(mut arguments: Vec<OsString>) -> ExitCode {
     netguard_daemon::crypto::install();
+    netguard_admin::fit_tables(&mut arguments);
     let word = arguments.get(1).and_then(|word| word.to_str()).unwrap_or_default();
     if word == forwarding::HELP_ALL {
         netguard_daemon::say!("{}", forwarding::help_all().trim_end());
         return ExitCode::SUCCESS;
     }
-    netguard_admin::fit_tables(&arguments);
     let is_own = word == "services" && arguments.iter().any(|it| it == "--test" || it == "--allow-reading");
     let command = match Cli::try_parse_from(&arguments).map(|cli| cli.command) {
         // A workstation has an identity, but no role whose state could be shown.
@@ -127,6 +130,7 @@ pub(crate) fn main(arguments: Vec<OsString>) -> ExitCode {
         Command::Join(join) => on_one_thread(join.run()),
         Command::Status(status) => on_one_thread(status.run()),
         Command::Services(services) => on_one_thread(services.run()),
+        Command::Start(place) => on_one_thread(place.start()),
         Command::Stop(place) => on_one_thread(place.stop()),
         Command::Leave(leave) => on_one_thread(leave.run()),
         Command::Restore(restore) => on_one_thread(restore.run()),

@@ -157,7 +157,7 @@ pub struct StandaloneConfig {
 #[derive(Debug, Clone, Copy, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Listeners {
-    /// For `netguard-admin`. After `netguard init` also for other hosts, and then loopback stands for all addresses.
+    /// For the commands of `netguard`. After `netguard init` also for other hosts, and then loopback stands for all addresses.
     pub agents: SocketAddr,
     /// For other coordinators, likewise.
     pub peers: SocketAddr,

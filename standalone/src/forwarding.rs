@@ -25,10 +25,10 @@ pub(crate) const HELP_ALL: &str = "--help-all";
 const TASKS: [(&str, &str); 6] = [
     ("Get started", "replay run enforce sign-in migrate"),
     ("Every day", EVERYDAY_COMMANDS),
-    ("Protect more", "policy proxy-config access feeds import content decoys honeytoken suspects models"),
-    ("Several hosts and people", "init join token cluster config people admins api-tokens outputs"),
+    ("Protect more", "policy proxy-config access feeds import packs decoys honeytoken suspects models"),
+    ("Several hosts and people", "init join token coordinators config people admins api-tokens outputs"),
     ("What happened", "events audit rollouts"),
-    ("When something is wrong", "doctor panic resume breaker backup restore support stop leave"),
+    ("When something is wrong", "doctor panic resume breaker backup restore support stop start leave"),
 ];
 /// What only the help with all commands lists.
 const FURTHER: [(&str, &str); 3] = [
@@ -119,6 +119,9 @@ pub(crate) async fn run(arguments: Vec<OsString>) -> ExitCode {
         Ok(parsed) => parsed,
         Err(error) => return netguard_admin::report_usage(&error, &mut stdout(), &mut stderr()).into(),
     };
+    if let Some(code) = cli.print_completions(whole_command) {
+        return code.into();
+    }
     let (place, request) = (Place { data_dir: cli.connection.data_dir.clone() }, local_request(&matches));
     if let Some(args) = cli.proxy_change().filter(|_| cli.is_plain()) {
         return netguard_daemon::program::report("netguard", hook::change(args, &place).await);
@@ -145,7 +148,7 @@ pub(crate) async fn run(arguments: Vec<OsString>) -> ExitCode {
                 remark!("This host is no coordinator: run commands for the whole fleet on one.");
             }
             Err(Failure::Unreachable(_) | Failure::NeedsAttention(_)) => {
-                place.mistake().iter().for_each(|mistake| remark!("{mistake:#}"))
+                place.mistake().map_or_else(|| place.remark_if_stopped(), |mistake| remark!("{mistake:#}"));
             }
             _ => {}
         }
@@ -155,6 +158,7 @@ pub(crate) async fn run(arguments: Vec<OsString>) -> ExitCode {
         match netguard_admin::execute(cli, &mut stdout(), &mut stderr()).await {
             Err(Failure::Unreachable(_)) if may_be_local => {
                 remark!("No coordinator answers, so the command turns to this host alone.");
+                place.remark_if_stopped();
             }
             result => return netguard_admin::report(result, &mut stderr()).into(),
         }

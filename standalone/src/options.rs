@@ -91,11 +91,6 @@ impl Options {
         self.decoy.coordinators = coordinators;
     }
 
-    /// Returns whether a relay has something to send.
-    pub(crate) fn needs_relay(&self) -> bool {
-        !self.relay.outputs.is_empty() || !self.relay.alerts.is_empty() || self.relay.heartbeat.is_some()
-    }
-
     fn check(&self) -> anyhow::Result<()> {
         self.coordinator.raft.timing()?;
         self.coordinator.budget.check()?;

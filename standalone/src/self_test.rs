@@ -54,7 +54,7 @@ async fn check_listeners(options: &Options, report: &mut SelfTestReport) {
     if !options.decoy.decoys.is_empty() {
         netguard_decoy::self_test::check_decoys(&options.decoy.decoys, is_running, report).await;
     }
-    let relay = options.needs_relay().then_some(options.relay.metrics);
+    let relay = options.relay.has_targets().then_some(options.relay.metrics);
     let metrics = [listen.health, options.sensor.metrics, options.responder.metrics, options.console.metrics];
     for error in metrics.into_iter().chain(relay).filter_map(|address| check(address).err()) {
         report.warn("metrics", &format!("{error:#}"));

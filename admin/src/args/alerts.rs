@@ -56,9 +56,16 @@ pub enum AlertCommand {
         /// Its id, as `alerts silences` shows it
         id: u64,
     },
+    /// List the channels through which people are notified
+    Channels,
+    /// Remove a channel that was added in the web console or by the API
+    RemoveChannel {
+        /// Its name, as `alerts channels` shows it
+        name: String,
+    },
     /// Send a marked message to a channel, and show the answer
     Test {
-        /// Name of the channel in the relay's configuration
+        /// Its name, as `alerts channels` shows it
         name: String,
         /// Send the report of the last day or week instead
         #[arg(long)]

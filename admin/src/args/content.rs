@@ -9,12 +9,12 @@ pub enum ContentCommand {
     #[command(
         after_help = "A few sensors use the new version first. When all of them have loaded it and used it for a while \
                       (canary.hold_seconds of the policy), all other sensors follow. If one of them cannot load it, the earlier \
-                      version stays in use, and `content show` says why.\n\n\
+                      version stays in use, and `packs show` says why.\n\n\
                       Examples:\n  \
-                      netguard-admin content add shop.yaml\n  \
-                      netguard-admin content add ./shop-rules/ --name shop   # all .yaml files below\n  \
-                      netguard-admin content add /etc/crowdsec               # CrowdSec's parsers and scenarios\n  \
-                      generate-patterns | netguard-admin content add - --name shop\n\n\
+                      netguard-admin packs add shop.yaml\n  \
+                      netguard-admin packs add ./shop-rules/ --name shop   # all .yaml files below\n  \
+                      netguard-admin packs add /etc/crowdsec               # CrowdSec's parsers and scenarios\n  \
+                      generate-patterns | netguard-admin packs add - --name shop\n\n\
                       A pack of patterns for HTTP requests:\n  \
                       patterns:\n    \
                       - name: coupon-guessing\n      \
@@ -37,7 +37,7 @@ pub enum ContentCommand {
     },
     /// Declare a path a login: a client that posts to it more than 15 times in a row loses the websites
     #[command(
-        after_help = "Example:\n  netguard-admin content add-login /portal/enter\n\nThis adds a pack, which `content remove` takes back. One post is forgotten every 10 seconds."
+        after_help = "Example:\n  netguard-admin packs add-login /portal/enter\n\nThis adds a pack, which `packs remove` takes back. One post is forgotten every 10 seconds."
     )]
     AddLogin {
         /// The path, without host and query
@@ -47,7 +47,7 @@ pub enum ContentCommand {
     List,
     /// Show the versions of a pack, and which sensors use which
     Show {
-        /// Its name, as `content list` shows it
+        /// Its name, as `packs list` shows it
         #[arg(value_parser = NonEmptyStringValueParser::new())]
         name: String,
         /// Maximum number of sensors, exceptions first; 0 for all [default: 100 in a table, all in JSON and YAML]
@@ -56,7 +56,7 @@ pub enum ContentCommand {
     },
     /// Let all sensors use the version that a few of them try, without waiting any longer
     Promote {
-        /// Its name, as `content list` shows it
+        /// Its name, as `packs list` shows it
         name: String,
         /// Reason, for the record
         #[arg(long, default_value = "")]
@@ -68,7 +68,7 @@ pub enum ContentCommand {
                       used before."
     )]
     Rollback {
-        /// Its name, as `content list` shows it
+        /// Its name, as `packs list` shows it
         name: String,
         /// Reason, for the record
         #[arg(long, default_value = "")]
@@ -76,7 +76,7 @@ pub enum ContentCommand {
     },
     /// Remove a pack with all its versions from all sensors
     Remove {
-        /// Its name, as `content list` shows it
+        /// Its name, as `packs list` shows it
         name: String,
     },
 }

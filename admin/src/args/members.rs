@@ -11,7 +11,7 @@ pub enum ClusterCommand {
     Status,
     /// Add a coordinator that has run `netguard-coordinator join`
     #[command(
-        after_help = "Example, after `netguard-coordinator join` printed the id 2:\n  netguard-admin cluster add 2 10.0.0.2:7444 10.0.0.2:7443"
+        after_help = "Example, after `netguard-coordinator join` printed the id 2:\n  netguard-admin coordinators add 2 10.0.0.2:7444 10.0.0.2:7443"
     )]
     Add {
         /// The id that `netguard-coordinator join` printed
@@ -23,10 +23,10 @@ pub enum ClusterCommand {
     },
     /// Replace a dead coordinator with one that has joined, in one step
     #[command(
-        after_help = "Example, after coordinator 3 was lost and `netguard-coordinator join` printed the id 4:\n  netguard-admin cluster replace 3 4 10.0.0.4:7444 10.0.0.4:7443\n\nThe old one stays a member until the new one has all data. Its id is never accepted again."
+        after_help = "Example, after coordinator 3 was lost and `netguard-coordinator join` printed the id 4:\n  netguard-admin coordinators replace 3 4 10.0.0.4:7444 10.0.0.4:7443\n\nThe old one stays a member until the new one has all data. Its id is never accepted again."
     )]
     Replace {
-        /// Id of the dead coordinator, as `cluster status` shows it
+        /// Id of the dead coordinator, as `coordinators status` shows it
         dead_id: u64,
         /// The id that `netguard-coordinator join` printed
         new_id: u64,
@@ -38,9 +38,9 @@ pub enum ClusterCommand {
         #[arg(long)]
         force: bool,
     },
-    /// Remove a coordinator from the cluster
+    /// Remove a coordinator from the fleet
     Remove {
-        /// Its id, as `cluster status` shows it
+        /// Its id, as `coordinators status` shows it
         id: u64,
     },
     /// Enable what a newer version adds, once all coordinators run that version

@@ -139,6 +139,15 @@ impl View for Responders {
     }
 }
 
+/// Returns the address from which a host connects, without its port.
+fn host_address(peer: &str) -> String {
+    match peer.parse::<std::net::SocketAddr>().map(|peer| peer.ip().to_canonical()) {
+        Ok(address) if address.is_loopback() => "(coordinator)".to_owned(),
+        Ok(address) => address.to_string(),
+        Err(_) => peer.to_owned(),
+    }
+}
+
 impl View for Hosts {
     fn text(&self, now: u64) -> String {
         let rows = self.hosts.iter().map(|host| {
@@ -153,7 +162,7 @@ impl View for Hosts {
                 responder.map(responder_state),
                 responder.map(|it| it.backend.clone()),
                 latest.map(|agent| ago(agent.last_seen_us, now)),
-                latest.map(|agent| agent.address.clone()),
+                latest.map(|agent| host_address(&agent.address)),
                 latest.map(|agent| agent.version.clone()),
                 Some(
                     host.labels

@@ -12,11 +12,12 @@ use clap::ValueEnum as _;
 use netguard_client::progress::Progress;
 use netguard_core::alert::Problem;
 use netguard_proto::{
-    json::{Alert, AlertDetails, Alerts, ChannelNotice, Silences, WriteResult},
+    json::{Alert, AlertDetails, Alerts, ChannelNotice, Channels, Silences, WriteResult},
     report::REPORT_PREFIX,
     v1::{
-        AcknowledgeAlertRequest, EndSilenceRequest, ListAlertsRequest, ListSilencesRequest,
-        ResolveAlertRequest, SilenceAlertsRequest, TestChannelRequest, preview_request::Change,
+        AcknowledgeAlertRequest, EndSilenceRequest, ListAlertsRequest, ListChannelsRequest,
+        ListSilencesRequest, RemoveChannelRequest, ResolveAlertRequest, SilenceAlertsRequest,
+        TestChannelRequest, preview_request::Change,
     },
 };
 use std::time::Duration;
@@ -123,6 +124,24 @@ impl View for AlertDetails {
     }
 }
 
+impl View for Channels {
+    fn text(&self, _: u64) -> String {
+        let all_or = |names: &[String]| if names.is_empty() { "all".to_owned() } else { names.join(" ") };
+        let rows = self.channels.iter().map(|channel| {
+            [
+                channel.name.clone(),
+                channel.severity.clone(),
+                all_or(&channel.kinds),
+                all_or(&channel.hosts),
+                channel.added_by.clone().unwrap_or_else(|| "the setting `alerts`".to_owned()),
+            ]
+        });
+        let mut lines = vec![table(["NAME", "AT LEAST", "KINDS", "HOSTS", "ADDED BY"], rows)];
+        lines.extend(self.waiting.iter().map(|name| format!("{name} gets nothing until a relay takes it")));
+        lines.join("\n")
+    }
+}
+
 impl View for Silences {
     fn text(&self, now: u64) -> String {
         let rows = self.silences.iter().map(|silence| {
@@ -189,6 +208,16 @@ pub(super) async fn execute(
         AlertCommand::Unsilence { id } => {
             let request = EndSilenceRequest { id };
             change::make(Retry::Never, Change::EndSilence(request), cluster, output).await
+        }
+        AlertCommand::Channels => {
+            let listed = cluster
+                .call(Retry::Safe, async |mut client| client.list_channels(ListChannelsRequest {}).await)
+                .await?;
+            output.show(&Channels::from(listed))
+        }
+        AlertCommand::RemoveChannel { name } => {
+            change::make(Retry::Never, Change::RemoveChannel(RemoveChannelRequest { name }), cluster, output)
+                .await
         }
         AlertCommand::Test { name, report } => {
             let name = if report { format!("{REPORT_PREFIX}{name}") } else { name };

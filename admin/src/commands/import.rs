@@ -182,7 +182,7 @@ async fn require_ports(cluster: &mut Cluster) -> Result<(), Failure> {
         .await?;
     if status.cluster_version < 7 {
         return Err(Failure::Refused(
-            "--ports needs a completed upgrade: see `netguard-admin cluster status`".to_owned(),
+            "--ports needs a completed upgrade: see `netguard-admin coordinators status`".to_owned(),
         ));
     }
     Ok(())

@@ -45,6 +45,7 @@ pub(super) fn has_preview(command: &Command) -> bool {
                     | AlertCommand::Resolve { .. }
                     | AlertCommand::Silence(_)
                     | AlertCommand::Unsilence { .. }
+                    | AlertCommand::RemoveChannel { .. }
             )
         ),
         Command::People { command } => !matches!(command, None | Some(PeopleCommand::List)),

@@ -38,16 +38,25 @@ const NAMES: [&str; 6] = ["TARGET", "SOURCE", "ADDRESS", "FROM", "TO", "SUBJECT"
 /// The widths to which a text is cut before details are left out, and after that.
 const READABLE: usize = 32;
 const SHORTEST: usize = 8;
+/// The width of the longest IPv6 prefix.
+const LONGEST_PREFIX: usize = 43;
 
 static WIDTH: OnceLock<usize> = OnceLock::new();
 
 /// Fits all later tables of this process to its terminal, if it has one and its arguments lack `--wide`.
-pub fn fit_tables(arguments: &[OsString]) {
+///
+/// Removes that option before `add`: behind `allowlist add`, it also lifts a limit, which a shell's alias must not do.
+pub fn fit_tables(arguments: &mut Vec<OsString>) {
     if stdout().is_terminal()
         && !arguments.iter().any(|word| word == "--wide")
         && let Ok((columns @ 1.., _)) = terminal::size()
     {
         WIDTH.get_or_init(|| columns.into());
+    }
+    if let Some(add) = arguments.iter().position(|word| word == "add") {
+        let rest = arguments.split_off(add);
+        arguments.retain(|word| word != "--wide");
+        arguments.extend(rest);
     }
 }
 
@@ -64,7 +73,8 @@ struct Column {
 
 impl Column {
     fn is_text(&self) -> bool {
-        self.place > 0 && !NAMES.contains(&self.title.as_str())
+        let has_sentences = self.title == "SUBJECT" && self.width > LONGEST_PREFIX;
+        self.place > 0 && (has_sentences || !NAMES.contains(&self.title.as_str()))
     }
 }
 

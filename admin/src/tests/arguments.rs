@@ -185,3 +185,16 @@ fn each_kind_of_failure_has_its_exit_code() {
     let codes = [Failure::Refused("".into()), Failure::usage(""), Failure::Unreachable("".into()), broken];
     assert_eq!(codes.map(|failure| failure.exit_code()), [1, 2, 3, 0]);
 }
+
+#[test]
+fn wide_lifts_the_limit_of_the_allowlist_only_behind_its_command() {
+    for (line, expected) in
+        [("x --wide allowlist add 0.0.0.0/1", false), ("x allowlist add 0.0.0.0/1 --wide", true)]
+    {
+        let mut arguments = line.split(' ').map(Into::into).collect();
+        crate::fit_tables(&mut arguments);
+        let matches = <crate::Cli as clap::CommandFactory>::command().get_matches_from(arguments);
+        let add = matches.subcommand_matches("allowlist").and_then(|it| it.subcommand_matches("add"));
+        assert_eq!(add.unwrap().get_flag("wide"), expected, "{line}");
+    }
+}

@@ -1,4 +1,4 @@
-//! Changes about alerts and silences.
+//! Changes about alerts, silences and channels.
 
 use super::action::{Action, Choices, Form, Input, Trial, Words};
 use crate::{
@@ -8,8 +8,8 @@ use crate::{
 };
 use maud::{Markup, html};
 use netguard_proto::v1::{
-    AcknowledgeAlertRequest, EndSilenceRequest, ResolveAlertRequest, SilenceAlertsRequest,
-    preview_request::Change as Request,
+    AcknowledgeAlertRequest, EndSilenceRequest, RemoveChannelRequest, ResolveAlertRequest,
+    SilenceAlertsRequest, preview_request::Change as Request,
 };
 
 const TAKE_DURATIONS: Choices =
@@ -81,6 +81,19 @@ pub(super) const UNSILENCE: Action = Action {
     title: |_, _| html! { "Notify people again" },
     request: |input| Ok(Request::EndSilence(EndSilenceRequest { id: input.change.number()? })),
     preview: |trial| Box::pin(unsilence(trial)),
+};
+
+pub(super) const REMOVE_CHANNEL: Action = Action {
+    place: Place::Alerts,
+    form: Form::SUBJECT,
+    title: |name, _| html! { "Remove the channel " (name) },
+    request: |input| Ok(Request::RemoveChannel(RemoveChannelRequest { name: input.what })),
+    preview: |_| {
+        let effects = vec![
+            html! { "It gets no further alerts. To add it again, you need its address and its password or key." },
+        ];
+        Words { effects, ..Words::default() }.ready()
+    },
 };
 
 async fn unsilence(Trial { visitor, change, .. }: Trial<'_>) -> Result<Words, Problem> {

@@ -11,7 +11,8 @@ use netguard_proto::{
     json::{AlertDetails, Alerts, Channels, Silences},
     v1::{
         AcknowledgeAlertRequest, EndSilenceRequest, ListAlertsRequest, ListChannelsRequest,
-        ListSilencesRequest, ResolveAlertRequest, SilenceAlertsRequest, preview_request::Change,
+        ListSilencesRequest, RemoveChannelRequest, ResolveAlertRequest, SetChannelRequest,
+        SilenceAlertsRequest, preview_request::Change,
     },
 };
 use schemars::JsonSchema;
@@ -130,6 +131,62 @@ pub(super) fn resolve(_: &Context, Resolve { id, verdict, technique }: Resolve) 
 
 pub(super) async fn list_channels(context: Context, _: NoFields) -> Result<Channels, Failure> {
     Ok(context.cluster().list_channels(ListChannelsRequest {}).await?.into_inner().into())
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct NewChannel {
+    /// The name of the channel.
+    name: String,
+    /// `email`, `slack`, `teams`, `pagerduty` or `webhook`.
+    to: String,
+    /// The mail server, such as `smtps://mail.example`, or the web address. PagerDuty has a default.
+    #[serde(default)]
+    address: String,
+    /// The password of the mail server, the integration key of PagerDuty, or the bearer token of a webhook.
+    #[serde(default)]
+    secret: String,
+    /// For mail: the addresses of the recipients.
+    #[serde(default)]
+    recipients: Vec<String>,
+    /// For mail: the sender.
+    #[serde(default)]
+    from: String,
+    /// For mail: the name with which to log in.
+    #[serde(default)]
+    user: String,
+    /// For mail: whether it is sent without STARTTLS.
+    #[serde(default)]
+    without_tls: bool,
+    /// The lowest severity that it gets. By default warnings, and the daily notice of activity to review.
+    severity: Option<Severity>,
+}
+
+pub(super) fn set_channel(_: &Context, channel: NewChannel) -> Change {
+    let NewChannel { name, to, address, secret, recipients, from, user, without_tls, severity } = channel;
+    let severity = severity.map(|it| it.name().to_owned()).unwrap_or_default();
+    Change::SetChannel(SetChannelRequest {
+        name,
+        to,
+        address,
+        secret,
+        recipients,
+        from,
+        user,
+        without_tls,
+        severity,
+    })
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ChannelName {
+    /// The name of the channel.
+    name: String,
+}
+
+pub(super) fn remove_channel(_: &Context, ChannelName { name }: ChannelName) -> Change {
+    Change::RemoveChannel(RemoveChannelRequest { name })
 }
 
 #[derive(Debug, Default, Deserialize, JsonSchema)]

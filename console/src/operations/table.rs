@@ -91,6 +91,10 @@ operations! {
         "Ends an alert, and records what it was."
     read GET "/channels" list_channels = alerts::list_channels; ListChannels []
         "Lists the channels through which people are notified, and the alerts that each gets."
+    change PUT "/channels/{name}" set_channel = alerts::set_channel; SetChannel []
+        "Adds a channel for alerts, or replaces one that was added."
+    change DELETE "/channels/{name}" remove_channel = alerts::remove_channel; RemoveChannel []
+        "Removes a channel that was added."
     read GET "/silences" list_silences = alerts::list_silences; ListSilences []
         "Lists the alerts of which nobody is notified."
     change POST "/silences" silence_alerts = alerts::silence; SilenceAlerts []

@@ -1,8 +1,10 @@
 //! `/ui/alerts`: what waits for a person, who took it, and who is notified. A cluster has few alerts, so the page filters them itself.
 
+mod adding;
 mod notifying;
 mod one;
 
+pub(super) use adding::{add_channel, show_form};
 pub(super) use notifying::test_channel;
 
 use crate::{
@@ -246,7 +248,7 @@ fn place(alert: &Alert) -> Markup {
             _ if is_of_honeytoken(alert) => a href="/ui/decoys#honeytokens" { "a honeytoken" },
             (Some(host), _) => a href=(host_link(host)) { (text(host)) },
             (None, Some(group)) => { "hosts " (text(group)) "-…" }
-            (None, None) => "the cluster",
+            (None, None) => "the fleet",
         }
     }
 }

@@ -298,7 +298,7 @@ fn rules(host: &Host<'_>, revision: u64) -> Markup {
             Some(agent) if !agent.connected => span.quiet { "not known" },
             Some(agent) if agent.conditions.iter().any(|name| name == ENFORCEMENT_STOPPED) => span.bad { "switched off" },
             Some(agent) if gap(agent) == Some(Gap::NotEffective) => span.warning { "not all in force" },
-            Some(agent) if agent.effective_revision >= revision => { "all in force, " (text(&agent.backend)) }
+            Some(agent) if agent.effective_revision >= revision => "all in force",
             Some(_) => span.warning { "not up to date" },
         }
     }

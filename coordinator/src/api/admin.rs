@@ -149,6 +149,8 @@ impl admin_service_server::AdminService for Admin {
     forward!(remove_bouncer(RemoveBouncerRequest { name }) -> WriteResponse);
     forward!(reset_breaker(ResetBreakerRequest { reason }) -> WriteResponse);
     forward!(prune_agents(PruneAgentsRequest { dry_run }) -> PruneAgentsResponse);
+    forward!(set_channel(SetChannelRequest) -> WriteResponse);
+    forward!(remove_channel(RemoveChannelRequest { name }) -> WriteResponse);
     forward!(test_channel(TestChannelRequest { name }) -> WriteResponse);
     forward!(promote_content(ChangeContentRequest { name, reason }) -> WriteResponse);
     forward!(roll_back_content(ChangeContentRequest { name, reason }) -> WriteResponse);
@@ -517,8 +519,7 @@ impl admin_service_server::AdminService for Admin {
 
     async fn list_channels(&self, request: Request<ListChannelsRequest>) -> RpcResult<ListChannelsResponse> {
         let freshness = self.freshness(&request).await;
-        let channels = self.service.channels().iter().map(Into::into).collect();
-        read(freshness, ListChannelsResponse { channels })
+        read(freshness, self.service.channels())
     }
 
     async fn add_content(&self, request: Request<Streaming<AddContentRequest>>) -> RpcResult<WriteResponse> {

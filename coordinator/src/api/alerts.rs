@@ -80,11 +80,13 @@ impl AlertService for AlertApi {
                 "too many relays watch the alerts of this coordinator: use another one",
             )
         })?;
+        let v1::WatchAlertsRequest { routes, added } = request.into_inner();
         let watch = AlertWatch {
             consensus: self.consensus.clone(),
             cluster: self.cluster.clone(),
             caller: caller.spiffe.clone(),
-            routes: read_routes(request.into_inner().routes),
+            routes: read_routes(routes),
+            added,
             known: None,
             _permit: permit,
         };
@@ -136,6 +138,8 @@ struct AlertWatch {
     /// The relay.
     caller: SpiffeId,
     routes: Vec<Route>,
+    /// The names of the routes that end when a person removes their channel.
+    added: Vec<String>,
     /// The state that the relay has received.
     known: Option<Known>,
     _permit: OwnedSemaphorePermit,
@@ -193,10 +197,11 @@ impl AlertWatch {
     /// Records the channels of the relay while it has the lease. After a failure, this is repeated with the next update.
     async fn record_routes(&self) {
         let ledger = self.consensus.ledger();
-        if !ledger.relay().is_held_by(&self.caller.id, now()) || ledger.alert_routes() == self.routes {
+        let (holder, mut routes) = (self.caller.id.clone(), self.routes.clone());
+        routes.retain(|it| !self.added.contains(&it.channel) || ledger.added_channel(&it.channel).is_some());
+        if !ledger.relay().is_held_by(&holder, now()) || ledger.alert_routes() == routes {
             return;
         }
-        let (holder, routes) = (self.caller.id.clone(), self.routes.clone());
         let command = Command::Alert(AlertCommand::Routes { holder, routes });
         let (id, actor) = (RequestId(rand::random()), Actor::Identity(self.caller.clone()));
         let recorded = self.consensus.propose(id, actor, TraceParent::default(), command);

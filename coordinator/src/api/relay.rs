@@ -63,9 +63,14 @@ impl relay_service_server::RelayService for RelayApi {
 
     async fn read_channels(
         &self,
-        _: Request<v1::ReadChannelsRequest>,
+        request: Request<v1::ReadChannelsRequest>,
     ) -> Result<Response<v1::FleetChannels>, Status> {
-        Ok(Response::new(self.service.fleet_channels().await?))
+        let mut answer = self.service.added_channels();
+        if !request.get_ref().only_added {
+            v1::FleetChannels { channels: answer.channels, first_rank: answer.first_rank, .. } =
+                self.service.fleet_channels().await?;
+        }
+        Ok(Response::new(answer))
     }
 
     async fn read_events(
@@ -198,6 +203,7 @@ fn read_report(report: v1::RelayReport) -> Result<Report, ConvertError> {
         request_id: request_id("request_id", &report.request_id)?,
         ends: report.ends,
         rank: report.rank(),
+        added_version: report.added_version,
         idle_outputs: report.idle_outputs.into_iter().filter(|name| is_name(name)).collect(),
         conditions: report.conditions.into_iter().filter_map(read_condition).collect(),
         outputs: report.outputs.into_iter().map(read_output).collect(),

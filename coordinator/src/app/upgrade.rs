@@ -24,7 +24,7 @@ pub(super) async fn wait_for_responders(consensus: Consensus, agents: Agents) {
         {
             tracing::info!(
                 responder = old.id,
-                "the cluster keeps its version until this responder is upgraded, or until `netguard-admin cluster upgrade`"
+                "the cluster keeps its version until this responder is upgraded, or until `netguard-admin coordinators upgrade`"
             );
         }
     }

@@ -163,7 +163,7 @@ pub(super) async fn join(args: JoinArgs) -> anyhow::Result<()> {
         node.advertise_agents
     );
     say!(
-        "\nTo replace a dead coordinator, use `cluster replace DEAD-ID` with the same arguments instead of `cluster add`."
+        "\nTo replace a dead coordinator, use `coordinators replace DEAD-ID` with the same arguments instead of `coordinators add`."
     );
     Ok(())
 }

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 
 #[derive(Debug, Args)]
 pub(super) struct RecoverArgs {
-    /// Data directory of a stopped coordinator, or a file of `netguard-admin snapshot save`. NETGUARD_KEY_FILE names the key of an
+    /// Data directory of a stopped coordinator, or a file of `netguard-admin backup`. NETGUARD_KEY_FILE names the key of an
     /// encrypted one [default: the data directory of this host's coordinator]
     #[arg(long, value_name = "DIR|FILE")]
     from: Option<PathBuf>,

@@ -6,7 +6,7 @@ use netguard_core::content::{MODEL, SHADOW_MODEL};
 use netguard_ledger::Ledger;
 
 const FAILING: &str = "models.failing";
-pub(crate) const NO_ROOM_FOR_MODELS: &str = "sensors get no models while other content is named `model` or `model.shadow`, or fills the list: see `netguard-admin content list`";
+pub(crate) const NO_ROOM_FOR_MODELS: &str = "sensors get no models while other content is named `model` or `model.shadow`, or fills the list: see `netguard-admin packs list`";
 
 /// Returns why the newest version was not trained, or cannot be sent to sensors. Too few samples are no fault.
 pub(super) fn of_training(ledger: &Ledger) -> Option<HostCondition> {

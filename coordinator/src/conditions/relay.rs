@@ -19,6 +19,10 @@ const REMOVED_AFTER: Duration = Duration::from_secs(86_400);
 /// Time after a planned attempt within which there has been one, if there are still alerts for the channel.
 const ATTEMPT_WITHIN: Duration = Duration::from_secs(5 * 60);
 
+/// The remedy if no relay runs, though the settings of none are wrong.
+pub(crate) const START_RELAY: &str =
+    "restart netguard on a coordinator, or with Helm set `relay.enabled=true`";
+
 /// Returns the problems at `now`.
 pub(super) fn relay_conditions(ledger: &Ledger, now: Timestamp) -> Vec<HostCondition> {
     let relay = ledger.relay();
@@ -68,6 +72,11 @@ pub(super) fn condition(named: String, name: &str, what: String) -> HostConditio
 /// Describes what is not done while no relay is sending, or returns `None` if none is needed.
 fn describe_missing(ledger: &Ledger, outputs: usize, now: Timestamp) -> Option<String> {
     let has_notified = has_channels(ledger, now);
+    if outputs == 0 && !has_notified && ledger.added_channels().next().is_some() {
+        return Some(format!(
+            "no relay has taken the added channels, so nobody is notified of alerts: {START_RELAY}"
+        ));
+    }
     // A relay that stops normally gives its lease back. One without outputs only sends alerts.
     let has_vanished = ledger.relay().lease(now.saturating_sub(REMIND_FOR)).is_some();
     let missing = match (outputs, has_notified || has_vanished) {

@@ -135,6 +135,8 @@ fn events_of_command(entry: &AppliedEvent, outcome: &Outcome) -> Vec<Event> {
         Command::Content(command) => content::changed(command, outcome),
         // The audit trail has the requests of admins; their results are events of their own.
         Command::Alert(_)
+        | Command::ChannelSet(_)
+        | Command::ChannelRemove { .. }
         | Command::Relay(_)
         | Command::Decoy(_)
         | Command::Capture(_)

@@ -113,7 +113,7 @@ impl Service {
         }
         if role == Role::Coordinator && self.is_member(&id) {
             return Err(ServiceError::precondition(format!(
-                "coordinator {id} is still a member: `netguard-admin cluster remove {id}` removes it and revokes its certificate"
+                "coordinator {id} is still a member: `netguard-admin coordinators remove {id}` removes it and revokes its certificate"
             )));
         }
         let reason = convert::text("reason", reason)?;

@@ -10,12 +10,10 @@ use super::{
 use crate::single_host;
 use netguard_cluster::wall_clock;
 use netguard_core::{
-    alert::{
-        Alert, AlertId, AlertSent, Concern, Route, Silence, SilenceId, SilenceMatch, Verdict, is_known_kind,
-    },
+    alert::{Alert, AlertId, AlertSent, Concern, Silence, SilenceId, SilenceMatch, Verdict, is_known_kind},
     time::Timestamp,
 };
-use netguard_ledger::{AlertCommand, Command, Ledger, Outcome, RelayAction};
+use netguard_ledger::{AlertCommand, Command, Ledger, Outcome};
 use netguard_proto::convert;
 use std::{cmp::Reverse, time::Duration};
 
@@ -140,34 +138,10 @@ impl Service {
         };
         self.writer("alerts.unsilence", by).commit_and_describe(command, describe).await
     }
-
-    /// Returns the channels for alerts of the relay that sends, or that sent last.
-    pub(crate) fn channels(&self) -> Vec<Route> {
-        self.ledger().alert_routes().to_vec()
-    }
-
-    /// Makes the relay send a marked message to a channel, and returns the channel's answer.
-    pub(crate) async fn test_channel(
-        &self,
-        by: ChangeContext,
-        name: String,
-    ) -> Result<Written, ServiceError> {
-        let mut written = self.request_of_relay(by, name.clone(), RelayAction::TestChannel).await?;
-        let ledger = self.ledger();
-        let routes = ledger.alert_routes().iter().filter(|route| route.channel == name);
-        for host in routes.flat_map(|route| &route.hosts) {
-            if !has_host(&ledger, &single_host::resolve(&ledger, host.clone())) {
-                let warning =
-                    format!("; warning: no enrolled host or group has the name `{host}` in its `hosts`");
-                written.outcome.push_str(&warning);
-            }
-        }
-        Ok(written)
-    }
 }
 
 /// Returns whether a host or a group of hosts has this name.
-fn has_host(ledger: &Ledger, name: &str) -> bool {
+pub(super) fn has_host(ledger: &Ledger, name: &str) -> bool {
     let mut agents = ledger.agents().filter(|agent| !single_host::has_former_name(agent));
     name == "coordinator"
         || name.starts_with("coordinator-")

@@ -90,7 +90,7 @@ impl Service {
         };
         if status.rotation.step != RotationStep::Renew || !status.coordinators.is_empty() {
             return Err(ServiceError::precondition(format!(
-                "not all coordinators use the new authorities yet: {:?} are missing. `netguard-admin cluster remove` removes a dead one",
+                "not all coordinators use the new authorities yet: {:?} are missing. `netguard-admin coordinators remove` removes a dead one",
                 status.coordinators
             )));
         }

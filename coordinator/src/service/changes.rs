@@ -227,7 +227,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         Command::Detect(_) => &[Topic::Decisions, Topic::Models],
         Command::Model(_) => &[Topic::Models],
         Command::Quality(_) => &[Topic::Alerts, Topic::Models],
-        Command::Alert(_) => &[Topic::Alerts],
+        Command::Alert(_) | Command::ChannelSet(_) | Command::ChannelRemove { .. } => &[Topic::Alerts],
         Command::Relay(_) => &[Topic::Outputs],
         Command::People(command) if command.is_audited() => &[Topic::People],
         // Certificates are renewed all the time, and sessions used.

@@ -110,6 +110,7 @@ impl Service {
     ) -> Result<Written, ServiceError> {
         if self.ledger().relay().lease(now()).is_none() {
             let remedy = match self.shared.pipeline.agents().components().settings_file() {
+                _ if self.ledger().added_channel(&name).is_some() => crate::conditions::START_RELAY.to_owned(),
                 Some(file) => format!("restart netguard, which reads `alerts` and `outputs` in {file} at its start"),
                 None => "start `netguard-relay` on a host that has its configuration, or restart it after a change".to_owned(),
             };

@@ -19,8 +19,8 @@ use netguard_core::{
     trace::TraceParent,
 };
 use netguard_ledger::{
-    Actor, COORDINATOR_OUTPUTS, Command, Outcome, OutputProgress, OutputState, RELAY_LEASE, RelayCommand,
-    RelayRequest, RequestId,
+    Actor, COORDINATOR_OUTPUTS, Command, Outcome, OutputProgress, OutputState, RELAY_LEASE, RelayAction,
+    RelayCommand, RelayRequest, RequestId,
 };
 use netguard_proto::{convert::Condition, v1::RelayRank};
 use std::{sync::Arc, time::Duration};
@@ -47,6 +47,8 @@ pub(crate) struct Report {
     pub(crate) rank: RelayRank,
     /// All outputs of a relay that waits for the lease.
     pub(crate) idle_outputs: Vec<String>,
+    /// The version of the newest added channel that the relay uses.
+    pub(crate) added_version: u64,
 }
 
 /// Instructions for a relay.
@@ -77,12 +79,13 @@ impl Service {
     /// Errors: no majority was reached, the cluster's version does not support relays yet, or the report is invalid.
     pub(crate) async fn report(&self, caller: &Caller, report: Report) -> Result<Instructions, ServiceError> {
         let holder = caller.spiffe.id.clone();
-        let Report { request_id, ends, outputs, answers, mut conditions, rank, idle_outputs } = report;
+        let Report { request_id, ends, outputs, answers, mut conditions, rank, idle_outputs, added_version } =
+            report;
         conditions.extend(self.differing_outputs(&holder, &idle_outputs));
         self.shared.pipeline.agents().components().record_relay(rank);
         self.shared.pipeline.agents().components().report(&holder, conditions);
         if !self.renew_lease(caller, &holder, ends).await? {
-            return Ok(self.instructions(&holder));
+            return Ok(self.instructions(&holder, added_version));
         }
         for (number, outputs) in divide(outputs).into_iter().enumerate() {
             let command = RelayCommand::Progress { holder: Some(holder.clone()), outputs };
@@ -95,7 +98,7 @@ impl Service {
         if ends {
             self.commit_for_relay(caller, None, RelayCommand::EndLease { holder: holder.clone() }).await?;
         }
-        Ok(self.instructions(&holder))
+        Ok(self.instructions(&holder, added_version))
     }
 
     /// Returns a condition if the relay that sends has other outputs than one that waits.
@@ -152,7 +155,7 @@ impl Service {
         Ok(applied.outcome?)
     }
 
-    fn instructions(&self, holder: &str) -> Instructions {
+    fn instructions(&self, holder: &str, added_version: u64) -> Instructions {
         let (ledger, now) = (self.ledger(), now());
         let Some(lease) = ledger.relay().lease(now) else { return Instructions::default() };
         let other = Instructions { holder: lease.holder.clone(), now, ..Instructions::default() };
@@ -160,7 +163,13 @@ impl Service {
             return other;
         }
         let outputs = ledger.relay().outputs().filter(|(name, _)| !name.starts_with(COORDINATOR_OUTPUTS));
-        let requests = ledger.relay().requests().filter(|request| request.answer.is_none());
+        // The test of a channel waits until the relay has its new settings.
+        let is_early = |request: &RelayRequest| {
+            request.action == RelayAction::TestChannel
+                && ledger.added_channel(&request.name).is_some_and(|channel| channel.version > added_version)
+        };
+        let requests =
+            ledger.relay().requests().filter(|request| request.answer.is_none() && !is_early(request));
         Instructions {
             sends: true,
             // After a change of the clock, the lease must not become longer.

@@ -169,7 +169,7 @@ impl OidcProvider {
         let Some(role) = role(&claims) else {
             let subject = subject.as_str();
             let why = explain_missing_role(&claims, &self.config.role_claim);
-            tracing::info!(
+            tracing::warn!(
                 ?subject,
                 why,
                 "refused a sign-in: the provider's claims give this person no role"

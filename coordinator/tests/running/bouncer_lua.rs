@@ -41,7 +41,7 @@ impl Website {
     /// Starts nginx with a socket for each mode of the bouncer. Returns `None` if its modules are missing.
     async fn start(cluster: &Cluster) -> Option<Self> {
         let missing = MODULES.iter().find(|module| !Path::new(module).exists());
-        let why = format!("{} is missing: run scripts/install-tools.sh", missing.unwrap_or(&""));
+        let why = format!("{} is missing: run scripts/setup/install-tools.sh", missing.unwrap_or(&""));
         if !can_run(missing.is_none(), why) {
             return None;
         }

@@ -138,6 +138,15 @@ async fn changes(cluster: &Cluster) -> Vec<(bool, Change)> {
         (MADE, Change::EndSilence(EndSilenceRequest { id: 1 })),
         (
             MADE,
+            Change::SetChannel(SetChannelRequest {
+                to: "slack".into(),
+                address: "https://hooks.example/a".into(),
+                ..SetChannelRequest::default()
+            }),
+        ),
+        (MADE, Change::RemoveChannel(RemoveChannelRequest { name: "slack".into() })),
+        (
+            MADE,
             Change::SetPerson(SetPersonRequest {
                 add: true,
                 role: "admin:viewer".into(),

@@ -13,6 +13,7 @@
 
 mod alerts;
 mod change;
+mod channel;
 mod collect;
 mod compare;
 mod concern;
@@ -28,6 +29,7 @@ mod tests;
 
 pub use alerts::{Alerts, MAX_ALERTS, NotOpen};
 pub use change::{AlertChange, AlertNews, Basis, Sighting};
+pub use channel::{AddedChannel, BadChannel, ChannelKind};
 pub use collect::{Collector, MAX_SIGNS_SUMMARY};
 pub use compare::{ABSENCE, AgentState, compare, expiring, lifted};
 pub use concern::Concern;

@@ -1,5 +1,5 @@
 // Programs for tests and measurements. `to_pod` and `from_pod` carry traffic past netfilter, as Cilium's host routing does.
-// scripts/bypass_netfilter.py attaches them.
+// scripts/tests/bypass_netfilter.py attaches them.
 
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
@@ -9,7 +9,7 @@
 #include <bpf/bpf_endian.h>
 #include <bpf/bpf_helpers.h>
 
-// scripts/bypass_netfilter.py finds this in a copy of the object by its first value, and overwrites it.
+// scripts/tests/bypass_netfilter.py finds this in a copy of the object by its first value, and overwrites it.
 const volatile struct {
     __u8 pod_address[16];
     __u32 address_bytes, pod_veth, uplink;

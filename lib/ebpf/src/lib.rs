@@ -1,7 +1,7 @@
 //! Blocks and throttles sources with an eBPF program at network interfaces, ahead of other `tc` programs and of netfilter.
 //!
 //! It needs Linux 5.12, `CAP_BPF` and `CAP_NET_ADMIN`. Interfaces are named by their index in the network namespace of the
-//! calling thread. The program is in `bpf/`, and `scripts/build-ebpf.sh` compiles it.
+//! calling thread. The program is in `bpf/`, and `scripts/release/build-ebpf.sh` compiles it.
 //!
 //! Invariant: an attached program needs no process. It stays until it is replaced or removed, and its entries end by
 //! themselves. [`Callers`] only observes, and ends with its process.

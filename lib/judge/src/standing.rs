@@ -134,7 +134,13 @@ impl Judge {
         let attack = attack
             .map(|it| (Kind::MemberAttack, format!("one of your hosts attacks another: {}", it.reason)));
         let unknown = has(Fact::UnknownLogin).then(|| posted_path(record)).flatten().map(|path| {
-(Kind::UnknownLogin, format!("only posts to one path; if that is a login, run `netguard-admin content add-login {path}`")) });
+            (
+                Kind::UnknownLogin,
+                format!(
+                    "only posts to one path; if that is a login, run `netguard-admin packs add-login {path}`"
+                ),
+            )
+        });
         for (kind, reason) in guessed.into_iter().chain(attack).chain(unknown) {
             let rule = self.rulebook.rules(case.scope, key).iter().find(|rule| rule.row.kind == kind);
             let Some(rule) = rule.filter(|_| !self.rulebook.ignored_kinds(key).contains(kind)) else {

@@ -180,6 +180,8 @@ impl Ledger {
             Command::Host { name, command } => self.change_host(context, name, command),
             Command::Access(command) => self.change_access(context, command),
             Command::Callers(report) => Ok(self.add_callers(context, report)),
+            Command::ChannelSet(settings) => self.set_channel(context, settings),
+            Command::ChannelRemove { name } => Ok(self.remove_channel(name)),
             Command::Signs(report) => Ok(self.add_signs(context, report)),
             Command::Expect { host, peer, reason } => {
                 self.expect_peer(context, host, peer, reason.as_deref())

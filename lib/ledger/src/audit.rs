@@ -185,6 +185,8 @@ impl Command {
             Self::Signs(_) | Self::Callers(_) => "suspects.signs",
             Self::Expect { reason: Some(_), .. } => "suspects.expect",
             Self::Expect { .. } => "suspects.unexpect",
+            Self::ChannelSet(_) => "channel.set",
+            Self::ChannelRemove { .. } => "channel.remove",
             Self::BackupFetched => "snapshot.fetched",
             Self::BouncerAdd { .. } | Self::BouncerAddFor { .. } => "bouncer.add",
             Self::BouncerRemove { .. } => "bouncer.remove",
@@ -269,6 +271,8 @@ impl Command {
             Self::UnblockDecision { id, .. } => id.to_string(),
             Self::UnblockDecisions { ids, .. } => format!("{} decisions", ids.len()),
             Self::Access(command) => command.subject(),
+            Self::ChannelSet(channel) => format!("{} to {}", channel.name, channel.kind.name()),
+            Self::ChannelRemove { name } => name.clone(),
             Self::Expect { host, peer, .. } => {
                 format!("{peer} for {}", if host.is_empty() { "all hosts" } else { host })
             }

@@ -304,6 +304,12 @@ pub enum Command {
     Signs(Box<netguard_suspects::Report>),
     /// Adds the local programs that a responder has found behind signs. Since version 7.
     Callers(Box<netguard_suspects::CallerReport>),
+    /// Adds a channel for alerts, or replaces the added one with its name. Since version 7.
+    ChannelSet(Box<netguard_core::alert::AddedChannel>),
+    /// Since version 7.
+    ChannelRemove {
+        name: String,
+    },
     /// Marks a peer as expected for a host, or for all if that is empty. Without a reason, removes the mark. Since version 6.
     Expect {
         host: String,

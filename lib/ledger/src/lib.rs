@@ -24,6 +24,7 @@ mod botnets;
 mod bouncers;
 mod breaker;
 mod capture;
+mod channels;
 mod claims;
 mod clock;
 mod command;
@@ -102,6 +103,7 @@ pub use authorities::{AuthorityCommand, AuthorityState, ROOT_ADMIN_PREFIX, Rotat
 pub use bouncers::{Bouncer, BouncerScope, MAX_BOUNCERS};
 pub use breaker::{Breaker, Trip};
 pub use capture::{CaptureCommand, Pause};
+pub use channels::StoredChannel;
 pub use command::{Actor, AgentRole, Applied, Command, Outcome, Refusal, Request};
 pub use content::{ContentCommand, MAX_CONTENT_VERSIONS};
 pub use decisions::{EndReason, EndedDecision, MAX_DECISIONS_IN_OUTCOME, MAX_ENDED, MAX_UNBLOCK, Recency};

@@ -93,6 +93,8 @@ pub struct Ledger {
     pub(crate) backup_fetched_at: Option<Timestamp>,
     pub(crate) suspects: netguard_suspects::Suspects,
     pub(crate) access: crate::Access,
+    /// Stored since version 7.
+    pub(crate) channels: crate::channels::Channels,
     pub(crate) quality: Quality,
     /// The version with which the installation began, on which defaults depend. `None`: one before 5. Stored since
     /// version 5.

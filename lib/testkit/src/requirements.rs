@@ -48,7 +48,7 @@ pub fn has_programs(programs: &[&str]) -> bool {
     let missing: Vec<_> = programs.iter().filter(|program| !is_installed(program)).collect();
     can_run(
         missing.is_empty(),
-        format!("{missing:?} not found (scripts/install-tools.sh installs all tools)"),
+        format!("{missing:?} not found (scripts/setup/install-tools.sh installs all tools)"),
     )
 }
 

@@ -8,7 +8,7 @@ use netguard_core::{policy::Site, time::Timestamp};
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
 
-/// Debian's `libloc-database`, as `scripts/unpack.sh locations` unpacks it.
+/// Debian's `libloc-database`, as `scripts/setup/unpack.sh locations` unpacks it.
 const REAL_DATABASE: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../target/tools/locations/usr/share/libloc-location/location.db");
 const RULE: &str = "access.large={ports: [2222], deny: [country:US], mode: enforce}";

@@ -39,7 +39,7 @@ pub struct HostArgs {
     /// Seconds for which the hosts are measured at rest, and with one new visitor a second.
     #[arg(long, default_value_t = 60, value_parser = value_parser!(u32).range(1..=3_600))]
     rest_seconds: u32,
-    /// Directory of CrowdSec, as scripts/unpack.sh crowdsec unpacks it.
+    /// Directory of CrowdSec, as scripts/setup/unpack.sh crowdsec unpacks it.
     #[arg(long, default_value = crowdsec::DIRECTORY)]
     crowdsec: PathBuf,
     /// Directory of NetGuard's programs. Default: the directory of this program.

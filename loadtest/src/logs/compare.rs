@@ -36,7 +36,7 @@ pub struct CompareArgs {
     /// The same for CrowdSec. Fewer take less memory, so the comparison is in its favour.
     #[arg(long, default_value_t = 5_000, value_parser = clap::value_parser!(u32).range(1..=131_072))]
     pub crowdsec_buckets: u32,
-    /// Directory of CrowdSec, as scripts/unpack.sh crowdsec unpacks it.
+    /// Directory of CrowdSec, as scripts/setup/unpack.sh crowdsec unpacks it.
     #[arg(long, default_value = crowdsec::DIRECTORY)]
     pub crowdsec: PathBuf,
     /// Write the figures to the section that is marked for them in this file, such as docs/benchmarks.md.

@@ -1,4 +1,4 @@
-//! Debian's CrowdSec, as `scripts/unpack.sh crowdsec` unpacks it. It runs in a namespace of the lab without a
+//! Debian's CrowdSec, as `scripts/setup/unpack.sh crowdsec` unpacks it. It runs in a namespace of the lab without a
 //! connection to the outside: its API listens on loopback there, and the central API is disabled.
 
 use super::rule_set::RuleSet;
@@ -51,7 +51,7 @@ pub(super) type Alert = (String, Option<IpAddr>);
 /// Fails if CrowdSec is not in this directory. The error names the command that installs it.
 pub(crate) fn require(package: &Path) -> anyhow::Result<()> {
     if !package.join("usr/bin/crowdsec").is_file() {
-        bail!("CrowdSec is not in {}: run scripts/unpack.sh crowdsec", package.display());
+        bail!("CrowdSec is not in {}: run scripts/setup/unpack.sh crowdsec", package.display());
     }
     Ok(())
 }
@@ -221,7 +221,7 @@ impl<'a> CrowdSec<'a> {
             .filter_map(Result::ok)
             .map(|entry| entry.path())
             .find(|path| path.join("libsqlite3.so.0").exists())
-            .context("libsqlite3 is missing beside CrowdSec: run scripts/unpack.sh crowdsec")?;
+            .context("libsqlite3 is missing beside CrowdSec: run scripts/setup/unpack.sh crowdsec")?;
         let mut command = vec![
             format!("LD_LIBRARY_PATH={}", path_to_string(&libraries)?),
             path_to_string(&self.package.join("usr/bin").join(program))?,

@@ -31,7 +31,7 @@ pub struct HubArgs {
     /// Directory with the samples (`logs/crowdsec`) and the rules of today's hub (`hub`).
     #[arg(long, env = "NETGUARD_DATA")]
     pub data: PathBuf,
-    /// Directory of CrowdSec, as scripts/unpack.sh crowdsec unpacks it.
+    /// Directory of CrowdSec, as scripts/setup/unpack.sh crowdsec unpacks it.
     #[arg(long, default_value = crowdsec::DIRECTORY)]
     pub crowdsec: PathBuf,
     /// Write the figures to the section that is marked for them in this file, such as docs/benchmarks.md.

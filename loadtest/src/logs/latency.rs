@@ -31,7 +31,7 @@ pub struct LatencyArgs {
     /// Number of attackers for CrowdSec and its bouncer, which need some seconds for each; 0 leaves them out.
     #[arg(long, default_value_t = 20)]
     pub crowdsec_attackers: u32,
-    /// Directory of CrowdSec, as scripts/unpack.sh crowdsec unpacks it.
+    /// Directory of CrowdSec, as scripts/setup/unpack.sh crowdsec unpacks it.
     #[arg(long, default_value = crowdsec::DIRECTORY)]
     pub crowdsec: PathBuf,
     /// Write the figures to the section that is marked for them in this file, such as docs/benchmarks.md.

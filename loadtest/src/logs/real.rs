@@ -21,7 +21,7 @@ pub struct RealArgs {
     /// Your own logs instead, each of one service. Sources with a success count as innocents, and others with a failure as attackers.
     #[arg(long, value_name = "FILE", num_args = 1..)]
     pub log: Vec<PathBuf>,
-    /// Directory of CrowdSec, as scripts/unpack.sh crowdsec unpacks it.
+    /// Directory of CrowdSec, as scripts/setup/unpack.sh crowdsec unpacks it.
     #[arg(long, default_value = crowdsec::DIRECTORY)]
     pub crowdsec: PathBuf,
     /// Print the figures as one JSON object on the last line.

@@ -133,12 +133,13 @@ fn database_programs() -> anyhow::Result<PathBuf> {
     programs
         .filter(|directory| directory.join("postgres").is_file())
         .max()
-        .context("PostgreSQL is missing: run scripts/install-shop.sh")
+        .context("PostgreSQL is missing: run scripts/setup/install-shop.sh")
 }
 
 async fn start_cache(host: &Namespace, directory: &Path, password: &str) -> anyhow::Result<Process> {
     let program = ["valkey-server", "redis-server"].into_iter().find(|name| tools::find(name).is_some());
-    let program = program.context("neither Valkey nor Redis is installed: run scripts/install-shop.sh")?;
+    let program =
+        program.context("neither Valkey nor Redis is installed: run scripts/setup/install-shop.sh")?;
     let port = CACHE_PORT.to_string();
     let arguments = ["--bind", "0.0.0.0", "--port", &port, "--requirepass", password, "--save", ""];
     let mut cache = Process::start(host, directory, "cache", program, &arguments)?;

@@ -1,4 +1,4 @@
-//! An operator gives sensors a pack of patterns with `netguard-admin content`: two coordinators and a sensor
+//! An operator gives sensors a pack of patterns with `netguard-admin packs`: two coordinators and a sensor
 //! without capture, all in this process.
 
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
@@ -152,7 +152,7 @@ async fn enrol(cluster: &Coordinators) -> TempDir {
     data_dir
 }
 
-/// Runs `netguard-admin content` and returns its JSON.
+/// Runs `netguard-admin packs` and returns its JSON.
 async fn content(cluster: &Coordinators, arguments: &[&str]) -> Result<Value, String> {
     let (servers, owner) = (cluster.addresses.join(","), cluster.owner());
     let connection =

@@ -1,5 +1,5 @@
 //! Checks that the chart fits the programs: the arguments of each container in k8s/ are parsed by the
-//! program's own parser, and each configuration file by the code that reads it. `scripts/chart.sh` checks
+//! program's own parser, and each configuration file by the code that reads it. `scripts/gate/chart.sh` checks
 //! that k8s/ is rendered from the chart.
 
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]

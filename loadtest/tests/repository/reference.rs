@@ -4,9 +4,10 @@
 
 mod access;
 pub(crate) mod commands;
-mod configuration;
+pub(crate) mod configuration;
 mod errors;
 mod rates;
+mod repeated_settings;
 mod rest;
 
 use std::{fs, path::Path};
@@ -16,13 +17,14 @@ const BLESS_COMMAND: &str = "NETGUARD_BLESS=1 cargo test -p netguard-lab --test 
 /// Compares a page with the rendered text. With `NETGUARD_BLESS=1`, writes the page first.
 fn check_page(name: &str, page: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference").join(name);
+    let page = &page.replace("netguard-admin ", "netguard ");
     if std::env::var("NETGUARD_BLESS").is_ok_and(|value| value == "1") {
         fs::write(&path, page).unwrap();
     }
     let written = fs::read_to_string(&path).unwrap_or_default();
     let differs = written.lines().zip(page.lines()).find(|(written, rendered)| written != rendered);
     assert!(
-        written == page,
+        written == *page,
         "docs/reference/{name} does not match the code: run {BLESS_COMMAND}\n{differs:#?}"
     );
 }

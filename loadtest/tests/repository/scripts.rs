@@ -10,7 +10,7 @@ use std::{
     process::{Command, Output},
 };
 
-/// Runs scripts/deny.sh with a `cargo` that fails with this message when the script checks advisories.
+/// Runs scripts/gate/deny.sh with a `cargo` that fails with this message when the script checks advisories.
 fn deny(directory: &Path, cargo_fails_with: &str, required: &str) -> Output {
     let cargo = directory.join("cargo");
     let script =
@@ -18,7 +18,8 @@ fn deny(directory: &Path, cargo_fails_with: &str, required: &str) -> Output {
     fs::write(&cargo, script).unwrap();
     fs::set_permissions(&cargo, fs::Permissions::from_mode(0o755)).unwrap();
     let path = format!("{}:{}", directory.display(), std::env::var("PATH").unwrap());
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/deny.sh").canonicalize().unwrap();
+    let script =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/gate/deny.sh").canonicalize().unwrap();
     let mut command = Command::new(script);
     command.current_dir(directory).env("PATH", path).env("ADVISORIES", required).output().unwrap()
 }
@@ -68,16 +69,16 @@ fn a_release_is_signed_with_a_key_that_users_have_and_changes_are_noticed() {
             .success()
     };
 
-    let unsigned = script("sign.sh", scratch, &["files"], &[]);
+    let unsigned = script("release/sign.sh", scratch, &["files"], &[]);
     assert!(unsigned.status.success() && !files.join("SHA256SUMS.sig").exists(), "{unsigned:?}");
     assert!(ssh_keygen(&["-q", "-t", "ed25519", "-N", "", "-f", "key"]));
     let key = ("RELEASE_KEY_FILE", "key");
-    let unknown = script("sign.sh", scratch, &["files"], &[key]);
+    let unknown = script("release/sign.sh", scratch, &["files"], &[key]);
     assert!(!unknown.status.success() && !files.join("SHA256SUMS.sig").exists(), "{unknown:?}");
     let advice = String::from_utf8(unknown.stderr).unwrap();
     fs::write(scratch.join("keys"), advice.lines().last().unwrap()).unwrap();
 
-    let signed = script("sign.sh", scratch, &["files"], &[key, ("RELEASE_KEYS", "keys")]);
+    let signed = script("release/sign.sh", scratch, &["files"], &[key, ("RELEASE_KEYS", "keys")]);
     assert!(signed.status.success(), "{signed:?}");
     let verify = "-Y verify -f keys -I netguard -n netguard-release -s files/SHA256SUMS.sig";
     let verify: Vec<_> = verify.split(' ').collect();
@@ -96,8 +97,12 @@ fn an_image_of_the_same_files_is_the_same_at_any_time() {
         symlink("netguard", files.join("usr/bin/netguard-admin")).unwrap();
         let archive = format!("{name}.tar");
         let arguments = [name, "netguard/netguard:0.2.0", &archive];
-        let written =
-            script("image-archive.sh", scratch.path(), &arguments, &[("SOURCE_DATE_EPOCH", "1700000000")]);
+        let written = script(
+            "release/image-archive.sh",
+            scratch.path(),
+            &arguments,
+            &[("SOURCE_DATE_EPOCH", "1700000000")],
+        );
         assert!(written.status.success(), "{written:?}");
         fs::read(scratch.path().join(archive)).unwrap()
     });
@@ -107,14 +112,14 @@ fn an_image_of_the_same_files_is_the_same_at_any_time() {
 #[test]
 fn a_missing_traefik_is_reported_with_what_can_install_it() {
     let directory = tempfile::tempdir().unwrap();
-    let (scripts, programs) = (directory.path().join("scripts"), directory.path().join("bin"));
-    fs::create_dir(&scripts).unwrap();
+    let (scripts, programs) = (directory.path().join("scripts/setup"), directory.path().join("bin"));
+    fs::create_dir_all(&scripts).unwrap();
     fs::create_dir(&programs).unwrap();
     for program in ["dirname", "mkdir"] {
         symlink(Path::new("/usr/bin").join(program), programs.join(program)).unwrap();
     }
     let script = scripts.join("install-traefik.sh");
-    fs::write(&script, include_str!("../../../scripts/install-traefik.sh")).unwrap();
+    fs::write(&script, include_str!("../../../scripts/setup/install-traefik.sh")).unwrap();
     let output = Command::new("/bin/bash").arg(script).env("PATH", programs).output().unwrap();
     let message = String::from_utf8(output.stderr).unwrap();
     assert!(!output.status.success() && message.contains("micromamba"), "{message}");
@@ -125,7 +130,7 @@ fn what_was_skipped_is_printed_last_also_after_a_failure() {
     let scratch = tempfile::tempdir().unwrap();
     for name in ["first", "second"] {
         let command = format!("echo 'NOT RUN: {name}' >>target/not-checked; echo later; exit 3");
-        let output = script("summary.sh", scratch.path(), &["sh", "-c", &command], &[]);
+        let output = script("gate/summary.sh", scratch.path(), &["sh", "-c", &command], &[]);
         assert_eq!(output.status.code(), Some(3));
         assert!(output.stdout.ends_with(format!("s in all\nNOT RUN: {name}\n").as_bytes()), "{output:?}");
     }
@@ -134,7 +139,7 @@ fn what_was_skipped_is_printed_last_also_after_a_failure() {
 #[test]
 fn a_release_is_installed_only_if_its_signature_and_checksum_are_right() {
     if netguard_testkit::requirements::has_root() && has_programs(&["ssh-keygen", "curl", "rpmbuild"]) {
-        let output = script("install-test.sh", Path::new("/"), &[], &[]);
+        let output = script("tests/install-test.sh", Path::new("/"), &[], &[]);
         assert!(output.status.success(), "{output:?}");
     }
 }

@@ -2,15 +2,27 @@
 
 use super::Row;
 use crate::v1::ServiceCounts;
-use netguard_core::{alert::ENFORCEMENT_STOPPED, logs::Protection};
+use netguard_core::{
+    alert::{ENFORCEMENT_STOPPED, Problem},
+    logs::Protection,
+};
+
+/// Returns what to do about a responder with these conditions if it enforces nothing.
+pub(crate) fn remedy_to_enforce<'a>(
+    is_connected: bool,
+    mut conditions: impl Iterator<Item = &'a str>,
+) -> Option<String> {
+    if !is_connected {
+        return Some("start its responder".to_owned());
+    }
+    conditions.find(|name| *name == ENFORCEMENT_STOPPED).map(Problem::describe)
+}
 
 impl ServiceCounts {
     /// Adds the services of the host with these agents.
     pub fn add_host(&mut self, host: &[Row<'_>]) {
-        let enforces = host.iter().any(|row| {
-            row.role == "responder"
-                && row.live.connected
-                && !row.live.conditions.iter().any(|name| name == ENFORCEMENT_STOPPED)
+        let enforces = host.iter().filter(|row| row.role == "responder").any(|row| {
+            remedy_to_enforce(row.live.connected, row.live.conditions.iter().map(String::as_str)).is_none()
         });
         for row in host.iter().filter(|row| !row.is_revoked && !row.is_gone) {
             for service in &row.live.services {

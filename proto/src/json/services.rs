@@ -1,10 +1,7 @@
 //! The services that listen on hosts, and what protects them.
 
-use crate::v1;
-use netguard_core::{
-    alert::{ENFORCEMENT_STOPPED, Problem},
-    logs::Protection,
-};
+use crate::{hosts::service_counts::remedy_to_enforce, v1};
+use netguard_core::logs::Protection;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -96,12 +93,10 @@ impl From<super::Hosts> for Services {
             let Some(mut sensor) = host.sensor else { continue };
             let remedy = match host.responder {
                 None => Some("enrol a responder on it".to_owned()),
-                Some(responder) if !responder.agent.connected => Some("start its responder".to_owned()),
-                Some(responder) => responder
-                    .conditions
-                    .iter()
-                    .any(|it| it.name == ENFORCEMENT_STOPPED)
-                    .then(|| Problem::describe(ENFORCEMENT_STOPPED)),
+                Some(responder) => remedy_to_enforce(
+                    responder.agent.connected,
+                    responder.conditions.iter().map(|it| it.name.as_str()),
+                ),
             };
             if let Some(remedy) = remedy.filter(|_| sensor.agent.connected) {
                 sensor.services.iter_mut().for_each(|service| service.set_unenforced(&remedy));

@@ -203,9 +203,11 @@ const SINGLE_HOST: &str = "standalone";
 fn find_notices(status: &v1::Status) -> Vec<String> {
     let remedy = match status.settings_file.as_str() {
         "" => {
-            "run `netguard init --mail ADDRESS`, or add one to `alerts` in netguard.yaml and restart netguard. With Helm, set `relay.alerts`"
+            "add one in the console under Alerts, or run `netguard init --mail ADDRESS`. With Helm, set `relay.alerts`"
         }
-        file => &format!("add one to `alerts` in {file}, and restart netguard"),
+        file => {
+            &format!("add one in the console under Alerts, or to `alerts` in {file} and restart netguard")
+        }
     };
     let notice = || format!("No alert channel is set up, so nobody is notified: {remedy}");
     let more = status.more_logs_and_services;
@@ -218,7 +220,7 @@ fn find_notices(status: &v1::Status) -> Vec<String> {
 "since the upgrade, the strict thresholds for strangers are only simulated: check `netguard-admin blocklist`, \
          then run `netguard-admin policy set strict_thresholds=enforce`".to_owned() });
     let cause = match status.cluster_version {
-        ..6 => "until the upgrade is complete: see `netguard-admin cluster status`",
+        ..6 => "until the upgrade is complete: see `netguard-admin coordinators status`",
         _ => "while the policy turns the kind `compromised` off: see `netguard-admin policy show`",
     };
     let signs = status.collects_no_signs.then(|| format!("compromised hosts are not reported {cause}"));
@@ -332,9 +334,7 @@ fn find_other_problems(status: &v1::Status) -> Vec<String> {
     found.extend(status.incomplete_packs.iter().map(|pack| {
         let v1::IncompletePack { name, off, example } = pack;
         let are = if *off == 1 { "parser or rule is" } else { "parsers and rules are" };
-        format!(
-            "{off} {are} off in the pack {name}, such as {example} (`netguard-admin content show {name}`)"
-        )
+        format!("{off} {are} off in the pack {name}, such as {example} (`netguard-admin packs show {name}`)")
     }));
     if status.decoys_connected < status.decoys && status.absent.is_empty() && status.leader != 0 {
         let (away, all) = (status.decoys - status.decoys_connected, status.decoys);
@@ -361,6 +361,8 @@ fn describe_condition(reported: &v1::HostCondition) -> Option<String> {
 /// Describes a log that is not read or not understood, and what to do about it.
 fn describe_log(log: &v1::HostLog) -> Option<String> {
     let LogStatus { state, log: name, why, remedy } = log.status.clone()?.try_into().ok()?;
+    // The log of an unprotected port may be read, and lack its clients.
+    let service = name.strip_prefix("for ").filter(|_| why.starts_with("port ") && !why.contains("is read"));
     let state = match state {
         LogState::Unreadable => "cannot be read",
         LogState::NotUnderstood => "is not understood",
@@ -369,7 +371,8 @@ fn describe_log(log: &v1::HostLog) -> Option<String> {
         LogState::Read | LogState::BehindProxy | LogState::Gone => return None,
     };
     let remedy = if remedy.is_empty() { remedy } else { format!(" ({remedy})") };
-    Some(format!("{}: the log {name} {state}: {why}{remedy}", describe_hosts(&log.named, log.hosts)))
+    let subject = service.map_or_else(|| format!("the log {name} {state}"), str::to_owned);
+    Some(format!("{}: {subject}: {why}{remedy}", describe_hosts(&log.named, log.hosts)))
 }
 
 /// Names the first hosts, and counts the others.
@@ -410,11 +413,11 @@ mod tests {
 
     #[test]
     fn a_missing_channel_is_a_notice_and_no_problem() {
-        for (cluster, file) in [("prod", "netguard.yaml"), (SINGLE_HOST, "netguard.yaml")] {
-            let with = v1::Status { cluster: cluster.to_owned(), leader: 1, ..v1::Status::default() };
+        for (file, remedy) in [("", "init --mail"), ("/etc/one.yaml", "`alerts` in /etc/one.yaml")] {
+            let with = v1::Status { settings_file: file.to_owned(), leader: 1, ..v1::Status::default() };
             let without = Status::from(v1::Status { no_alert_channel: true, ..with.clone() });
             let with = Status::from(with);
-            assert!(with.notices.is_empty() && without.notices[0].contains(file), "{:?}", without.notices);
+            assert!(with.notices.is_empty() && without.notices[0].contains(remedy), "{:?}", without.notices);
             assert_eq!(with.attention, without.attention);
         }
     }

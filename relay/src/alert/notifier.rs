@@ -92,7 +92,7 @@ impl Notifier {
         coordinators: Coordinators,
         relay: &Relay,
     ) -> anyhow::Result<Self> {
-        let outlets = channels.iter().map(|config| Ok(Arc::new(Outlet::new(config, &relay.metrics)?)));
+        let outlets = channels.iter().map(|config| Ok(Arc::new(Outlet::new(config, relay)?)));
         Ok(Self {
             outlets: outlets.collect::<anyhow::Result<_>>()?,
             routes: channels.iter().map(ChannelConfig::route).collect(),

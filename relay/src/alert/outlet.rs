@@ -6,7 +6,7 @@ use super::{
     notice::Notice,
     template::Template,
 };
-use crate::{coordinators::Coordinators, metrics::RelayMetrics};
+use crate::{conditions::Conditions, coordinators::Coordinators, metrics::RelayMetrics};
 use netguard_core::alert::{DueMessage, MAX_MESSAGE_ALERTS, MessageAlert, MessageResult};
 use netguard_proto::v1::{
     self, BeginMessageRequest, FinishMessageRequest, alert_service_client::AlertServiceClient,
@@ -38,18 +38,20 @@ pub(super) struct Outlet {
     channel: OnceLock<Arc<dyn Channel>>,
     pub(super) template: Template,
     metrics: RelayMetrics,
+    conditions: Conditions,
 }
 
 impl Outlet {
     /// Errors: the template cannot be used.
-    pub(super) fn new(config: &ChannelConfig, metrics: &RelayMetrics) -> anyhow::Result<Self> {
+    pub(super) fn new(config: &ChannelConfig, relay: &super::Relay) -> anyhow::Result<Self> {
         Ok(Self {
             name: config.name().to_owned(),
             target: config.target.clone(),
             takes_reviews: config.takes_reviews(),
             channel: config.target.channel().map(OnceLock::from).unwrap_or_default(),
             template: Template::new(config.template.as_deref())?,
-            metrics: metrics.clone(),
+            metrics: relay.metrics.clone(),
+            conditions: relay.conditions.clone(),
         })
     }
 
@@ -72,7 +74,11 @@ impl Outlet {
             Ok(channel) => self.channel.get_or_init(|| channel),
             Err(error) => return Sent::Failed { why: format!("{error:#}"), after: None },
         };
-        channel.send(notice).await
+        let sent = channel.send(notice).await;
+        if sent == Sent::Delivered {
+            self.conditions.set_tested(&self.name, None);
+        }
+        sent
     }
 
     /// Records a message in the cluster, unless it is recorded already, and sends it. Returns `None` if it could not be

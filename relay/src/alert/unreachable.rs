@@ -9,6 +9,7 @@ use super::{
     now,
 };
 use crate::installation::Installation;
+use crate::{config::RelayConfig, fleet_channels};
 use netguard_core::{
     alert::{Alert, AlertId, Basis, Concern},
     event::Severity,
@@ -36,7 +37,7 @@ const LAST_TIMEOUT: Duration = Duration::from_secs(15);
 /// Notifies people that the process ends, without the store in which messages are usually recorded.
 #[derive(Debug, Clone)]
 pub struct LastMessage {
-    channels: Vec<ChannelConfig>,
+    config: RelayConfig,
     cluster: String,
     host: String,
     installation: Installation,
@@ -44,17 +45,18 @@ pub struct LastMessage {
 
 impl LastMessage {
     pub(crate) fn new(
-        channels: Vec<ChannelConfig>,
+        config: RelayConfig,
         (cluster, host): (String, String),
         installation: Installation,
     ) -> Self {
-        Self { channels, cluster, host, installation }
+        Self { config, cluster, host, installation }
     }
 
     /// Sends the reason for which the store failed. Returns when the channels have it, or after a time limit.
     #[must_use]
     pub fn store_failed(self, reason: &str) -> BoxFuture<'static, ()> {
-        let Self { channels, cluster, host, installation } = self;
+        let Self { config, cluster, host, installation } = self;
+        let channels = [fleet_channels::stored(&config), config.alerts].concat();
         let summary = format!("NetGuard has stopped, and detects nothing: {reason}");
         let alert = Alert { kind: STORE_FAILED.to_owned(), summary, ..alert(&host, now()) };
         let name = format!("{STORE_FAILED}.{host}.{}", alert.first_at.as_secs());

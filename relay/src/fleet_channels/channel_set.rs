@@ -1,11 +1,11 @@
 //! The channels of a fleet by their names, as a relay stores them.
 
 use crate::{alert::ChannelConfig, backup::paths_in, config::RelayConfig};
-use netguard_core::content::ContentDigest;
+use netguard_core::{alert::ChannelKind, content::ContentDigest};
 use netguard_daemon::{config::layers, ownership, replace};
-use netguard_proto::v1::ChannelBackup;
+use netguard_proto::v1::{ChannelBackup, SetChannelRequest};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::{collections::BTreeMap, fs, io, path::Path};
 
 const FILE: &str = "known.json";
@@ -24,6 +24,40 @@ impl Channel {
             *path = directory.join(&path).display().to_string();
         }
         layers::typed(directory, settings.as_object()?.clone()).ok()
+    }
+}
+
+impl From<SetChannelRequest> for Channel {
+    /// Writes the channel as the setting `alerts` would have it, with its credentials in files.
+    fn from(added: SetChannelRequest) -> Self {
+        let mut files = BTreeMap::new();
+        let mut in_file = |secret: String| {
+            let digest = ContentDigest::of(secret.as_bytes()).to_string();
+            (!secret.is_empty()).then(|| {
+                files.insert(digest.clone(), secret.into_bytes());
+                digest
+            })
+        };
+        let mut settings = match ChannelKind::named(&added.to) {
+            Some(ChannelKind::Email) => json!({
+                "server": added.address,
+                "recipients": added.recipients,
+                "from": added.from,
+                "user": added.user,
+                "password_file": in_file(added.secret),
+                "starttls": !added.without_tls,
+            }),
+            Some(ChannelKind::PagerDuty) => {
+                json!({ "url": added.address, "key_file": in_file(added.secret) })
+            }
+            _ => json!({ "url_file": in_file(added.address), "token_file": in_file(added.secret) }),
+        };
+        if let Some(fields) = settings.as_object_mut() {
+            let common = [("name", added.name), ("to", added.to), ("severity", added.severity)];
+            fields.extend(common.map(|(key, value)| (key.to_owned(), value.into())));
+            fields.retain(|_, value| !value.is_null() && value != "");
+        }
+        Self { settings, files }
     }
 }
 
@@ -64,11 +98,22 @@ impl ChannelSet {
     }
 }
 
-#[derive(Default, PartialEq, Eq, Serialize, Deserialize)]
+impl FromIterator<SetChannelRequest> for ChannelSet {
+    fn from_iter<T: IntoIterator<Item = SetChannelRequest>>(added: T) -> Self {
+        Self(added.into_iter().map(|added| (added.name.clone(), added.into())).collect())
+    }
+}
+
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Known {
     pub(super) fleet: ChannelSet,
     /// The channels in the settings of this host, when the fleet last got them.
     own: ChannelSet,
+    /// The channels that people have added, and the version of the newest.
+    #[serde(default)]
+    pub(super) added: ChannelSet,
+    #[serde(default)]
+    pub(super) added_version: u64,
 }
 
 impl Known {
@@ -82,7 +127,8 @@ impl Known {
     /// Writes the channels and their files, and deletes the credentials of former ones.
     pub(super) fn store(&self, directory: &Path) -> io::Result<()> {
         ownership::create_private_dir(directory)?;
-        let files = self.fleet.to_wire().files;
+        let mut files = self.fleet.to_wire().files;
+        files.extend(self.added.to_wire().files);
         for (digest, content) in &files {
             replace::file(&directory.join(digest), content, 0o600)?;
         }
@@ -101,12 +147,28 @@ impl Known {
         for (name, channel) in &own.0 {
             fleet.0.entry(name.clone()).or_insert_with(|| channel.clone());
         }
-        Self { fleet, own }
+        Self { fleet, own, ..self.clone() }
     }
 
-    pub(super) fn of_other_hosts(&self, config: &RelayConfig, directory: &Path) -> Vec<ChannelConfig> {
-        let others = self.fleet.0.iter().filter(|(name, _)| !self.own.0.contains_key(*name));
-        let channels = others.filter_map(|(_, channel)| channel.config(directory));
+    /// Returns the added channels whose names no file has.
+    fn added_in_use(&self, config: &RelayConfig) -> impl Iterator<Item = (&String, &Channel)> {
+        self.added.0.iter().filter(|(name, _)| {
+            let is_shared = config.shares_channels() && self.fleet.0.contains_key(*name);
+            !is_shared && config.alerts.iter().all(|own| own.name() != *name)
+        })
+    }
+
+    pub(super) fn added_names(&self, config: &RelayConfig) -> Vec<String> {
+        self.added_in_use(config).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns the channels of other hosts and the added ones. A name in a file comes first.
+    pub(super) fn further(&self, config: &RelayConfig, directory: &Path) -> Vec<ChannelConfig> {
+        let is_shared = |name: &String| config.shares_channels() && self.fleet.0.contains_key(name);
+        let others =
+            self.fleet.0.iter().filter(|(name, _)| is_shared(name) && !self.own.0.contains_key(*name));
+        let channels =
+            others.chain(self.added_in_use(config)).filter_map(|(_, channel)| channel.config(directory));
         channels.filter(|channel| config.alerts.iter().all(|own| own.name() != channel.name())).collect()
     }
 }
@@ -114,7 +176,6 @@ impl Known {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     fn set(name: &str, secret: &str) -> ChannelSet {
         let alerts = json!([{ "to": "slack", "name": name, "url_file": "/secret" }]).to_string();
@@ -147,5 +208,39 @@ mod tests {
         let is_stored = ["one", "two"]
             .map(|secret| directory.path().join(ContentDigest::of(secret.as_bytes()).to_string()).exists());
         assert_eq!((names(&ended), is_stored), (vec!["night"], [false, true]));
+    }
+
+    #[test]
+    fn each_kind_of_added_channel_is_valid_with_its_stored_credentials() {
+        let added = |to: &str, address: &str, secret: &str| SetChannelRequest {
+            name: to.to_owned(),
+            to: to.to_owned(),
+            address: address.to_owned(),
+            secret: secret.to_owned(),
+            ..SetChannelRequest::default()
+        };
+        let mail = SetChannelRequest {
+            recipients: vec!["ops@example.org".to_owned()],
+            user: "ops".to_owned(),
+            severity: "notice".to_owned(),
+            ..added("email", "smtps://mail.example", "password")
+        };
+        let all = [
+            mail,
+            added("pagerduty", "", "key"),
+            added("slack", "https://hooks.example/a", ""),
+            added("teams", "https://hooks.example/b", ""),
+            added("webhook", "https://hooks.example/c", "token"),
+        ];
+        let known = Known { added: all.into_iter().collect(), ..Known::default() };
+        let directory = tempfile::tempdir().unwrap();
+        known.store(directory.path()).unwrap();
+
+        let channels = Known::load(directory.path()).further(&RelayConfig::default(), directory.path());
+        assert_eq!(
+            channels.iter().map(ChannelConfig::name).collect::<Vec<_>>(),
+            ["email", "pagerduty", "slack", "teams", "webhook"]
+        );
+        assert!(crate::alert::validate(&channels, None).unwrap().is_empty());
     }
 }

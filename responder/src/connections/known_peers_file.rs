@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     /// `tests/fixtures/` has a directory for each file format, written by a release with that format
-    /// (`scripts/stored-data.sh`).
+    /// (`scripts/stored-data/run.sh`).
     #[test]
     fn files_of_earlier_releases_are_read() {
         let formats = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures");

@@ -73,7 +73,7 @@ impl Node {
 
 fn bypass_netfilter() {
     run(&[
-        concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/bypass_netfilter.py"),
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/tests/bypass_netfilter.py"),
         "outer",
         "inner",
         POD[0],

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Follows docs/install-container.md, with containerd in the place of Docker.
 source scripts/kube-test/compose/host.sh
-grep -qF "$here/node.sh" /proc/1/cmdline || fail "run this with scripts/kube-test.sh compose"
+grep -qF "$here/node.sh" /proc/1/cmdline || fail "run this with scripts/kube-test/run.sh compose"
 export CONTAINERD_NAMESPACE=k8s.io
 
 service=$(docker-compose --file compose.yaml config --format json | jq --exit-status .services.host)
@@ -21,7 +21,7 @@ run_container() {
     ctr run --rm --config "$host/spec.json" compose >>"$work/compose.log" 2>&1
 }
 in_container() { ctr tasks exec --exec-id "$SRANDOM" compose "$@" </dev/null; }
-admin() { in_container netguard-admin "$@"; }
+admin() { in_container netguard "$@"; }
 up() {
     run_container &
     container=$!
@@ -48,7 +48,7 @@ eventually "nginx answers at the published port" request "$customer"
 up
 eventually "the console answers on the host" within host curl --silent --fail http://127.0.0.1:7445/ui/sign-in
 eventually "the sensor has found the log of the container by itself" prints "^logs .*containers/" admin status
-check "decisions are enforced from now on" admin policy apply --mode enforce
+check "decisions are enforced from now on" admin enforce
 for item in {a..f}; do
     request "$attacker" "/item/$item?id=1%27%20UNION%20SELECT%20password%20FROM%20users--" &>/dev/null || break
 done

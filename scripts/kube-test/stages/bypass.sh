@@ -17,7 +17,7 @@ on_node 2 nft "table inet closed { chain to_pod { type filter hook forward prior
 trap restore_node EXIT
 blocked=$(new_client)
 check "netfilter lets nothing through to the pod" gets_no_answer "$blocked" "$pod:8443"
-quietly on_node 2 scripts/bypass_netfilter.py eth0 "$veth" "$pod"
+quietly on_node 2 scripts/tests/bypass_netfilter.py eth0 "$veth" "$pod"
 check "with the two programs, a client is served nevertheless" request "$blocked" "$pod:8443"
 eventually "the responder of node-2 turns on its eBPF program by itself" uses node-2 nftables+ebpf
 check "that of node-1 does not" uses node-1 nftables

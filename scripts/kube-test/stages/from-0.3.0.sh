@@ -5,7 +5,7 @@ source scripts/kube-test/releases.sh
 decoy_service_is() {
     [ "$(kubectl get service -n "$system" netguard-decoy -o jsonpath='{.spec.type} {.spec.ports[*].port}')" = "$1" ]
 }
-# scripts/released.sh builds no console.
+# scripts/setup/released.sh builds no console.
 install_release 0.3.0 --set console.enabled=false
 rolls_out set_values --set console.enabled=true,decoy.enabled=true,decoy.storage=
 enable_new_features

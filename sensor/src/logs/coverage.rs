@@ -100,6 +100,7 @@ impl Coverage {
     ) -> Self {
         let mut ports = PortStates::default();
         ports.file = ServicesFile::load(&sensing.data_dir).unwrap_or_default();
+        ports.file.adopt(&config);
         let now = Instant::now();
         // The known problems hold until the first check, which waits until the logs are found.
         let found = ports.file.problems(&config);
@@ -129,6 +130,9 @@ impl Coverage {
             if Path::new("/proc/sys/net/ipv4/conf").join(test_clients::INTERFACE).exists() {
                 self.ports.file.checked_at = now();
                 self.settled_at = began + SETTLING;
+            }
+            if began < self.settled_at {
+                self.ports.missed = ServicesFile::take_missed(&self.sensing.data_dir);
             }
             let before = (self.host.sockets.len(), self.found.len(), self.ports.file.services());
             self.check();

@@ -40,7 +40,7 @@ pub struct NewLog<'a> {
 }
 
 /// Why a log cannot be read, and what to do about it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct LogFault {
     /// The end of the sentence "it cannot be read: …".
     pub why: String,

@@ -69,6 +69,15 @@ impl Place {
         Host::find(self, None)?.roles()
     }
 
+    /// Says so if NetGuard is set up on this host, and none of its roles runs.
+    pub(crate) fn remark_if_stopped(&self) {
+        let Ok(host) = Host::find(self, None) else { return };
+        let roles = host.roles().unwrap_or_default();
+        if !roles.is_empty() && roles.iter().all(|role| host.service(*role).pid().is_none()) {
+            netguard_daemon::remark!("NetGuard is stopped on this host: run `netguard start`.");
+        }
+    }
+
     /// Returns a mistake in the settings that keeps this host from starting.
     pub(crate) fn mistake(&self) -> Option<anyhow::Error> {
         let may_look = rustix::process::geteuid().is_root()
@@ -94,8 +103,20 @@ impl Place {
         host.stop().await?;
         say!(
             "NetGuard is stopped on this host, and its blocks stay until they end. `{}` starts it again.",
-            host.restart_command()
+            if host.has_units { "netguard start" } else { host.restart_command() }
         );
+        Ok(())
+    }
+
+    pub(crate) async fn start(self) -> anyhow::Result<()> {
+        let host = Host::find(&self, None)?;
+        anyhow::ensure!(
+            host.has_units,
+            "systemd does not run NetGuard on this host: start it with `{}`",
+            if host.roles()?.is_empty() { "netguard run" } else { host.restart_command() }
+        );
+        Service::Unit(UNIT.to_owned()).start().await?;
+        say!("NetGuard is started on this host. `netguard status` shows whether it protects it.");
         Ok(())
     }
 }
@@ -189,7 +210,7 @@ impl Host {
         for role in ROLES {
             let is_set_up = match &common {
                 Some(options) if role == Role::Decoy => !options.decoy.decoys.is_empty(),
-                Some(options) => role != Role::Relay || options.needs_relay(),
+                Some(options) => role != Role::Relay || options.relay.has_targets(),
                 None if role == Role::Decoy && self.has_ended_decoy() => false,
                 None if matches!(role, Role::Console | Role::Relay) && self.service(role).is_masked() => {
                     false

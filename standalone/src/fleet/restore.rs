@@ -23,7 +23,7 @@ use std::{
 
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
-    /// A file of `netguard-admin snapshot save`, or from `backups` in a coordinator's data directory
+    /// A file of `netguard-admin backup`, or from `backups` in a coordinator's data directory
     backup: PathBuf,
     /// Only show the date of the backup, and the hosts and people that it trusts
     #[arg(long)]
@@ -52,9 +52,9 @@ Nothing was changed."
         let host = Host::settled(&self.init.options.place, None, Caller::Command).await?;
         let former = content.addresses;
         let present = host.identity(Role::Coordinator)?;
-        let is_single = content.ledger.cluster() == single_host::CLUSTER
-            && former.iter().all(|address| address.starts_with("127."))
-            && (present.is_none() || host.is_alone());
+        let was_single = content.ledger.cluster() == single_host::CLUSTER
+            && former.iter().all(|address| address.starts_with("127."));
+        let is_single = was_single && (present.is_none() || host.is_alone());
         self.check_address(&former)?;
         if let Some(present) = present {
             anyhow::ensure!(
@@ -79,12 +79,15 @@ Nothing was changed."
         self.replace_coordinator(&setup.host, &addresses).await?;
         drop(setup);
         let [agents, _] = addresses;
-        if !former.contains(&agents.to_string()) {
+        if !former.contains(&agents.to_string()) && !was_single {
             remark!(
                 "The hosts do not know this address. Run this on each of them:\n  sudo netguard join --server {agents}"
             );
         }
         self.init.run().await?;
+        remark!(
+            "The backup is restored. A host that joined after it needs a new token: `netguard token create`."
+        );
         if former.len() > 1 {
             remark!(
                 "\nThe fleet had {} coordinators, and has only this one now. To replace the others, see docs/recovery.md.",

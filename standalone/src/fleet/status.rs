@@ -83,8 +83,14 @@ impl Status {
             if reported.is_none() {
                 table.push_str("  - The problems that this host has reported are unknown here: see `netguard status` on a coordinator.\n");
             }
+            let is_known = reported.is_some() && problems.is_empty();
             let own = [unprotected.clone(), reported.unwrap_or_default()].concat();
             table.extend(own.iter().map(|line| format!("  ! {}\n", one_line(line))));
+            if is_known && own.is_empty() {
+                table.push_str(
+                    "This host has no problems. For its fleet, run `netguard status` on a coordinator.\n",
+                );
+            }
             report["problems"] = json!(own);
             if !roles.contains(&Role::Relay) {
                 table.extend(

@@ -167,6 +167,68 @@ fn as_root(test: impl AsyncFnOnce(&World) -> anyhow::Result<()>) -> anyhow::Resu
 }
 
 #[test]
+fn a_channel_that_is_added_by_the_api_starts_the_relay_and_leaves_no_problem_when_it_is_removed()
+-> anyhow::Result<()> {
+    as_root(async |world| {
+        let (host, receiver) =
+            (Host::start(world, "logs: {discover: off}\n").await?, Receiver::start(world)?);
+        host.read(&["people", "add", "ann", "--role", "owner"]);
+        let created = host.read(&[
+            "-o",
+            "json",
+            "api-tokens",
+            "create",
+            "script",
+            "--person",
+            "ann",
+            "--role",
+            "owner",
+        ]);
+        let created: serde_json::Value = serde_json::from_str(&created)?;
+        let header = format!("Authorization: Bearer {}", created["token"].as_str().unwrap());
+        let put = |address: &str| {
+            let body = serde_json::json!({ "to": "webhook", "address": address }).to_string();
+            let url = "http://127.0.0.1:7445/api/v1/channels/hook";
+            world.hosts[0].run(
+                "curl",
+                &[
+                    "-sS",
+                    "--noproxy",
+                    "*",
+                    "--fail-with-body",
+                    "-X",
+                    "PUT",
+                    "-H",
+                    &header,
+                    "--json",
+                    &body,
+                    url,
+                ],
+            )
+        };
+
+        put("http://127.0.0.1:8081/s3cr3t-path")?;
+        assert!(!host.admin(&["alerts", "test", "hook"]).status.success());
+        host.wait_until("it fails", || host.read(&["status"]).contains("its last test has failed")).await?;
+        put("http://127.0.0.1:8080/s3cr3t-path")?;
+        assert!(
+            host.read(&["alerts", "test", "hook"]).contains("has the test message") && receiver.has("hook")
+        );
+        host.wait_until("it gets alerts", || !host.read(&["status"]).contains(NO_CHANNEL)).await?;
+        let shown =
+            [host.read(&["alerts", "channels"]), host.read(&["audit"]), host.process.output()].concat();
+        assert!(shown.contains("channel.set") && !shown.contains("s3cr3t"), "{shown}");
+
+        assert!(host.admin(&["alerts", "remove-channel", "hook"]).status.success());
+        let is_deleted = || fs::read_dir(host.on_disk("data/relay/channels")).unwrap().count() == 1;
+        host.wait_until("the relay has deleted its address", is_deleted).await?;
+        assert!(!host.read(&["alerts", "channels"]).contains("hook"));
+        host.wait_until("it gets no alerts", || host.read(&["status"]).contains(NO_CHANNEL)).await?;
+        host.wait_for_problems(&[]).await
+    })
+}
+
+#[test]
 fn an_address_or_a_file_stops_only_its_component_until_it_is_back() -> anyhow::Result<()> {
     as_root(async |world| {
         let [secret, authority, log] =

@@ -25,7 +25,7 @@ mod long {
         has_root()
             && can_run(
                 Path::new(TOOLS).join("mail-servers/complete").exists(),
-                "the servers are missing: run scripts/install-clients.sh",
+                "the servers are missing: run scripts/setup/install-clients.sh",
             )
     }
 

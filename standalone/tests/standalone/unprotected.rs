@@ -243,8 +243,8 @@ async fn the_test_of_services_finds_a_silent_port_and_leaves_nothing_behind() ->
             "{shown}"
         );
         assert_eq!(host.shell(network)?, before);
-        let status = host.wait_for(&["status"], "by log: nginx", true).await?;
-        assert!(status.contains("no problems"), "{status}");
+        let status = host.wait_for(&["status"], "nginx: port 8080 is unprotected", true).await?;
+        assert!(status.contains("by log: nginx"), "{status}");
 
         host.shell(&format!(
             "{test} >/dev/null & until ip link show veth-netguard; do kill -0 $!; done; kill -KILL $!"

@@ -14,9 +14,8 @@ use axum::{
 use http::StatusCode;
 use maud::{Markup, html};
 use netguard_proto::{
-    convert,
-    json::Silence,
-    v1::{AlertRoute, ListChannelsRequest, TestChannelRequest},
+    json::{Channel, Channels, Silence},
+    v1::{ListChannelsRequest, TestChannelRequest},
 };
 use serde::Deserialize;
 use std::time::Duration;
@@ -32,25 +31,19 @@ pub(in crate::pages) struct TestForm {
 /// Returns the channels and the silences side by side.
 pub(super) async fn cards(visitor: &Visitor) -> Result<Markup, Problem> {
     let mut cluster = visitor.cluster();
-    let (channels, silences) =
-        tokio::join!(cluster.list_channels(ListChannelsRequest {}), visitor.silences());
-    let channels = channels.map(|listed| listed.into_inner().channels).map_err(Problem::from);
+    let (listed, silences) = tokio::join!(cluster.list_channels(ListChannelsRequest {}), visitor.silences());
+    let listed = listed.map(|listed| Channels::from(listed.into_inner())).map_err(Problem::from);
     let silences = silences?;
     Ok(html! {
         div.columns {
             section #channels data-part {
-                h2 { "Channels" }
-                @match &channels {
+                div.head {
+                    h2 { "Channels" }
+                    @if visitor.is_owner() { a href=(super::adding::PATH) { "Add a channel …" } }
+                }
+                @match &listed {
                     Err(problem) => { p.quiet { "They cannot be listed: " (problem.explanation()) } }
-                    Ok(channels) => {
-                        @if channels.is_empty() {
-                            p.empty {
-                                "No channel gets alerts, so nobody is notified. Add one to " code { "alerts" } " in "
-                                code { "/etc/netguard/netguard.yaml" } " of a coordinator, or with Helm in " code { "relay.alerts" } "."
-                            }
-                        }
-                        ul.lines { @for route in channels { (channel(visitor, route)) } }
-                    }
+                    Ok(listed) => (channels(visitor, listed)),
                 }
             }
             section #silences data-part {
@@ -65,21 +58,39 @@ pub(super) async fn cards(visitor: &Visitor) -> Result<Markup, Problem> {
     })
 }
 
-fn channel(visitor: &Visitor, route: &AlertRoute) -> Markup {
+fn channels(visitor: &Visitor, listed: &Channels) -> Markup {
+    html! {
+        @if listed.channels.is_empty() && listed.waiting.is_empty() {
+            p.empty { "No channel gets alerts, so nobody is notified." }
+        }
+        ul.lines {
+            @for known in &listed.channels { (channel(visitor, &known.name, &selection(known), known.added_by.is_some())) }
+            @for name in &listed.waiting { (channel(visitor, name, &html! { "gets nothing until a relay takes it" }, true)) }
+        }
+    }
+}
+
+fn selection(channel: &Channel) -> Markup {
+    html! {
+        "gets " @if channel.kinds.is_empty() { "alerts" } @else { (text(&channel.kinds.join(", "))) }
+        @if !channel.severity.is_empty() { " from " (channel.severity) " up" }
+        @if !channel.hosts.is_empty() { " on " (text(&channel.hosts.join(", "))) }
+        @if channel.after_seconds > 0 {
+            ", if nobody has acknowledged them for " (format_length(Duration::from_secs(channel.after_seconds)))
+        }
+    }
+}
+
+fn channel(visitor: &Visitor, name: &str, gets: &Markup, is_added: bool) -> Markup {
     html! {
         li.with-action {
-            span {
-                strong { (text(&route.channel)) } " "
-                span.quiet {
-                    "gets " @if route.kinds.is_empty() { "alerts" } @else { (text(&route.kinds.join(", "))) }
-                    @if let Some(lowest) = convert::severity(route.severity()) { " from " (lowest.name()) " up" }
-                    @if !route.hosts.is_empty() { " on " (text(&route.hosts.join(", "))) }
-                    @if route.after > 0 { ", if nobody has acknowledged them for " (format_length(Duration::from_micros(route.after))) }
-                }
-            }
+            span { strong { (text(name)) } " " span.quiet { (gets) } }
             @if visitor.may_operate() {
-                form method="post" action="/ui/alerts/test" {
-                    button name="channel" value=(route.channel) { "Send a test" span.hidden { " to " (text(&route.channel)) } }
+                form.actions method="post" action="/ui/alerts/test" {
+                    button name="channel" value=(name) { "Send a test" span.hidden { " to " (text(name)) } }
+                    @if is_added && visitor.is_owner() {
+                        a.button href=(Change::new(Act::RemoveChannel, name).preview_link()) { "Remove" span.hidden { " " (text(name)) } " …" }
+                    }
                 }
             }
         }
@@ -109,10 +120,8 @@ pub(in crate::pages) async fn test_channel(
     visitor: Visitor,
     Form(form): Form<TestForm>,
 ) -> Result<Response, Problem> {
-    let mut cluster = visitor.console.cluster.as_person_within(TEST_TIMEOUT, &visitor.credential);
-    let tested = cluster.test_channel(TestChannelRequest { name: form.channel.clone() }).await;
-    let (status, result) = match tested.map_err(Problem::from) {
-        Ok(sent) => (StatusCode::OK, html! { p.done role="status" { (prose(&sent.into_inner().outcome)) } }),
+    let (status, result) = match send_test(&visitor, &form.channel).await {
+        Ok(outcome) => (StatusCode::OK, html! { p.done role="status" { (prose(&outcome)) } }),
         Err(Problem::Refused(why)) => (
             StatusCode::UNPROCESSABLE_ENTITY,
             html! { p.problem role="alert" { "The test failed: " (prose(&why)) } },
@@ -125,4 +134,10 @@ pub(in crate::pages) async fn test_channel(
         p.actions { a.button.primary href="/ui/alerts#channels" { "Back to the alerts" } }
     };
     Ok((status, page(&visitor, Place::Alerts, "Test of a channel", "", &main)).into_response())
+}
+
+/// Returns the channel's answer to a test message.
+pub(super) async fn send_test(visitor: &Visitor, name: &str) -> Result<String, Problem> {
+    let mut cluster = visitor.console.cluster.as_person_within(TEST_TIMEOUT, &visitor.credential);
+    Ok(cluster.test_channel(TestChannelRequest { name: name.to_owned() }).await?.into_inner().outcome)
 }

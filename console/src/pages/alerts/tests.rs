@@ -27,7 +27,8 @@ async fn cluster() -> (FakeCoordinator, Browser) {
             kinds: vec![HOSTILE.into()],
             ..v1::AlertRoute::default()
         };
-        Ok(v1::ListChannelsResponse { channels: vec![mail] })
+        let added = v1::AddedChannel { name: "slack".into(), ..v1::AddedChannel::default() };
+        Ok(v1::ListChannelsResponse { channels: vec![mail], added: vec![added] })
     });
     fake.answer("ListAlerts", |request: v1::ListAlertsRequest| {
         let mut alerts = vec![
@@ -117,4 +118,36 @@ async fn operators_test_a_channel_and_viewers_get_no_button() {
     for button in ["/ui/preview", "/ui/alerts/test", "value=\"resolve\""] {
         assert!(!page.contains(button), "{button}: {page}");
     }
+}
+
+#[tokio::test]
+async fn a_channel_whose_test_fails_is_corrected_in_its_form_and_replaces_no_other() {
+    let (fake, browser) = cluster().await;
+    fake.answer("SetChannel", |_: v1::SetChannelRequest| Ok(v1::WriteResponse::default()));
+    fake.answer("TestChannel", |_: v1::TestChannelRequest| {
+        Err::<v1::WriteResponse, _>(tonic::Status::failed_precondition("the password is wrong"))
+    });
+    let taken =
+        browser.post("/ui/alerts/channel", &[("to", "slack"), ("address", "https://a.example")]).await;
+    assert!(taken.text().contains("there is a channel slack already"), "{}", taken.text());
+
+    let form = [
+        ("to", "email"),
+        ("recipients", "a@b.example, c@d.example"),
+        ("user", HOSTILE),
+        ("secret", "s3cr3t"),
+    ];
+    let failed = browser.post("/ui/alerts/channel", &form).await;
+    assert!(failed.status == 422 && failed.text().contains("password is wrong"), "{}", failed.text());
+    assert_eq!(failed.hidden_field("replaces"), "email");
+    assert!(
+        failed.body.contains("c@d.example")
+            && !failed.body.contains("s3cr3t")
+            && !failed.body.contains("<script>alert")
+    );
+    let stored = fake.requests::<v1::SetChannelRequest>("SetChannel");
+    assert_eq!(
+        Vec::from_iter(stored.iter().map(|it| (it.name.as_str(), it.recipients.len()))),
+        [("email", 2)]
+    );
 }

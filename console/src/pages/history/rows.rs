@@ -129,7 +129,8 @@ fn about(subject: &EventSubject) -> Markup {
         EventSubject::Target(EventTarget::Service(service) | EventTarget::Flood { service, .. }) => {
             explained(service.to_string())
         }
-        EventSubject::Target(EventTarget::Other(_)) | EventSubject::Cluster => text(&subject.to_string()),
+        EventSubject::Target(EventTarget::Other(_)) => text(&subject.to_string()),
+        EventSubject::Cluster => text("fleet"),
     }
 }
 

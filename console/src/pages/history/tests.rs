@@ -90,3 +90,26 @@ async fn the_events_of_one_action_are_one_row_unless_a_person_filters() {
     assert!(page.text().contains("700 events") && page.text().contains("and 697 more"), "{}", page.text());
     assert_eq!(rows(&browser.get("/ui/history?type=not_effective").await.body), 50);
 }
+
+#[tokio::test]
+async fn each_import_is_one_row_with_its_decisions() {
+    let fake = FakeCoordinator::start().await;
+    fake.answer("ListEvents", |_: v1::ListEventsRequest| {
+        let mut events = Vec::new();
+        for list in ["newer.txt", "older.txt"] {
+            events.extend((1..=3).map(|host| {
+                let target = format!("203.0.113.{host}");
+                let decision = json!({
+                    "id": format!("{host:032}"), "target": target, "verb": "block", "origin": "import", "reason": list,
+                });
+                event(&format!("{list}-{host}"), "decision", &decision)
+            }));
+            let summary = json!({ "made": 3, "prolonged": 0, "unchanged": 0, "refused": 0, "reason": list });
+            events.push(event(list, "import", &summary));
+        }
+        Ok(v1::ListEventsResponse { events, next_page: String::new(), searched_to: AT })
+    });
+    let page = Browser::open(&fake).await.get("/ui/history").await;
+    assert_eq!(page.body.matches("name=\"row\"").count(), 2, "{}", page.text());
+    assert!(page.text().contains("newer.txt") && page.text().contains("older.txt"), "{}", page.text());
+}

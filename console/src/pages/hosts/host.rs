@@ -213,7 +213,7 @@ fn responder_facts(host: &Host<'_>, agent: &Agent, revision: u64) -> Markup {
         dt { "Decisions" }
         dd {
             (rules(host, revision))
-            @if !agent.digest_equal { ", " strong.bad { "and its rules differ from the cluster's" } }
+            @if !agent.digest_equal { ", " strong.bad { "and its rules differ from the fleet's" } }
         }
         dt { "Test packet" }
         dd {
@@ -251,7 +251,7 @@ fn services(agents: &[Agent]) -> Markup {
                     _ => Tone::Neutral,
                 };
                 li {
-                    code { (text(&service.title())) } " on port " (service.port_list()) " "
+                    code { (text(&service.title())) } " on port " (service.port_list().replace(',', ", ")) " "
                     @if !connected { (badge(Tone::Bad, "unprotected")) " while its sensor is silent; before that " }
                     (badge(if *connected { tone } else { Tone::Neutral }, service.state.words()))
                     @if service.accepted { " (accepted)" }

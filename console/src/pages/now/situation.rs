@@ -9,7 +9,7 @@ use netguard_proto::json::{Blocklist, Status};
 pub(super) fn judge(status: &Status, newest: &Blocklist, now: Moment) -> (&'static str, Markup) {
     let Status { sensors, sensors_connected, responders, responders_effective, .. } = *status;
     if status.leader.is_none() {
-        return ("bad", html! { "Nothing new is decided: the cluster has no leader." });
+        return ("bad", html! { "Nothing new is decided: the coordinators have no leader." });
     }
     if sensors == 0 {
         return ("warning", html! { "Nothing is watched yet: no sensor has joined." });

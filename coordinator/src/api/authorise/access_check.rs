@@ -295,7 +295,8 @@ mod tests {
                 | "AddBouncer" | "RemoveBouncer" | "PruneAgents" | "AcceptNetworks" | "UpgradeCluster"
                 | "SaveSnapshot" | "SetPerson" | "RemovePerson" | "ChangeAdmins" | "RotateAuthorities"
                 | "SetFeed" | "UploadFeed" | "ChangeFeed" | "SetCapture" | "SavePackets" | "RemoveHost"
-                | "RenameHost" | "ReplaceHost" | "LabelHost" | "ExportContent" => role == AdminOwner,
+                | "RenameHost" | "ReplaceHost" | "LabelHost" | "SetChannel" | "RemoveChannel"
+                | "ExportContent" => role == AdminOwner,
                 _ => matches!(role, AdminViewer | AdminOperator | AdminOwner),
             },
             "grpc.health.v1.Health" => true,

@@ -87,9 +87,9 @@ impl Components {
         self.reports().relay_ranks.iter().find(|(_, at)| at.elapsed() < VALID_FOR).map(|(rank, _)| *rank)
     }
 
-    /// Records that the settings of a single host need no relay, whatever earlier ones have left in the ledger.
-    pub fn expect_no_relay(&self) {
-        self.reports().is_without_relay = true;
+    /// Records whether a single host needs a relay, whatever its earlier settings have left in the ledger.
+    pub fn expect_relay(&self, is_needed: bool) {
+        self.reports().is_without_relay = !is_needed;
     }
 
     /// Records the configuration file of `netguard run`, for remedies.

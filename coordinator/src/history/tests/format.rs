@@ -26,7 +26,7 @@ fn a_segment_of_format_1_can_always_be_read() {
     assert_eq!(event.id(), "3.2.5".parse().ok());
 }
 
-/// `scripts/stored-data.sh` makes a folder for each release, with a coordinator's history and the events that it listed.
+/// `scripts/stored-data/run.sh` makes a folder for each release, with a coordinator's history and the events that it listed.
 #[test]
 fn histories_of_earlier_releases_are_read_completely() {
     let testdata = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/history/testdata");

@@ -13,7 +13,7 @@ groups:
           summary: The coordinators have no leader
           description: >-
             No new decisions are made. Existing rules stay in the kernels. Start the coordinators that are down: a majority of
-            them is needed (netguard-admin cluster status).
+            them is needed (netguard-admin coordinators status).
 
       - alert: NetGuardCoordinatorIsolated
         expr: >-
@@ -44,7 +44,7 @@ groups:
         annotations:
           summary: The clocks of the coordinators differ, and no majority of them agrees
           description: >-
-            Decisions still end in time, but the displayed times may be wrong. netguard-admin cluster status shows each clock.
+            Decisions still end in time, but the displayed times may be wrong. netguard-admin coordinators status shows each clock.
             Repair the time synchronisation of the coordinators' hosts.
 
       - alert: NetGuardLeaderChanges
@@ -88,7 +88,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: A coordinator is down
-          description: The others continue, but may have no majority if another one fails. netguard-admin cluster status shows which one is down.
+          description: The others continue, but may have no majority if another one fails. netguard-admin coordinators status shows which one is down.
 
       - alert: NetGuardAgentSilent
         expr: >-

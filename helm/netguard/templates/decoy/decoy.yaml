@@ -17,7 +17,7 @@ telemetry: {{ omit (include "netguard.telemetry" . | fromYaml).telemetry "otlp_e
 {{- end }}
 {{- toJson $ports }}
 {{- end }}
-{{/* Adds the values that `helm upgrade --reuse-values` leaves out. scripts/chart.sh compares them with values.yaml. */}}
+{{/* Adds the values that `helm upgrade --reuse-values` leaves out. scripts/gate/chart.sh compares them with values.yaml. */}}
 {{- define "netguard.decoyDefaults" -}}
 {{- $resources := dict "requests" (dict "cpu" "20m" "memory" "64Mi") "limits" (dict "memory" "768Mi") }}
 {{- $service := lookup "v1" "Service" .Release.Namespace (printf "%s-decoy" (include "netguard.name" .)) }}

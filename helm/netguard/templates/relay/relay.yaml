@@ -1,6 +1,6 @@
 {{/* Not empty if there is something to send. */}}
 {{- define "netguard.relays" -}}
-{{- if or (.Values.relay).outputs (.Values.relay).alerts (.Values.relay).heartbeat }}yes{{ end }}
+{{- if or (.Values.relay).enabled (.Values.relay).outputs (.Values.relay).alerts (.Values.relay).heartbeat }}yes{{ end }}
 {{- end }}
 {{- define "netguard.relayConfig" -}}
 coordinators: [{{ include "netguard.server" . | quote }}]

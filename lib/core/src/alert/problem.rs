@@ -100,7 +100,7 @@ impl Problem {
         Self {
             kind: CONTENT_WITHDRAWN,
             meaning: "a new rule pack, indicator set or model was taken back from the sensors",
-            remedy: "`netguard-admin content show NAME` gives the reason; correct the file, and add it again",
+            remedy: "`netguard-admin packs show NAME` gives the reason; correct the file, and add it again",
         },
         Self {
             kind: "decisions.full",
@@ -310,7 +310,7 @@ impl Problem {
         Self {
             kind: "pack.incomplete",
             meaning: "parsers or rules of a pack are off",
-            remedy: "`netguard-admin content show NAME` lists them; correct the pack, and add it again",
+            remedy: "`netguard-admin packs show NAME` lists them; correct the pack, and add it again",
         },
         Self {
             kind: "access.not_enforced",
@@ -340,7 +340,7 @@ impl Problem {
         Self {
             kind: "site.unprotected",
             meaning: "a website does not check its visitors with NetGuard, so `sites` have no effect there, nor do blocks behind a CDN",
-            remedy: "on its host, run `sudo netguard proxy-config nginx --install`, or the same with `apache`; for other proxies, see docs/reverse-proxies.md",
+            remedy: "on its host, run `sudo netguard proxy-config nginx --install`, or the same with `apache`; for other proxies, see docs/reverse-proxies.md, and for containers docs/docker.md",
         },
         Self {
             kind: "proxy.not_enforcing",
@@ -444,7 +444,7 @@ mod tests {
         let manual = include_str!("../../../../docs/reference/alerts.md");
         let row =
             |Problem { kind, meaning, remedy }: &Problem| format!("| `{kind}` | {meaning} | {remedy} |\n");
-        let rows: String = Problem::ALL.iter().map(row).collect();
+        let rows = Problem::ALL.iter().map(row).collect::<String>().replace("netguard-admin ", "netguard ");
         assert!(manual.contains(&rows), "docs/reference/alerts.md needs these rows:\n{rows}");
     }
 

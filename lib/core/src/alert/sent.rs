@@ -218,6 +218,17 @@ impl SentMessages {
         }
     }
 
+    /// Deletes all that a channel was sent.
+    pub fn forget_channel(&mut self, channel: &str) {
+        let Self { messages, alerts } = self.clone();
+        for key in messages.keys().filter(|(name, _)| name == channel) {
+            self.messages.remove_mut(key);
+        }
+        for key in alerts.keys().filter(|(_, name)| name == channel) {
+            self.alerts.remove_mut(key);
+        }
+    }
+
     fn limit_messages(&mut self) {
         if self.messages.size() <= MAX_MESSAGES {
             return;

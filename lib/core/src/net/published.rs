@@ -4,7 +4,7 @@ use super::AddressSet;
 use crate::time::Timestamp;
 use std::{net::IpAddr, sync::LazyLock};
 
-/// The ranges that each operator publishes, below a line with their date in seconds since 1970. `scripts/renew-lists.sh`
+/// The ranges that each operator publishes, below a line with their date in seconds since 1970. `scripts/release/renew-lists.sh`
 /// writes these files.
 const COPIES: [(&str, Publisher, &str); 6] = [
     ("cloudflare", Publisher::Cdn, include_str!("published/cloudflare.txt")),

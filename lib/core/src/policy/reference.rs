@@ -83,7 +83,7 @@ Rendered from the tables in `lib/core/src/policy/table/`: change them there, the
 `NETGUARD_BLESS=1 cargo test -p netguard-core --test reference`.
 
 You can set `threshold`, `window_seconds`, `weight`, `half_life_seconds`, `verb`, `ttl_seconds` and `mode` (`off`, `observe`,
-`simulate`, `enforce`) of each kind under `kinds:` in the policy; `netguard-admin policy apply` applies it. Settings that you leave
+`simulate`, `enforce`) of each kind under `kinds:` in the policy; `netguard policy apply` applies it. Settings that you leave
 out keep the values below. If you change a kind's threshold or window, its other ones, such as the slow ones, change by the same factor.
 
 Where the table says `report (throttle)`, decisions are only shown, whatever the policy's `mode`, until you set the kind's own `mode`
@@ -97,7 +97,7 @@ to our hosts mostly succeed. The strongest kind counts in full, the strongest of
 enough points from proven evidence alone: evidence that includes completed handshakes, for scans with at least two endpoints. Evidence
 that anybody could have sent from a forged address leads to a throttle at most.
 
-A shield stops only packets that match the flood, and lets the service's other traffic pass. `netguard-admin blocklist` shows its
+A shield stops only packets that match the flood, and lets the service's other traffic pass. `netguard blocklist` shows its
 signature, as `udp/192.0.2.4:0 (unasked answers from port 53 of 513 bytes and more)`, where port 0 is the whole host. A flood that
 changes gets a further shield, at most four, then one without a signature. A shield is prolonged while the flood reaches half of the
 threshold, so that it stays in force when the flood varies; below that it ends with its TTL.

@@ -14,5 +14,5 @@ use netguard_testkit::network::run;
 fn the_objects_were_built_from_these_sources() {
     let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/bpf");
     let digests = run(&["env", "-C", directory, "LC_ALL=C", "sh", "-c", "sha256sum -- *.[cho]"]);
-    assert_eq!(digests, include_str!("../../bpf/SHA256SUMS"), "run scripts/build-ebpf.sh");
+    assert_eq!(digests, include_str!("../../bpf/SHA256SUMS"), "run scripts/release/build-ebpf.sh");
 }

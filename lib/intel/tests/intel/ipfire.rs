@@ -19,7 +19,9 @@ fn location(arguments: &[&str]) -> String {
 
 #[test]
 fn thousands_of_addresses_are_where_ipfire_finds_them_and_reserved_ones_are_nowhere() {
-    if !can_run(Path::new(FILE).exists(), "run scripts/unpack.sh locations") || !has_programs(&["location"]) {
+    if !can_run(Path::new(FILE).exists(), "run scripts/setup/unpack.sh locations")
+        || !has_programs(&["location"])
+    {
         return;
     }
     let locations = Locations::open(&Geoip::Files(vec![FILE.into()]));
@@ -62,7 +64,9 @@ fn thousands_of_addresses_are_where_ipfire_finds_them_and_reserved_ones_are_nowh
 
 #[test]
 fn the_ends_of_all_ranges_of_a_country_are_where_ipfire_finds_them() {
-    if !can_run(Path::new(FILE).exists(), "run scripts/unpack.sh locations") || !has_programs(&["location"]) {
+    if !can_run(Path::new(FILE).exists(), "run scripts/setup/unpack.sh locations")
+        || !has_programs(&["location"])
+    {
         return;
     }
     let (locations, country) =

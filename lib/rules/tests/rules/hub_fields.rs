@@ -28,7 +28,7 @@ fn patterns() -> PathBuf {
 }
 
 fn has_hub() -> bool {
-    samples("hub").is_some() && can_run(patterns().is_dir(), "scripts/unpack.sh crowdsec has not run")
+    samples("hub").is_some() && can_run(patterns().is_dir(), "scripts/setup/unpack.sh crowdsec has not run")
 }
 
 fn entries(directory: &Path) -> Vec<PathBuf> {

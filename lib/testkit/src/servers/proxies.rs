@@ -12,7 +12,7 @@ pub const PORT: u16 = 8080;
 /// The main file of each proxy. Traefik needs its extension.
 pub const FILE: &str = "proxy.yaml";
 
-/// Returns the program that scripts/install-traefik.sh has installed, or else that of the system.
+/// Returns the program that scripts/setup/install-traefik.sh has installed, or else that of the system.
 #[must_use]
 pub fn program(proxy: &str) -> PathBuf {
     let installed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools").join(proxy);

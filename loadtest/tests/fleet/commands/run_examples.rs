@@ -71,7 +71,7 @@ const TESTED_ELSEWHERE: [&str; 24] = [
     // These need a name server, or a current database of locations.
     "netguard-admin allowlist add office.example.org",
     "netguard-admin policy set access.ssh.mode=enforce",
-    "netguard-admin cluster replace ",
+    "netguard-admin coordinators replace ",
     "netguard-admin outputs ",
     "netguard-admin relays ",
     "netguard-admin alerts show ",

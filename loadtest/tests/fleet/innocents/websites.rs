@@ -47,7 +47,7 @@ mod long {
     #[tokio::test]
     async fn wordpress_and_a_vault_are_protected_by_the_access_log() {
         let is_installed = std::path::Path::new(TOOLS).join("wordpress").is_dir();
-        if can_run(is_installed, "WordPress is missing: run scripts/install-wordpress.sh") {
+        if can_run(is_installed, "WordPress is missing: run scripts/setup/install-wordpress.sh") {
             let script = format!("TOOLS='{TOOLS}'\n{}", include_str!("wordpress.sh")).leak();
             let family =
                 Family { script, programs: &["php", "mariadbd", "mariadb", "nginx", "curl", "openssl"] };

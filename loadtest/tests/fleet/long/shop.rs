@@ -20,7 +20,7 @@ fn attackers_visible_only_in_logs_are_stopped_and_all_buyers_served() {
         return;
     }
     let locust = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/tools/locust/bin/locust");
-    if !can_run(locust.exists(), "Locust is missing: run scripts/install-shop.sh") {
+    if !can_run(locust.exists(), "Locust is missing: run scripts/setup/install-shop.sh") {
         return;
     }
     let locust = locust.to_str().unwrap();

@@ -38,7 +38,7 @@ async fn jaeger_has_the_complete_trace_of_a_decision_and_no_unrelated_traces() {
         return;
     }
     let jaeger = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/tools/jaeger");
-    if !can_run(jaeger.exists(), "Jaeger is missing: run scripts/install-jaeger.sh") {
+    if !can_run(jaeger.exists(), "Jaeger is missing: run scripts/setup/install-jaeger.sh") {
         return;
     }
     in_world_with_hosts(HOSTS, async |world| {

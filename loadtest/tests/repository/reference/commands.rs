@@ -130,7 +130,8 @@ pub(crate) fn render(mut program: Command) -> String {
 fn the_reference_has_every_command_once() {
     let [netguard, admin, roles @ ..] = netguard::pages::programs();
     let origin = format!("\nThis page is rendered from the command line: `{BLESS_COMMAND}`.\n");
-    let mut common = "\n## Options for a fleet\n\nEvery command that turns to a coordinator takes these, also as `netguard-admin COMMAND`.\n".to_owned();
+    let mut common =
+        "\n## Options for a fleet\n\nEvery command that turns to a coordinator takes these.\n".to_owned();
     write_options(&mut common, &admin, true);
     let after_help = admin.get_after_help().unwrap().to_string();
     writeln!(common, "\n{}", after_help.lines().last().unwrap()).unwrap();

@@ -1,6 +1,6 @@
 //! Renders the page with every setting of every configuration file, from the types that parse these files.
 
-use super::{BLESS_COMMAND, check_page, format_cell, format_list};
+use super::{BLESS_COMMAND, check_page, format_cell, format_list, repeated_settings::Listed};
 use netguard::config::StandaloneConfig;
 use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::config::Config;
@@ -16,7 +16,7 @@ use std::{fmt::Write as _, net::SocketAddr};
 const INTRODUCTION: &str = "\
 A host has its settings in `netguard.yaml`. The other files are for the chart and for
 [single roles](debian.md#files-for-single-roles). Settings are optional unless they are marked as *required*.
-Thresholds, modes and lifetimes apply to the whole cluster and are in the [policy](#policy). Flags and environment variables take
+Thresholds, modes and lifetimes apply to the whole fleet and are in the [policy](#policy). Flags and environment variables take
 precedence over the file. A program does not start if its file has an unknown key, a repeated key or a value without its unit; the
 message names the line. `run --test` checks a file and changes nothing.
 
@@ -32,7 +32,7 @@ const TYPE_NAMES: [(&str, &str); 2] =
 const POLICY: &str = "
 ## Policy
 
-The policy is one document for the whole cluster: `netguard-admin policy show` prints it, `policy apply` replaces it, and `policy set`
+The policy is one document for the whole fleet: `netguard-admin policy show` prints it, `policy apply` replaces it, and `policy set`
 changes single settings. The names of the kinds and their defaults are in [detection](detection.md).
 
 ";
@@ -43,11 +43,12 @@ struct ConfigFile {
     schema: Schema,
 }
 
-struct Setting {
-    key: String,
+#[derive(Clone, PartialEq)]
+pub(super) struct Setting {
+    pub(super) key: String,
     kind: String,
     default: String,
-    meaning: String,
+    pub(super) meaning: String,
     /// Explains the possible values.
     values: String,
 }
@@ -233,13 +234,15 @@ fn collect_kinds(section: &Map<String, Value>, definitions: &Map<String, Value>,
     all
 }
 
-fn write_table(page: &mut String, schema: &Schema) {
+fn settings_of(schema: &Schema) -> Vec<Setting> {
     let schema = schema.as_object().unwrap();
     let none = Map::new();
-    let definitions = schema.get("$defs").and_then(Value::as_object).unwrap_or(&none);
+    collect_settings(schema, schema.get("$defs").and_then(Value::as_object).unwrap_or(&none), "")
+}
+
+fn write_table(page: &mut String, settings: &[Setting]) {
     page.push_str("| key | type | default | meaning |\n|---|---|---|---|\n");
-    let settings = collect_settings(schema, definitions, "");
-    for Setting { key, kind, default, meaning, values } in &settings {
+    for Setting { key, kind, default, meaning, values } in settings {
         // The same values are explained only once, at the setting with the fewest levels.
         let with_same_values = settings.iter().filter(|other| other.values == *values);
         let first = with_same_values.min_by_key(|other| other.key.matches('.').count());
@@ -248,8 +251,8 @@ fn write_table(page: &mut String, schema: &Schema) {
     }
 }
 
-#[test]
-fn the_page_of_settings_matches_the_types_of_the_configuration_files() {
+/// Returns the page. Without `listed`, it repeats what several files or sections have in common.
+pub(crate) fn render(mut listed: Option<Listed>) -> String {
     let files = [
         ConfigFile { name: "netguard.yaml", read_by: "netguard", schema: schema_for!(StandaloneConfig) },
         ConfigFile { name: "coordinator.yaml", read_by: "netguard-coordinator", schema: schema_for!(Config) },
@@ -274,9 +277,18 @@ fn the_page_of_settings_matches_the_types_of_the_configuration_files() {
             page = if program == "netguard" { "netguard" } else { "netguard-roles" }
         )
         .unwrap();
-        write_table(&mut page, &file.schema);
+        let mut settings = settings_of(&file.schema);
+        if let Some(listed) = &mut listed {
+            page.push_str(&listed.remove_from(name, &mut settings));
+        }
+        write_table(&mut page, &settings);
     }
     page.push_str(POLICY);
-    write_table(&mut page, &schema_for!(Policy));
-    check_page("configuration.md", &page);
+    write_table(&mut page, &settings_of(&schema_for!(Policy)));
+    page
+}
+
+#[test]
+fn the_page_of_settings_matches_the_types_of_the_configuration_files() {
+    check_page("configuration.md", &render(Some(Listed::default())));
 }

@@ -249,7 +249,7 @@ fn the_page_of_errors_has_every_refusal_with_its_text() {
     let mut page = format!(
         "# Errors\n\nCoordinators refuse requests with these messages. Each message says what to check, and its gRPC code what a client \
          should\ndo. This page is rendered from the code: `{BLESS_COMMAND}`.\n\n\
-         | code | meaning | what to do | exit code of `netguard-admin` |\n|---|---|---|---|\n"
+         | code | meaning | what to do | exit code of `netguard` |\n|---|---|---|---|\n"
     );
     for (code, meaning, advice) in ADVICE {
         let exit = refused_by("c1:7443", &Status::new(code, "text")).exit_code();

@@ -7,18 +7,21 @@ use std::{fs, path::Path};
 
 pub(super) fn read(root: &Path, surface: &mut Surface) {
     let page = |name: &str| fs::read_to_string(root.join("docs/reference").join(name)).unwrap();
+    // Releases up to 0.4.0 have a page for each program, and repeat the settings that files have in common.
+    let is_whole = root.join("docs/reference/netguard-admin.md").exists();
     for program in netguard::pages::programs() {
-        // Releases up to 0.4.0 have a page for each program.
-        let text = if root.join("docs/reference/netguard-admin.md").exists() {
+        let text = if is_whole {
             page(&format!("{}.md", program.get_name()))
         } else {
-            crate::reference::commands::render(program)
+            crate::reference::commands::render(with_former_names(program))
         };
         add_commands(&text, surface);
     }
-    add_settings(&page("configuration.md"), surface);
+    let settings =
+        if is_whole { page("configuration.md") } else { crate::reference::configuration::render(None) };
+    add_settings(&settings, surface);
     // The former name of that file is read with the same type.
-    add_settings(&page("configuration.md").replace("## netguard.yaml", "## standalone.yaml"), surface);
+    add_settings(&settings.replace("## netguard.yaml", "## standalone.yaml"), surface);
     for row in table_rows(&page("detection.md")).filter(|row| row.header[0] == "kind") {
         surface.add(format!("kind {}", row.code(0)), "");
     }
@@ -43,6 +46,18 @@ pub(super) fn read(root: &Path, surface: &mut Surface) {
             surface.add(format!("{role} may call {call}"), may.clone());
         }
     }
+}
+
+/// Turns each hidden alias of a command into a command of its own.
+fn with_former_names(program: clap::Command) -> clap::Command {
+    let renamed = program.get_subcommands().flat_map(|command| {
+        // Names of commands are static.
+        let copy = |alias: &str| command.clone().alias(None).name(&*alias.to_owned().leak());
+        command.get_aliases().map(copy).collect::<Vec<_>>()
+    });
+    let renamed: Vec<_> = renamed.collect();
+    let without_aliases = |command: clap::Command| command.alias(None);
+    program.mut_subcommands(without_aliases).subcommands(renamed)
 }
 
 /// A row of a table, with the heading above the table and the names of the columns.

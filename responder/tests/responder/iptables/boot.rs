@@ -85,7 +85,8 @@ fn tools() -> PathBuf {
 
 fn has_persistent() -> bool {
     let installed = tools().join("usr/sbin/netfilter-persistent").exists();
-    can_run(installed, "netfilter-persistent is missing: run scripts/unpack.sh persistent") && has_tools()
+    can_run(installed, "netfilter-persistent is missing: run scripts/setup/unpack.sh persistent")
+        && has_tools()
 }
 
 /// A host where NetGuard enforces decisions. It also has rules of its own, one of which uses one of our sets.

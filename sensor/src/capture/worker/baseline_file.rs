@@ -72,7 +72,7 @@ mod tests {
     use netguard_detect::baseline::{BaselineLimits, Baselines};
     use std::fs;
 
-    /// tests/fixtures/ has a directory for each format, written by a release that used it (`scripts/stored-data.sh`).
+    /// tests/fixtures/ has a directory for each format, written by a release that used it (`scripts/stored-data/run.sh`).
     #[test]
     fn baselines_of_earlier_releases_can_be_read() {
         let formats = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures");

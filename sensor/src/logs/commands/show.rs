@@ -34,7 +34,7 @@ impl Show {
             (Ok(address), _) => Prefix::host(address),
             (_, Ok(id)) => find_source(&config, id).await?,
             _ => anyhow::bail!(
-                "{:?} is neither an address nor the id of a decision, which has 32 hex digits",
+                "{:?} is neither an address nor the id of a decision, which has 32 hex digits: name the address of the attacker",
                 self.what
             ),
         };

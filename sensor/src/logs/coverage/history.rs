@@ -1,6 +1,6 @@
 //! Decides whether a log names the clients that a port has answered.
 
-use crate::logs::witness::Served;
+use crate::logs::{LogFault, witness::Served};
 use netguard_core::{net::is_public, time::Timestamp};
 use serde::{Deserialize, Serialize};
 use std::{net::IpAddr, time::Duration};
@@ -26,6 +26,11 @@ pub(super) struct History {
     pub(super) gateway: Option<IpAddr>,
     /// Number of logs that were read when the clients were missed.
     logs: usize,
+    /// The problem that the lines of its logs had last. After a restart, it holds until a line names a client.
+    pub(super) log_fault: Option<LogFault>,
+    /// Whether this process has found that problem.
+    #[serde(skip)]
+    has_found_fault: bool,
     #[serde(skip)]
     waiting: Vec<Served>,
     #[serde(skip)]
@@ -56,6 +61,20 @@ pub(super) struct Round {
 impl History {
     pub(super) fn confirm(&mut self) {
         *self = Self { clients: Clients::Named, open_at: self.open_at, ..Self::default() };
+    }
+
+    /// Records that no log has named the client of a test. Clients that were named before count more.
+    pub(super) fn miss(&mut self, logs: usize) {
+        if self.clients == Clients::Unknown {
+            (self.clients, self.logs) = (Clients::Unnamed, logs);
+        }
+    }
+
+    /// Records the problem that the lines of its logs have now.
+    pub(super) fn keep_fault(&mut self, fault: Option<LogFault>) {
+        if fault.is_some() || self.has_found_fault {
+            (self.has_found_fault, self.log_fault) = (fault.is_some(), fault);
+        }
     }
 
     pub(super) fn update(&mut self, round: Round, mention: impl Fn(&Served) -> Mention) {
@@ -114,6 +133,18 @@ mod tests {
         let mut restarted = serde_json::from_value(serde_json::to_value(history).unwrap()).unwrap();
         assert_eq!(check(&mut restarted, &scanner, 1_000_000, Mention::Ambiguous), Clients::Unnamed);
         assert_eq!(check(&mut restarted, &scanner, 1_000_001, Mention::Found), Clients::Named);
+    }
+
+    #[test]
+    fn a_problem_of_lines_outlasts_a_restart_until_a_client_is_named() {
+        let mut history = History::default();
+        history.keep_fault(Some(LogFault { why: "it names a proxy".into(), remedy: String::new() }));
+        let mut restarted: History = serde_json::from_value(serde_json::to_value(&history).unwrap()).unwrap();
+        history.keep_fault(None);
+        restarted.keep_fault(None);
+        assert_eq!([history.log_fault.is_some(), restarted.log_fault.is_some()], [false, true]);
+        check(&mut restarted, &[[203, 0, 113, 7]], 1, Mention::Found);
+        assert_eq!(restarted.log_fault, None);
     }
 
     #[test]

@@ -5,12 +5,12 @@ use super::{
     history::{Clients, History},
     observation::Observation,
     open_ports::{OpenPort, Owner},
-    protection::{joined, problem_of_logs},
+    protection::{joined, problem_of_lines, problem_of_logs},
     services_file::{ServicesFile, TestTarget},
 };
 use crate::logs::witness::{Activity, TLS_PORTS};
 use netguard_core::{logs::LogStatus, net::test_clients, time::Timestamp};
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
 /// How long a closed port is remembered, and a forwarded one without clients.
 const RETENTION: Duration = Duration::from_secs(86_400);
@@ -20,6 +20,8 @@ const CLOSING: Duration = Duration::from_secs(60);
 #[derive(Debug, Default)]
 pub(super) struct PortStates {
     pub(super) file: ServicesFile,
+    /// The clients that a test has reported as missed since the last update.
+    pub(super) missed: Vec<IpAddr>,
     /// When each port with TLS last had a socket or a container, and when it last answered without.
     owned_at: BTreeMap<u16, Timestamp>,
     forwarded_at: BTreeMap<u16, Timestamp>,
@@ -56,7 +58,7 @@ impl PortStates {
         seen: &Observation<'_>,
         states: &[LogStatus],
     ) {
-        let file = &mut self.file;
+        let (file, missed) = (&mut self.file, std::mem::take(&mut self.missed));
         let mut rows = Vec::new();
         // A port keeps its clients, since others may open or close during a test.
         let assigned: BTreeMap<_, _> = file.targets.drain(..).map(|it| (it.port, it.clients)).collect();
@@ -80,10 +82,14 @@ impl PortStates {
                     seen.update(port, is_ipv6, history);
                 }
                 let client = clients.into_iter().flatten().find(|client| client.is_ipv6() == is_ipv6);
+                if !has_cause && client.is_some_and(|client| missed.contains(&client)) {
+                    history.miss(port.logs.len());
+                }
                 if let Some(client) = client.filter(|client| seen.names_test_client(port, *client)) {
                     file.tested.insert(client, seen.now);
                     history.confirm();
                 }
+                history.keep_fault(problem_of_lines(port, states));
                 history.open_at = Some(seen.now);
             }
             rows.push(comparison.row(port, histories, states));

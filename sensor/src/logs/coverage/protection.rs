@@ -69,7 +69,10 @@ impl Comparison<'_> {
             is_reported: of_logs.is_some(),
             ports: vec![port.number],
         };
-        let Some(fault) = port.fault.clone().or(of_logs).or_else(|| unnamed_clients(port, histories)) else {
+        let kept = histories[0].log_fault.clone().filter(|_| histories[1].log_fault.is_some());
+        let Some(fault) =
+            port.fault.clone().or(of_logs).or(kept).or_else(|| unnamed_clients(port, histories))
+        else {
             return row;
         };
         Row {
@@ -93,6 +96,12 @@ pub(super) fn problem_of_logs(port: &OpenPort<'_>, states: &[LogStatus]) -> Opti
     let problem =
         problems.into_iter().find(|status| has_all || is_web && status.state != LogState::NotUnderstood);
     problem.map(|status| LogFault { why: format!("its log: {}", status.why), remedy: status.remedy.clone() })
+}
+
+/// Returns the problem of a port's logs if only further lines can show it again.
+pub(super) fn problem_of_lines(port: &OpenPort<'_>, states: &[LogStatus]) -> Option<LogFault> {
+    let is_of_lines = |it: &&LogStatus| matches!(it.state, LogState::NotUnderstood | LogState::HidesClients);
+    problem_of_logs(port, &states.iter().filter(is_of_lines).cloned().collect::<Vec<_>>())
 }
 
 fn unnamed_clients(port: &OpenPort<'_>, [ipv4, ipv6]: &[History; 2]) -> Option<LogFault> {

@@ -3,6 +3,7 @@
 use super::{history::History, protection::Row};
 use crate::{logs::LogsConfig, switch::Switch};
 use netguard_core::{
+    content::ContentDigest,
     logs::{LogStatus, ServiceKind},
     time::Timestamp,
 };
@@ -12,6 +13,8 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fs, io, net::IpAddr, path::Path};
 
 const NAME: &str = "services.json";
+/// The clients of a test that got answers, and that no log has named. The test writes it, and the sensor removes it.
+const MISSED: &str = "missed-clients.json";
 
 /// The open ports of this host. Losing the file only means that their states have to be seen again.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -27,6 +30,8 @@ pub struct ServicesFile {
     pub targets: Vec<TestTarget>,
     /// When a log last named each client of a test.
     pub tested: BTreeMap<IpAddr, Timestamp>,
+    /// The digest of the settings for logs.
+    settings: String,
 }
 
 /// A port that `netguard services --test` can connect to.
@@ -51,6 +56,28 @@ impl ServicesFile {
     /// Errors: it is missing or damaged.
     pub fn load(data_dir: &Path) -> io::Result<Self> {
         Ok(serde_json::from_slice(&fs::read(data_dir.join(NAME))?)?)
+    }
+
+    /// Makes the sensor count these clients of a test as missed.
+    ///
+    /// Errors: its data directory cannot be written.
+    pub fn report_missed(data_dir: &Path, clients: &[IpAddr]) -> io::Result<()> {
+        replace::file_without_sync(&data_dir.join(MISSED), &serde_json::to_vec(clients)?, 0o644)
+    }
+
+    pub(super) fn take_missed(data_dir: &Path) -> Vec<IpAddr> {
+        let path = data_dir.join(MISSED);
+        let bytes = fs::read(&path).ok().filter(|_| fs::remove_file(&path).is_ok());
+        bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()
+    }
+
+    /// Forgets the problems of logs if the settings have changed, which may have solved them.
+    pub(super) fn adopt(&mut self, config: &LogsConfig) {
+        let settings = format!("{:?}", LogsConfig { is_only_sensor: false, ..config.clone() });
+        let settings = ContentDigest::of(settings.as_bytes()).to_string();
+        if std::mem::replace(&mut self.settings, settings) != self.settings {
+            self.histories.values_mut().flatten().for_each(|history| history.log_fault = None);
+        }
     }
 
     #[must_use]

@@ -17,12 +17,12 @@ use tokio::process::{Child, Command};
 
 const MESSAGE: &str = "Failed password for root from 192.0.2.7 port 40000 ssh2";
 
-/// Returns where `scripts/unpack.sh log-senders` puts the programs. If they are missing, the test is skipped, and
+/// Returns where `scripts/setup/unpack.sh log-senders` puts the programs. If they are missing, the test is skipped, and
 /// fails in CI.
 fn senders() -> Option<PathBuf> {
     let senders = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/tools/log-senders");
     let installed = senders.join("usr/sbin/syslog-ng").is_file();
-    can_run(installed, "the programs are missing: run scripts/unpack.sh log-senders")
+    can_run(installed, "the programs are missing: run scripts/setup/unpack.sh log-senders")
         .then(|| senders.canonicalize().unwrap())
 }
 

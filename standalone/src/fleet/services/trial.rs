@@ -8,7 +8,7 @@ use netguard_core::{
     logs::{Protection, ServiceKind},
     time::Timestamp,
 };
-use netguard_daemon::say;
+use netguard_daemon::{remark, say};
 use netguard_proto::json::ListeningService;
 use netguard_responder::local::while_test_clients_are_blocked;
 use netguard_sensor::logs::{ServicesFile, TestTarget};
@@ -75,6 +75,12 @@ pub(super) async fn run(host: &Host, sites: &[String], format: Format) -> anyhow
     drop(namespace);
     for trial in &mut trials {
         trial.conclude(is_named(&after, trial), &after);
+    }
+    let missed: Vec<_> = trials.iter().filter(|it| it.seen == Some(false)).map(|it| it.client).collect();
+    if !missed.is_empty()
+        && let Err(error) = ServicesFile::report_missed(&host.directory(Role::Sensor)?, &missed)
+    {
+        remark!("`netguard status` will not show what has failed: {error}");
     }
     let failed = trials.iter().filter(|trial| trial.has_failed()).count();
     let untested = untested(&after);

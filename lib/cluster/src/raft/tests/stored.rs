@@ -1,7 +1,7 @@
 //! Opens data directories that earlier releases wrote and checks that nothing is missing.
 //!
 //! `tests/fixtures/` has a folder for each format of the ledger. It contains data directories that programs of that
-//! release wrote with each store, and what its `netguard-admin` listed. `scripts/stored-data.sh` makes one for a new
+//! release wrote with each store, and what its `netguard-admin` listed. `scripts/stored-data/run.sh` makes one for a new
 //! format. Existing ones are never changed.
 
 mod listed;

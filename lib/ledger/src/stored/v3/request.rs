@@ -70,7 +70,7 @@ stored! {
         BreakerTrip { responder: String, resets: u64, why: String },
         BreakerReset { reason: String },
     }
-    without { RaiseVersion, SetClock, Allow, AgentsPrune, SensorNetworks, NetworksAccept, Detect, Release, Content, UnblockDecisions, Alert, Relay, People, AuditHead, Identity, Authority, Feed, Decoy, Model, Capture, Quality, HostDeleted, CountedTokenCreate, Join, AgentLeft, AdminBlockAt, BouncerAddFor, Forget, Host, BackupFetched, Signs, Expect, Access, ImportAt, Callers }
+    without { RaiseVersion, SetClock, Allow, AgentsPrune, SensorNetworks, NetworksAccept, Detect, Release, Content, UnblockDecisions, Alert, Relay, People, AuditHead, Identity, Authority, Feed, Decoy, Model, Capture, Quality, HostDeleted, CountedTokenCreate, Join, AgentLeft, AdminBlockAt, BouncerAddFor, Forget, Host, BackupFetched, Signs, Expect, Access, ImportAt, Callers, ChannelSet, ChannelRemove }
 }
 
 stored! {

@@ -59,6 +59,7 @@ stored! {
         forgotten = ledger::Forgotten::default(),
         suspects = netguard_suspects::Suspects::default(),
         access = ledger::Access::default(),
+        channels = ledger::channels::Channels::default(),
         hosts = ledger::hosts::Hosts::default(),
         backup_fetched_at = None,
         quality = ledger::Quality::default(),

@@ -83,7 +83,7 @@ stored! {
         Identity(command: IdentityCommand),
         Authority(command: AuthorityCommand),
     }
-    without { Feed, Decoy, Model, Capture, Quality, HostDeleted, CountedTokenCreate, Join, AgentLeft, AdminBlockAt, BouncerAddFor, Forget, Host, BackupFetched, Signs, Expect, Access, ImportAt, Callers }
+    without { Feed, Decoy, Model, Capture, Quality, HostDeleted, CountedTokenCreate, Join, AgentLeft, AdminBlockAt, BouncerAddFor, Forget, Host, BackupFetched, Signs, Expect, Access, ImportAt, Callers, ChannelSet, ChannelRemove }
 }
 
 stored! {

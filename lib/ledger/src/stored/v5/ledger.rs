@@ -54,7 +54,7 @@ stored! {
         quality: Quality,
         quotas: Quotas,
     }
-    without { forgotten = ledger::Forgotten::default(), suspects = netguard_suspects::Suspects::default(), access = ledger::Access::default(), hosts = ledger::hosts::Hosts::default(), backup_fetched_at = None }
+    without { forgotten = ledger::Forgotten::default(), suspects = netguard_suspects::Suspects::default(), access = ledger::Access::default(), hosts = ledger::hosts::Hosts::default(), backup_fetched_at = None, channels = ledger::channels::Channels::default() }
     derived { version, derived }
 }
 

@@ -99,7 +99,7 @@ stored! {
         Join(join: Box<Join>),
         AgentLeft { role: Role, agent: String, left: bool },
     }
-    without { AdminBlockAt, BouncerAddFor, Forget, Host, BackupFetched, Signs, Expect, Access, ImportAt, Callers }
+    without { AdminBlockAt, BouncerAddFor, Forget, Host, BackupFetched, Signs, Expect, Access, ImportAt, Callers, ChannelSet, ChannelRemove }
 }
 
 stored! {

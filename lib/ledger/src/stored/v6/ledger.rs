@@ -52,6 +52,7 @@ stored! {
         suspects: super::suspects::Suspects,
         access: super::Access,
     }
+    without { channels = ledger::channels::Channels::default() }
     derived { version, derived }
 }
 

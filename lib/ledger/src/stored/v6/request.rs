@@ -107,7 +107,7 @@ stored! {
         Expect { host: String, peer: String, reason: Option<String> },
         Access(command: Box<super::AccessCommand>),
     }
-    without { ImportAt, Callers }
+    without { ImportAt, Callers, ChannelSet, ChannelRemove }
 }
 
 stored! { pub enum BouncerScope for ledger::BouncerScope { EveryBlock, AllPorts, Closing(ports: Ports) } }

@@ -1,6 +1,6 @@
 //! The ledger as version 7 stores it.
 
-use super::{Policies, Suspects};
+use super::{Policies, StoredChannel, Suspects};
 use crate as ledger;
 use crate::stored::{
     ByPrefix, Map,
@@ -52,6 +52,7 @@ stored! {
         backup_fetched_at: Option<Timestamp>,
         suspects: Suspects,
         access: Access,
+        channels: Map<String, StoredChannel>,
     }
     derived { version, derived }
 }

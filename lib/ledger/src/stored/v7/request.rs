@@ -1,6 +1,6 @@
 //! Requests as version 7 stores them.
 
-use super::{CallerReport, Policy, Report};
+use super::{AddedChannel, CallerReport, Policy, Report};
 use crate as ledger;
 use crate::stored::{
     v3::{
@@ -109,5 +109,7 @@ stored! {
         Access(command: Box<AccessCommand>),
         ImportAt { ports: Ports, import: Box<Import> },
         Callers(report: Box<CallerReport>),
+        ChannelSet(channel: Box<AddedChannel>),
+        ChannelRemove { name: String },
     }
 }
