@@ -5,7 +5,7 @@ roles=(netguard-coordinator netguard-sensor netguard-responder netguard-decoy ne
 identities() { find /var/lib/netguard -name '*.pem' -print0 | sort -z | xargs -0 sha256sum; }
 
 say "the second coordinator is added"
-run_documented 'cluster add'
+run_documented 'coordinators add'
 both() { [[ $(admin status) == *'2 of 2 live'* ]]; }
 eventually both
 

@@ -108,7 +108,10 @@ impl AlertService for AlertApi {
         let caller = Caller::of(&request)?;
         let request = request.into_inner();
         let severity = message_severity(request.severity())?;
-        let v1::BeginMessageRequest { channel, kind, number, alerts, continues, .. } = request;
+        let v1::BeginMessageRequest { channel, kind, number, alerts, continues, is_added, .. } = request;
+        if is_added && self.consensus.ledger().added_channel(&channel).is_none() {
+            return Ok(Response::new(v1::BeginMessageResponse { may_send: false }));
+        }
         let alerts = alerts.into_iter().map(MessageAlert::from).collect();
         let holder = caller.spiffe.id.clone();
         let message = BegunMessage { holder, channel, kind, number, severity, alerts, continues };

@@ -156,7 +156,7 @@ pub(super) async fn join(args: JoinArgs) -> anyhow::Result<()> {
     say!("This host is enrolled as coordinator {} of cluster {}.\n\nNext:\n", node.node_id, node.cluster);
     say!("  netguard-coordinator run --data-dir {}", join.data_dir.display());
     say!(
-        "  netguard-admin --server {} --identity DIR cluster add {} {} {}",
+        "  netguard-admin --server {} --identity DIR coordinators add {} {} {}",
         join.server,
         node.node_id,
         node.advertise_peers,

@@ -127,7 +127,7 @@ impl Service {
             let silent: Vec<String> = silent.map(ToString::to_string).collect();
             return Err(ServiceError::precondition(format!(
                 "coordinator {} has not reported its version yet: start it, or remove it with `netguard-admin \
-                 cluster remove`",
+                 coordinators remove`",
                 silent.join(", ")
             )));
         };

@@ -76,7 +76,7 @@ impl Plan {
         for entry in self.allowed() {
             add(&["allowlist", "add", &entry, "--reason", "ignoreip of fail2ban"]);
         }
-        self.packs.iter().for_each(|pack| add(&["content", "add", &path(&pack.name)]));
+        self.packs.iter().for_each(|pack| add(&["packs", "add", &path(&pack.name)]));
         self.policy.iter().for_each(|(key, value)| add(&["policy", "set", &format!("{key}={value}")]));
         for (ports, file) in self.ban_files() {
             match ports {

@@ -440,10 +440,10 @@ pub enum Refusal {
     AllowedShare { prefix: Prefix, family: String, percent: u32 },
     #[error("{role}/{agent} is revoked")]
     Barred { role: Role, agent: String },
-    #[error("there is no content {name}: see `netguard-admin content list`")]
+    #[error("there is no content {name}: see `netguard-admin packs list`")]
     NoContent { name: String },
     #[error(
-        "version {version} of {name} is not in that state any more: see `netguard-admin content show {name}`"
+        "version {version} of {name} is not in that state any more: see `netguard-admin packs show {name}`"
     )]
     NoContentVersion { name: String, version: u64 },
     #[error(

@@ -34,6 +34,7 @@ pub(super) struct Outlet {
     pub(super) name: String,
     target: Target,
     takes_reviews: bool,
+    is_added: bool,
     /// Empty until the files that the channel needs could be read.
     channel: OnceLock<Arc<dyn Channel>>,
     pub(super) template: Template,
@@ -48,6 +49,7 @@ impl Outlet {
             name: config.name().to_owned(),
             target: config.target.clone(),
             takes_reviews: config.takes_reviews(),
+            is_added: relay.added.iter().any(|name| name == config.name()),
             channel: config.target.channel().map(OnceLock::from).unwrap_or_default(),
             template: Template::new(config.template.as_deref())?,
             metrics: relay.metrics.clone(),
@@ -90,7 +92,7 @@ impl Outlet {
         notice: &Notice,
         is_recorded: bool,
     ) -> Option<Sent> {
-        if !is_recorded && !begin(coordinators, message).await {
+        if !is_recorded && !begin(coordinators, message, self.is_added).await {
             return None;
         }
         if notice.alerts.is_empty() {
@@ -147,7 +149,7 @@ pub(super) fn next_step(sent: &Sent, was_tried: bool, failures: u32) -> Next {
 }
 
 /// Records that a message is being sent. Returns whether it may be sent.
-pub(super) async fn begin(coordinators: &Coordinators, message: &DueMessage) -> bool {
+pub(super) async fn begin(coordinators: &Coordinators, message: &DueMessage, is_added: bool) -> bool {
     // A message that is recorded already keeps its alerts.
     let alerts: &[MessageAlert] = if message.is_begun { &[] } else { &message.alerts };
     let mut parts: Vec<&[MessageAlert]> = alerts.chunks(MAX_MESSAGE_ALERTS).collect();
@@ -162,6 +164,7 @@ pub(super) async fn begin(coordinators: &Coordinators, message: &DueMessage) -> 
             severity: v1::Severity::from(message.severity).into(),
             alerts: part.iter().copied().map(Into::into).collect(),
             continues: message.is_begun || index > 0,
+            is_added,
         };
         let recorded = coordinators.call(CALL_TIMEOUT, |channel| async move {
             AlertServiceClient::new(channel).begin_message(request).await

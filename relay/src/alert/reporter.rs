@@ -112,7 +112,7 @@ impl Reporter {
 
     /// Records a report and sends it. Returns the pause before the next attempt.
     async fn attempt(&mut self, message: &DueMessage, records: &Records) -> Duration {
-        if !begin(&self.coordinators, message).await {
+        if !begin(&self.coordinators, message, false).await {
             return CALL_PAUSE;
         }
         let channel = &message.channel;

@@ -91,9 +91,9 @@ async fn an_unknown_login_is_reported_with_the_command_that_protects_it() -> any
         post(&world.innocent, "/portal/webhook?[1-30]");
         post(&world.attackers[0], "/portal/enter?[1-15]");
         let shown =
-            host.wait_for(&["-o", "json", "detections"], "content add-login /portal/enter`", true).await?;
+            host.wait_for(&["-o", "json", "detections"], "packs add-login /portal/enter`", true).await?;
         assert!(!shown.contains("webhook"), "{shown}");
-        let added = host.admin(&["content", "add-login", "/portal/enter"])?;
+        let added = host.admin(&["packs", "add-login", "/portal/enter"])?;
         assert!(added.contains("login-enter"), "{added}");
         repeat_until(&host, || post(&world.attackers[0], "/portal/enter?[1-5]") == "000").await?;
         assert_eq!(post(&world.innocent, "/portal/enter?[1-3]"), "200200200");

@@ -54,7 +54,7 @@ const ENDLESS: [&str; 2] = ["netguard-admin top", "netguard-admin watch"];
 /// These commands need a dead coordinator and a new one, a relay, an alert, or a witness of the audit trail.
 /// `an_owner_replaces_a_dead_coordinator_in_one_step` and the tests of the relay, the ledger and the audit trail
 /// cover them.
-const TESTED_ELSEWHERE: [&str; 24] = [
+const TESTED_ELSEWHERE: [&str; 25] = [
     // Only `netguard` has these options, and `make servers-test` runs them.
     "netguard-admin services --test",
     "netguard-admin services --allow-reading",
@@ -73,6 +73,7 @@ const TESTED_ELSEWHERE: [&str; 24] = [
     "netguard-admin policy set access.ssh.mode=enforce",
     "netguard-admin coordinators replace ",
     "netguard-admin outputs ",
+    "netguard-admin alerts remove-channel ",
     "netguard-admin relays ",
     "netguard-admin alerts show ",
     "netguard-admin alerts acknowledge ",
