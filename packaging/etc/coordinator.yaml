@@ -32,7 +32,7 @@ listen:
 #  max_size: 4GiB     # 0KiB keeps the newest ones in memory
 
 # Files with the countries and networks of sources, or `off`. The default is the database of the package libloc-database or location,
-# see /usr/share/doc/netguard/reference/access-rules.md.
+# see /usr/share/doc/netguard/reference/locations.md.
 #geoip: [/var/lib/GeoIP/GeoLite2-Country.mmdb, /var/lib/GeoIP/GeoLite2-ASN.mmdb]
 
 # Lists of addresses and names that others know to be bad, see /usr/share/doc/netguard/intelligence.md. `netguard feeds add` adds

@@ -15,7 +15,7 @@ interfaces: ["auto"]
 # Inspect payloads (HTTP, DNS, TLS, SSH …), to detect more kinds of attacks.
 #application: on
 
-# Let owners fetch whole packets of this host, see /usr/share/doc/netguard/reference/operations.md.
+# Let owners fetch whole packets of this host, see /usr/share/doc/netguard/reference/capture.md.
 #save_packets: on
 
 # The journal, and the logs of sshd, nginx and Apache, are read automatically. Here you can add others. `netguard status` lists
@@ -23,9 +23,9 @@ interfaces: ["auto"]
 #logs:
 #  files: [{ path: /srv/shop/access.log, program: nginx }]
 #  proxies: [192.0.2.10]                  # your reverse proxies, which name the clients
-#  zeek_networks: [10.0.0.0/16]           # for a conn.log with `program: zeek`, see /usr/share/doc/netguard/reference/logs.md
+#  zeek_networks: [10.0.0.0/16]           # for a conn.log with `program: zeek`, see /usr/share/doc/netguard/reference/zeek.md
 
-# Records for other programs, see /usr/share/doc/netguard/reference/outputs.md.
+# Records for other programs, see /usr/share/doc/netguard/reference/events-and-records.md.
 #records:
 #  - { format: eve, to: file, path: /var/log/netguard/eve.json, rotate_size: 100MiB, keep: 14 }
 

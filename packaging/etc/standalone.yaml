@@ -22,7 +22,7 @@ backend: auto
 #logs:
 #  files: [{ path: /srv/shop/access.log, program: nginx }]
 #  proxies: [192.0.2.10]                  # your reverse proxies, which name the clients
-#  zeek_networks: [10.0.0.0/16]           # for a conn.log with `program: zeek`, see /usr/share/doc/netguard/reference/logs.md
+#  zeek_networks: [10.0.0.0/16]           # for a conn.log with `program: zeek`, see /usr/share/doc/netguard/reference/zeek.md
 
 # Destinations of structured events, in addition to standard output.
 #events:
@@ -41,7 +41,7 @@ backend: auto
 #  max_size: 4GiB
 
 # Files with the countries and networks of sources, or `off`. The default is the database of the package libloc-database or location,
-# see /usr/share/doc/netguard/reference/access-rules.md.
+# see /usr/share/doc/netguard/reference/locations.md.
 #geoip: [/var/lib/GeoIP/GeoLite2-Country.mmdb, /var/lib/GeoIP/GeoLite2-ASN.mmdb]
 
 # Lists of addresses and names that others know to be bad, see /usr/share/doc/netguard/intelligence.md. `netguard feeds add` adds
@@ -56,10 +56,10 @@ backend: auto
 # Parse payloads, for attacks that only show there and for the names and URLs of feeds.
 #application: on
 
-# Let owners fetch whole packets of this host, see /usr/share/doc/netguard/reference/operations.md.
+# Let owners fetch whole packets of this host, see /usr/share/doc/netguard/reference/capture.md.
 #save_packets: on
 
-# Records for other programs, see /usr/share/doc/netguard/reference/outputs.md.
+# Records for other programs, see /usr/share/doc/netguard/reference/events-and-records.md.
 #records:
 #  - { format: eve, to: file, path: /var/log/netguard/eve.json, rotate_size: 100MiB, keep: 14 }
 

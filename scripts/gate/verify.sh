@@ -5,6 +5,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 [ -n "${NETGUARD_SUMMARY:-}" ] || exec scripts/gate/summary.sh scripts/gate/verify.sh "$@"
 scripts/gate/timed.sh format cargo fmt --all --check
+# If one of these files changes, dpkg stops each upgrade of a host that has edited it with a question.
+sha256sum --check --quiet packaging/debian/released-conffiles.sha256
 scripts/gate/timed.sh "lints of scripts" scripts/gate/lint-scripts.sh
 if [ "${RUSTC_WORKSPACE_WRAPPER:-}" = clippy-driver ]; then
     # The gate lints while it compiles the tests, and Cargo repeats the warnings of that build.

@@ -48,6 +48,10 @@ install -D -m 644 -t "$share/netguard/dashboards" packaging/dashboards/*
 scripts/docs/manual.sh "$doc"
 # Messages name a page as docs/PAGE.md.
 ln -s . "$doc/docs"
+# The settings files of 0.4.0 name these pages.
+for page in locations:access-rules capture:operations zeek:logs events-and-records:outputs; do
+    ln -s "${page#*:}.md" "$doc/reference/${page%:*}.md"
+done
 install -D -m 644 -t "$doc/contrib/fail2ban" contrib/fail2ban/netguard*
 install -D -m 644 -t "$doc/contrib/fail2ban/action.d" contrib/fail2ban/action.d/*
 install -D -m 644 -t "$doc/contrib/fail2ban/jail.d" contrib/fail2ban/jail.d/*
