@@ -68,7 +68,8 @@ fuzz_target!(|packets: Vec<(u8, u16, u8, u16, &[u8])>| {
             tunnel: None,
             transport,
         };
-        let flow = FlowId::new(u32::from(slot), u32::from(extra & 1));
+        // The protocol is part of a flow's key, so no flow has both segments and datagrams.
+        let flow = FlowId::new(u32::from(slot), u32::from(extra & 1) + 2 * u32::from(udp));
         applications
             .push(&FlowPacket { flow, from_initiator, header: &header, payload, at }, &mut |transaction| {
                 drop(transaction)
@@ -79,7 +80,7 @@ fuzz_target!(|packets: Vec<(u8, u16, u8, u16, &[u8])>| {
         }
     }
     for slot in 0..8 {
-        for generation in 0..2 {
+        for generation in 0..4 {
             applications.close(FlowId::new(slot, generation), at, &mut |transaction| drop(transaction));
         }
     }
