@@ -15,6 +15,8 @@ use serde::Serialize;
 
 const PREFER_LUA: &str = "These lines use `auth_request`, which is not safe for every site. The Lua form is: install \
     libnginx-mod-http-lua and run `sudo netguard proxy-config nginx --install`, or print it with `--form lua`.";
+const NEEDS_LISTENER: &str = "NetGuard answers the proxy only if `forward_auth` is in its settings. To add it, see \
+    \"Connect another proxy\" in docs/reverse-proxies.md.";
 
 #[derive(Serialize)]
 struct ProxyConfig {
@@ -61,6 +63,7 @@ pub(super) async fn print(
     if proxy == Proxy::NginxAuthRequest {
         output.remark(PREFER_LUA);
     }
+    output.remark(NEEDS_LISTENER);
     Ok(())
 }
 

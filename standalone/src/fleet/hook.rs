@@ -51,7 +51,7 @@ async fn install(server: &WebServer, host: &mut Host, signals: &Drain) -> anyhow
     }
     ensure!(
         server.is_running(),
-        "{name} does not listen at a TCP port of this host: start it, and repeat this. For one in a container, see docs/docker.md"
+        "this host's own {name} does not listen at the ports of its sites: start it, and repeat this. For one in a container, see docs/docker.md"
     );
 
     if let Some(config) = host.responder()?.forward_auth {

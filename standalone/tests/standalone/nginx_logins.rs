@@ -35,6 +35,7 @@ async fn a_password_that_the_lines_switch_off_is_named_and_the_remedy_restores_i
             warning.contains(&format!("{file}:3: ")) && warning.contains("add `auth_request off;`"),
             "{warning}"
         );
+        assert!(warning.contains("only if `forward_auth` is in its settings"), "{warning}");
         assert!(!lines.contains("real_ip_header"), "without fronts, the site keeps its own header");
         for (name, part) in ["http.conf", "server.conf"].into_iter().zip(lines.split("\n\n")) {
             std::fs::write(world.scratch().join(name), part)?;
