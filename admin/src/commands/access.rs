@@ -91,5 +91,10 @@ pub(super) fn websites_table(websites: &[WebsiteConnection]) -> String {
         let name = if site.name == Connection::ANY_SITE { "any" } else { &site.name };
         [name.to_owned(), site.state.replace('_', " "), site.hosts.join(", ")]
     });
-    table(["WEBSITE", "PROXY", "ON"], rows)
+    let table = table(["WEBSITE", "PROXY", "ON"], rows);
+    if websites.iter().any(|site| site.name == Connection::ANY_SITE) {
+        format!("{table}\n{}", Connection::ANY_SITE_NOTE)
+    } else {
+        table
+    }
 }

@@ -15,8 +15,8 @@ use serde::Serialize;
 
 const PREFER_LUA: &str = "These lines use `auth_request`, which is not safe for every site. The Lua form is: install \
     libnginx-mod-http-lua and run `sudo netguard proxy-config nginx --install`, or print it with `--form lua`.";
-const NEEDS_LISTENER: &str = "NetGuard answers the proxy only if `forward_auth` is in its settings. To add it, see \
-    \"Connect another proxy\" in docs/reverse-proxies.md.";
+const NEEDS_LISTENER: &str = "No host answers proxies yet. To add `forward_auth` to its settings, see \
+    \"Connect another proxy\" in docs/reverse-proxies.md, or for a container docs/docker.md.";
 
 #[derive(Serialize)]
 struct ProxyConfig {
@@ -52,7 +52,8 @@ pub(super) async fn print(
     if !proxy.can_reach(&args.responder) {
         return Err(Failure::usage("these lines need an IP address with its port as --responder"));
     }
-    let snippets = proxy.snippets(&args.responder, &super::access::fetch(cluster).await?.fronts);
+    let access = super::access::fetch(cluster).await?;
+    let snippets = proxy.snippets(&args.responder, &access.fronts);
     let snippets = snippets.into_iter().map(|it| Snippet { place: it.place, lines: it.lines }).collect();
     let shown = ProxyConfig { snippets, warnings };
     output.show(&shown)?;
@@ -63,7 +64,10 @@ pub(super) async fn print(
     if proxy == Proxy::NginxAuthRequest {
         output.remark(PREFER_LUA);
     }
-    output.remark(NEEDS_LISTENER);
+    // Only a host with `forward_auth` reports websites.
+    if access.websites.iter().all(|site| site.hosts.is_empty()) {
+        output.remark(NEEDS_LISTENER);
+    }
     Ok(())
 }
 

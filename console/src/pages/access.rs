@@ -143,7 +143,11 @@ fn connections(websites: &[WebsiteConnection]) -> Markup {
             }
         }
     };
-    table(&html! { "A connected website checks each visitor with NetGuard." }, &COLUMNS, None, &rows)
+    let caption = html! {
+        "A connected website checks each visitor with NetGuard."
+        @if websites.iter().any(|site| site.name == Connection::ANY_SITE) { " " (prose(Connection::ANY_SITE_NOTE)) }
+    };
+    table(&caption, &COLUMNS, None, &rows)
 }
 
 fn lists(visitor: &Visitor, lists: &[ListOverview]) -> Markup {

@@ -69,6 +69,7 @@ async fn a_denylist_holds_until_an_allowed_name_moves_to_its_address() -> anyhow
         host.run("admin policy set 'trusted.fronts=[akamai]'")?;
         host.shows("admin status", "feeds add akamai FILE --action list").await?;
         assert!(!host.run("admin proxy-config nginx")?.contains("set_real_ip_from "));
+        assert!(host.output("proxy-config caddy").contains("No host answers proxies yet"));
         host.run(&format!(
             "admin feeds add akamai {:?} --action list",
             write("edges.txt", "2.16.0.0/24\n")?

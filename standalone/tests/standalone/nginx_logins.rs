@@ -35,7 +35,7 @@ async fn a_password_that_the_lines_switch_off_is_named_and_the_remedy_restores_i
             warning.contains(&format!("{file}:3: ")) && warning.contains("add `auth_request off;`"),
             "{warning}"
         );
-        assert!(warning.contains("only if `forward_auth` is in its settings"), "{warning}");
+        host.wait_for(&print, "No host answers proxies yet", false).await?;
         assert!(!lines.contains("real_ip_header"), "without fronts, the site keeps its own header");
         for (name, part) in ["http.conf", "server.conf"].into_iter().zip(lines.split("\n\n")) {
             std::fs::write(world.scratch().join(name), part)?;
@@ -95,7 +95,8 @@ async fn the_hook_is_installed_or_taken_back_and_each_site_is_reported() -> anyh
         let installed = change("--install")?;
         assert!(installed.contains("now checks each visitor"), "{installed}");
         visitor_gets("403").await?;
-        host.wait_for(&["services"], "shop.example  connected", true).await?;
+        let services = host.wait_for(&["services"], "shop.example  connected", true).await?;
+        assert!(services.contains("as soon as one proxy"), "{services}");
         host.wait_for(&["status"], "websites", false).await?;
 
         host.admin(&[
