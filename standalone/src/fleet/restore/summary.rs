@@ -79,7 +79,7 @@ pub(super) async fn describe(ledger: &Ledger, host: &Host) -> String {
     let rows: String =
         rows.iter().map(|(title, text)| format!("  {title:14} {}\n", one_line(text))).collect();
     format!(
-        "The backup of {}:\n{rows}Later blocks, entries of the allowlist and changes of the policy end. Hosts, passwords, keys and tokens that you have removed since then work again.",
+        "The backup of {}:\n{rows}Later blocks, entries of the allowlist and changes of the policy end. An attack of the last five minutes is judged again. Hosts, passwords, keys and tokens that you have removed since then work again.",
         one_line(ledger.cluster())
     )
 }
