@@ -38,7 +38,7 @@ use netguard_core::{
 use netguard_evidence::{WatchedInterfaces, now};
 use netguard_proto::convert::LogReport;
 use observation::Observation;
-use open_ports::{OpenPort, Owner};
+use open_ports::{OpenPort, Owner, web_ports};
 use port_states::PortStates;
 use std::{
     path::{Path, PathBuf},
@@ -206,6 +206,7 @@ impl Coverage {
             is_early,
         };
         let mut ports = comparison.host_ports(&host);
+        self.sensing.witness.services.set_web_ports(web_ports(&ports));
         ports.extend(publishers.iter().flat_map(|publisher| comparison.container_ports(publisher)));
         for number in self.ports.forwarded(&ports, &activity, now()) {
             ports.push(OpenPort { owner: Owner::Forwarded, ..comparison.unknown_port(number, false, "") });

@@ -2,6 +2,7 @@
 
 use super::{gaps::Comparison, host::HostView};
 use crate::logs::{
+    LogId,
     containers::Publisher,
     registry::{LogContents, LogFault},
     services::{PROTOCOLS, SERVICES, Service},
@@ -12,7 +13,10 @@ use netguard_core::{
     net::{FIRST_USER_PORT, Protocol},
 };
 use netguard_detect::evidence::judged_login_service;
-use std::{collections::BTreeSet, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
 
 /// Usual ports of websites without TLS.
 const HTTP_PORTS: [u16; 7] = [80, 81, 8000, 8008, 8080, 8081, 8888];
@@ -64,6 +68,17 @@ impl OpenPort<'_> {
     pub(super) fn title(&self) -> &str {
         if self.container().is_empty() { &self.name } else { self.container() }
     }
+}
+
+/// Returns the ports of web servers by their logs.
+pub(super) fn web_ports(ports: &[OpenPort<'_>]) -> BTreeMap<LogId, BTreeSet<u16>> {
+    let mut by_log: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for port in ports.iter().filter(|port| port.kind == Some(ServiceKind::Web)) {
+        for log in &port.logs {
+            by_log.entry(log.id).or_default().insert(port.number);
+        }
+    }
+    by_log
 }
 
 impl<'a> Comparison<'a> {

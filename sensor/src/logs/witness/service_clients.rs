@@ -6,7 +6,7 @@ use foldhash::quality::RandomState;
 use netguard_core::{logs::ServiceKind, net::Protocol, time::Timestamp};
 use netguard_detect::{evidence::judged_login_service, flow::Session, packet::FiveTuple};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     hash::BuildHasher as _,
     net::IpAddr,
     sync::{Mutex, MutexGuard, PoisonError},
@@ -51,12 +51,19 @@ pub(crate) struct ServiceClients {
     activity: Mutex<Activity>,
     /// When each log last named a client, in microseconds.
     named: Table,
+    /// The ports of the host's own web servers, by their logs.
+    web_ports: Mutex<BTreeMap<LogId, BTreeSet<u16>>>,
     hasher: RandomState,
 }
 
 impl ServiceClients {
     pub(super) fn new() -> Self {
-        Self { activity: Mutex::default(), named: Table::new(NAMED), hasher: RandomState::default() }
+        Self {
+            activity: Mutex::default(),
+            named: Table::new(NAMED),
+            web_ports: Mutex::default(),
+            hasher: RandomState::default(),
+        }
     }
 
     /// Samples a connection that has ended. A capture thread never waits for that.
@@ -118,6 +125,15 @@ impl ServiceClients {
         client: Option<IpAddr>,
     ) -> Option<Timestamp> {
         self.named.get(self.key(log, kind, client)).map(Timestamp::from_micros)
+    }
+
+    pub(in crate::logs) fn set_web_ports(&self, ports: BTreeMap<LogId, BTreeSet<u16>>) {
+        *self.web_ports.lock().unwrap_or_else(PoisonError::into_inner) = ports;
+    }
+
+    /// Returns whether the web server that writes a log listens at a port. `None` if its ports are not known.
+    pub(in crate::logs) fn listens_at(&self, log: LogId, port: u16) -> Option<bool> {
+        Some(self.web_ports.lock().unwrap_or_else(PoisonError::into_inner).get(&log)?.contains(&port))
     }
 
     pub(in crate::logs) fn take_activity(&self) -> Activity {

@@ -52,7 +52,9 @@ impl LineJudge {
             {
                 self.witness.proxies().report_attacker(Some(&finding.log));
             }
-        } else if (attribution.trust == Trust::Shown || self.may_be_repetition(&finding, now))
+        } else if (attribution.trust == Trust::Shown
+            || self.may_be_repetition(&finding, now)
+            || self.services.may_be_mistaken(&finding, attribution, now))
             && matches!(finding.author, Author::Service | Author::Anybody)
             && let Some(batch) = batch
         {

@@ -8,7 +8,7 @@ use netguard_detect::{
     web::{AttackDetector, HttpRequest},
 };
 use netguard_evidence::now;
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 #[test]
 fn injections_inside_tls_block_their_source_and_no_address_in_a_header() {
@@ -18,6 +18,34 @@ fn injections_inside_tls_block_their_source_and_no_address_in_a_header() {
     let injection = format!("id=1'+union+select+null,'{CUSTOMER}'--+");
     scene.judge(&log, &Author::Service, &requests(ATTACKER, &injection, CUSTOMER));
     assert_eq!(scene.decisions(), blocked(ATTACKER));
+}
+
+#[test]
+fn an_attack_counts_at_the_port_of_its_web_server_although_the_source_visits_other_ports() {
+    // The ports of the server, and those of a connection before the lines and of one that is processed after them.
+    for (own, [earlier, later], expected) in [
+        (None, [8010, 443], 443),
+        (None, [3000, 3000], 3000),
+        (Some(443), [443, 8010], 443),
+        (Some(8010), [443, 8010], 8010),
+        (Some(7080), [443, 8010], 443),
+    ] {
+        let mut scene = Scene::new();
+        let log = scene.log("/missing/access.log", "nginx");
+        scene.witness.services.set_web_ports(BTreeMap::from_iter(own.map(|port| (log.id(), [port].into()))));
+        scene.connect_at(ATTACKER, 40_000, earlier, now().saturating_sub(Duration::from_secs(10)));
+        scene.judge(&log, &Author::Service, &requests(ATTACKER, "id=1'+union+select+null,null--+", "-"));
+        scene.connect(ATTACKER, 40_001, later);
+        let ports: Vec<_> = scene.records().iter().filter_map(|it| Some(it.attacked?.port)).collect();
+        assert_eq!(ports, [expected], "{own:?}");
+    }
+    let mut scene = Scene::new();
+    let log = scene.log("/missing/access.log", "nginx");
+    scene.witness.services.set_web_ports([(log.id(), [443].into())].into());
+    scene.connect_at(ATTACKER, 40_000, 443, now().saturating_sub(Duration::from_secs(10)));
+    scene.connect(ATTACKER, 40_001, 8010);
+    scene.judge(&log, &Author::Service, &requests(ATTACKER, "id=1'+union+select+null,null--+", "-"));
+    assert_eq!(scene.records()[0].attacked.map(|it| it.port), Some(443));
 }
 
 #[test]
