@@ -20,7 +20,7 @@ use netguard_proto::v1::{self, agent_event::Of};
 use std::{
     io::{ErrorKind, Read as _},
     net::{SocketAddr, TcpListener, TcpStream},
-    sync::Arc,
+    sync::{Arc, Weak},
     time::Duration,
 };
 use tokio::{sync::mpsc, time::advance};
@@ -35,6 +35,8 @@ struct Decoy {
     listener: TcpListener,
     updates: mpsc::Receiver<UplinkUpdate>,
     handovers: mpsc::Receiver<Handover>,
+    /// The decoy's ends of the connections that it has accepted.
+    served: Vec<Weak<TcpStream>>,
     dropped: DropCounters,
     records: Vec<EvidenceRecord>,
     events: Vec<Of>,
@@ -65,6 +67,7 @@ impl Decoy {
             listener,
             updates,
             handovers,
+            served: Vec::new(),
             dropped: setup.metrics.dropped,
             records: Vec::new(),
             events: Vec::new(),
@@ -78,7 +81,9 @@ impl Decoy {
         let (socket, peer) =
             (self.listener.accept().unwrap().0, SocketAddr::new(source.parse().unwrap(), 40_000));
         self.sessions.accept(Accepted { listener, socket, peer, local: listener.address });
-        while self.handovers.try_recv().is_ok() {}
+        while let Ok((_, socket)) = self.handovers.try_recv() {
+            self.served.push(socket);
+        }
         client
     }
 
@@ -133,7 +138,7 @@ fn is_open(mut client: &TcpStream) -> bool {
 
 #[track_caller]
 fn ends(client: &TcpStream) {
-    netguard_testkit::waiting::wait_until("the decoy hangs up", || !is_open(client));
+    netguard_testkit::waiting::wait_until("the other side hangs up", || !is_open(client));
 }
 
 #[tokio::test(start_paused = true)]
@@ -167,6 +172,8 @@ async fn a_worker_that_was_taken_over_accuses_only_sources_that_are_connected() 
         [STRANGER, "203.0.113.6", "203.0.113.7"].map(|source| decoy.connect(source, "telnet"));
     // It hides the end of one connection, and claims the end of another.
     drop(gone);
+    // The paused clock does not wait until the kernel has delivered that end.
+    ends(&decoy.served[1].upgrade().unwrap());
     decoy.sessions.close(3);
     ends(&closed);
     decoy.pass(60).await;
