@@ -1,5 +1,5 @@
 //! Attackers during the upgrade. A new one starts every second, each with its own address. It scans all hosts
-//! with full connections until no host answers it. It is slow enough to be blocked rather than throttled.
+//! with full connections until no host answers it.
 
 use crate::world::{World, attacker_address, namespace::Namespace};
 use anyhow::Context;
@@ -19,13 +19,14 @@ use std::{
 
 /// Interval between the starts of two attacks.
 const START_INTERVAL: Duration = Duration::from_secs(1);
-/// Closed ports that the first round tries on each host: well above the threshold of a port scan. Each later
-/// round tries one more port.
-const PORTS: std::ops::Range<u16> = 2_000..2_030;
+/// Ports that the first round tries on each host: well above the threshold of a port scan. Each later
+/// round tries one more port. Browsers refuse 2049, so the scan cannot be the images of a page.
+const PORTS: std::ops::Range<u16> = 2_040..2_070;
 /// Pause between two rounds.
 const ROUND_PAUSE: Duration = Duration::from_millis(200);
-/// A port that is open on every host.
-const OPEN_PORT: u16 = 80;
+/// The ports that are open on every host. Two handshakes among the failed connections prove the source to a single
+/// sensor. Without that proof the attacker would only be throttled.
+pub(super) const OPEN_PORTS: [u16; 2] = [2_050, 2_051];
 /// Time limit of a connection. Within one bridge it takes less than a millisecond.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
 /// An attack counts as stopped after this number of consecutive rounds in which no host answered. A busy host
@@ -132,8 +133,6 @@ fn run_attacks(
 
 fn attack(source: Ipv4Addr, hosts: &[Ipv4Addr]) -> Attack {
     let start = Instant::now();
-    // Completed handshakes prove the source address. A source without proof would only be throttled.
-    answering_hosts(source, hosts);
     for port in PORTS {
         for host in hosts {
             let _ = connect(source, (*host, port).into());
@@ -160,7 +159,7 @@ fn attack(source: Ipv4Addr, hosts: &[Ipv4Addr]) -> Attack {
 }
 
 fn answering_hosts(source: Ipv4Addr, hosts: &[Ipv4Addr]) -> Vec<Ipv4Addr> {
-    hosts.iter().copied().filter(|host| connect(source, (*host, OPEN_PORT).into()).is_ok()).collect()
+    hosts.iter().copied().filter(|host| connect(source, (*host, OPEN_PORTS[0]).into()).is_ok()).collect()
 }
 
 fn connect(source: Ipv4Addr, to: SocketAddr) -> rustix::io::Result<()> {

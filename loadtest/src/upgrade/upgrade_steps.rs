@@ -1,7 +1,7 @@
 //! Runs the upgrade step by step. After each step, all coordinators must have the same contents.
 
 use super::{
-    attackers::Attackers,
+    attackers::{Attack, Attackers, OPEN_PORTS},
     content,
     listing::{self, Listing},
     report::{Report, Step, faults},
@@ -160,21 +160,11 @@ impl Upgrade<'_> {
         let step = Step::of(description, duration, &attacks, &written);
         println!("  {}", serde_json::to_string(&step)?);
         self.report.failures.extend(faults(&step, &attacks, &written));
-        for (attacker, host) in unblocked {
-            let explained = self.fleet.admin.explain(&attacker.to_string()).await?;
-            let verbs: Vec<_> = explained
-                .decisions
-                .iter()
-                .filter(|explained| explained.active)
-                .filter_map(|explained| Some(explained.decision.as_ref()?.verb()))
-                .collect();
-            // A throttled source may open a few connections per minute.
-            if verbs != [v1::Verb::Throttle] {
-                let fault = format!(
-                    "{host} answers {attacker}, although it was blocked before; now in force: {verbs:?}"
-                );
-                self.report.failures.push(format!("{description}: {fault}"));
-            }
+        self.report.failures.extend(unblocked.iter().map(|(attacker, host)| {
+            format!("{description}: {host} answers {attacker}, although it was stopped before")
+        }));
+        for attacker in self.without_block(&attacks).await? {
+            self.report.failures.push(format!("{description}: {attacker} is not blocked"));
         }
         self.report.steps.push(step);
         self.next_address =
@@ -186,6 +176,15 @@ impl Upgrade<'_> {
             self.report.failures.push(format!("{description}: {error:#}"));
         }
         Ok(())
+    }
+
+    /// Returns the attackers for which no block is in force. A throttle also silences the hosts for a while.
+    async fn without_block(&self, attacks: &[Attack]) -> anyhow::Result<Vec<String>> {
+        let decisions = self.fleet.admin.decisions().await?;
+        let blocks = decisions.iter().filter(|decision| decision.verb() == v1::Verb::Block);
+        let blocked: BTreeSet<_> = blocks.filter_map(listing::source_address).collect();
+        let sources = attacks.iter().map(|attack| attack.source.to_string());
+        Ok(sources.filter(|source| !blocked.contains(source)).collect())
     }
 
     /// Waits until each coordinator itself knows a leader. The others regard a stopped coordinator as alive
@@ -225,12 +224,20 @@ impl Upgrade<'_> {
     }
 }
 
-/// Starts a web server on each host, so that clients which are not blocked get an answer.
+/// Starts web servers on each host, so that clients which are not blocked get an answer.
 fn start_web_servers(world: &World) -> anyhow::Result<Vec<Process>> {
     let lab = std::env::current_exe()?;
     let lab = lab.to_str().context("the lab's path is not UTF-8")?;
-    let start_server = |host| Process::start(host, world.scratch(), "web", lab, &["serve-http"]);
-    world.hosts.iter().map(start_server).collect()
+    let start_server = |host, port| {
+        Process::start(
+            host,
+            world.scratch(),
+            "web",
+            lab,
+            &["serve-http", "--listen", &format!("0.0.0.0:{port}")],
+        )
+    };
+    world.hosts.iter().flat_map(|host| OPEN_PORTS.map(|port| start_server(host, port))).collect()
 }
 
 fn version(world: &World, programs: &Binaries) -> anyhow::Result<String> {
