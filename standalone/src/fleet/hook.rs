@@ -26,7 +26,8 @@ use web_server::WebServer;
 /// Time for a reload or a restart on a busy host.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Former workers of Apache still serve kept connections, by default for five seconds.
+/// After a reload, former workers still query NetGuard, which would count their sites as connected. Those of nginx
+/// run beside the new ones for a moment, and those of Apache serve kept connections, by default for five seconds.
 const LAST_REQUESTS: Duration = Duration::from_secs(6);
 
 /// Errors: nothing was changed, or the message says what is left.
@@ -143,9 +144,7 @@ async fn reload_and_check(server: &WebServer, signals: &Drain) -> anyhow::Result
 
 async fn unload(server: &WebServer) -> anyhow::Result<()> {
     server.reload()?;
-    if server.script.is_some() {
-        sleep(LAST_REQUESTS).await;
-    }
+    sleep(LAST_REQUESTS).await;
     Ok(())
 }
 
