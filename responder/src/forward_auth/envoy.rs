@@ -48,7 +48,7 @@ impl Authorization for Responder {
             languages,
             cookies,
         };
-        let answer = self.decide(source, named, Some(source), &visit);
+        let answer = self.decide(source, named, Some(source), &visit, false);
         Ok(Response::new(response_for(&answer)))
     }
 }

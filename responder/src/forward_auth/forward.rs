@@ -20,6 +20,8 @@ const WHY: HeaderName = HeaderName::from_static("x-netguard-why");
 /// Path for nginx, which understands only 2xx, 401 and 403 and treats every other status as an error. On this
 /// path, every refusal has the status 403.
 const NGINX: &str = "/nginx";
+/// Path of nginx's hook, which gets the same answers as other proxies.
+const NGINX_LUA: &str = "/nginx-lua";
 
 /// Answers requests of proxies, whatever protocol they use.
 #[derive(Debug, Clone)]
@@ -38,6 +40,7 @@ impl Responder {
         values: impl DoubleEndedIterator<Item = &'a [u8]>,
         unnamed: Option<IpAddr>,
         visit: &Visit<'_>,
+        by_nginx: bool,
     ) -> Answer {
         let began = Instant::now();
         let (web, now) = (self.forward_auth.web(), now());
@@ -50,7 +53,10 @@ impl Responder {
             client => client,
         };
         let answer = match client {
-            Ok(client) => web.decide(self.forward_auth.decide(client, now), client, visit, now),
+            Ok(client) => {
+                web.websites().record(visit, by_nginx, now);
+                web.decide(self.forward_auth.decide(client, now), client, visit, now)
+            }
             Err(why) => Answer::Unreadable { why, passes: self.config.on_error == OnError::Pass },
         };
         self.metrics.answered(&answer, began.elapsed());
@@ -78,13 +84,14 @@ impl Responder {
         .map(|name| joined(request.headers().get_all(name).iter().map(HeaderValue::as_bytes)));
         let [host, method, target, agent, accept, languages, cookies] = &texts;
         let visit = Visit { host, method, target, agent, accept, languages, cookies };
+        let by_nginx = request.uri().path() == NGINX;
         let answer = self.decide(
             peer,
             values.into_iter(),
             None,
             &if self.config.trusts(peer) { visit } else { Visit::default() },
+            by_nginx || request.uri().path() == NGINX_LUA,
         );
-        let by_nginx = request.uri().path() == NGINX;
         if by_nginx && self.config.trusts(peer) {
             self.forward_auth.record_nginx();
         }

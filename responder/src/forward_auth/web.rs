@@ -92,7 +92,6 @@ impl Web {
     pub fn decide(&self, decided: Answer, client: IpAddr, request: &Request<'_>, now: Timestamp) -> Answer {
         let is_described = !request.target.is_empty();
         self.has_described.fetch_or(is_described, Ordering::Relaxed);
-        self.websites().record(request, now);
         if request.target == Proxy::CHECK_PATH && decided.passes() {
             return Answer::Check { client };
         }

@@ -80,7 +80,7 @@ async fn the_hook_is_installed_or_taken_back_and_each_site_is_reported() -> anyh
         let site = SITE
             .replace("master_process off", "error_log stderr")
             .replace("http[.]", "conf.d/*.")
-            .replace("8081;", "8081; server_name shop.example;");
+            .replace("8081;", "8081; server_name shop.example calm.example;");
         let _nginx = host.serve("nginx", &["-c"], &site)?;
         visitor_gets("401").await?;
         host.admin(&["policy", "set", &format!("trusted.fronts=[{}]", world.innocent.address())])?;
@@ -95,7 +95,9 @@ async fn the_hook_is_installed_or_taken_back_and_each_site_is_reported() -> anyh
         let installed = change("--install")?;
         assert!(installed.contains("now checks each visitor"), "{installed}");
         visitor_gets("403").await?;
-        let services = host.wait_for(&["services"], "shop.example  connected", true).await?;
+        // Only the files can show this, since that site has had no visitor.
+        let services = host.wait_for(&["services"], "calm.example  connected", true).await?;
+        assert!(services.contains("shop.example  connected"), "{services}");
         assert!(services.contains("as soon as one proxy"), "{services}");
         host.wait_for(&["status"], "websites", false).await?;
 
@@ -106,6 +108,18 @@ async fn the_hook_is_installed_or_taken_back_and_each_site_is_reported() -> anyh
         ])?;
         assert!(host.wait_for(&["access"], "other.example  not yet seen", true).await?.contains("0 of 1"));
         host.wait_for(&["explain", "192.0.2.9"], "is not known to hold at other.example", true).await?;
+
+        // The lines are removed by hand. A report that names the new site was made after the request.
+        let lines = std::fs::read(&hook)?;
+        std::fs::write(&hook, "")?;
+        host.wait_for(&["status"], "shop.example (not connected)", true).await?;
+        let for_shop = ["-H", "X-Forwarded-For: 198.51.100.7", "-H", "Host: shop.example"];
+        assert_eq!(request(&world.innocent, host.namespace.address(), "/", &for_shop), "403", "not reloaded");
+        let without_lines = std::fs::read_to_string(&file)?;
+        std::fs::write(&file, without_lines.replace("calm.example", "new.example"))?;
+        let status = host.wait_for(&["status"], "new.example (not connected)", true).await?;
+        assert!(status.contains("shop.example (not connected)"), "{status}");
+        std::fs::write(&hook, lines)?;
 
         assert!(change("--remove")?.contains("Deleted") && !hook.exists());
         visitor_gets("401").await?;

@@ -1,11 +1,11 @@
 -- Sends a visitor's request to the responder. Returns its status, headers and body, or raises an error.
-local function query(socket, client, host, method, target, header)
+local function query(socket, client, host, method, target, header, path)
     local function line(name, value)
         return name .. ": " .. (value or ""):sub(1, 8192):gsub("%c", " ") .. "\r\n"
     end
     local cookies = {}
     for cookie in (header("cookie") or ""):gmatch("netguard_%a+=[%x.]+") do cookies[#cookies + 1] = cookie end
-    assert(socket:send("GET / HTTP/1.1\r\nHost: netguard\r\n"
+    assert(socket:send("GET " .. (path or "/") .. " HTTP/1.1\r\nHost: netguard\r\n"
         .. line("X-Forwarded-For", (header("x-forwarded-for") or ""):sub(-1024) .. "," .. client)
         .. line("X-Forwarded-Host", host) .. line("X-Forwarded-Method", method) .. line("X-Forwarded-Uri", target)
         .. line("User-Agent", (header("user-agent") or ""):sub(1, 512))
