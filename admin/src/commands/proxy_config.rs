@@ -13,8 +13,9 @@ use netguard_access::{
 use netguard_core::escape::one_line;
 use serde::Serialize;
 
-const PREFER_LUA: &str = "These lines use `auth_request`, which is not safe for every site. The Lua form is: install \
-    libnginx-mod-http-lua and run `sudo netguard proxy-config nginx --install`, or print it with `--form lua`.";
+const PREFER_LUA: &str = "These lines use `auth_request`, which is not safe for every site. The Lua form is, \
+    and `--form lua` prints it. For an nginx outside of containers, install libnginx-mod-http-lua and run \
+    `sudo netguard proxy-config nginx --install` on its host.";
 const NEEDS_LISTENER: &str = "No host answers proxies yet. To add `forward_auth` to its settings, see \
     \"Connect another proxy\" in docs/reverse-proxies.md, or for a container docs/docker.md.";
 

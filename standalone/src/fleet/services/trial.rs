@@ -88,7 +88,11 @@ pub(super) async fn run(host: &Host, sites: &[String], format: Format) -> anyhow
         Format::Json => say!("{:#}", json!({"tests": trials, "not_tested": untested, "ok": failed == 0})),
         Format::Table => {
             let header = ["PORT", "SERVICE", "OVER", "ADDRESS SEEN", "BLOCK HOLDS", "REMARK"];
-            say!("{}", netguard_admin::table(header, trials.iter().map(Trial::cells)));
+            if trials.is_empty() {
+                say!("Nothing was tested, since this host has no service that the test can reach.");
+            } else {
+                say!("{}", netguard_admin::table(header, trials.iter().map(Trial::cells)));
+            }
             untested.iter().for_each(|what| say!("Not tested: {}.", one_line(what)));
         }
     }
