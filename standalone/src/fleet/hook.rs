@@ -111,6 +111,8 @@ async fn connect(server: &WebServer, config: &ForwardAuthConfig, signals: &Drain
                 unload(server)
                     .await
                     .context("the file was taken back, but the web server cannot be reloaded")?;
+                // The cause of the failure matters more than a responder that has ended meanwhile.
+                let _ = probe::report_removal(responder);
             }
         }
     }
