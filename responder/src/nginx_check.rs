@@ -16,7 +16,7 @@ pub(crate) struct NginxCheck {
     /// `None` without a listener. The lines do their harm then too, since they let all visitors pass.
     answers: Option<ForwardAuth>,
     configuration: Option<Configuration>,
-    /// Whether the files have had NetGuard's lines, so that requests of an nginx can be theirs.
+    /// Whether the files have had the lines with `auth_request`, so that such queries can be theirs.
     was_connected: bool,
 }
 
@@ -36,6 +36,11 @@ impl NginxCheck {
             }
             configuration
         });
+        let has_unknown_lines = self.answers.as_ref().is_some_and(|answers| {
+            let mut websites = answers.web().websites();
+            websites.settle_unconfirmed(now());
+            websites.has_unknown_lines()
+        });
         self.was_connected |= configuration.has_auth_request();
         let has_queried = self.answers.as_ref().is_some_and(ForwardAuth::was_queried_by_nginx);
         let may_query = self.answers.is_some() && self.file.try_exists().unwrap_or(true);
@@ -43,10 +48,9 @@ impl NginxCheck {
             Some(why) if has_queried || may_query || configuration.has_auth_request() => {
                 Some(nginx_unchecked(why))
             }
-            None if has_queried && !self.was_connected => Some(nginx_unchecked(&format!(
-                "an nginx queries NetGuard, but {} does not have its lines",
-                self.file.display()
-            ))),
+            None if has_unknown_lines || has_queried && !self.was_connected => Some(nginx_unchecked(
+                &format!("an nginx queries NetGuard, but {} does not have its lines", self.file.display()),
+            )),
             _ => None,
         };
         let mut conflicts = configuration.conflicts(Lines::Installed);

@@ -3,6 +3,7 @@
 use super::{
     Answer,
     forward::{Responder, answer_headers, joined},
+    websites::Querier,
 };
 use netguard_proto::{
     convert::AuthorizationCheck,
@@ -48,7 +49,7 @@ impl Authorization for Responder {
             languages,
             cookies,
         };
-        let answer = self.decide(source, named, Some(source), &visit, false);
+        let answer = self.decide(source, named, Some(source), &visit, Querier::Other);
         Ok(Response::new(response_for(&answer)))
     }
 }

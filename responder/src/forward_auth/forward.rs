@@ -1,14 +1,14 @@
 //! Forward authentication over HTTP, for nginx, Traefik, Caddy, Envoy's HTTP service, and other proxies that
 //! evaluate the status.
 
-use super::{Answer, ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics, OnError};
+use super::{Answer, ForwardAuth, ForwardAuthConfig, ForwardAuthMetrics, OnError, websites::Querier};
 use crate::clock::now;
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode, header};
-use netguard_access::Proxy;
+use netguard_access::{Proxy, nginx::USUAL_FILE};
 use netguard_challenge::Request as Visit;
 use netguard_core::forward_auth::{ClientAddressError, client_behind};
 use netguard_daemon::server::http::{Body, typed_response};
-use std::{borrow::Cow, net::IpAddr, sync::Arc, time::Instant};
+use std::{borrow::Cow, net::IpAddr, path::Path, sync::Arc, time::Instant};
 
 const ANSWER: HeaderName = HeaderName::from_static("x-netguard-answer");
 const DECISION: HeaderName = HeaderName::from_static("x-netguard-decision");
@@ -40,7 +40,7 @@ impl Responder {
         values: impl DoubleEndedIterator<Item = &'a [u8]>,
         unnamed: Option<IpAddr>,
         visit: &Visit<'_>,
-        by_nginx: bool,
+        querier: Querier,
     ) -> Answer {
         let began = Instant::now();
         let (web, now) = (self.forward_auth.web(), now());
@@ -54,7 +54,7 @@ impl Responder {
         };
         let answer = match client {
             Ok(client) => {
-                web.websites().record(visit, by_nginx, now);
+                web.websites().record(visit, querier, now);
                 web.decide(self.forward_auth.decide(client, now), client, visit, now)
             }
             Err(why) => Answer::Unreadable { why, passes: self.config.on_error == OnError::Pass },
@@ -84,23 +84,36 @@ impl Responder {
         .map(|name| joined(request.headers().get_all(name).iter().map(HeaderValue::as_bytes)));
         let [host, method, target, agent, accept, languages, cookies] = &texts;
         let visit = Visit { host, method, target, agent, accept, languages, cookies };
-        let by_nginx = request.uri().path() == NGINX;
+        let is_auth_request = request.uri().path() == NGINX;
         let answer = self.decide(
             peer,
             values.into_iter(),
             None,
             &if self.config.trusts(peer) { visit } else { Visit::default() },
-            by_nginx || request.uri().path() == NGINX_LUA,
+            querier(&self.config, request.uri().path(), peer),
         );
-        if by_nginx && self.config.trusts(peer) {
+        if is_auth_request && self.config.trusts(peer) {
             self.forward_auth.record_nginx();
         }
-        let mut response = response_for(&answer, by_nginx);
+        let mut response = response_for(&answer, is_auth_request);
         // Traefik removes this header before it queries, and takes it back from here for the site.
-        if let Some(host) = request.headers().get(HOST).filter(|_| answer.passes() && !by_nginx) {
+        if let Some(host) = request.headers().get(HOST).filter(|_| answer.passes() && !is_auth_request) {
             response.headers_mut().insert(HOST, host.clone());
         }
         response
+    }
+}
+
+/// The lines with `auth_request` always need their files checked. The hook does not, so one in a container or on
+/// another host has nothing to do with this host's files, unless the settings name them.
+fn querier(config: &ForwardAuthConfig, path: &str, peer: IpAddr) -> Querier {
+    let peer = peer.to_canonical();
+    let is_on_this_host = peer.is_loopback() || peer == config.listen.ip();
+    match path {
+        _ if !config.trusts(peer) => Querier::Untrusted,
+        NGINX => Querier::CheckedNginx,
+        NGINX_LUA if is_on_this_host || config.nginx_config != Path::new(USUAL_FILE) => Querier::CheckedNginx,
+        _ => Querier::Other,
     }
 }
 
@@ -109,11 +122,11 @@ pub(super) fn joined<'a>(values: impl Iterator<Item = &'a [u8]>) -> Cow<'a, str>
     values.map(String::from_utf8_lossy).reduce(|all, next| all + "; " + next).unwrap_or_default()
 }
 
-fn response_for(answer: &Answer, by_nginx: bool) -> Response<Body> {
-    let status = if by_nginx && !answer.passes() { 403 } else { answer.status() };
+fn response_for(answer: &Answer, is_auth_request: bool) -> Response<Body> {
+    let status = if is_auth_request && !answer.passes() { 403 } else { answer.status() };
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::FORBIDDEN);
     // nginx reuses a connection only after an answer without a body.
-    let (body, page) = if by_nginx && !answer.passes() {
+    let (body, page) = if is_auth_request && !answer.passes() {
         (String::new(), Some((PAGE, answer.message().trim_end().to_owned())))
     } else {
         (answer.message(), None)
@@ -142,4 +155,26 @@ pub(super) fn answer_headers(answer: &Answer) -> Vec<(HeaderName, String)> {
     headers.extend(answer.why().map(|why| (WHY, why.to_owned())));
     headers.extend(answer.retry_after().map(|seconds| (header::RETRY_AFTER, seconds.to_string())));
     headers
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_hook_of_a_container_is_not_judged_by_the_files_of_the_host() {
+        for (path, peer, file, expected) in [
+            (NGINX_LUA, "::ffff:127.0.0.1", USUAL_FILE, Querier::CheckedNginx),
+            (NGINX_LUA, "172.17.0.1", USUAL_FILE, Querier::CheckedNginx),
+            (NGINX_LUA, "172.17.0.2", USUAL_FILE, Querier::Other),
+            (NGINX_LUA, "172.17.0.2", "/srv/proxy/nginx.conf", Querier::CheckedNginx),
+            (NGINX, "172.17.0.2", USUAL_FILE, Querier::CheckedNginx),
+            ("/", "127.0.0.1", USUAL_FILE, Querier::Other),
+        ] {
+            let listen = "172.17.0.1:9446".parse().unwrap();
+            let mut config = ForwardAuthConfig { listen, nginx_config: file.into(), ..Default::default() };
+            config.trusted_proxies.push("172.17.0.0/16".parse().unwrap());
+            assert_eq!(querier(&config, path, peer.parse().unwrap()), expected, "{path} {peer} {file}");
+        }
+    }
 }

@@ -234,13 +234,19 @@ async fn answers_have_a_status_and_headers_on_one_connection() {
 async fn only_trusted_proxies_name_the_client() {
     let listener =
         Listener::open(|config| config.trusted_proxies = vec!["192.0.2.0/24".parse().unwrap()]).await;
+    listener.gate.web().websites().set_policy([].iter(), now());
     // The peer 127.0.0.1 is no trusted proxy here, so it is the client, whatever its headers say.
     let response = listener.request("/", &format!("X-Forwarded-For: {BLOCKED}\r\n")).await;
     assert_eq!((response.status, response.header("x-netguard-answer")), (200, Some("pass")));
     assert_eq!(listener.check(BLOCKED, None).await.unwrap_err().code(), tonic::Code::PermissionDenied);
+    let is_connected = |listener: &Listener| {
+        listener.gate.web().websites().connections(now()).any(|(_, state)| state.queries())
+    };
+    assert!(!is_connected(&listener));
 
     let listener =
         Listener::open(|config| config.trusted_proxies.push("192.0.2.0/24".parse().unwrap())).await;
+    listener.gate.web().websites().set_policy([].iter(), now());
     for (value, expected) in [
         (format!("{BLOCKED}, 192.0.2.5"), 403),
         (format!("{BLOCKED}\r\nX-Forwarded-For: 192.0.2.5"), 403),
@@ -253,6 +259,7 @@ async fn only_trusted_proxies_name_the_client() {
             "{value}"
         );
     }
+    assert!(is_connected(&listener));
 }
 
 #[tokio::test]

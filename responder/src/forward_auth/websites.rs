@@ -1,6 +1,6 @@
 //! Finds out for each website whether it queries this responder.
 //!
-//! Invariant: only names from the policy and from nginx's files are kept, since a visitor can request any other.
+//! Invariant: only names from the policy and from nginx's files get a state, since a visitor can request any other.
 
 use netguard_access::{Connection, nginx::Server};
 use netguard_challenge::Request;
@@ -13,6 +13,18 @@ use std::{
 /// A proxy that is set up sends its first request within this time, and a further one within that.
 const FIRST_REQUEST_WITHIN: Duration = Duration::from_secs(300);
 const NEXT_REQUEST_WITHIN: Duration = Duration::from_secs(86_400);
+/// The longest name in the DNS.
+const MAX_NAME_BYTES: usize = 253;
+
+/// Who has sent a query.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Querier {
+    /// The nginx whose files the responder reads.
+    CheckedNginx,
+    Other,
+    /// It is not in `trusted_proxies`, so the answers are about itself and not about its visitors.
+    Untrusted,
+}
 
 #[derive(Debug, Clone, Copy)]
 enum Requests {
@@ -24,8 +36,11 @@ enum Requests {
 pub(crate) struct Websites {
     in_policy: Vec<String>,
     in_nginx: BTreeMap<String, Connection>,
-    /// The names for which nginx's files have had NetGuard's lines, and whether they still have them.
-    has_lines: BTreeMap<String, bool>,
+    /// The sites without lines about which nginx has queried since its files were last read.
+    unconfirmed: BTreeSet<String>,
+    /// Whether the files have ever had lines, which explains such queries.
+    had_lines: bool,
+    has_dropped_queries: bool,
     /// By the patterns of both in lower case.
     requests: BTreeMap<String, Requests>,
     listeners: BTreeSet<u64>,
@@ -48,23 +63,38 @@ impl Websites {
                 }
             }
         }
-        // Files that cannot be read show no server, and do not tell whether the lines are gone.
-        if !found.is_empty() {
-            let before = std::mem::take(&mut self.has_lines);
-            let had_lines =
-                found.iter().filter(|(name, state)| state.queries() || before.contains_key(*name));
-            self.has_lines = had_lines.map(|(name, state)| (name.clone(), state.queries())).collect();
-            // Earlier requests prove nothing once lines were removed.
-            if self.has_lines.iter().any(|(name, has)| !has && before.get(name) == Some(&true)) {
-                self.requests.clear();
-            }
+        // Earlier requests prove nothing once lines were removed. Files that could not be read may have had them.
+        let was_connected =
+            |name| self.in_nginx.is_empty() || self.in_nginx.get(name).is_some_and(|state| state.queries());
+        if found.iter().any(|(name, state)| !state.queries() && was_connected(name)) {
+            self.requests.clear();
         }
+        self.had_lines |= best.is_some_and(Connection::queries);
         self.in_nginx = found;
         self.update_names(now);
     }
 
+    /// Counts the queries for lines that a new reading of the files has found, and drops the others.
+    pub(crate) fn settle_unconfirmed(&mut self, now: Timestamp) {
+        for site in std::mem::take(&mut self.unconfirmed) {
+            let request = Request { host: &site, target: "/", ..Request::default() };
+            if self.lacks_lines(&request) {
+                self.has_dropped_queries = true;
+            } else {
+                self.count(&request, now);
+            }
+        }
+    }
+
+    /// Whether an nginx has queried with lines that were never seen in the files.
+    pub(crate) const fn has_unknown_lines(&self) -> bool {
+        self.has_dropped_queries && !self.had_lines
+    }
+
     /// Forgets all requests, because a web server was disconnected.
     pub(super) fn forget(&mut self) {
+        self.unconfirmed.clear();
+        self.has_dropped_queries = false;
         self.requests.values_mut().for_each(|requests| *requests = Requests::NoneSince(Timestamp::default()));
     }
 
@@ -89,21 +119,30 @@ impl Websites {
         }
     }
 
-    /// Whether the lines for the site of a request were removed from nginx's files.
-    fn has_lost_lines(&self, request: &Request<'_>) -> bool {
-        let own = self.has_lines.get(&request.site().to_ascii_lowercase());
-        let with_star = self.has_lines.iter().take_while(|(pattern, _)| pattern.starts_with('*'));
+    /// Whether nginx's files show that the site of a request does not query.
+    fn lacks_lines(&self, request: &Request<'_>) -> bool {
+        let own = self.in_nginx.get(&request.site().to_ascii_lowercase());
+        let with_star = self.in_nginx.iter().take_while(|(pattern, _)| pattern.starts_with('*'));
         let closest = with_star
             .filter(|(pattern, _)| *pattern == Connection::ANY_SITE || request.is_for(pattern))
             .max_by_key(|(pattern, _)| pattern.len());
-        own.or_else(|| closest.map(|(_, has)| has)) == Some(&false)
+        own.or_else(|| closest.map(|(_, state)| state)).is_some_and(|state| !state.queries())
     }
 
-    pub(super) fn record(&mut self, request: &Request<'_>, by_nginx: bool, now: Timestamp) {
-        // nginx keeps querying until its next reload, which may be much later.
-        if by_nginx && self.has_lost_lines(request) {
-            return;
+    pub(super) fn record(&mut self, request: &Request<'_>, querier: Querier, now: Timestamp) {
+        match querier {
+            Querier::Untrusted => {}
+            // The lines may be newer than the last reading. Or they are gone, and nginx queries until its next reload.
+            Querier::CheckedNginx if self.lacks_lines(request) => {
+                if self.unconfirmed.len() < Connection::MAX_SITES && request.site().len() <= MAX_NAME_BYTES {
+                    self.unconfirmed.insert(request.site().to_owned());
+                }
+            }
+            Querier::CheckedNginx | Querier::Other => self.count(request, now),
         }
+    }
+
+    fn count(&mut self, request: &Request<'_>, now: Timestamp) {
         // The patterns with a star come first.
         for (pattern, requests) in
             self.requests.iter_mut().take_while(|(pattern, _)| pattern.starts_with('*'))
@@ -138,7 +177,7 @@ impl Websites {
 
 #[cfg(test)]
 mod tests {
-    use super::{Connection::*, *};
+    use super::{Connection::*, Querier::*, *};
 
     fn server(name: &str, connection: Connection) -> Server {
         Server { names: vec![name.into()], listeners: Vec::new(), connection, serves_nothing: false }
@@ -155,46 +194,67 @@ mod tests {
         websites.set_policy(["*.a".to_owned(), "B".to_owned()].iter(), at(0));
         websites.set_nginx(vec![server("c", Connected), server("d", NotConnected)], at(0));
         assert_eq!(states(&websites, 1), [NotYetSeen, NotYetSeen, NotYetSeen, NotYetSeen, NotConnected]);
-        websites.record(&Request { host: "WWW.a:443", target: "/", ..Request::default() }, false, at(2));
+        websites.record(&Request { host: "WWW.a:443", target: "/", ..Request::default() }, Other, at(2));
         assert_eq!(states(&websites, 300), [Connected, Connected, NoRequests, Connected, NotConnected]);
         assert!(!states(&websites, 90_000).contains(&Connected));
         for (inodes, is_connected) in [([1].into(), true), ([1, 2].into(), true), ([2].into(), false)] {
             websites.set_listeners(inodes, at(300));
             assert_eq!(states(&websites, 300).contains(&Connected), is_connected);
         }
-        websites.record(&Request::default(), false, at(300));
+        websites.record(&Request::default(), Other, at(300));
         websites.set_nginx(vec![server("c", NotConnected)], at(301));
         assert!(!states(&websites, 302).contains(&Connected));
     }
 
+    const NOW: Timestamp = Timestamp::from_secs(0);
+
+    fn visit(websites: &mut Websites, host: &str, querier: Querier) -> Vec<Connection> {
+        websites.record(&Request { host, target: "/", ..Request::default() }, querier, NOW);
+        states(websites, 0)
+    }
+
+    fn read_files(websites: &mut Websites, [below_a, b]: [Connection; 2]) -> Vec<Connection> {
+        websites.set_nginx(vec![server("*.a", below_a), server("b", b)], NOW);
+        websites.settle_unconfirmed(NOW);
+        states(websites, 0)
+    }
+
     #[test]
-    fn an_nginx_that_was_not_reloaded_does_not_connect_a_site_that_has_lost_its_lines() {
-        let now = Timestamp::from_secs(0);
-        let visit = |websites: &mut Websites, host, by_nginx| {
-            websites.record(&Request { host, target: "/", ..Request::default() }, by_nginx, now);
-            states(websites, 0)
-        };
-        let edit = |websites: &mut Websites, [below_a, b]: [Connection; 2]| {
-            // An editor leaves the files unreadable for a moment.
-            websites.set_nginx(Vec::new(), now);
-            websites.set_nginx(vec![server("*.a", below_a), server("b", b)], now);
-        };
-        let mut websites = Websites::default();
-        edit(&mut websites, [NotConnected; 2]);
-        assert_eq!(visit(&mut websites, "b", true), [Connected, NotConnected, Connected], "another nginx");
-
-        edit(&mut websites, [Connected; 2]);
-        edit(&mut websites, [NotConnected, Connected]);
-        assert_eq!(visit(&mut websites, "www.a", true), [NotYetSeen, NotConnected, NotYetSeen]);
-        assert_eq!(visit(&mut websites, "b", true), [Connected, NotConnected, Connected]);
-
-        edit(&mut websites, [NotConnected; 2]);
+    fn an_nginx_that_was_not_reloaded_connects_no_site_without_lines() {
+        let websites = &mut Websites::default();
+        visit(websites, "b", CheckedNginx);
+        assert_eq!(read_files(websites, [NotConnected; 2]), [NotConnected; 3], "just after the start");
         for host in ["www.a", "B", "unknown", ""] {
-            assert_eq!(visit(&mut websites, host, true), [NotConnected; 3], "{host}");
+            assert_eq!(visit(websites, host, CheckedNginx), [NotConnected; 3], "{host}");
         }
-        assert_eq!(visit(&mut websites, "b", false), [Connected, NotConnected, Connected], "Caddy in front");
+        assert_eq!(read_files(websites, [NotConnected; 2]), [NotConnected; 3]);
+        assert!(websites.has_unknown_lines());
+        assert_eq!(read_files(websites, [Connected; 2]), [NotYetSeen; 3], "nginx may not have loaded them");
+        assert!(!websites.has_unknown_lines());
 
-        edit(&mut websites, [Connected; 2]);
-        assert_eq!(visit(&mut websites, "www.a", true), [Connected; 3]);
+        assert_eq!(visit(websites, "www.a", CheckedNginx), [Connected; 3]);
+        read_files(websites, [NotConnected, Connected]);
+        assert_eq!(visit(websites, "www.a", CheckedNginx), [NotYetSeen, NotConnected, NotYetSeen]);
+        assert_eq!(visit(websites, "b", CheckedNginx), [Connected, NotConnected, Connected]);
+
+        // An editor leaves the files unreadable for a moment.
+        websites.set_nginx(Vec::new(), NOW);
+        visit(websites, "b", CheckedNginx);
+        assert_eq!(read_files(websites, [NotConnected; 2]), [NotConnected; 3]);
+        assert_eq!(visit(websites, "b", Other), [Connected, NotConnected, Connected], "Caddy in front");
+        assert_eq!(read_files(websites, [NotConnected; 2]), [Connected, NotConnected, Connected]);
+    }
+
+    #[test]
+    fn a_query_counts_once_its_new_lines_are_read() {
+        let websites = &mut Websites::default();
+        websites.set_policy(["c".to_owned()].iter(), NOW);
+        read_files(websites, [NotConnected; 2]);
+        visit(websites, "c", CheckedNginx);
+        for number in 0..10 * Connection::MAX_SITES {
+            websites.record(&Request { host: &number.to_string(), ..Request::default() }, CheckedNginx, NOW);
+        }
+        assert_eq!(websites.unconfirmed.len(), Connection::MAX_SITES);
+        assert_eq!(read_files(websites, [Connected; 2]), [Connected; 4]);
     }
 }
