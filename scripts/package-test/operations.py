@@ -94,6 +94,13 @@ class Fleet:
         self.members.remove(host)
         self.enter(host, "coordinator")
 
+    def promote_with_a_secret_of_root(self) -> None:
+        host = self.pick(self.alone())
+        host.run(f"{SECRET}; grep -q ^alerts: {SETTINGS} || echo '{CHANNEL}' >>{SETTINGS}")
+        self.enter(host, "host")
+        self.members.remove(host)
+        expect("The relay keeps its right", self.enter(host, "coordinator"))
+
     def leave(self) -> None:
         if not self.members + self.coordinators[1:]:
             self.join()
@@ -201,7 +208,7 @@ def main() -> None:
         fleet.restore,
     ]
     fleet.random.shuffle(operations)
-    for operation in [fleet.begin, *operations]:
+    for operation in [fleet.begin, *operations, fleet.promote_with_a_secret_of_root]:
         with step(operation.__name__.replace("_", " "), fleet.hosts):
             operation()
             fleet.check()

@@ -22,6 +22,8 @@ const CARRIED_OVER: &str = "carried-over.conf";
 pub(super) const ALLOW_READING: &str = "allow-reading.conf";
 /// Only root reads the logs of containers.
 const CONTAINERS: [&str; 3] = ["/var/lib/docker", "/var/lib/containers/storage", "/var/log/pods"];
+/// The roles that an ordinary host does not get.
+const OF_COORDINATORS: [Role; 3] = [Role::Coordinator, Role::Relay, Role::Console];
 /// The places besides its data in which `netguard.service` writes.
 const WRITTEN: [(Role, &str); 2] = [(Role::Sensor, "/var/log/netguard"), (Role::Relay, "/srv/netguard")];
 
@@ -81,17 +83,30 @@ pub(super) fn separate(host: &Host) -> anyhow::Result<()> {
         for (_, path) in WRITTEN.iter().filter(|(writer, path)| *writer == role && Path::new(path).exists()) {
             change_owner(&user_of(role), Path::new(path))?;
         }
-        let mut lines = format!("ReadWritePaths=\"{}\"\n", directory.display());
-        if matches!(role, Role::Sensor | Role::Decoy)
-            || role != Role::Responder && host.roles()?.contains(&Role::Coordinator)
-        {
-            lines += &needed_rights(host, role, share, &overrides)?;
-        }
-        write_drop_in(&format!("netguard-{role}"), CARRIED_OVER, &lines)?;
+        let may_run = matches!(role, Role::Sensor | Role::Decoy)
+            || OF_COORDINATORS.contains(&role) && host.roles()?.contains(&Role::Coordinator);
+        let rights = if may_run { needed_rights(host, role, share, &overrides)? } else { String::new() };
+        carry_over(host, role, &rights)?;
     }
     inherit()?;
     fs::set_permissions(&host.record.data_dir, fs::Permissions::from_mode(0o711))?;
     systemctl(&["daemon-reload"]).map(drop)
+}
+
+/// Makes up for what [`separate`] has left out on an ordinary host, before that becomes a coordinator.
+pub(super) fn extend_for_coordinator(host: &Host) -> anyhow::Result<()> {
+    let overrides = overrides()?;
+    for (role, share) in host.shares()? {
+        if OF_COORDINATORS.contains(&role) && drop_in(&format!("netguard-{role}"), CARRIED_OVER).exists() {
+            carry_over(host, role, &needed_rights(host, role, share, &overrides)?)?;
+        }
+    }
+    systemctl(&["daemon-reload"]).map(drop)
+}
+
+fn carry_over(host: &Host, role: Role, rights: &str) -> anyhow::Result<()> {
+    let lines = format!("ReadWritePaths=\"{}\"\n{rights}", host.directory(role)?.display());
+    write_drop_in(&format!("netguard-{role}"), CARRIED_OVER, &lines).map(drop)
 }
 
 /// Passes on to the roles what admins have added to `netguard.service`.

@@ -163,6 +163,9 @@ impl<'a> Setup<'a> {
         let directory = self.host.directory(role)?;
         ownership::create_private_dir(&directory)
             .with_context(|| format!("cannot create {}", directory.display()))?;
+        if role == Role::Coordinator && self.host.has_units {
+            super::rights::extend_for_coordinator(&self.host)?;
+        }
         if role == Role::Sensor && self.options.interfaces.is_empty() {
             self.select_interfaces().await?;
         }
