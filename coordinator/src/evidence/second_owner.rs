@@ -9,7 +9,11 @@ use netguard_cluster::{peer_client::peer_client, raft::Consensus};
 use netguard_core::shard::NodeId;
 use netguard_judge::{CopyPage, CopyRequest};
 use netguard_proto::peer;
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
@@ -19,6 +23,8 @@ use tonic::{Code, Status};
 const RELEASE: &str = env!("CARGO_PKG_VERSION");
 /// Coordinators that do not support this version of the ledger would log the call as a refused one.
 const FIRST_VERSION: u16 = 5;
+/// It stands for a coordinator of another release, so that an upgrade or a downgrade is a restart too.
+const UNKNOWN_INCARNATION: u64 = 0;
 /// The pause after a round is this multiple of its duration, which limits the share of the judges' time for copies.
 const PAUSE_FACTOR: u32 = 10;
 const MIN_PAUSE: Duration = Duration::from_secs(1);
@@ -43,6 +49,8 @@ pub(crate) struct SecondOwner {
     incarnation: u64,
     /// The live coordinators if the judge has caught up with all of them, otherwise none.
     caught_up_with: watch::Sender<Arc<[NodeId]>>,
+    /// The readers of another release that were sent the incarnation.
+    introduced_to: Arc<Mutex<BTreeSet<NodeId>>>,
 }
 
 /// How far another coordinator was read.
@@ -70,7 +78,15 @@ impl SecondOwner {
     ) -> Self {
         let (incarnation, caught_up_with) = (rand::random(), watch::Sender::default());
         ownership.record_incarnation(consensus.node_id(), incarnation);
-        Self { consensus, ownership, judge, metrics, incarnation, caught_up_with }
+        Self {
+            consensus,
+            ownership,
+            judge,
+            metrics,
+            incarnation,
+            caught_up_with,
+            introduced_to: Arc::default(),
+        }
     }
 
     /// Answers the request of the coordinator `reader`. Errors: it runs another release.
@@ -81,6 +97,10 @@ impl SecondOwner {
     ) -> Result<peer::Copies, Status> {
         let peer::ReadCopiesRequest { release, live, catching_up, suspicious_only, since, shard } = request;
         if release != RELEASE {
+            // Earlier releases notice a quick restart only by an answer. They wait for copies until they are refused.
+            if self.introduced_to.lock().unwrap_or_else(PoisonError::into_inner).insert(reader) {
+                return Ok(peer::Copies { incarnation: self.incarnation, ..peer::Copies::default() });
+            }
             return Err(Status::unimplemented(format!("this judge has the state of NetGuard {RELEASE}")));
         }
         let is_ready = catching_up || **self.caught_up_with.borrow() == *live;
@@ -145,7 +165,10 @@ impl SecondOwner {
             if let Err(status) = self.read_peer(node, peer, live).await {
                 tracing::debug!(peer = node, %status, "cannot read the subjects of another coordinator");
                 // Another release has nothing that this judge can read.
-                peer.is_caught_up |= status.code() == Code::Unimplemented;
+                if status.code() == Code::Unimplemented {
+                    peer.is_caught_up = true;
+                    self.notice_restart(node, peer, UNKNOWN_INCARNATION);
+                }
                 is_complete = false;
             }
             is_caught_up &= peer.is_caught_up;
@@ -155,6 +178,17 @@ impl SecondOwner {
         }
         self.metrics.copy_rounds.inc_by(is_complete.into());
         is_caught_up
+    }
+
+    /// Records the incarnation of a coordinator. After a restart, it lets sensors repeat their evidence, and returns true.
+    fn notice_restart(&self, node: NodeId, peer: &mut Peer, incarnation: u64) -> bool {
+        self.ownership.record_incarnation(node, incarnation);
+        let has_restarted = peer.incarnation.replace(incarnation).is_some_and(|known| known != incarnation);
+        if has_restarted {
+            peer.position = Position::default();
+            self.ownership.record_restart();
+        }
+        has_restarted
     }
 
     async fn read_peer(&self, node: NodeId, peer: &mut Peer, live: &[NodeId]) -> Result<(), Status> {
@@ -193,10 +227,7 @@ impl SecondOwner {
         loop {
             let answer = timeout(PAGE_TIMEOUT, client.read_copies(request.clone())).await;
             let page = answer.map_err(|_| Status::deadline_exceeded("no response"))??.into_inner();
-            self.ownership.record_incarnation(node, page.incarnation);
-            if peer.incarnation.replace(page.incarnation).is_some_and(|known| known != page.incarnation) {
-                peer.position = Position::default();
-                self.ownership.record_restart();
+            if self.notice_restart(node, peer, page.incarnation) {
                 return Err(Status::aborted("it has restarted"));
             }
             if page.subjects.is_empty() || !self.judge.adopt(page.subjects, request.catching_up, live).await {

@@ -147,6 +147,11 @@ impl Cluster {
         cluster
     }
 
+    /// Lets a node refuse its peers' requests as unknown, without a change of the live set.
+    pub(super) fn imitate_another_release(&self, id: u64) {
+        self.nodes[&id].peer_service.0.store(Arc::default());
+    }
+
     fn identity(&self, id: u64) -> Identity {
         let now = ::time::OffsetDateTime::now_utc();
         let peers = server_identities(&self.authorities, CLUSTER, id, now).unwrap().peers;

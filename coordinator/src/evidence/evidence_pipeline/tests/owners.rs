@@ -65,6 +65,8 @@ async fn a_peer_of_another_release_gets_single_acknowledgements_and_no_copies() 
     let ack = acks.map(Result::unwrap).filter(|ack| ack.sequence > 0).next().await.unwrap();
     assert_eq!((ack.sensor_id.as_str(), ack.epoch, ack.sequence), ("web-7", 1, 2));
     let request = ReadCopiesRequest { release: "99.0.0".into(), ..Default::default() };
+    let first = client.read_copies(request.clone()).await.unwrap().into_inner();
+    assert!(first.incarnation != 0 && first.subjects.is_empty(), "it only tells of the restart");
     assert_eq!(client.read_copies(request).await.unwrap_err().code(), tonic::Code::Unimplemented);
 }
 
@@ -81,6 +83,24 @@ mod long {
         until("the failure is noticed", async || (*ownership.live() == [1, 2]).then_some(())).await;
         sensor.send(vec![scan(source, 11..21)]).await;
         assert_eq!(cluster.decisions(1, 1).await[0].score.parts[0].measured, 20);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_quick_change_to_another_release_and_back_lets_sensors_repeat_their_evidence() {
+        let mut cluster = Cluster::of_three().await;
+        let ownership = cluster.nodes[&1].pipeline.ownership.clone();
+        let handovers = || *ownership.handovers().borrow();
+        let is_known = || ownership.owners().borrow().iter().any(|it| it.0 == 3 && it.1 != 0);
+        until("the incarnation is known", async || is_known().then_some(())).await;
+
+        let before = handovers();
+        cluster.imitate_another_release(3);
+        until("the downgrade is a handover", async || (!is_known() && handovers() > before).then_some(()))
+            .await;
+
+        let before = handovers();
+        cluster.restart_pipeline(3).await;
+        until("the upgrade is a handover", async || (is_known() && handovers() > before).then_some(())).await;
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
