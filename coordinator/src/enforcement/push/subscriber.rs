@@ -8,7 +8,7 @@ use super::{
     turns::{Outbound, Turns, in_turn, wait_for_turn},
 };
 use crate::{enforcement::agents::Connection, pipeline_metrics::PipelineMetrics};
-use netguard_cluster::raft::{Consensus, RevisionChanges};
+use netguard_cluster::raft::{ClusterView, Consensus, RevisionChanges};
 use netguard_core::trace::TraceParent;
 use netguard_daemon::telemetry::LateSpan;
 use netguard_ledger::Ledger;
@@ -81,6 +81,7 @@ impl Subscriber {
     async fn push(&self, mut feed: Feed) -> Result<(), Option<Status>> {
         let mut ticks = self.ticks.clone();
         let mut access = self.access.clone();
+        let mut addresses = self.consensus.cluster().borrow().agent_addresses();
         let mut digest_due = pin!(sleep(DIGEST_INTERVAL));
         let (mut behind_until, mut next_turn) = (None, None);
         let mut writer = DeltaWriter::new(self.push_format, feed.revision());
@@ -141,6 +142,7 @@ impl Subscriber {
                         () = &mut digest_due => feed.request_digest(),
                         () = self.watches_changed.notified() => feed.request_digest(),
                         () = access.changed() => feed.request_digest(),
+                        () = self.wait_for_other_coordinators(&mut addresses) => feed.request_digest(),
                     }
                 }
                 NextPush::Behind { at, here } => {
@@ -164,6 +166,18 @@ impl Subscriber {
                     }
                 }
             }
+        }
+    }
+
+    /// Waits until the coordinators have other addresses than `known`, and updates that. A responder needs them at once,
+    /// since its only coordinator may leave seconds after the next one has joined.
+    async fn wait_for_other_coordinators(&self, known: &mut Vec<String>) {
+        let mut cluster = self.consensus.cluster();
+        let differs = |view: &ClusterView| view.agent_addresses() != *known;
+        let changed = cluster.wait_for(differs).await.map(|view| view.agent_addresses());
+        match changed {
+            Ok(addresses) => *known = addresses,
+            Err(_) => self.stop.cancelled().await,
         }
     }
 

@@ -204,6 +204,7 @@ pub(super) struct Responder {
     holds_incoming: Vec<Hold>,
     pub(super) snapshots: usize,
     pub(super) revisions: Vec<u64>,
+    pub(super) coordinators: Vec<String>,
 }
 
 impl Responder {
@@ -220,6 +221,7 @@ impl Responder {
             holds_incoming: vec![],
             snapshots: 0,
             revisions: vec![],
+            coordinators: vec![],
         }
     }
 
@@ -260,7 +262,11 @@ impl Responder {
     /// Receives one message. Returns whether it was a digest.
     async fn receive_one(&mut self) -> bool {
         let push = timeout(TIMEOUT, self.pushes.message()).await.expect("nothing was received").unwrap();
-        match push.expect("the stream continues").of.unwrap() {
+        let push = push.expect("the stream continues");
+        if !push.coordinators.is_empty() {
+            self.coordinators = push.coordinators;
+        }
+        match push.of.unwrap() {
             push::Of::Snapshot(part) => {
                 let part = convert::SnapshotPart::try_from(part).unwrap();
                 assert!(part.revision >= self.revision, "the revision never decreases");

@@ -117,22 +117,7 @@ impl Cluster {
         })
         .await;
         for id in [2, 3] {
-            cluster.enrol().await;
-            cluster.start(id).await;
-            let address = cluster.peers[&id].to_string();
-            until("the coordinator is a member", async || {
-                let (consensus, agents) = (&cluster.nodes[&1].consensus, format!("agents:{id}"));
-                match consensus.add_member(Actor::Leader(1), id, address.clone(), agents).await {
-                    Ok(_) => Some(()),
-                    Err(
-                        MembershipError::Unavailable { .. }
-                        | MembershipError::InProgress
-                        | MembershipError::NotCaughtUp { .. },
-                    ) => None,
-                    Err(error) => panic!("{error}"),
-                }
-            })
-            .await;
+            cluster.add_member(id).await;
         }
         let policy = Policy { mode: Mode::Enforce, ..Policy::default() };
         cluster
@@ -145,6 +130,25 @@ impl Cluster {
         })
         .await;
         cluster
+    }
+
+    pub(super) async fn add_member(&mut self, id: u64) {
+        self.enrol().await;
+        self.start(id).await;
+        let address = self.peers[&id].to_string();
+        until("the coordinator is a member", async || {
+            let (consensus, agents) = (&self.nodes[&1].consensus, format!("agents:{id}"));
+            match consensus.add_member(Actor::Leader(1), id, address.clone(), agents).await {
+                Ok(_) => Some(()),
+                Err(
+                    MembershipError::Unavailable { .. }
+                    | MembershipError::InProgress
+                    | MembershipError::NotCaughtUp { .. },
+                ) => None,
+                Err(error) => panic!("{error}"),
+            }
+        })
+        .await;
     }
 
     /// Lets a node refuse its peers' requests as unknown, without a change of the live set.

@@ -34,6 +34,19 @@ async fn block(cluster: &Cluster, node: u64, n: u8) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_responder_learns_of_a_new_coordinator_before_the_next_regular_digest() {
+    let mut cluster = Cluster::of_three().await;
+    let mut responder = Responder::subscribe(&cluster, 1, "r1").await;
+    responder.until_digest().await;
+    cluster.add_member(4).await;
+    // These are too few to cause a digest.
+    for n in 1..=20 {
+        responder.until_revision(block(&cluster, 1, n).await).await;
+    }
+    assert_eq!(responder.coordinators, ["agents:1", "agents:2", "agents:3", "agents:4"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_responder_continues_at_any_coordinator_without_gap_or_snapshot() {
     let cluster = Cluster::of_three().await;
     let mut responder = Responder::subscribe(&cluster, 1, "r1").await;
