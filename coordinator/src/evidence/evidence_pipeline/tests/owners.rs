@@ -66,7 +66,7 @@ async fn a_peer_of_another_release_gets_single_acknowledgements_and_no_copies() 
     assert_eq!((ack.sensor_id.as_str(), ack.epoch, ack.sequence), ("web-7", 1, 2));
     let request = ReadCopiesRequest { release: "99.0.0".into(), ..Default::default() };
     let first = client.read_copies(request.clone()).await.unwrap().into_inner();
-    assert!(first.incarnation != 0 && first.subjects.is_empty(), "it only tells of the restart");
+    assert!(first.incarnation != 0 && first.subjects.is_empty(), "the first answer has only the incarnation");
     assert_eq!(client.read_copies(request).await.unwrap_err().code(), tonic::Code::Unimplemented);
 }
 
