@@ -132,4 +132,8 @@ check_still_blocked() {
     ! is_open || fail "the block of $blocked has not outlasted the reboot"
 }
 
+attack_last() { :; }
+
+# shellcheck source=/dev/null
+[ ! -e "/test/$1/clients.sh" ] || . "/test/$1/clients.sh"
 "$2"

@@ -4,6 +4,7 @@
 #   packages   Debian's release, and the packages to install
 #   server.sh  `set_up`, which runs before NetGuard is there, and `remedy`, which does what `status` advises
 #   services   for each service: its name in `status`, a protocol of client.sh, its port, and the IP versions that need a remedy
+# A fourth file, clients.sh, may have `attack_last`, which runs outside before the server's `check_last`.
 # The server and its clients have a network of their own.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -29,9 +30,9 @@ power_on() {
     boot server "$out/$name/boot.log" --directory="$out/$name/disk" --system-call-filter='@keyring bpf' "${mounts[@]}"
     server=$leader
     ip_in "$outside" "link add eth0 up type veth peer name eth0 netns $server" \
-        'address add 192.0.2.254/24 dev eth0' 'address add 2001:db8::fe/64 dev eth0 nodad'
+        'address add 192.0.2.254/24 dev eth0' 'address add 10.0.8.5/24 dev eth0' 'address add 2001:db8::fe/64 dev eth0 nodad'
     ip_in "$server" 'link set eth0 up' 'address add 192.0.2.1/24 dev eth0' 'address add 2001:db8::1/64 dev eth0 nodad' \
-        'route add default via 192.0.2.254' 'route add ::/0 via 2001:db8::fe'
+        'address add 10.0.8.1/24 dev eth0' 'route add default via 192.0.2.254' 'route add ::/0 via 2001:db8::fe'
 }
 
 check_answers() {
@@ -77,6 +78,7 @@ test_server() {
     attack
     [ ! -s "$out/shared/passed" ] || fail "attackers pass after the reboot: $(cat "$out/shared/passed")"
     on_server check_services >/dev/null
+    on_outside attack_last || fail "the last attack"
     on_server check_last
     stop
     rm -rf --one-file-system "$out/$name/disk"
