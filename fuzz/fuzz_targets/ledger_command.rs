@@ -5,14 +5,14 @@
 use netguard_fuzz::fuzz_target;
 use netguard_ledger::{
     Command, Ledger, OLDEST_VERSION,
-    stored::{Stored as _, v3, v4, v7},
+    stored::{Stored as _, v3, v4, v5, v6, v7, v8},
 };
 
 fuzz_target!(|bytes: &[u8]| {
     let mut ledger = Ledger::new();
     let mut rest = bytes;
     let mut log_index = 0;
-    while let Ok((request, remaining)) = postcard::take_from_bytes::<v7::Request>(rest) {
+    while let Ok((request, remaining)) = postcard::take_from_bytes::<v8::Request>(rest) {
         if remaining.len() == rest.len() {
             break;
         }
@@ -22,6 +22,9 @@ fuzz_target!(|bytes: &[u8]| {
         let is_newer = match ledger.version() {
             OLDEST_VERSION => v3::Request::store(&request).is_err(),
             4 => v4::Request::store(&request).is_err(),
+            5 => v5::Request::store(&request).is_err(),
+            6 => v6::Request::store(&request).is_err(),
+            7 => v7::Request::store(&request).is_err(),
             _ => false,
         };
         if is_newer && !matches!(request.command, Command::RaiseVersion { .. }) {

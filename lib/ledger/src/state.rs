@@ -29,7 +29,7 @@ use super::{
 };
 use crate::{
     people::People,
-    stored::{NeedsUpgrade, Stored, v3, v4, v5, v6, v7},
+    stored::{NeedsUpgrade, Stored, v3, v4, v5, v6, v7, v8},
 };
 use netguard_core::{
     audit_chain::AuditChain,
@@ -398,7 +398,8 @@ impl Ledger {
             4 => postcard::to_stdvec(&(version, v4::Ledger::store(self)?))?,
             5 => postcard::to_stdvec(&(version, v5::Ledger::store(self)?))?,
             6 => postcard::to_stdvec(&(version, v6::Ledger::store(self)?))?,
-            _ => postcard::to_stdvec(&(version, v7::Ledger::store(self)?))?,
+            7 => postcard::to_stdvec(&(version, v7::Ledger::store(self)?))?,
+            _ => postcard::to_stdvec(&(version, v8::Ledger::store(self)?))?,
         })
     }
 
@@ -416,7 +417,8 @@ impl Ledger {
             4 => read::<v4::Ledger>(rest)?,
             5 => read::<v5::Ledger>(rest)?,
             6 => read::<v6::Ledger>(rest)?,
-            _ => read::<v7::Ledger>(rest)?,
+            7 => read::<v7::Ledger>(rest)?,
+            _ => read::<v8::Ledger>(rest)?,
         };
         ledger.version = Version(version);
         if !rest.is_empty() {

@@ -5,7 +5,7 @@
 //! Every conversion names all fields, so that a new field does not compile before its stored form is declared
 //! here. What an older version cannot represent is refused, never dropped.
 //!
-//! [`v3`] to [`v6`] are released. To store a new field or variant, copy its type into the module of the next
+//! [`v3`] to [`v7`] are released. To store a new field or variant, copy its type into the module of the next
 //! version, with all types that contain it, and add it there. In the released versions, only list it under
 //! `without`, with the value that its absence stands for.
 
@@ -21,6 +21,7 @@ pub mod v4;
 pub mod v5;
 pub mod v6;
 pub mod v7;
+pub mod v8;
 
 pub use convert::{ByPrefix, Map, NeedsUpgrade, Stored};
 pub use encoding::{EncodingError, decode, encode};

@@ -327,6 +327,23 @@ fn only_an_installation_that_began_with_version_5_stops_web_scanners_by_default(
 }
 
 #[test]
+fn inside_networks_are_stored_since_version_8_and_their_number_is_limited() {
+    use stored::{NeedsUpgrade, Stored, v7};
+    let networks = vec!["192.168.0.0/16".parse().unwrap()];
+    let policy = Policy { block_inside: networks.clone(), ..Policy::default() };
+    assert_eq!(v7::Policy::store(&policy).unwrap_err(), NeedsUpgrade("Policy.block_inside"));
+
+    let mut test = TestLedger::new();
+    test.accepted(Command::PolicyApply { policy: Box::new(policy), base_version: 0 });
+    let restored = Ledger::from_bytes(&test.ledger.to_bytes().unwrap()).unwrap();
+    assert_eq!(restored.policy().block_inside, networks);
+
+    let policy = Box::new(Policy { block_inside: networks.repeat(1_001), ..Policy::default() });
+    let refusal = test.refused(Command::PolicyApply { policy, base_version: 0 });
+    assert_eq!(refusal, Refusal::Policy("policy: block_inside takes at most 1000 prefixes".into()));
+}
+
+#[test]
 fn a_clone_is_a_snapshot() {
     let mut test = TestLedger::new();
     test.accepted(block(1, "192.0.2.1", 60));

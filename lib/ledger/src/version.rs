@@ -9,7 +9,7 @@ use super::{Ledger, Outcome, Refusal};
 /// The oldest version that this program can read and use: that of NetGuard 0.1.0.
 pub const OLDEST_VERSION: u16 = 3;
 /// The newest version that this program can use.
-pub const NEWEST_VERSION: u16 = 7;
+pub const NEWEST_VERSION: u16 = 8;
 
 /// The version of a ledger. A new ledger has the oldest one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

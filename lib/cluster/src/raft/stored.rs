@@ -14,7 +14,7 @@ mod tests;
 use super::configuration::{Member, TypeConfig};
 use netguard_ledger::{
     Applied, Command, OLDEST_VERSION, Request,
-    stored::{EncodingError, NeedsUpgrade, Stored, v3, v4, v5, v6, v7},
+    stored::{EncodingError, NeedsUpgrade, Stored, v3, v4, v5, v6, v7, v8},
 };
 use openraft::{
     Entry, EntryPayload, SnapshotMeta,
@@ -34,6 +34,7 @@ pub(super) trait Versioned: Sized {
     type V5: Stored<Domain = Self>;
     type V6: Stored<Domain = Self>;
     type V7: Stored<Domain = Self>;
+    type V8: Stored<Domain = Self>;
 
     /// Returns the oldest version in which the value may be written.
     fn least_version(&self) -> u16 {
@@ -45,7 +46,7 @@ pub(super) trait Versioned: Sized {
 ///
 /// Errors: those of the encoder, none in practice.
 pub(super) fn encode<T: Versioned>(value: &T, version: u16) -> Result<Vec<u8>, EncodingError> {
-    netguard_ledger::stored::encode::<T::V3, T::V4, T::V5, T::V6, T::V7>(
+    netguard_ledger::stored::encode::<T::V3, T::V4, T::V5, T::V6, T::V7, T::V8>(
         value,
         version.max(value.least_version()),
     )
@@ -60,6 +61,7 @@ pub(super) fn check<T: Versioned>(value: &T, version: u16) -> Result<(), NeedsUp
         4 => T::V4::store(value).map(drop),
         5 => T::V5::store(value).map(drop),
         6 => T::V6::store(value).map(drop),
+        7 => T::V7::store(value).map(drop),
         _ => Ok(()),
     }
 }
@@ -69,7 +71,7 @@ pub(super) fn check<T: Versioned>(value: &T, version: u16) -> Result<(), NeedsUp
 /// Errors: [`EncodingError::Newer`] for a version that this program does not know. Any other error means that the data
 /// is damaged.
 pub(super) fn decode<T: Versioned>(bytes: &[u8]) -> Result<(T, u16), EncodingError> {
-    netguard_ledger::stored::decode::<T::V3, T::V4, T::V5, T::V6, T::V7>(bytes)
+    netguard_ledger::stored::decode::<T::V3, T::V4, T::V5, T::V6, T::V7, T::V8>(bytes)
 }
 
 impl Versioned for Request {
@@ -78,6 +80,7 @@ impl Versioned for Request {
     type V5 = v5::Request;
     type V6 = v6::Request;
     type V7 = v7::Request;
+    type V8 = v8::Request;
 
     /// A command that raises the version is written in the new version. A program that does not know that version stops
     /// there, instead of going on in the old one.
@@ -92,6 +95,7 @@ impl Versioned for Applied {
     type V5 = v5::Applied;
     type V6 = v6::Applied;
     type V7 = v6::Applied;
+    type V8 = v6::Applied;
 }
 
 impl Versioned for Entry<TypeConfig> {
@@ -100,6 +104,7 @@ impl Versioned for Entry<TypeConfig> {
     type V5 = entries::Entry<v5::Request>;
     type V6 = entries::Entry<v6::Request>;
     type V7 = entries::Entry<v7::Request>;
+    type V8 = entries::Entry<v8::Request>;
 
     fn least_version(&self) -> u16 {
         if let EntryPayload::Normal(request) = &self.payload { request.least_version() } else { 0 }
@@ -112,6 +117,7 @@ impl Versioned for SnapshotMeta<u64, Member> {
     type V5 = entries::SnapshotMeta;
     type V6 = entries::SnapshotMeta;
     type V7 = entries::SnapshotMeta;
+    type V8 = entries::SnapshotMeta;
 }
 
 impl Versioned for AppendEntriesRequest<TypeConfig> {
@@ -120,6 +126,7 @@ impl Versioned for AppendEntriesRequest<TypeConfig> {
     type V5 = messages::AppendEntries<v5::Request>;
     type V6 = messages::AppendEntries<v6::Request>;
     type V7 = messages::AppendEntries<v7::Request>;
+    type V8 = messages::AppendEntries<v8::Request>;
 
     fn least_version(&self) -> u16 {
         self.entries.iter().map(Versioned::least_version).max().unwrap_or_default()
@@ -135,6 +142,7 @@ macro_rules! unchanged {
             type V5 = $stored;
             type V6 = $stored;
             type V7 = $stored;
+            type V8 = $stored;
         }
     )* };
 }

@@ -2,9 +2,9 @@
 
 use super::{
     AccessRule, HostGroup, MAX_ACCESS_RULES, MAX_SITES, ModelSettings, Site, Source, SourceRanges,
-    Strictness, Suppression, Trusted,
+    Strictness, Suppression, Trusted, groups::MAX_PREFIXES,
 };
-use crate::{decision::Verb, kind::Kind};
+use crate::{decision::Verb, kind::Kind, net::Prefix};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -120,6 +120,12 @@ pub struct Policy {
     pub groups: BTreeMap<String, HostGroup>,
     /// Sources whose ordinary work looks like an attack.
     pub trusted: Trusted,
+    /// Networks that are not public in which sources are blocked like public ones. Elsewhere, such a source that the
+    /// host has served may be a load balancer or tunnel, and only its scans lead to decisions. Hosts of the fleet are
+    /// never blocked.
+    // Programs of earlier releases refuse a policy that names it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub block_inside: Vec<Prefix>,
     /// Evidence that the operator wants to be ignored.
     pub suppressions: Vec<Suppression>,
     /// How models are trained and used.
@@ -235,6 +241,7 @@ impl Default for Policy {
             kinds: BTreeMap::new(),
             groups: BTreeMap::new(),
             trusted: Trusted::default(),
+            block_inside: Vec::new(),
             suppressions: Vec::new(),
             models: ModelSettings::default(),
             access: BTreeMap::new(),
@@ -329,6 +336,9 @@ impl Policy {
             group.validate(&format!("groups.{name}"), self.max_ttl_seconds, is_kind)?;
         }
         self.trusted.validate()?;
+        if self.block_inside.len() > MAX_PREFIXES {
+            return bad("block_inside", "at most 1000 prefixes");
+        }
         if self.access.len() > MAX_ACCESS_RULES {
             return bad("access", "at most 16 rules");
         }
@@ -485,7 +495,7 @@ impl CanarySettings {
 
     /// Returns whether a prefix is so wide that a decision about it is large by itself.
     #[must_use]
-    pub fn is_wide(&self, prefix: &crate::net::Prefix) -> bool {
+    pub fn is_wide(&self, prefix: &Prefix) -> bool {
         prefix.prefix_len() < if prefix.is_ipv4() { self.ipv4_prefix } else { self.ipv6_prefix }
     }
 }

@@ -31,13 +31,14 @@ pub enum EncodingError {
 /// happens only to the command that raises the version and to what follows it in the log.
 ///
 /// Errors: none in practice. Those of the encoder are passed on.
-pub fn encode<V3, V4, V5, V6, V7>(value: &V3::Domain, version: u16) -> Result<Vec<u8>, EncodingError>
+pub fn encode<V3, V4, V5, V6, V7, V8>(value: &V3::Domain, version: u16) -> Result<Vec<u8>, EncodingError>
 where
     V3: Stored,
     V4: Stored<Domain = V3::Domain>,
     V5: Stored<Domain = V3::Domain>,
     V6: Stored<Domain = V3::Domain>,
     V7: Stored<Domain = V3::Domain>,
+    V8: Stored<Domain = V3::Domain>,
 {
     if version <= OLDEST_VERSION
         && let Ok(stored) = V3::store(value)
@@ -59,7 +60,12 @@ where
     {
         return Ok(postcard::to_extend(&stored, header(6)?)?);
     }
-    Ok(postcard::to_extend(&V7::store(value)?, header(version.max(7))?)?)
+    if version <= 7
+        && let Ok(stored) = V7::store(value)
+    {
+        return Ok(postcard::to_extend(&stored, header(7)?)?);
+    }
+    Ok(postcard::to_extend(&V8::store(value)?, header(version.max(8))?)?)
 }
 
 fn header(version: u16) -> Result<Vec<u8>, postcard::Error> {
@@ -71,13 +77,14 @@ fn header(version: u16) -> Result<Vec<u8>, postcard::Error> {
 /// Decodes what [`encode`] wrote. Returns the value and the version in which it is stored.
 ///
 /// Errors: [`EncodingError::Newer`] for a version that this program does not know, others for damaged data.
-pub fn decode<V3, V4, V5, V6, V7>(bytes: &[u8]) -> Result<(V3::Domain, u16), EncodingError>
+pub fn decode<V3, V4, V5, V6, V7, V8>(bytes: &[u8]) -> Result<(V3::Domain, u16), EncodingError>
 where
     V3: Stored,
     V4: Stored<Domain = V3::Domain>,
     V5: Stored<Domain = V3::Domain>,
     V6: Stored<Domain = V3::Domain>,
     V7: Stored<Domain = V3::Domain>,
+    V8: Stored<Domain = V3::Domain>,
 {
     let Some(rest) = bytes.strip_prefix(&HEADER_START) else {
         return Ok((postcard::from_bytes::<V3>(bytes)?.restore(), OLDEST_VERSION));
@@ -91,7 +98,8 @@ where
         ..=4 => postcard::from_bytes::<V4>(rest)?.restore(),
         5 => postcard::from_bytes::<V5>(rest)?.restore(),
         6 => postcard::from_bytes::<V6>(rest)?.restore(),
-        _ => postcard::from_bytes::<V7>(rest)?.restore(),
+        7 => postcard::from_bytes::<V7>(rest)?.restore(),
+        _ => postcard::from_bytes::<V8>(rest)?.restore(),
     };
     Ok((value, version))
 }

@@ -1,6 +1,6 @@
 use super::*;
 use crate::{
-    stored::{Stored as _, decode, encode, v3, v4, v5, v6, v7},
+    stored::{Stored as _, decode, encode, v3, v4, v5, v6, v7, v8},
     version::Version,
 };
 use netguard_core::{
@@ -218,14 +218,14 @@ proptest! {
                 continue;
             }
             let log_index = index as u64 + 1;
-            let written = encode::<v3::Request, v4::Request, v5::Request, v6::Request, v7::Request>(request, version).unwrap();
-            let (read, _) = decode::<v3::Request, v4::Request, v5::Request, v6::Request, v7::Request>(&written).unwrap();
+            let written = encode::<v3::Request, v4::Request, v5::Request, v6::Request, v7::Request, v8::Request>(request, version).unwrap();
+            let (read, _) = decode::<v3::Request, v4::Request, v5::Request, v6::Request, v7::Request, v8::Request>(&written).unwrap();
             prop_assert_eq!(&read, request);
             let (revision, audited) = (one.revision(), one.audit_last());
             let (applied, changes) = one.apply(log_index, request);
             prop_assert_eq!(&two.apply(log_index, request), &(applied.clone(), changes.clone()));
-            let written = encode::<v3::Applied, v4::Applied, v5::Applied, v6::Applied, v6::Applied>(&applied, version).unwrap();
-            let read = decode::<v3::Applied, v4::Applied, v5::Applied, v6::Applied, v6::Applied>(&written).unwrap();
+            let written = encode::<v3::Applied, v4::Applied, v5::Applied, v6::Applied, v6::Applied, v6::Applied>(&applied, version).unwrap();
+            let read = decode::<v3::Applied, v4::Applied, v5::Applied, v6::Applied, v6::Applied, v6::Applied>(&written).unwrap();
             prop_assert_eq!(read, (applied.clone(), version), "a cluster of this version can store the outcome");
 
             if applied.log_index == log_index {

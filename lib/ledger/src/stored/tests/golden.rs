@@ -1,7 +1,7 @@
 use super::{Numbers, Sample};
 use crate::{
     NEWEST_VERSION,
-    stored::{Stored, v3, v4, v5, v6, v7},
+    stored::{Stored, v3, v4, v5, v6, v7, v8},
 };
 use sha2::{Digest, Sha256};
 
@@ -123,10 +123,26 @@ fn the_stored_format_of_version_6_is_unchanged() {
     check_order(&names, "11e1fe122ca402051e7556394f1b65be9f4a84c52fff1d43871e30a142ce46b5");
 }
 
+/// NetGuard 0.5.0, whose outcomes are those of version 6. These digests never change.
+#[test]
+fn the_stored_format_of_version_7_is_unchanged() {
+    let names = [
+        check::<v7::Request>(
+            "a version 7 request",
+            "568075b70209ecae3dc70283896fce06fc7e94704bbddbf18624bed5ca1e1f85",
+        ),
+        check::<v7::Ledger>(
+            "a version 7 ledger",
+            "b99b45f50d214db50844114bb03d2efc5a76df23a95b61ef82a1407fdaea0e24",
+        ),
+    ];
+    check_order(&names, "71d5fa3e18439120e7283530ae031da2a47f0ef40af28ed22c0be81a1a0212d7");
+}
+
 /// It gets its digests at its release.
 #[test]
-fn version_7_reads_what_it_writes() {
-    written::<v7::Request>("a version 7 request");
-    written::<v7::Ledger>("a version 7 ledger");
-    assert_eq!(NEWEST_VERSION, 7, "add such a test for the newest version");
+fn version_8_reads_what_it_writes() {
+    written::<v8::Request>("a version 8 request");
+    written::<v8::Ledger>("a version 8 ledger");
+    assert_eq!(NEWEST_VERSION, 8, "add such a test for the newest version");
 }

@@ -28,7 +28,7 @@ stored! {
         trusted: Trusted,
         suppressions: Vec<Suppression>,
     }
-    without { models = policy::ModelSettings::default(), max_decisions_per_sensor = None::<u32>, botnet_addresses = 8_u32, strictness = policy::Strictness::Normal, strict_thresholds = None::<policy::Mode>, access = BTreeMap::new(), sites = BTreeMap::new() }
+    without { models = policy::ModelSettings::default(), max_decisions_per_sensor = None::<u32>, botnet_addresses = 8_u32, strictness = policy::Strictness::Normal, strict_thresholds = None::<policy::Mode>, access = BTreeMap::new(), sites = BTreeMap::new(), block_inside = Vec::<netguard_core::net::Prefix>::new() }
     derived { reports_web_scanners, lacks_scopes, simulates_strictness, ranges, has_challenges }
 }
 

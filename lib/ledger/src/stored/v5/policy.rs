@@ -48,7 +48,7 @@ stored! {
         max_decisions_per_sensor: Option<u32>,
         botnet_addresses: u32,
     }
-    without { strictness = policy::Strictness::Normal, strict_thresholds = None::<policy::Mode>, access = BTreeMap::new(), sites = BTreeMap::new() }
+    without { strictness = policy::Strictness::Normal, strict_thresholds = None::<policy::Mode>, access = BTreeMap::new(), sites = BTreeMap::new(), block_inside = Vec::<netguard_core::net::Prefix>::new() }
     derived { reports_web_scanners, lacks_scopes, simulates_strictness, ranges, has_challenges }
 }
 

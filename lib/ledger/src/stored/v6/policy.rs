@@ -43,7 +43,7 @@ stored! {
         access: BTreeMap<String, AccessRule>,
         sites: BTreeMap<String, Site>,
     }
-    without { strictness = policy::Strictness::Normal }
+    without { strictness = policy::Strictness::Normal, block_inside = Vec::<netguard_core::net::Prefix>::new() }
     derived { reports_web_scanners, lacks_scopes, simulates_strictness, ranges, has_challenges }
 }
 

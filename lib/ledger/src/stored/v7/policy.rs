@@ -44,6 +44,7 @@ stored! {
         sites: BTreeMap<String, Site>,
         strictness: Strictness,
     }
+    without { block_inside = Vec::<netguard_core::net::Prefix>::new() }
     derived { reports_web_scanners, lacks_scopes, simulates_strictness, ranges, has_challenges }
 }
 

@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     people::{CodeProof, SecondFactor},
-    stored::{Stored as _, decode, encode, v3, v4, v5, v6, v7},
+    stored::{Stored as _, decode, encode, v3, v4, v5, v6, v7, v8},
 };
 use netguard_core::net::{Protocol, ServicePort};
 
@@ -87,10 +87,13 @@ fn only_version_5_stores_second_factors_and_attacked_services() {
     for command in [Command::People(add_factor()), propose(guessing.clone())] {
         let (_, request) = test.request(command);
         assert!(v3::Request::store(&request).is_err() && v4::Request::store(&request).is_err());
-        let written =
-            encode::<v3::Request, v4::Request, v5::Request, v6::Request, v7::Request>(&request, 4).unwrap();
+        let written = encode::<v3::Request, v4::Request, v5::Request, v6::Request, v7::Request, v8::Request>(
+            &request, 4,
+        )
+        .unwrap();
         assert_eq!(
-            decode::<v3::Request, v4::Request, v5::Request, v6::Request, v7::Request>(&written).unwrap(),
+            decode::<v3::Request, v4::Request, v5::Request, v6::Request, v7::Request, v8::Request>(&written)
+                .unwrap(),
             (request, 5)
         );
     }
