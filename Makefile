@@ -187,7 +187,7 @@ host-test:
 	scripts/as-root.sh target/release/netguard-lab bench host --json | tee target/host.txt
 	scripts/docs/host_chart.py target/host.txt >target/host.svg
 
-upgrade-test: FROM ?= 0.4.0
+upgrade-test: FROM ?= 0.5.0
 upgrade-test:
 	$(BUILD) --workspace --bins
 	scripts/setup/install-tools.sh
@@ -201,7 +201,7 @@ package-test:
 	$(CARGO) build --locked --workspace --bins
 	which debootstrap systemd-nspawn ip ansible-playbook >/dev/null || \
 		scripts/as-root.sh apt-get install -y -qq debootstrap systemd-container iproute2 ansible-core
-	scripts/setup/released.sh 0.4.0
+	scripts/setup/released.sh 0.5.0
 	scripts/as-root.sh scripts/package-test/run.sh debug
 
 # SERVERS selects some directories of scripts/servers-test.

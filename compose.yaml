@@ -13,7 +13,7 @@ x-monitoring: &monitoring
 services:
   host:
     # `make image` builds it. No registry has it.
-    image: netguard.invalid/netguard:0.5.0
+    image: netguard.invalid/netguard:0.6.0
     pull_policy: never
     command: [run]
     environment: [NETGUARD_OTLP_ENDPOINT]

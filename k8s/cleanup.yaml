@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: netguard
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: netguard-0.5.0
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: netguard-0.6.0
   name: netguard-cleanup
   namespace: netguard-agents
 ---
@@ -24,8 +24,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: netguard
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: netguard-0.5.0
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: netguard-0.6.0
   name: netguard-cleanup
   namespace: netguard-agents
 rules:
@@ -44,8 +44,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: netguard
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: netguard-0.5.0
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: netguard-0.6.0
   name: netguard-cleanup
   namespace: netguard-agents
 roleRef:
@@ -67,8 +67,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: netguard
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: netguard-0.5.0
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: netguard-0.6.0
   name: netguard-cleanup
   namespace: netguard-agents
 spec:
@@ -84,9 +84,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: cleanup
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
     spec:
       serviceAccountName: netguard-cleanup
       automountServiceAccountToken: false
@@ -109,7 +109,7 @@ spec:
         - name: rules
           args: [responder, uninstall]
           command: [/usr/bin/netguard]
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -129,7 +129,7 @@ spec:
         - name: data
           args: [cleanup, data, /state/sensor, /state/responder]
           command: [/usr/bin/netguard]
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -149,7 +149,7 @@ spec:
         - name: done
           args: [cleanup, idle]
           command: [/usr/bin/netguard]
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -184,8 +184,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: netguard
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: netguard-0.5.0
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: netguard-0.6.0
   name: netguard-cleanup
   namespace: netguard-agents
 spec:
@@ -199,9 +199,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: cleanup-job
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
     spec:
       restartPolicy: OnFailure
       serviceAccountName: netguard-cleanup
@@ -219,7 +219,7 @@ spec:
         - name: replace
           args: [cleanup, replace, --with=netguard-cleanup, netguard-sensor, netguard-responder]
           command: [/usr/bin/netguard]
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           resources:
             limits:

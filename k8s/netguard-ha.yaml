@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/audit: restricted
     pod-security.kubernetes.io/warn: restricted
@@ -26,9 +26,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: agents
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     # Agents use the host's network, which only this profile permits. Their pods drop all other rights that they do
     # not need.
     pod-security.kubernetes.io/enforce: privileged
@@ -46,9 +46,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -87,9 +87,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -139,9 +139,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   # This quota allows the priority class, and limits nothing.
   hard:
@@ -163,9 +163,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: agents
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   # This quota allows the priority class, and limits nothing.
   hard:
@@ -187,9 +187,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   maxUnavailable: 1
   selector:
@@ -209,9 +209,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   # Only one at a time, so that the others are always a majority.
   maxUnavailable: 1
@@ -232,9 +232,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 automountServiceAccountToken: false
 ---
 # Source: netguard/templates/agents/sensor.yaml
@@ -248,9 +248,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 automountServiceAccountToken: false
 ---
 # Source: netguard/templates/console/console.yaml
@@ -264,9 +264,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 automountServiceAccountToken: false
 ---
 # Source: netguard/templates/coordinator/access.yaml
@@ -280,9 +280,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 ---
 # Source: netguard/templates/agents/responder.yaml
 apiVersion: v1
@@ -295,9 +295,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 data:
   responder.yaml: |
     coordinators: ["netguard.netguard-system.svc:7443"]
@@ -319,9 +319,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 data:
   sensor.yaml: |
     coordinators: ["netguard.netguard-system.svc:7443"]
@@ -342,9 +342,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 data:
   console.yaml: |
     coordinators: ["netguard.netguard-system.svc:7443"]
@@ -366,9 +366,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 data:
   coordinator.yaml: |
     data_dir: /var/lib/netguard/coordinator
@@ -407,9 +407,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     grafana_dashboard: "1"
 data:
   cluster.json: "{\n \"uid\": \"netguard-cluster\",\n \"title\": \"NetGuard: coordinators\",\n \"description\": \"Consensus, evaluation of evidence, and transfer of decisions to responders.\",\n \"tags\": [\n  \"netguard\"\n ],\n \"schemaVersion\": 39,\n \"version\": 1,\n \"editable\": true,\n \"refresh\": \"30s\",\n \"time\": {\n  \"from\": \"now-6h\",\n  \"to\": \"now\"\n },\n \"links\": [\n  {\n   \"type\": \"dashboards\",\n   \"tags\": [\n    \"netguard\"\n   ],\n   \"title\": \"NetGuard\",\n   \"asDropdown\": true,\n   \"keepTime\": true\n  }\n ],\n \"templating\": {\n  \"list\": [\n   {\n    \"name\": \"source\",\n    \"label\": \"Prometheus\",\n    \"type\": \"datasource\",\n    \"query\": \"prometheus\"\n   },\n   {\n    \"name\": \"cluster\",\n    \"label\": \"Cluster\",\n    \"type\": \"query\",\n    \"datasource\": {\n     \"type\": \"prometheus\",\n     \"uid\": \"${source}\"\n    },\n    \"query\": \"label_values(netguard_build_info, cluster)\",\n    \"includeAll\": true,\n    \"allValue\": \".*\",\n    \"current\": {\n     \"text\": \"All\",\n     \"value\": \"$__all\"\n    },\n    \"refresh\": 2\n   }\n  ]\n },\n \"panels\": [\n  {\n   \"id\": 1,\n   \"type\": \"stat\",\n   \"title\": \"Voters\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(netguard_raft_voters{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 2,\n   \"type\": \"stat\",\n   \"title\": \"Live coordinators\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 4,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(netguard_raft_members_live{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 3,\n   \"type\": \"stat\",\n   \"title\": \"Term\",\n   \"description\": \"Increases with each election\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 8,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(netguard_raft_term{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 4,\n   \"type\": \"stat\",\n   \"title\": \"Revision\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(netguard_ledger_revision{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 5,\n   \"type\": \"stat\",\n   \"title\": \"Calls refused in the last hour\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 16,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(increase(netguard_calls_refused_total{cluster=~\\\"$cluster\\\"}[1h]))\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 6,\n   \"type\": \"timeseries\",\n   \"title\": \"Leader\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_raft_leader{cluster=~\\\"$cluster\\\"}\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 7,\n   \"type\": \"timeseries\",\n   \"title\": \"Applied log entries\",\n   \"description\": \"If the lines differ, a coordinator is behind\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_raft_applied_index{cluster=~\\\"$cluster\\\"}\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 8,\n   \"type\": \"timeseries\",\n   \"title\": \"Evidence waiting for evaluation\",\n   \"description\": \"At most 4,096 batches\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_coordinator_judge_queue{cluster=~\\\"$cluster\\\"}\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 9,\n   \"type\": \"timeseries\",\n   \"title\": \"Evidence batches\",\n   \"description\": \"Per second\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (instance) (rate(netguard_coordinator_batches_total{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 10,\n   \"type\": \"timeseries\",\n   \"title\": \"Pushed to responders\",\n   \"description\": \"Per second\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 20,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(rate(netguard_coordinator_push_deltas_total{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"deltas\"\n    },\n    {\n     \"refId\": \"B\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(rate(netguard_coordinator_push_snapshots_total{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"snapshots\"\n    }\n   ]\n  },\n  {\n   \"id\": 11,\n   \"type\": \"timeseries\",\n   \"title\": \"Dropped\",\n   \"description\": \"Per second, by stage and reason\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 20,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (stage, reason) (rate(netguard_dropped_total{cluster=~\\\"$cluster\\\"}[5m])) \u003e 0\",\n     \"legendFormat\": \"{{stage}} {{reason}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 12,\n   \"type\": \"timeseries\",\n   \"title\": \"Memory\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 28,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"bytes\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_process_resident_memory_bytes{cluster=~\\\"$cluster\\\"} and on (instance) netguard_raft_term\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 13,\n   \"type\": \"timeseries\",\n   \"title\": \"Free disk space for data\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 28,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"percentunit\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_data_available_bytes{cluster=~\\\"$cluster\\\"} / netguard_data_size_bytes\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  }\n ]\n}\n"
@@ -425,9 +425,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     grafana_dashboard: "1"
 data:
   detections.json: "{\n \"uid\": \"netguard-detections\",\n \"title\": \"NetGuard: detections\",\n \"description\": \"Detections, and the resulting decisions.\",\n \"tags\": [\n  \"netguard\"\n ],\n \"schemaVersion\": 39,\n \"version\": 1,\n \"editable\": true,\n \"refresh\": \"30s\",\n \"time\": {\n  \"from\": \"now-6h\",\n  \"to\": \"now\"\n },\n \"links\": [\n  {\n   \"type\": \"dashboards\",\n   \"tags\": [\n    \"netguard\"\n   ],\n   \"title\": \"NetGuard\",\n   \"asDropdown\": true,\n   \"keepTime\": true\n  }\n ],\n \"templating\": {\n  \"list\": [\n   {\n    \"name\": \"source\",\n    \"label\": \"Prometheus\",\n    \"type\": \"datasource\",\n    \"query\": \"prometheus\"\n   },\n   {\n    \"name\": \"cluster\",\n    \"label\": \"Cluster\",\n    \"type\": \"query\",\n    \"datasource\": {\n     \"type\": \"prometheus\",\n     \"uid\": \"${source}\"\n    },\n    \"query\": \"label_values(netguard_build_info, cluster)\",\n    \"includeAll\": true,\n    \"allValue\": \".*\",\n    \"current\": {\n     \"text\": \"All\",\n     \"value\": \"$__all\"\n    },\n    \"refresh\": 2\n   }\n  ]\n },\n \"panels\": [\n  {\n   \"id\": 1,\n   \"type\": \"stat\",\n   \"title\": \"New decisions in the last minute\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 0,\n    \"w\": 6,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(netguard_new_decisions_last_minute{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 2,\n   \"type\": \"stat\",\n   \"title\": \"Limit of new decisions per minute\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 6,\n    \"y\": 0,\n    \"w\": 6,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(netguard_new_decisions_cap{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 3,\n   \"type\": \"stat\",\n   \"title\": \"Warnings in the last hour\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 0,\n    \"w\": 6,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(increase(netguard_coordinator_warnings_total{cluster=~\\\"$cluster\\\"}[1h]))\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 4,\n   \"type\": \"stat\",\n   \"title\": \"Refused proposals in the last hour\",\n   \"description\": \"Because of the allowlist, the never-block list or the policy\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 18,\n    \"y\": 0,\n    \"w\": 6,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(increase(netguard_coordinator_proposals_total{cluster=~\\\"$cluster\\\",outcome=~\\\"refused|never_block\\\"}[1h]))\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 5,\n   \"type\": \"timeseries\",\n   \"title\": \"Proposals by outcome\",\n   \"description\": \"In 5 minutes\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (outcome) (increase(netguard_coordinator_proposals_total{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"{{outcome}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 6,\n   \"type\": \"timeseries\",\n   \"title\": \"Decisions by verb and origin\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max by (verb, origin, simulated) (netguard_decisions{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"{{verb}} {{origin}} simulated={{simulated}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 7,\n   \"type\": \"timeseries\",\n   \"title\": \"Evidence records judged\",\n   \"description\": \"Per second\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (instance) (rate(netguard_coordinator_records_judged_total{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 8,\n   \"type\": \"timeseries\",\n   \"title\": \"Sources and services in memory\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_coordinator_judge_subjects{cluster=~\\\"$cluster\\\"}\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 9,\n   \"type\": \"timeseries\",\n   \"title\": \"Warnings about suspicious sources\",\n   \"description\": \"Per second\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 20,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(rate(netguard_coordinator_warnings_total{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"warnings\"\n    }\n   ]\n  },\n  {\n   \"id\": 10,\n   \"type\": \"timeseries\",\n   \"title\": \"Quarantined sensors\",\n   \"description\": \"In an hour, because of invalid evidence records\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 20,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(increase(netguard_coordinator_sensor_quarantines_total{cluster=~\\\"$cluster\\\"}[1h]))\",\n     \"legendFormat\": \"quarantined\"\n    }\n   ]\n  }\n ]\n}\n"
@@ -443,9 +443,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     grafana_dashboard: "1"
 data:
   enforcement.json: "{\n \"uid\": \"netguard-enforcement\",\n \"title\": \"NetGuard: enforcement\",\n \"description\": \"Decisions in the kernels, and the traffic that they stop.\",\n \"tags\": [\n  \"netguard\"\n ],\n \"schemaVersion\": 39,\n \"version\": 1,\n \"editable\": true,\n \"refresh\": \"30s\",\n \"time\": {\n  \"from\": \"now-6h\",\n  \"to\": \"now\"\n },\n \"links\": [\n  {\n   \"type\": \"dashboards\",\n   \"tags\": [\n    \"netguard\"\n   ],\n   \"title\": \"NetGuard\",\n   \"asDropdown\": true,\n   \"keepTime\": true\n  }\n ],\n \"templating\": {\n  \"list\": [\n   {\n    \"name\": \"source\",\n    \"label\": \"Prometheus\",\n    \"type\": \"datasource\",\n    \"query\": \"prometheus\"\n   },\n   {\n    \"name\": \"cluster\",\n    \"label\": \"Cluster\",\n    \"type\": \"query\",\n    \"datasource\": {\n     \"type\": \"prometheus\",\n     \"uid\": \"${source}\"\n    },\n    \"query\": \"label_values(netguard_build_info, cluster)\",\n    \"includeAll\": true,\n    \"allValue\": \".*\",\n    \"current\": {\n     \"text\": \"All\",\n     \"value\": \"$__all\"\n    },\n    \"refresh\": 2\n   }\n  ]\n },\n \"panels\": [\n  {\n   \"id\": 1,\n   \"type\": \"stat\",\n   \"title\": \"Decisions that are not effective on all hosts\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 0,\n    \"w\": 6,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"green\",\n        \"value\": null\n       },\n       {\n        \"color\": \"red\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_responder_not_effective{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 2,\n   \"type\": \"stat\",\n   \"title\": \"Hosts on which packets bypass the rules\",\n   \"description\": \"netguard-responder preflight on the host shows the reason\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 6,\n    \"y\": 0,\n    \"w\": 6,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"green\",\n        \"value\": null\n       },\n       {\n        \"color\": \"red\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_responder_probe{cluster=~\\\"$cluster\\\",outcome=\\\"unmet\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 3,\n   \"type\": \"stat\",\n   \"title\": \"Breaker\",\n   \"description\": \"1: automatic decisions are only simulated\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 0,\n    \"w\": 6,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"green\",\n        \"value\": null\n       },\n       {\n        \"color\": \"red\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(netguard_breaker_open{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 4,\n   \"type\": \"stat\",\n   \"title\": \"Withheld to protect known peers\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 18,\n    \"y\": 0,\n    \"w\": 6,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_responder_withheld{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 5,\n   \"type\": \"timeseries\",\n   \"title\": \"Packets that matched the rules\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"pps\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (verb) (deriv(netguard_responder_packets{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"{{verb}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 6,\n   \"type\": \"timeseries\",\n   \"title\": \"Traffic stopped\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"Bps\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(rate(netguard_responder_stopped_bytes_total{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"stopped\"\n    }\n   ]\n  },\n  {\n   \"id\": 7,\n   \"type\": \"timeseries\",\n   \"title\": \"From decision to kernel\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"s\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"histogram_quantile(0.5, sum by (le) (rate(netguard_responder_decision_to_effective_seconds_bucket{cluster=~\\\"$cluster\\\"}[5m])))\",\n     \"legendFormat\": \"p50\"\n    },\n    {\n     \"refId\": \"B\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"histogram_quantile(0.99, sum by (le) (rate(netguard_responder_decision_to_effective_seconds_bucket{cluster=~\\\"$cluster\\\"}[5m])))\",\n     \"legendFormat\": \"p99\"\n    }\n   ]\n  },\n  {\n   \"id\": 8,\n   \"type\": \"timeseries\",\n   \"title\": \"Firewall transactions\",\n   \"description\": \"From the plan to the verification\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"s\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"histogram_quantile(0.5, sum by (le) (rate(netguard_responder_apply_seconds_bucket{cluster=~\\\"$cluster\\\"}[5m])))\",\n     \"legendFormat\": \"p50\"\n    },\n    {\n     \"refId\": \"B\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"histogram_quantile(0.99, sum by (le) (rate(netguard_responder_apply_seconds_bucket{cluster=~\\\"$cluster\\\"}[5m])))\",\n     \"legendFormat\": \"p99\"\n    }\n   ]\n  },\n  {\n   \"id\": 9,\n   \"type\": \"timeseries\",\n   \"title\": \"Firewall changes by other programs\",\n   \"description\": \"Per hour; each change is repaired\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 20,\n    \"w\": 8,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"topk(5, increase(netguard_responder_drift_total{cluster=~\\\"$cluster\\\"}[1h]))\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 10,\n   \"type\": \"timeseries\",\n   \"title\": \"Failed and reverted\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 8,\n    \"y\": 20,\n    \"w\": 8,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(increase(netguard_responder_transactions_total{cluster=~\\\"$cluster\\\",outcome=\\\"failed\\\"}[5m]))\",\n     \"legendFormat\": \"failed\"\n    },\n    {\n     \"refId\": \"B\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(increase(netguard_responder_rollbacks_total{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"reverted\"\n    }\n   ]\n  },\n  {\n   \"id\": 11,\n   \"type\": \"timeseries\",\n   \"title\": \"Requests checked for proxies\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 16,\n    \"y\": 20,\n    \"w\": 8,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"reqps\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (answer) (rate(netguard_responder_gate_requests_total{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"{{answer}}\"\n    }\n   ]\n  }\n ]\n}\n"
@@ -461,9 +461,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     grafana_dashboard: "1"
 data:
   fleet.json: "{\n \"uid\": \"netguard-fleet\",\n \"title\": \"NetGuard: fleet\",\n \"description\": \"The current protection of every host.\",\n \"tags\": [\n  \"netguard\"\n ],\n \"schemaVersion\": 39,\n \"version\": 1,\n \"editable\": true,\n \"refresh\": \"30s\",\n \"time\": {\n  \"from\": \"now-6h\",\n  \"to\": \"now\"\n },\n \"links\": [\n  {\n   \"type\": \"dashboards\",\n   \"tags\": [\n    \"netguard\"\n   ],\n   \"title\": \"NetGuard\",\n   \"asDropdown\": true,\n   \"keepTime\": true\n  }\n ],\n \"templating\": {\n  \"list\": [\n   {\n    \"name\": \"source\",\n    \"label\": \"Prometheus\",\n    \"type\": \"datasource\",\n    \"query\": \"prometheus\"\n   },\n   {\n    \"name\": \"cluster\",\n    \"label\": \"Cluster\",\n    \"type\": \"query\",\n    \"datasource\": {\n     \"type\": \"prometheus\",\n     \"uid\": \"${source}\"\n    },\n    \"query\": \"label_values(netguard_build_info, cluster)\",\n    \"includeAll\": true,\n    \"allValue\": \".*\",\n    \"current\": {\n     \"text\": \"All\",\n     \"value\": \"$__all\"\n    },\n    \"refresh\": 2\n   }\n  ]\n },\n \"panels\": [\n  {\n   \"id\": 1,\n   \"type\": \"stat\",\n   \"title\": \"Hosts on which all decisions are effective\",\n   \"description\": \"netguard-admin responders lists the others\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"percentunit\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"red\",\n        \"value\": null\n       },\n       {\n        \"color\": \"green\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_coordinator_responders_effective{cluster=~\\\"$cluster\\\"}) / max(netguard_agents_enrolled{cluster=~\\\"$cluster\\\",role=\\\"responder\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 2,\n   \"type\": \"stat\",\n   \"title\": \"Sensors connected\",\n   \"description\": \"netguard-admin sensors lists the others\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 4,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"percentunit\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"red\",\n        \"value\": null\n       },\n       {\n        \"color\": \"green\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_coordinator_sensors_connected{cluster=~\\\"$cluster\\\"}) / max(netguard_agents_enrolled{cluster=~\\\"$cluster\\\",role=\\\"sensor\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 3,\n   \"type\": \"stat\",\n   \"title\": \"Leader\",\n   \"description\": \"1: there is a leader\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 8,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"red\",\n        \"value\": null\n       },\n       {\n        \"color\": \"green\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(netguard_raft_leader_known{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 4,\n   \"type\": \"stat\",\n   \"title\": \"Decisions in force\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(sum by (instance) (netguard_decisions{cluster=~\\\"$cluster\\\",simulated=\\\"false\\\"}))\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 5,\n   \"type\": \"stat\",\n   \"title\": \"Only simulated\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 16,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(sum by (instance) (netguard_decisions{cluster=~\\\"$cluster\\\",simulated=\\\"true\\\"}))\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 6,\n   \"type\": \"timeseries\",\n   \"title\": \"Sensors\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(netguard_agents_enrolled{cluster=~\\\"$cluster\\\",role=\\\"sensor\\\"})\",\n     \"legendFormat\": \"enrolled\"\n    },\n    {\n     \"refId\": \"B\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_coordinator_sensors_connected{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"connected\"\n    }\n   ]\n  },\n  {\n   \"id\": 7,\n   \"type\": \"timeseries\",\n   \"title\": \"Responders\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"max(netguard_agents_enrolled{cluster=~\\\"$cluster\\\",role=\\\"responder\\\"})\",\n     \"legendFormat\": \"enrolled\"\n    },\n    {\n     \"refId\": \"B\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_coordinator_responders_connected{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"connected\"\n    },\n    {\n     \"refId\": \"C\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_coordinator_responders_effective{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"effective\"\n    }\n   ]\n  },\n  {\n   \"id\": 8,\n   \"type\": \"timeseries\",\n   \"title\": \"Packets stopped\",\n   \"description\": \"By decisions, on all hosts\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"pps\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(rate(netguard_responder_stopped_packets_total{cluster=~\\\"$cluster\\\"}[5m]))\",\n     \"legendFormat\": \"stopped\"\n    }\n   ]\n  },\n  {\n   \"id\": 9,\n   \"type\": \"timeseries\",\n   \"title\": \"From decision to kernel\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"s\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"histogram_quantile(0.5, sum by (le) (rate(netguard_responder_decision_to_effective_seconds_bucket{cluster=~\\\"$cluster\\\"}[5m])))\",\n     \"legendFormat\": \"p50\"\n    },\n    {\n     \"refId\": \"B\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"histogram_quantile(0.99, sum by (le) (rate(netguard_responder_decision_to_effective_seconds_bucket{cluster=~\\\"$cluster\\\"}[5m])))\",\n     \"legendFormat\": \"p99\"\n    }\n   ]\n  },\n  {\n   \"id\": 10,\n   \"type\": \"timeseries\",\n   \"title\": \"Versions\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 20,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"count by (service, version) (netguard_build_info{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"{{service}} {{version}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 11,\n   \"type\": \"timeseries\",\n   \"title\": \"Hours until certificates expire\",\n   \"description\": \"The five that expire first\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 20,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"s\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"bottomk(5, netguard_certificate_left_seconds{cluster=~\\\"$cluster\\\"})\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  }\n ]\n}\n"
@@ -479,9 +479,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     grafana_dashboard: "1"
 data:
   host.json: "{\n \"uid\": \"netguard-host\",\n \"title\": \"NetGuard: one host\",\n \"description\": \"Sensor and responder of the selected hosts.\",\n \"tags\": [\n  \"netguard\"\n ],\n \"schemaVersion\": 39,\n \"version\": 1,\n \"editable\": true,\n \"refresh\": \"30s\",\n \"time\": {\n  \"from\": \"now-6h\",\n  \"to\": \"now\"\n },\n \"links\": [\n  {\n   \"type\": \"dashboards\",\n   \"tags\": [\n    \"netguard\"\n   ],\n   \"title\": \"NetGuard\",\n   \"asDropdown\": true,\n   \"keepTime\": true\n  }\n ],\n \"templating\": {\n  \"list\": [\n   {\n    \"name\": \"source\",\n    \"label\": \"Prometheus\",\n    \"type\": \"datasource\",\n    \"query\": \"prometheus\"\n   },\n   {\n    \"name\": \"cluster\",\n    \"label\": \"Cluster\",\n    \"type\": \"query\",\n    \"datasource\": {\n     \"type\": \"prometheus\",\n     \"uid\": \"${source}\"\n    },\n    \"query\": \"label_values(netguard_build_info, cluster)\",\n    \"includeAll\": true,\n    \"allValue\": \".*\",\n    \"current\": {\n     \"text\": \"All\",\n     \"value\": \"$__all\"\n    },\n    \"refresh\": 2\n   },\n   {\n    \"name\": \"instance\",\n    \"label\": \"Host\",\n    \"type\": \"query\",\n    \"datasource\": {\n     \"type\": \"prometheus\",\n     \"uid\": \"${source}\"\n    },\n    \"query\": \"label_values(netguard_build_info{cluster=~\\\"$cluster\\\"}, instance)\",\n    \"multi\": true,\n    \"includeAll\": false,\n    \"refresh\": 2\n   }\n  ]\n },\n \"panels\": [\n  {\n   \"id\": 1,\n   \"type\": \"stat\",\n   \"title\": \"Interfaces watched\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_sensor_interfaces{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 2,\n   \"type\": \"stat\",\n   \"title\": \"Interfaces selected but not watched\",\n   \"description\": \"netguard-sensor interfaces shows the reason\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 4,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"green\",\n        \"value\": null\n       },\n       {\n        \"color\": \"red\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_sensor_interfaces_unwatched{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 3,\n   \"type\": \"stat\",\n   \"title\": \"Sensor connected\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 8,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"red\",\n        \"value\": null\n       },\n       {\n        \"color\": \"green\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"min(netguard_sensor_connected{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 4,\n   \"type\": \"stat\",\n   \"title\": \"Responder connected\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"red\",\n        \"value\": null\n       },\n       {\n        \"color\": \"green\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"min(netguard_responder_connected{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 5,\n   \"type\": \"stat\",\n   \"title\": \"Decisions that are not effective\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 16,\n    \"y\": 0,\n    \"w\": 4,\n    \"h\": 4\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\",\n     \"thresholds\": {\n      \"mode\": \"absolute\",\n      \"steps\": [\n       {\n        \"color\": \"green\",\n        \"value\": null\n       },\n       {\n        \"color\": \"red\",\n        \"value\": 1\n       }\n      ]\n     }\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum(netguard_responder_not_effective{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"})\",\n     \"legendFormat\": \"\",\n     \"instant\": true\n    }\n   ],\n   \"options\": {\n    \"reduceOptions\": {\n     \"calcs\": [\n      \"lastNotNull\"\n     ]\n    },\n    \"colorMode\": \"value\",\n    \"graphMode\": \"none\"\n   }\n  },\n  {\n   \"id\": 6,\n   \"type\": \"timeseries\",\n   \"title\": \"Frames\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"pps\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (instance, interface) (rate(netguard_sensor_frames_total{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}[5m]))\",\n     \"legendFormat\": \"{{instance}} {{interface}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 7,\n   \"type\": \"timeseries\",\n   \"title\": \"Traffic\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 4,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"Bps\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (instance, interface) (rate(netguard_sensor_captured_bytes_total{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}[5m]))\",\n     \"legendFormat\": \"{{instance}} {{interface}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 8,\n   \"type\": \"timeseries\",\n   \"title\": \"Dropped or excluded\",\n   \"description\": \"Per second. capture.kernel counts packets that the sensor did not see\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (instance, stage, reason) (rate(netguard_dropped_total{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}[5m])) \u003e 0\",\n     \"legendFormat\": \"{{instance}} {{stage}} {{reason}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 9,\n   \"type\": \"timeseries\",\n   \"title\": \"Flows\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 12,\n    \"y\": 12,\n    \"w\": 12,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_sensor_flows{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}\",\n     \"legendFormat\": \"{{instance}}\"\n    },\n    {\n     \"refId\": \"B\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_sensor_flow_emergency{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}\",\n     \"legendFormat\": \"{{instance}} emergency\"\n    }\n   ]\n  },\n  {\n   \"id\": 10,\n   \"type\": \"timeseries\",\n   \"title\": \"Entries in the firewall\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 0,\n    \"y\": 20,\n    \"w\": 8,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"short\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_responder_elements{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 11,\n   \"type\": \"timeseries\",\n   \"title\": \"Packets stopped\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 8,\n    \"y\": 20,\n    \"w\": 8,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"pps\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"sum by (instance) (rate(netguard_responder_stopped_packets_total{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}[5m]))\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  },\n  {\n   \"id\": 12,\n   \"type\": \"timeseries\",\n   \"title\": \"Memory\",\n   \"description\": \"\",\n   \"datasource\": {\n    \"type\": \"prometheus\",\n    \"uid\": \"${source}\"\n   },\n   \"gridPos\": {\n    \"x\": 16,\n    \"y\": 20,\n    \"w\": 8,\n    \"h\": 8\n   },\n   \"fieldConfig\": {\n    \"defaults\": {\n     \"unit\": \"bytes\"\n    },\n    \"overrides\": []\n   },\n   \"targets\": [\n    {\n     \"refId\": \"A\",\n     \"datasource\": {\n      \"type\": \"prometheus\",\n      \"uid\": \"${source}\"\n     },\n     \"expr\": \"netguard_process_resident_memory_bytes{cluster=~\\\"$cluster\\\",instance=~\\\"$instance\\\"}\",\n     \"legendFormat\": \"{{instance}}\"\n    }\n   ]\n  }\n ]\n}\n"
@@ -497,9 +497,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 rules:
   - apiGroups: [authentication.k8s.io]
     resources: [tokenreviews]
@@ -518,9 +518,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -541,9 +541,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 rules:
   # The CA certificate is published in a ConfigMap. `create` cannot be limited to a name.
   - apiGroups: [""]
@@ -570,9 +570,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 rules:
   # The CA certificate is published in a ConfigMap. `create` cannot be limited to a name.
   - apiGroups: [""]
@@ -594,9 +594,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -617,9 +617,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -640,9 +640,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   ipFamilyPolicy: PreferDualStack
   selector:
@@ -665,9 +665,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   ipFamilyPolicy: PreferDualStack
   selector:
@@ -691,9 +691,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -721,9 +721,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   selector:
     matchLabels:
@@ -740,9 +740,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: responder
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: 1623580e1e56dff28f76d641eaae88e13274897d4b5d6c381994385c4062a2b7
     spec:
@@ -765,7 +765,7 @@ spec:
           type: spc_t
       initContainers:
         - name: enroll
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-responder, enroll]
           args:
@@ -798,7 +798,7 @@ spec:
               readOnly: true
       containers:
         - name: responder
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-responder]
           args: [run, --config=/etc/netguard/responder.yaml]
@@ -900,9 +900,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   selector:
     matchLabels:
@@ -919,9 +919,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: sensor
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: 0206d75af663500f8f582ee88b371b64cb38ac6e595bb6b0d3d01454ba8dfafa
     spec:
@@ -944,7 +944,7 @@ spec:
           type: spc_t
       initContainers:
         - name: enroll
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-sensor, enroll]
           args:
@@ -977,7 +977,7 @@ spec:
               readOnly: true
       containers:
         - name: sensor
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-sensor]
           args: [run, --config=/etc/netguard/sensor.yaml]
@@ -1079,9 +1079,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   replicas: 2
   selector:
@@ -1096,9 +1096,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: console
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: b730fc5af71d17f22aba45ab18a443de6c48975dfe2a0e3b7ce847722e9d79bd
     spec:
@@ -1127,7 +1127,7 @@ spec:
         kubernetes.io/os: linux
       containers:
         - name: console
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-console]
           # The console enrols when it starts.
@@ -1213,9 +1213,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   serviceName: netguard-peers
   replicas: 5
@@ -1238,12 +1238,12 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: coordinator
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
       annotations:
         # A changed configuration restarts the coordinators one after the other.
-        checksum/config: c0073c6a4e0a3e3c2eaa512b8c72ba3bd57e192d04935d566c15f0a021a828a9
+        checksum/config: 48bb95f2fd7643d83db22a34cc4acc2bd78719ea008f190ffaaadb49231a7bec
     spec:
       serviceAccountName: netguard
       priorityClassName: system-cluster-critical
@@ -1280,7 +1280,7 @@ spec:
         kubernetes.io/os: linux
       containers:
         - name: coordinator
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-coordinator]
           args: [run, --config=/etc/netguard/coordinator.yaml]
@@ -1379,9 +1379,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   selector:
     matchLabels:
@@ -1406,9 +1406,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   selector:
     matchLabels:
@@ -1433,9 +1433,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   selector:
     matchLabels:
@@ -1460,9 +1460,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   selector:
     matchLabels:
@@ -1487,9 +1487,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   # Alert rules for Prometheus. Alerts with `severity: page` need attention at once, those with `severity: ticket` can wait until
   # the next working day.

@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/audit: restricted
     pod-security.kubernetes.io/warn: restricted
@@ -26,9 +26,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: agents
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     # Agents use the host's network, which only this profile permits. Their pods drop all other rights that they do
     # not need.
     pod-security.kubernetes.io/enforce: privileged
@@ -46,9 +46,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -87,9 +87,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -139,9 +139,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   # This quota allows the priority class, and limits nothing.
   hard:
@@ -163,9 +163,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: agents
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   # This quota allows the priority class, and limits nothing.
   hard:
@@ -187,9 +187,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   maxUnavailable: 1
   selector:
@@ -209,9 +209,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   # Only one at a time, so that the others are always a majority.
   maxUnavailable: 1
@@ -232,9 +232,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 automountServiceAccountToken: false
 ---
 # Source: netguard/templates/agents/sensor.yaml
@@ -248,9 +248,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 automountServiceAccountToken: false
 ---
 # Source: netguard/templates/console/console.yaml
@@ -264,9 +264,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 automountServiceAccountToken: false
 ---
 # Source: netguard/templates/coordinator/access.yaml
@@ -280,9 +280,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 ---
 # Source: netguard/templates/agents/responder.yaml
 apiVersion: v1
@@ -295,9 +295,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 data:
   responder.yaml: |
     coordinators: ["netguard.netguard-system.svc:7443"]
@@ -319,9 +319,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 data:
   sensor.yaml: |
     coordinators: ["netguard.netguard-system.svc:7443"]
@@ -342,9 +342,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 data:
   console.yaml: |
     coordinators: ["netguard.netguard-system.svc:7443"]
@@ -366,9 +366,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 data:
   coordinator.yaml: |
     data_dir: /var/lib/netguard/coordinator
@@ -407,9 +407,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 rules:
   - apiGroups: [authentication.k8s.io]
     resources: [tokenreviews]
@@ -428,9 +428,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -451,9 +451,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 rules:
   # The CA certificate is published in a ConfigMap. `create` cannot be limited to a name.
   - apiGroups: [""]
@@ -480,9 +480,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 rules:
   # The CA certificate is published in a ConfigMap. `create` cannot be limited to a name.
   - apiGroups: [""]
@@ -504,9 +504,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -527,9 +527,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -550,9 +550,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   ipFamilyPolicy: PreferDualStack
   selector:
@@ -575,9 +575,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   ipFamilyPolicy: PreferDualStack
   selector:
@@ -601,9 +601,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -631,9 +631,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   selector:
     matchLabels:
@@ -650,9 +650,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: responder
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: 1623580e1e56dff28f76d641eaae88e13274897d4b5d6c381994385c4062a2b7
     spec:
@@ -675,7 +675,7 @@ spec:
           type: spc_t
       initContainers:
         - name: enroll
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-responder, enroll]
           args:
@@ -708,7 +708,7 @@ spec:
               readOnly: true
       containers:
         - name: responder
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-responder]
           args: [run, --config=/etc/netguard/responder.yaml]
@@ -810,9 +810,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   selector:
     matchLabels:
@@ -829,9 +829,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: sensor
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: 0206d75af663500f8f582ee88b371b64cb38ac6e595bb6b0d3d01454ba8dfafa
     spec:
@@ -854,7 +854,7 @@ spec:
           type: spc_t
       initContainers:
         - name: enroll
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-sensor, enroll]
           args:
@@ -887,7 +887,7 @@ spec:
               readOnly: true
       containers:
         - name: sensor
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-sensor]
           args: [run, --config=/etc/netguard/sensor.yaml]
@@ -989,9 +989,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   replicas: 2
   selector:
@@ -1006,9 +1006,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: console
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
       annotations:
         checksum/config: b730fc5af71d17f22aba45ab18a443de6c48975dfe2a0e3b7ce847722e9d79bd
     spec:
@@ -1037,7 +1037,7 @@ spec:
         kubernetes.io/os: linux
       containers:
         - name: console
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-console]
           # The console enrols when it starts.
@@ -1123,9 +1123,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
 spec:
   serviceName: netguard-peers
   replicas: 3
@@ -1148,12 +1148,12 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: coordinator
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
       annotations:
         # A changed configuration restarts the coordinators one after the other.
-        checksum/config: c0073c6a4e0a3e3c2eaa512b8c72ba3bd57e192d04935d566c15f0a021a828a9
+        checksum/config: 48bb95f2fd7643d83db22a34cc4acc2bd78719ea008f190ffaaadb49231a7bec
     spec:
       serviceAccountName: netguard
       priorityClassName: system-cluster-critical
@@ -1192,7 +1192,7 @@ spec:
         kubernetes.io/os: linux
       containers:
         - name: coordinator
-          image: netguard.invalid/netguard:0.5.0
+          image: netguard.invalid/netguard:0.6.0
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/netguard-coordinator]
           args: [run, --config=/etc/netguard/coordinator.yaml]

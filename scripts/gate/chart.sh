@@ -81,9 +81,11 @@ if grep -E 'LoadBalancer|[pP]ort: 22$' "$work/new.yaml"; then fail "a default ca
 if grep ' image: ' "$work/new.yaml" | grep -vF ' netguard.invalid/'; then fail "a default pulls an image"; fi
 if chart=$work/upgraded render --set image.tag=0.3.0 | grep imagePullPolicy | grep -v Never; then fail "reused values pull an image"; fi
 
-cp "$chart/ci/released/0.4.0.yaml" "$work/upgraded/values.yaml"
-chart=$work/upgraded render --is-upgrade --set decoy.enabled=true | diff -u "$work/new.yaml" - ||
-    fail "an upgrade from 0.4.0 with --reuse-values differs from one with today's defaults"
+for release in 0.4.0 0.5.0; do
+    cp "$chart/ci/released/$release.yaml" "$work/upgraded/values.yaml"
+    chart=$work/upgraded render --is-upgrade --set decoy.enabled=true | diff -u "$work/new.yaml" - ||
+        fail "an upgrade from $release with --reuse-values differs from one with today's defaults"
+done
 
 render --values "$chart/ci/openshift.yaml" --set openShift=null --api-versions security.openshift.io/v1 >"$work/openshift.yaml"
 if grep 65532 "$work/openshift.yaml"; then fail "OpenShift refuses pods with these ids"; fi

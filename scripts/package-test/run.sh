@@ -114,8 +114,8 @@ operations() {
 }
 
 upgrade() {
-    NETGUARD_LAB_BIN=$(scripts/setup/released.sh 0.4.0) NETGUARD_PACKAGE_DIR=$out NETGUARD_QUICK_PACKAGES=1 \
-        target/released/0.4.0/source/scripts/package.sh static
+    NETGUARD_LAB_BIN=$(scripts/setup/released.sh 0.5.0) NETGUARD_PACKAGE_DIR=$out NETGUARD_QUICK_PACKAGES=1 \
+        target/released/0.5.0/source/scripts/release/package.sh static
     start_network a b c d
     nsenter --target "$outside" --net python3 -B scripts/package-test/upgrade.py "${hosts[@]}"
 }

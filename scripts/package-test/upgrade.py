@@ -1,20 +1,22 @@
-"""Upgrades each kind of host that 0.4.0 had, while a blocked address keeps trying: upgrade.py PID…."""
+"""Upgrades each kind of host that 0.5.0 had, while a blocked address keeps trying: upgrade.py PID…."""
 
 import sys
 
 from protected_hosts import CHANNEL, OUTSIDE, SECRET, SETTINGS, Host, prepare, step
 
-OLD = "netguard-static_0.4.0"
+OLD = "netguard-static_0.5.0"
 NEW = "netguard_1.1"
 
 
 def set_up(grown: Host, coordinator: Host, member: Host, single: Host) -> None:
-    for host in [grown, single]:
+    # Hosts that began before 0.5.0 have their settings in standalone.yaml, or in the files of their roles.
+    for host, file in [(grown, SETTINGS), (single, "/etc/netguard/standalone.yaml")]:
         host.install(OLD)
         host.run(SECRET)
-        host.append("/etc/netguard/standalone.yaml", f"never_block: [{host.friend}]\ndecoys: [telnet]\n{CHANNEL}")
+        host.append(file, f"never_block: [{host.friend}]\ndecoys: [telnet]\n{CHANNEL}")
         host.run("systemctl enable --now netguard")
         host.add_rules()
+    single.connect_proxy()
     grown.run("netguard init")
     for host, role, option in [(coordinator, "coordinator", "--coordinator"), (member, "host", "")]:
         host.has_decoy = False
@@ -27,7 +29,7 @@ def set_up(grown: Host, coordinator: Host, member: Host, single: Host) -> None:
 def main() -> None:
     hosts = prepare(sys.argv[1:])
     grown, coordinator, member, single = hosts
-    with step("a single host, a grown one, a coordinator and a member run 0.4.0", hosts):
+    with step("a single host, a grown one, a coordinator and a member run 0.5.0", hosts):
         set_up(*hosts)
         for host in hosts:
             host.check_protections()
@@ -44,7 +46,8 @@ def main() -> None:
     with step("the same file and the same service change each of them", hosts):
         grown.run("eventually netguard cluster upgrade")
         for host in hosts:
-            host.append(SETTINGS, "never_block: [192.0.2.1]\ndecoys: [telnet]\nforward_auth: {}")
+            if host is not grown:
+                host.append(SETTINGS, "never_block: [192.0.2.1]\ndecoys: [telnet]")
             host.run("systemctl restart netguard")
             host.has_decoy = True
             host.connect_proxy()

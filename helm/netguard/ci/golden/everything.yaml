@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/audit: restricted
@@ -27,9 +27,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: agents
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     # Agents use the host's network, which only this profile permits. Their pods drop all other rights that they do
     # not need.
@@ -48,9 +48,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   podSelector:
@@ -96,9 +96,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   podSelector:
@@ -166,9 +166,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   podSelector:
@@ -221,9 +221,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   # This quota allows the priority class, and limits nothing.
@@ -246,9 +246,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: agents
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   # This quota allows the priority class, and limits nothing.
@@ -271,9 +271,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   maxUnavailable: 1
@@ -294,9 +294,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   # Only one at a time, so that the others are always a majority.
@@ -318,9 +318,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   maxUnavailable: 1
@@ -341,9 +341,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -358,9 +358,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -375,9 +375,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -392,9 +392,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 ---
 # Source: netguard/templates/coordinator/settings.yaml
@@ -408,9 +408,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: settings
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 ---
 # Source: netguard/templates/decoy/decoy.yaml
@@ -424,9 +424,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 automountServiceAccountToken: false
 ---
@@ -441,9 +441,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
   annotations:
     eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/netguard-relay
@@ -460,9 +460,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 data:
   responder.yaml: |
@@ -497,9 +497,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 data:
   sensor.yaml: |
@@ -526,9 +526,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 data:
   console.yaml: |
@@ -562,9 +562,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 data:
   coordinator.yaml: |
@@ -629,9 +629,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 data:
   decoy.yaml: |
@@ -654,9 +654,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -673,9 +673,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -692,9 +692,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -711,9 +711,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -730,9 +730,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     grafana_dashboard: "1"
 data:
@@ -749,9 +749,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     release: prometheus
 data:
@@ -976,9 +976,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 data:
   relay.yaml: |
@@ -1013,9 +1013,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 rules:
   - apiGroups: [authentication.k8s.io]
@@ -1035,9 +1035,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1059,9 +1059,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 rules:
   # The CA certificate is published in a ConfigMap. `create` cannot be limited to a name.
@@ -1089,9 +1089,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 rules:
   # The CA certificate is published in a ConfigMap. `create` cannot be limited to a name.
@@ -1114,9 +1114,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1138,9 +1138,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1162,9 +1162,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   internalTrafficPolicy: Local
@@ -1189,9 +1189,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   ipFamilyPolicy: PreferDualStack
@@ -1215,9 +1215,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   ipFamilyPolicy: PreferDualStack
@@ -1245,9 +1245,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   clusterIP: None
@@ -1276,9 +1276,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   type: NodePort
@@ -1321,9 +1321,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   selector:
@@ -1341,9 +1341,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: responder
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
         checksum/config: eb00c65fc4e4ed71ec3d67f9bc4b91774f885d2a702ed36817b1d9c16d3024b4
@@ -1511,9 +1511,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   selector:
@@ -1531,9 +1531,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: sensor
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
         checksum/config: 12bd6fc02b970facac4c9f4616f8f7a49ca6badeb8e99876ab6ee02169a6359b
@@ -1695,9 +1695,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   replicas: 3
@@ -1713,9 +1713,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: console
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
         checksum/config: fd236740b4e4aad338507f1f570b5c2f470431a975501bbe2d0767ebc55f8c37
@@ -1851,9 +1851,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   serviceName: netguard-peers
@@ -1877,13 +1877,13 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: coordinator
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
         # A changed configuration restarts the coordinators one after the other.
-        checksum/config: c451f655d42362a33541018465b3be5588332fbea6e8884a4dcf51c2fdf25d24
+        checksum/config: 0e9ffe06113e672c240e37a87e5cc23688d498a33efcd7598a495c50b0e58b70
         example.com/owner: platform
     spec:
       serviceAccountName: netguard
@@ -2059,9 +2059,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   serviceName: netguard-decoy
@@ -2078,9 +2078,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: decoy
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
         checksum/config: b40a734a5194349ce7b4aaa17eee86f14a4a8c9bcde0ddc45856ea95720be3b5
@@ -2212,9 +2212,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   serviceName: netguard-relay
@@ -2232,9 +2232,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: relay
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
         team: platform
       annotations:
         checksum/config: 36a66725408712138aced98fd0ac4ed0c39a3d768a650c9194a79d3a731873b2
@@ -2364,9 +2364,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
   annotations:
     nginx.ingress.kubernetes.io/backend-protocol: HTTPS
@@ -2398,9 +2398,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
 spec:
   secretName: netguard-bouncers
@@ -2429,9 +2429,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: coordinator
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     release: prometheus
 spec:
@@ -2458,9 +2458,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: relay
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     release: prometheus
 spec:
@@ -2487,9 +2487,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: console
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     release: prometheus
 spec:
@@ -2516,9 +2516,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: decoy
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     release: prometheus
 spec:
@@ -2545,9 +2545,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: sensor
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     release: prometheus
 spec:
@@ -2574,9 +2574,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: responder
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     release: prometheus
 spec:
@@ -2603,9 +2603,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: monitoring
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
     release: prometheus
 spec:
@@ -2829,9 +2829,9 @@ metadata:
     app.kubernetes.io/instance: netguard
     app.kubernetes.io/component: settings
     app.kubernetes.io/part-of: netguard
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: netguard-0.5.0
+    helm.sh/chart: netguard-0.6.0
     team: platform
   annotations:
     helm.sh/hook: post-install,post-upgrade,post-rollback
@@ -2846,9 +2846,9 @@ spec:
         app.kubernetes.io/instance: netguard
         app.kubernetes.io/component: settings
         app.kubernetes.io/part-of: netguard
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: netguard-0.5.0
+        helm.sh/chart: netguard-0.6.0
         team: platform
     spec:
       restartPolicy: OnFailure
