@@ -23,13 +23,14 @@ add_host() {
 }
 add_host outside 198.51.100.2 198.51.100.1
 ip address add 198.51.100.1/24 dev outside
+ip route add 198.18.0.0/16 via 198.51.100.2
 ip -n outside address add $first_blocked/24 dev eth0
+add_host balancers 10.0.8.2 10.0.8.1
+ip address add 10.0.8.1/24 dev balancers
 for node in 1 2; do
-    other=$((3 - node))
     add_host node-$node "$(address_of_node $node)" $router
     ip link set node-$node master lan
     ip route add 10.244.$node.0/24 via "$(address_of_node $node)"
-    ip -n node-$node route add 10.244.$other.0/24 via "$(address_of_node $other)"
 done
 
 repository=$PWD

@@ -56,12 +56,13 @@ for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/p
 done
 mount --bind /dev/null /dev/kmsg
 sysctl -qw net.ipv4.ip_forward=1 net.ipv4.ping_group_range='0 0'
+"$here/overlay.sh" "$number" "$(address_of_node "$number")" "$(address_of_node $((3 - number)))"
 
 mkdir -p /run/cni/config
 ln -s "$tools/kube/usr/lib/cni" /run/cni/bin
 cat >/run/cni/config/pods.conflist <<EOT
 {"cniVersion": "0.4.0", "name": "pods", "plugins": [{"type": "bridge", "bridge": "cni0", "isDefaultGateway": true,
-  "hairpinMode": true, "ipam": {"type": "host-local", "subnet": "10.244.$number.0/24"}}]}
+  "hairpinMode": true, "mtu": 1450, "ipam": {"type": "host-local", "subnet": "10.244.$number.0/24"}}]}
 EOT
 start containerd --config "$here/config/containerd.toml"
 eventually "containerd answers on $name" ctr version

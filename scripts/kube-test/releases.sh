@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Removes the installed release, and installs earlier ones.
+# Removes the installed release, and installs an earlier one.
 source scripts/kube-test/images.sh
 
 is_clean() {
@@ -18,14 +18,14 @@ uninstall() {
     check_nodes_are_clean
 }
 
-# install_release VERSION OPTION…: replaces what is installed, also its volumes, with the chart and programs of a release.
+# install_release VERSION: replaces what is installed, also its volumes, with the chart and programs of a release.
 install_release() {
-    local release=target/released/$1 repository=netguard.invalid/netguard
-    case $1 in 0.[123].0) repository=docker.io/netguard/netguard ;; esac
+    local programs chart=target/released/$1/source/helm/netguard
+    programs=$(scripts/setup/released.sh "$1")
     if helm status netguard --namespace $system &>/dev/null; then uninstall; fi
     quietly kubectl delete namespace $system --ignore-not-found
-    load_netguard "$repository:$1" "$release"/build/debug/netguard-{admin,coordinator,responder,sensor}
-    quietly helm install netguard "$release/source/helm/netguard" --namespace $system --create-namespace "${until_ready[@]}" "${@:2}"
+    load_netguard "netguard.invalid/netguard:$1" "$programs/netguard"
+    quietly helm install netguard "$chart" --namespace $system --create-namespace "${until_ready[@]}"
     wait_for_fleet
     check "the release $1 runs" query ".version == \"$1\"" status
     add_lasting_block
@@ -39,7 +39,7 @@ console() {
 }
 enable_new_features() {
     eventually "the cluster enables its new features" admin cluster upgrade
-    eventually "a console has enrolled by itself" console /ui/sign-in --fail
+    eventually "a console answers" console /ui/sign-in --fail
     eventually "status has no problem" admin status --check
     check_lasting_block
 }

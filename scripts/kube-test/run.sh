@@ -5,7 +5,7 @@
 #   scripts/kube-test/run.sh STAGE…          runs these files of scripts/kube-test/stages in that cluster
 #   scripts/kube-test/run.sh run COMMAND…    runs a command there, such as `kubectl get pods -A` or `admin status`
 # NETGUARD_LAB_BIN can name a directory with the program `netguard`, which is otherwise built. Logs are in target/kube-test.
-# KUBE_TEST_SKIP lists stages that a whole run leaves out.
+# NETGUARD_RELEASED does the same for the previous release. KUBE_TEST_SKIP lists stages that a whole run leaves out.
 # Not tested: pulling images, the static program of `make image`, NetworkPolicies, an ingress controller.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -18,15 +18,15 @@ build_for() {
         [ -f "scripts/kube-test/stages/$stage.sh" ] || { echo "scripts/kube-test/stages has no stage $stage" >&2; exit 2; }
         case $stage in
         images) [ -n "${NETGUARD_LAB_BIN:-}" ] || cargo build --locked --workspace --bins ;;
-        from-*) env -u NETGUARD_RELEASED scripts/setup/released.sh "${stage#from-}" >/dev/null ;;
+        from-*) scripts/setup/released.sh "${stage#from-}" >/dev/null ;;
         esac
     done
 }
 
 case ${1:-} in
 '')
-    stages=(images install consoles health upgrade scan pod-logs bypass flood rollback scaling lost-volumes reinstall
-        from-0.1.0 from-0.2.0 from-0.3.0 from-0.4.0 deleted-node documentation compose)
+    stages=(images install consoles health upgrade scan pod-logs pod-scan unlisted-balancer listed-balancer bypass flood
+        rollback scaling lost-volumes reinstall from-0.5.0 deleted-node documentation compose)
     for stage in ${KUBE_TEST_SKIP:-}; do mapfile -t stages < <(printf '%s\n' "${stages[@]}" | grep -vxF "$stage"); done
     scripts/setup/install-kube.sh
     build_for "${stages[@]}"

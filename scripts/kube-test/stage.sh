@@ -3,7 +3,8 @@
 source scripts/kube-test/common.sh
 grep -qF "$here/cluster.sh" /proc/1/cmdline || fail "run stages with scripts/kube-test/run.sh"
 trap 'echo "kube-test: failed: $BASH_COMMAND" >&2' ERR
-trap 'jobs -p | xargs -r kill 2>/dev/null || true' EXIT
+stop_jobs() { jobs -p | xargs -r kill 2>/dev/null || true; }
+trap stop_jobs EXIT
 
 export system=netguard-system agents=netguard-agents page=kubernetes.md
 until_ready=(--wait --timeout 10m)

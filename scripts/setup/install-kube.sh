@@ -9,7 +9,7 @@ place=$PWD/target/tools/kube
 
 missing=()
 need() { PATH="$PATH:/usr/sbin:/sbin" command -v "$1" >/dev/null || missing+=("${2:-$1}"); }
-for program in curl hping3 iptables jq nmap openssl python3; do need $program; done
+for program in curl haproxy hping3 iptables jq nmap openssl python3; do need $program; done
 need ip iproute2
 need nft nftables
 need nginx nginx-light

@@ -1,4 +1,4 @@
-# A web server with HTTPS on node-2. Nothing here is written for NetGuard.
+# A web server with HTTPS and HTTP on node-2. Nothing here is written for NetGuard.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: storefront}
@@ -8,7 +8,9 @@ data:
     pid /tmp/pid;
     events {}
     http {
-      access_log /dev/stdout;
+      log_format main '$remote_addr - $remote_user [$time_local] "$request" $status $body_bytes_sent '
+                      '"$http_referer" "$http_user_agent" "$http_x_forwarded_for"';
+      access_log /dev/stdout main;
       client_body_temp_path /tmp/body;
       fastcgi_temp_path /tmp/fastcgi;
       proxy_temp_path /tmp/proxy;
@@ -19,6 +21,11 @@ data:
         ssl_certificate /tls/tls.crt;
         ssl_certificate_key /tls/tls.key;
         return 200 "welcome\n";
+      }
+      server {
+        listen 8080;
+        location = / { return 200 "welcome\n"; }
+        location / { return 404; }
       }
     }
 ---
@@ -51,7 +58,7 @@ spec:
   type: NodePort
   externalTrafficPolicy: Local
   selector: {app: storefront}
-  ports: [{port: 8443, nodePort: 30443}]
+  ports: [{name: https, port: 8443, nodePort: 30443}, {name: http, port: 8080, nodePort: 30081}]
 ---
 apiVersion: v1
 kind: Service
@@ -60,4 +67,4 @@ spec:
   type: NodePort
   externalTrafficPolicy: Cluster
   selector: {app: storefront}
-  ports: [{port: 8443, nodePort: 30444}]
+  ports: [{name: https, port: 8443, nodePort: 30444}, {name: http, port: 8080, nodePort: 30080}]
