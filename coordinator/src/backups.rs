@@ -278,11 +278,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_channels_of_0_4_0_are_read() {
-        let file =
-            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/channels"));
-        let channels = read_channels(file).unwrap();
-        assert!(channels.alerts.contains("pager"), "{channels:?}");
-        assert_eq!(read_channels(&file.with_extension("restored")).unwrap(), channels);
+    fn the_channels_of_each_release_are_read() {
+        for release in ["0.4.0", "0.5.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let file = &std::path::Path::new(&fixtures).join("channels");
+            let channels = read_channels(file).unwrap();
+            assert!(channels.alerts.contains("pager"), "{channels:?}");
+            assert_eq!(read_channels(&file.with_extension("restored")).unwrap(), channels);
+        }
     }
 }

@@ -116,7 +116,7 @@ mod tests {
 
     #[test]
     fn the_added_logs_and_the_records_of_each_release_are_read() {
-        for release in ["0.3.0", "0.4.0"] {
+        for release in ["0.3.0", "0.4.0", "0.5.0"] {
             let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
             let released = Path::new(&fixtures);
             let stored = fs::read(released.join(LEARNED)).unwrap();

@@ -60,7 +60,7 @@ mod tests {
 
     #[test]
     fn the_secret_of_each_release_is_read() {
-        for release in ["0.3.0", "0.4.0"] {
+        for release in ["0.3.0", "0.4.0", "0.5.0"] {
             let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
             let stored = &std::fs::read(format!("{fixtures}/secret")).unwrap()[..];
             assert_eq!(postcard::to_stdvec(&Secret::open(Path::new(&fixtures)).unwrap()).unwrap(), stored);

@@ -85,7 +85,7 @@ mod tests {
 
     #[test]
     fn the_id_of_each_release_is_read() {
-        for release in ["0.3.0", "0.4.0"] {
+        for release in ["0.3.0", "0.4.0", "0.5.0"] {
             let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
             let installation = Installation::stored_in(Path::new(&fixtures));
             assert_eq!(

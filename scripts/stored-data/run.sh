@@ -5,7 +5,7 @@
 # separate network namespaces, once with each store. The cluster decides about real attacks, and the script uses every
 # command that stores something, except those that need a wrong clock or an OpenID Connect provider. Afterwards, the
 # fixtures have the files without keys and certificates, and the output of this version's `netguard-admin` as JSON.
-# Needs root, and lz4, nginx, nmap and hping3. Takes five minutes. Run nothing beside it: on a busy machine, an
+# Needs root, and lz4, nginx, ipset, nmap and hping3. Takes five minutes. Run nothing beside it: on a busy machine, an
 # alert can end between the listing and the stop.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -23,7 +23,7 @@ programs=$1 store=$3
 out=$PWD/lib/cluster/tests/fixtures/$2/$store
 mkdir -p "$out"
 export PATH="$programs:$PATH:/usr/sbin:/sbin"
-for tool in lz4 nmap hping3 sshpass jq perl nginx; do command -v "$tool" >/dev/null || { echo "missing: $tool" >&2; exit 1; }; done
+for tool in lz4 nmap hping3 sshpass jq perl nginx ipset; do command -v "$tool" >/dev/null || { echo "missing: $tool" >&2; exit 1; }; done
 release=$(netguard-coordinator --version | cut -d' ' -f2)
 work=$(mktemp -d)
 trap 'code=$?; [ $code -eq 0 ] && rm -rf "$work" || echo "the logs are in $work" >&2' EXIT
@@ -153,13 +153,15 @@ listing() { # SERVER
         --slurpfile outputs <("${query[@]}" outputs list) \
         --slurpfile feeds <("${query[@]}" feeds list | jq '{feeds}') \
         --slurpfile honeytokens <("${query[@]}" honeytoken list) \
+        --slurpfile channels <("${query[@]}" alerts channels | jq '{added: .channels | map(select(.added_by)) | sort_by(.name)}') \
+        --slurpfile suspects <("${query[@]}" suspects | jq '{signs: [.suspects[].signs[]] | sort_by(.first_at_us, .kind)}') \
         --slurpfile audit <("${query[@]}" audit --last 100000) \
         '$ARGS.named | map_values(.[0])'
 }
 settled_listing() { # SERVER FILE
     local before now
     before=$(listing "$1")
-    while now=$(listing "$1"); [ "$(jq .audit <<<"$now")" != "$(jq .audit <<<"$before")" ]; do before=$now; done
+    while now=$(listing "$1"); [ "$(jq .audit,.alerts <<<"$now")" != "$(jq .audit,.alerts <<<"$before")" ]; do before=$now; done
     # Write one row per line.
     jq -r 'to_entries | map("\(.key | tojson): " + if .value | type == "object" then
             "{\n" + (.value | to_entries | map("  \(.key | tojson): " + if .value | type == "array" then
@@ -241,11 +243,20 @@ admin breaker reset --reason 'that was a mistake' >/dev/null
 . "$here/stored-data/version-5.sh"
 # shellcheck source=scripts/stored-data/version-6.sh
 . "$here/stored-data/version-6.sh"
+# shellcheck source=scripts/stored-data/version-7.sh
+. "$here/stored-data/version-7.sh"
+
+admin config export "$work/fleet.yaml" 2>/dev/null
+admin snapshot save "$work/fleet.backup" --with-history >/dev/null 2>&1
 
 # One coordinator stops here. Its log begins with the first entry, and it has no snapshot.
 say "coordinator 3 stops"
 settled_listing 10.77.0.13:7443 "$out/node-3.json"
 stop 3
+
+say "a breaker that stays open"
+admin block 10.77.0.48/29 $long --reason 'stops good peers again' >/dev/null
+until_true "the breakers of both responders have tripped again" tripped
 
 say "filling the log until there is a snapshot"
 # The same request is sent again and again. This fills the log, but the request is applied only once. The body begins
@@ -287,5 +298,6 @@ if [ "$store" = sled ]; then
     install -D -m 644 -t "coordinator/src/history/testdata/$release" "$work"/coordinator-2/history/* "$work/events.txt"
     store_files_of_version_5
     store_files_of_version_6
+    store_files_of_version_7
 fi
 ls -l "$out" >&2

@@ -60,11 +60,4 @@ store_files_of_version_5() {
     netguard-coordinator train --short --samples "$work/samples" --out "$work/model" >/dev/null
     cat "$work"/samples/*.samples >"$work/all.samples"
     keep lib/learn "$work/model" "$work/all.samples"
-
-    say "a single host that becomes the first of a fleet"
-    mount -t tmpfs -o mode=755 tmpfs /srv
-    (cd / && exec ip netns exec host-2 netguard run --data-dir /srv/netguard >"$work/single.log" 2>&1) &
-    until_true "the single host runs" ip netns exec host-2 netguard status --data-dir /srv/netguard
-    ip netns exec host-2 netguard init --data-dir /srv/netguard >/dev/null
-    keep standalone /srv/netguard/fleet.json
 }

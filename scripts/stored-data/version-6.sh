@@ -24,8 +24,6 @@ scans_others() {
     listed '.hosts != []' suspects
 }
 until_true "a host shows a sign" scans_others
-admin config export "$work/fleet.yaml" 2>/dev/null
-admin snapshot save "$work/fleet.backup" --with-history >/dev/null 2>&1
 
 # Stores the files that are not the ledger's, after the cluster has stopped.
 store_files_of_version_6() {
@@ -42,6 +40,7 @@ store_files_of_version_6() {
     keep coordinator "$work/coordinator-1/channels" "$work"/recovered/{channels.restored,replaced.json}
 
     say "a block that stops nothing"
+    mount -t tmpfs -o mode=755 tmpfs /srv
     echo 'daemon off; pid /srv/nginx.pid; events {} http { server { listen 8081; } }' >/srv/nginx.conf
     ip netns exec outside nginx -c /srv/nginx.conf &
     ip netns exec outside netguard run --enforce --backend memory --data-dir /srv/leaky >"$work/leaky.log" 2>&1 &

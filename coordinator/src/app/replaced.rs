@@ -43,9 +43,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_replaced_coordinators_of_0_4_0_are_read() {
-        let file =
-            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/replaced.json"));
-        assert_eq!(read(file).unwrap()[&2], "10.77.0.12:7444");
+    fn the_replaced_coordinators_of_each_release_are_read() {
+        for release in ["0.4.0", "0.5.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let file = &std::path::Path::new(&fixtures).join("replaced.json");
+            assert_eq!(read(file).unwrap()[&2], "10.77.0.12:7444");
+        }
     }
 }

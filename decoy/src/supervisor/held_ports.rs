@@ -48,3 +48,19 @@ impl HeldPorts {
         let _ = replace::file(&self.file, self.now.as_bytes(), 0o600);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_held_ports_of_0_5_0_are_read() {
+        let released = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.5.0/held-ports"));
+        let directory = tempfile::tempdir().unwrap();
+        // The machine that wrote the file may still be in the same boot.
+        let stored = fs::read_to_string(released).unwrap();
+        fs::write(directory.path().join("held-ports"), format!("earlier {stored}")).unwrap();
+        let refusal = HeldPorts::read(directory.path()).bind(&"ssh:22".parse().unwrap()).unwrap_err();
+        assert!(refusal.to_string().contains("was not free before"), "{refusal}");
+    }
+}

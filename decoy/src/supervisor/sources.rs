@@ -153,7 +153,7 @@ mod tests {
 
     #[test]
     fn the_sources_of_each_release_are_read() {
-        for release in ["0.3.0", "0.4.0"] {
+        for release in ["0.3.0", "0.4.0", "0.5.0"] {
             let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
             let Sources { memories, file, .. } = Sources::open(Path::new(&fixtures));
             assert!(memories.get([10, 77, 0, 104].into()).is_some());

@@ -158,4 +158,13 @@ mod tests {
         known.remember(&(0..100).map(|n| format!("c{n}:7443")).collect::<Vec<_>>());
         assert_eq!(known.addresses().len(), MAX_ADDRESSES);
     }
+
+    #[test]
+    fn the_coordinators_of_0_5_0_are_read() {
+        let released = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.5.0"));
+        let stored = fs::read_to_string(released.join(FILE)).unwrap();
+        let addresses = KnownCoordinators::beside_identity(released).addresses();
+        assert_eq!(addresses.join("\n") + "\n", stored);
+        assert_eq!(addresses[0], "10.77.0.11:7443");
+    }
 }

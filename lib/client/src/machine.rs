@@ -74,9 +74,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_machine_of_0_4_0_is_recognised() {
-        let file = std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/machine"));
-        let recorded = fs::read_to_string(file).unwrap();
-        assert_eq!(recorded.lines().next().unwrap(), recorded_form("0123456789abcdef0123456789abcdef"));
+    fn the_machine_of_each_release_is_recognised() {
+        for release in ["0.4.0", "0.5.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let file = &std::path::Path::new(&fixtures).join("machine");
+            let recorded = fs::read_to_string(file).unwrap();
+            assert_eq!(recorded.lines().next().unwrap(), recorded_form("0123456789abcdef0123456789abcdef"));
+        }
     }
 }

@@ -212,4 +212,17 @@ mod tests {
         let kinds: BTreeSet<_> = files.iter().filter_map(|(path, _)| path.split('/').next()).collect();
         assert_eq!(kinds, ["channels", "content", "history"].into());
     }
+
+    #[test]
+    fn the_backup_of_0_5_0_is_read() {
+        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/backups/0.5.0.backup");
+        // Its private keys are overwritten.
+        let (head, ledger, files) = decode(&std::fs::read(file).unwrap()).unwrap();
+        assert_eq!((&*head.program_version, head.voters.len(), head.next.is_some()), ("0.5.0", 3, true));
+        assert_eq!((ledger.version(), &*ledger.labels_of("host-1")["role"]), (7, "web"));
+        assert!(ledger.decisions().any(|decision| decision.reason == "only mail"));
+        assert_eq!(ledger.added_channel("mail").unwrap().settings.secret, "example");
+        let kinds: BTreeSet<_> = files.iter().filter_map(|(path, _)| path.split('/').next()).collect();
+        assert_eq!(kinds, ["channels", "content", "history"].into());
+    }
 }

@@ -210,7 +210,7 @@ mod tests {
 
     #[test]
     fn the_spool_of_each_release_is_read() {
-        for release in ["0.3.0", "0.4.0"] {
+        for release in ["0.3.0", "0.4.0", "0.5.0"] {
             let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
             let released = PathBuf::from(&fixtures);
             let (spool, mut records) = (Spool::new(released.clone(), MAX_FILE_BYTES, 1), 0);

@@ -334,7 +334,7 @@ mod tests {
 
     #[test]
     fn a_set_of_each_release_is_read() {
-        for release in ["0.3.0", "0.4.0"] {
+        for release in ["0.3.0", "0.4.0", "0.5.0"] {
             let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
             let stored = &std::fs::read(format!("{fixtures}/set")).unwrap()[..];
             let set = IndicatorSet::from_bytes(stored.to_vec()).unwrap();
@@ -344,12 +344,14 @@ mod tests {
     }
 
     #[test]
-    fn a_set_of_0_4_0_with_a_lifetime_and_an_exception_is_read() {
-        let file =
-            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/dated-set"));
-        let stored = std::fs::read(file).unwrap();
-        let set = IndicatorSet::from_bytes(stored.clone()).unwrap();
-        assert!(stored.starts_with(b"NGI2"));
-        assert_eq!(IndicatorSet::new(set.rating().clone(), set.entries()).bytes(), stored);
+    fn a_set_of_each_release_with_a_lifetime_and_an_exception_is_read() {
+        for release in ["0.4.0", "0.5.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let file = &std::path::Path::new(&fixtures).join("dated-set");
+            let stored = std::fs::read(file).unwrap();
+            let set = IndicatorSet::from_bytes(stored.clone()).unwrap();
+            assert!(stored.starts_with(b"NGI2"));
+            assert_eq!(IndicatorSet::new(set.rating().clone(), set.entries()).bytes(), stored);
+        }
     }
 }

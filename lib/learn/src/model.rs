@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn a_model_and_samples_of_each_release_are_read() {
-        for release in ["0.3.0", "0.4.0"] {
+        for release in ["0.3.0", "0.4.0", "0.5.0"] {
             let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
             let model = &std::fs::read(format!("{fixtures}/model")).unwrap()[..];
             assert!(Model::from_bytes(model).unwrap().to_bytes() == model);

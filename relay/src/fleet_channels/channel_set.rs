@@ -243,4 +243,24 @@ mod tests {
         );
         assert!(crate::alert::validate(&channels, None).unwrap().is_empty());
     }
+
+    #[test]
+    fn the_channels_of_0_5_0_are_read_with_their_credentials() {
+        let released = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.5.0/channels"));
+        let known = Known::load(released);
+        assert_eq!(serde_json::to_string(&known).unwrap(), fs::read_to_string(released.join(FILE)).unwrap());
+
+        // A checkout does not keep the modes of the files with credentials.
+        let directory = tempfile::tempdir().unwrap();
+        known.store(directory.path()).unwrap();
+        for file in fs::read_dir(released).unwrap().map(Result::unwrap) {
+            assert_eq!(
+                fs::read(directory.path().join(file.file_name())).unwrap(),
+                fs::read(file.path()).unwrap()
+            );
+        }
+        let channels = known.further(&RelayConfig::default(), directory.path());
+        assert_eq!(channels.iter().map(ChannelConfig::name).collect::<Vec<_>>(), ["mail", "tickets"]);
+        assert!(crate::alert::validate(&channels, None).unwrap().is_empty());
+    }
 }

@@ -107,10 +107,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_withheld_rules_of_0_4_0_are_read() {
-        let file =
-            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/withheld-rules"));
-        let problem = LockOuts::in_directory(file.parent().unwrap()).problem("staff").unwrap();
-        assert!(problem.contains("10.77.0.50, which uses port 7070"), "{problem}");
+    fn the_withheld_rules_of_each_release_are_read() {
+        for release in ["0.4.0", "0.5.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let file = &std::path::Path::new(&fixtures).join("withheld-rules");
+            let problem = LockOuts::in_directory(file.parent().unwrap()).problem("staff").unwrap();
+            assert!(problem.contains("10.77.0.50, which uses port 7070"), "{problem}");
+        }
     }
 }

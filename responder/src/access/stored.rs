@@ -44,4 +44,15 @@ mod tests {
         write(&file, None, end);
         assert_eq!(read(&file, before), None);
     }
+
+    #[test]
+    fn the_access_rules_of_0_5_0_are_read() {
+        let file = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.5.0/access"));
+        let (settings, _) = read(file, Timestamp::default()).unwrap();
+        let rule: netguard_core::policy::AccessRule = serde_json::from_str(&settings.rules["staff"]).unwrap();
+        assert_eq!(serde_json::to_string(&rule).unwrap(), settings.rules["staff"]);
+        assert!(!settings.ranges["office"].is_empty());
+        // The end and the checksum take 12 bytes.
+        assert_eq!(settings.encoded_len() + 12, fs::read(file).unwrap().len());
+    }
 }

@@ -205,12 +205,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lifts_of_0_4_0_are_read() {
-        let file =
-            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/local.json"));
-        let stored = std::fs::read(file).unwrap();
-        let read = serde_json::from_slice::<Notes>(&stored).unwrap();
-        assert_eq!(serde_json::to_vec(&read).unwrap(), stored);
-        assert_eq!(read.lifts.len(), 1);
+    fn the_lifts_of_each_release_are_read() {
+        for release in ["0.4.0", "0.5.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let file = &std::path::Path::new(&fixtures).join("local.json");
+            let stored = std::fs::read(file).unwrap();
+            let read = serde_json::from_slice::<Notes>(&stored).unwrap();
+            assert_eq!(serde_json::to_vec(&read).unwrap(), stored);
+            assert_eq!(read.lifts.len(), 1);
+        }
     }
 }

@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn the_decisions_of_each_release_are_read() {
-        for release in ["0.3.0", "0.4.0"] {
+        for release in ["0.3.0", "0.4.0", "0.5.0"] {
             let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
             let mirror = read(&Path::new(&fixtures).join(DECISIONS_FILE)).unwrap();
             assert!(mirror.position().is_some_and(|position| position.revision > 20));

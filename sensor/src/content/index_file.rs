@@ -94,7 +94,7 @@ mod tests {
 
     #[test]
     fn the_index_of_each_release_is_read() {
-        for (release, count) in [("0.3.0", 3), ("0.4.0", 5)] {
+        for (release, count) in [("0.3.0", 3), ("0.4.0", 5), ("0.5.0", 5)] {
             let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
             let contents = IndexFile::in_directory(Path::new(&fixtures)).load().contents;
             let names: Vec<_> = contents.into_iter().map(|entry| entry.content().unwrap().name).collect();

@@ -183,10 +183,13 @@ mod tests {
         fs::write(directory.path().join(FILE_NAME), with_a_new_field).unwrap();
         assert_eq!(kept_lines(directory.path(), Prefix::host(source)).unwrap().len(), 1);
 
-        let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/0.2.0");
-        let lines = kept_lines(&released, Prefix::host([10, 77, 0, 101].into())).unwrap();
-        let written: Vec<_> = lines.iter().map(|line| serde_json::to_string(line).unwrap() + "\n").collect();
-        assert_eq!(written.concat(), fs::read_to_string(released.join(FILE_NAME)).unwrap());
+        for release in ["0.2.0", "0.4.0", "0.5.0"] {
+            let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(release);
+            let lines = kept_lines(&released, Prefix::host([10, 77, 0, 101].into())).unwrap();
+            let written: Vec<_> =
+                lines.iter().map(|line| serde_json::to_string(line).unwrap() + "\n").collect();
+            assert_eq!(written.concat(), fs::read_to_string(released.join(FILE_NAME)).unwrap());
+        }
     }
 
     #[test]

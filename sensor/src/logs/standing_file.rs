@@ -58,11 +58,13 @@ mod tests {
     }
 
     #[test]
-    fn the_standing_of_0_4_0_is_read() {
-        let file =
-            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/standing.json"));
-        let stored = std::fs::read(file).unwrap();
-        let read = StoredStandings::read(&stored).unwrap();
-        assert_eq!(serde_json::to_vec(&read).unwrap(), stored);
+    fn the_standing_of_each_release_is_read() {
+        for release in ["0.4.0", "0.5.0"] {
+            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
+            let file = &std::path::Path::new(&fixtures).join("standing.json");
+            let stored = std::fs::read(file).unwrap();
+            let read = StoredStandings::read(&stored).unwrap();
+            assert_eq!(serde_json::to_vec(&read).unwrap(), stored);
+        }
     }
 }

@@ -222,3 +222,19 @@ impl Host {
         applied.map(drop)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_role_accepts_its_share_of_0_5_0() {
+        let released = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.5.0"));
+        let host = Host::at(Some(released.to_owned()));
+        for role in ROLES {
+            let share = host.applied(role).unwrap();
+            assert!(share.contains_key("data_dir"), "{role}");
+            host.check_share(role, &share).unwrap();
+        }
+    }
+}

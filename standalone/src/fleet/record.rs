@@ -95,3 +95,17 @@ impl Record {
         insert(self.addresses.entry(role.to_string()).or_default(), name, value);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_record_of_0_5_0_is_read_and_written_alike() {
+        let released = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.5.0"));
+        let written = serde_json::to_string_pretty(&Record::load(released).unwrap().unwrap()).unwrap();
+        for name in FILES {
+            assert_eq!(written, fs::read_to_string(released.join(name)).unwrap());
+        }
+    }
+}

@@ -234,3 +234,12 @@ fn faults_are_named() {
         assert!(said.contains(expected), "{expected}: {said}");
     }
 }
+
+#[test]
+fn a_pack_of_0_5_0_counts_beside_a_new_one() {
+    let mut plan = planned("");
+    let stored = include_str!("../fixtures/0.5.0/fail2ban-old/fail2ban-old.yaml");
+    let files = [("fail2ban-old.yaml".to_owned(), stored.to_owned())].into();
+    plan.packs.push(Pack { name: "fail2ban-old".into(), files, ..plan.packs[0].clone() });
+    assert_eq!(["refused", "accepted"].map(|text| matches(&plan, "/srv/a.log", text)), [2, 0]);
+}

@@ -115,3 +115,11 @@ fn a_schedule_that_cannot_be_written_is_no_error_for_the_caller() {
     schedule.record(&[add(block("192.0.2.1"), 2000)], NOW);
     assert!(schedule.has_failed && schedule.load(NOW).is_empty());
 }
+
+#[test]
+fn the_schedule_of_0_5_0_is_read() {
+    let (directory, mut schedule) = schedule();
+    let released = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.5.0/schedule"));
+    fs::copy(released, directory.path().join(FILE)).unwrap();
+    assert_eq!(schedule.load(NOW).into_keys().collect::<Vec<_>>(), [block("198.51.100.1")]);
+}

@@ -104,3 +104,16 @@ impl ServicesFile {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_services_of_0_5_0_are_read_and_written_alike() {
+        let released = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.5.0"));
+        let file = ServicesFile::load(released).unwrap();
+        assert!(!file.services().is_empty());
+        assert_eq!(serde_json::to_string(&file).unwrap(), fs::read_to_string(released.join(NAME)).unwrap());
+    }
+}

@@ -213,6 +213,7 @@ mod tests {
             include_str!("../../../tests/fixtures/0.2.0/log-positions.json"),
             include_str!("../../../tests/fixtures/0.3.0/log-positions.json"),
             include_str!("../../../tests/fixtures/0.4.0/log-positions.json"),
+            include_str!("../../../tests/fixtures/0.5.0/log-positions.json"),
         ] {
             let positions = StoredPositions::decode(text.as_bytes()).unwrap();
             assert_eq!(String::from_utf8(positions.encode()).unwrap(), text);

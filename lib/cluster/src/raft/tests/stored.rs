@@ -107,7 +107,7 @@ async fn open(data_dir: &Path, store: StoreKind) -> (Value, bool) {
 async fn data_of_earlier_releases_opens_completely() {
     let mut with_snapshot = 0;
     let stored = stored();
-    assert!(stored.len() >= 16, "only {stored:?}");
+    assert!(stored.len() >= 20, "only {stored:?}");
     for (store, archive) in stored {
         let expected = fs::read(archive.with_extension("").with_extension("json")).unwrap();
         let expected: Value = serde_json::from_slice(&expected).unwrap();
@@ -120,5 +120,5 @@ async fn data_of_earlier_releases_opens_completely() {
         let (again, _) = open(data_dir.path(), store).await;
         assert_eq!(again, listed, "{}", archive.display());
     }
-    assert!(with_snapshot >= 8, "a format or store has no snapshot with log entries after it");
+    assert!(with_snapshot >= 10, "a format or store has no snapshot with log entries after it");
 }

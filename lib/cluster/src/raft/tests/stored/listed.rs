@@ -41,6 +41,8 @@ pub(super) fn all_of(ledger: &Ledger) -> Value {
         "outputs": { "outputs": version_4::outputs(ledger) },
         "feeds": { "feeds": feeds(ledger) },
         "honeytokens": { "honeytokens": honeytokens(ledger) },
+        "channels": { "added": channels(ledger) },
+        "suspects": { "signs": signs(ledger) },
     })
 }
 
@@ -211,6 +213,25 @@ fn honeytokens(ledger: &Ledger) -> Vec<Value> {
         let mut row = json!({ "id": token.id, "kind": token.kind.name(), "place": token.place });
         time(&mut row, "created_at", Some(token.created_at));
         row
+    });
+    rows.collect()
+}
+
+fn channels(ledger: &Ledger) -> Vec<Value> {
+    let rows = ledger
+        .added_channels()
+        .map(|channel| json!({ "name": channel.settings.name, "added_by": channel.added_by }));
+    rows.collect()
+}
+
+fn signs(ledger: &Ledger) -> Vec<Value> {
+    let mut signs: Vec<_> = ledger.suspects().hosts.values().flat_map(|suspect| &suspect.signs).collect();
+    signs.sort_by_key(|sign| (sign.first_at, sign.kind.name()));
+    let rows = signs.into_iter().map(|sign| {
+        json!({
+            "kind": sign.kind.name(), "text": sign.text, "first_at_us": sign.first_at.as_micros(),
+            "last_at_us": sign.last_at.as_micros(),
+        })
     });
     rows.collect()
 }
