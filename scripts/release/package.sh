@@ -31,8 +31,7 @@ mkdir -p "$tree" && chmod 755 "$tree"
 install -D -m 755 "$built/netguard" "$tree/usr/bin/netguard"
 strip --strip-unneeded "$tree/usr/bin/netguard"
 for role in admin console coordinator decoy relay responder sensor; do ln -s netguard "$tree/usr/bin/netguard-$role"; done
-install -D -m 644 -t "$tree/usr/lib/systemd/system" packaging/systemd/*.{service,timer}
-install -D -m 644 -t "$share/netguard" packaging/tmpfiles.d/log-access.conf
+install -D -m 644 -t "$tree/usr/lib/systemd/system" packaging/systemd/*.{service,socket}
 # This unit always starts at boot, because saved rules are loaded after it.
 mkdir -p "$tree/usr/lib/systemd/system/multi-user.target.wants"
 ln -s ../netguard-sets.service "$tree/usr/lib/systemd/system/multi-user.target.wants/netguard-sets.service"

@@ -6,6 +6,7 @@ use rustix::{
 };
 use std::{
     collections::BTreeMap,
+    io,
     mem::MaybeUninit,
     os::fd::{AsFd, BorrowedFd, OwnedFd},
     path::{Path, PathBuf},
@@ -24,11 +25,15 @@ const NAMES: WatchFlags = WatchFlags::CREATE
 const LOCAL: [i128; 7] =
     [0xef53, 0x5846_5342, 0x9123_683e, 0x2fc1_2fc1, 0xf2f5_2010, 0x0102_1994, 0x794c_7630];
 
+/// Adds a directory that this process may not read to the watches of an inotify instance.
+pub type AddWatch = fn(BorrowedFd<'_>, &Path, WatchFlags) -> io::Result<()>;
+
 /// Notifications of changes. The default has none, as on a kernel without inotify.
 #[derive(Debug, Default)]
 pub struct Watches {
     inotify: Option<OwnedFd>,
     directories: BTreeMap<PathBuf, WatchFlags>,
+    fallback: Option<AddWatch>,
     is_failing: bool,
     misses_changes: bool,
 }
@@ -49,6 +54,12 @@ impl Watches {
             tracing::warn!(%error, "the kernel reports no changes of files: they are polled");
         }
         Self { inotify: inotify.ok(), ..Self::default() }
+    }
+
+    /// Sets the function that watches the directories which this process may not read.
+    #[must_use]
+    pub fn with_fallback(self, fallback: AddWatch) -> Self {
+        Self { fallback: Some(fallback), ..self }
     }
 
     /// Returns whether the files have to be polled, because another host may change one, as on NFS, or a watch was refused.
@@ -98,8 +109,13 @@ impl Watches {
         if self.directories.get(directory).is_some_and(|known| known.contains(changes)) {
             return;
         }
-        match inotify::add_watch(inotify, directory, changes | WatchFlags::MASK_ADD) {
-            Ok(_) => {
+        let flags = changes | WatchFlags::MASK_ADD;
+        let added = match (inotify::add_watch(inotify, directory, flags), self.fallback) {
+            (Err(Errno::ACCESS), Some(add)) => add(inotify.as_fd(), directory, flags).or(Err(Errno::ACCESS)),
+            (added, _) => added.map(drop),
+        };
+        match added {
+            Ok(()) => {
                 self.misses_changes |=
                     !rustix::fs::statfs(directory).is_ok_and(|it| LOCAL.contains(&it.f_type.into()));
                 self.directories.insert(directory.to_owned(), changes);

@@ -21,7 +21,7 @@ use std::{
 
 /// The highest exposure level that `systemd-analyze security` may report for each unit, in tenths. The level
 /// rises with what a compromised unit could do to its host.
-const MAX_EXPOSURE: [(&str, u32); 8] = [
+const MAX_EXPOSURE: [(&str, u32); 9] = [
     ("netguard-coordinator", 16),
     ("netguard-relay", 16),
     ("netguard-decoy", 16),
@@ -31,6 +31,7 @@ const MAX_EXPOSURE: [(&str, u32); 8] = [
     // Four tenths are for the capabilities of a decoy, which the program gives up if it has none.
     ("netguard", 27),
     ("netguard-sets", 16),
+    ("netguard-log-access", 16),
 ];
 
 fn packaging() -> PathBuf {
@@ -88,7 +89,8 @@ fn configuration_files_are_valid_with_and_without_their_optional_settings() {
 /// A disk may be full for hours. Nobody should have to start the services of all hosts by hand afterwards.
 #[test]
 fn services_are_started_again_however_often_they_have_failed() {
-    for (name, _) in MAX_EXPOSURE.iter().filter(|(name, _)| *name != "netguard-sets") {
+    let started_on_demand = ["netguard-sets", "netguard-log-access"];
+    for (name, _) in MAX_EXPOSURE.iter().filter(|(name, _)| !started_on_demand.contains(name)) {
         let unit = fs::read_to_string(packaging().join(format!("systemd/{name}.service"))).unwrap();
         for setting in ["StartLimitIntervalSec=0", "Restart=always"] {
             assert!(unit.lines().any(|line| line == setting), "{name}: {setting}");
@@ -105,6 +107,9 @@ fn systemd_accepts_the_units_and_reports_a_low_exposure() {
         let (program, start_commands) = match name {
             "netguard-sets" => {
                 ("netguard-responder", "ExecStart=/usr/bin/netguard-responder restore-sets\n".to_owned())
+            }
+            "netguard-log-access" => {
+                ("netguard-sensor", "ExecStart=/usr/bin/netguard-sensor logs serve\n".to_owned())
             }
             role => {
                 (role, format!("ExecStartPre=/usr/bin/{role} run --test\nExecStart=/usr/bin/{role} run\n"))

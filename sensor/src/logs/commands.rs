@@ -3,6 +3,7 @@
 pub(super) mod explain;
 mod show;
 
+use super::log_access::Opener;
 use crate::config::SensorConfig;
 use clap::{Args, Subcommand};
 use std::{
@@ -19,6 +20,9 @@ pub enum LogsCommand {
     Show(Show),
     /// Show what is found in each line of a file, or why nothing is
     Explain(Explain),
+    /// Open closed logs for the sensor, as netguard-log-access.service
+    #[command(hide = true)]
+    Serve,
 }
 
 #[derive(Debug, Args)]
@@ -79,6 +83,7 @@ impl LogsCommand {
         match self {
             Self::Show(show) => show.run(out).await,
             Self::Explain(explain) => explain.run(out).await,
+            Self::Serve => Opener::run(),
         }
     }
 }

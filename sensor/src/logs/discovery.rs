@@ -13,6 +13,7 @@ pub use web_settings::NamedFiles;
 use super::{
     config::{LogFileConfig, LogsConfig},
     containers::Containers,
+    log_access,
     rotated_name::{is_compressed, is_rotated},
     services::{LOGIN_LOGS, SERVICES},
 };
@@ -20,7 +21,6 @@ use crate::{capture::Wake, switch::Switch};
 use netguard_detect::logs::AccessFormat;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs,
     io::ErrorKind,
     os::{
         fd::{AsFd as _, BorrowedFd},
@@ -35,7 +35,7 @@ const MAX_LOGS: usize = 4_096;
 
 /// Where web servers write their logs on Debian, Red Hat, SUSE and similar distributions: the directory, the usual name,
 /// and the program.
-const WEB_LOGS: [(&str, &str, &str); 3] = [
+pub(super) const WEB_LOGS: [(&str, &str, &str); 3] = [
     ("/var/log/nginx", "access.log", "nginx"),
     ("/var/log/apache2", "access.log", "apache2"),
     ("/var/log/httpd", "access_log", "apache2"),
@@ -184,7 +184,8 @@ impl Discovery {
             for directory in with_subdirectories(self.below_root(directory)) {
                 // If the directory is closed, as on Red Hat, the usual log in it is taken: its reader reports the
                 // missing permission and the remedy.
-                if matches!(fs::read_dir(&directory), Err(error) if error.kind() == ErrorKind::PermissionDenied)
+                if log_access::list(&directory)
+                    .is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
                 {
                     paths.push(directory.join(usual_name));
                 }
@@ -237,10 +238,9 @@ impl Discovery {
 fn with_subdirectories(directory: PathBuf) -> Vec<PathBuf> {
     let (mut all, mut level) = (Vec::new(), vec![directory]);
     for _ in 0..MAX_DEPTH {
-        let entries =
-            level.iter().flat_map(|directory| fs::read_dir(directory).into_iter().flatten().flatten());
-        let below = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-        let below: Vec<PathBuf> = below.map(|entry| entry.path()).take(MAX_LOGS).collect();
+        let entries = level.iter().flat_map(|directory| log_access::list(directory).into_iter().flatten());
+        let below = entries.filter(|entry| entry.is_directory);
+        let below: Vec<PathBuf> = below.map(|entry| entry.path).take(MAX_LOGS).collect();
         all.extend(std::mem::replace(&mut level, below));
     }
     all.extend(level);
@@ -316,6 +316,7 @@ fn without_compressed(mut paths: Vec<PathBuf>) -> Vec<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     /// Creates empty files, and returns the names of the logs that are found.
     fn found(files: &[&str], config: &LogsConfig) -> Vec<(String, String)> {

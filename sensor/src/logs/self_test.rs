@@ -1,8 +1,8 @@
 //! Checks the files that the settings of logs name.
 
-use super::{ListedProxy, LogTlsConfig, LogsConfig, check_database, proxies::add_file};
+use super::{ListedProxy, LogTlsConfig, LogsConfig, check_database, log_access, proxies::add_file};
 use netguard_daemon::self_test::SelfTestReport;
-use std::{fs::File, path::Path};
+use std::path::Path;
 
 /// Warns of each file that cannot be used. The sensor runs without it, and reports that.
 pub fn check_files(config: &LogsConfig, report: &mut SelfTestReport) {
@@ -32,8 +32,8 @@ pub fn check_files(config: &LogsConfig, report: &mut SelfTestReport) {
 
 fn check_readable(path: &Path) -> anyhow::Result<()> {
     // Opening a pipe would block until a program writes to it.
-    anyhow::ensure!(path.metadata()?.is_file(), "it is no regular file");
-    File::open(path)?;
+    anyhow::ensure!(log_access::metadata(path)?.is_file(), "it is no regular file");
+    log_access::open(path)?;
     Ok(())
 }
 

@@ -7,6 +7,7 @@ use super::{
 use anyhow::Context as _;
 use netguard_core::identity::Role;
 use netguard_daemon::{config::layers::Written, ownership::create_private_dir, remark};
+use netguard_sensor::logs::is_served_log;
 use serde_json::Value;
 use std::{
     fs,
@@ -186,6 +187,7 @@ fn needed_rights(host: &Host, role: Role, mut share: Written, overrides: &str) -
         .find(|place| paths.iter().any(|path| path.starts_with(place)));
     lines.extend(needed.map(|_| capability("DAC_OVERRIDE")));
     if role == Role::Sensor && host.identity(role)?.is_some() {
+        paths.retain(|path| !is_served_log(path));
         paths.extend(CONTAINERS.map(Path::new).into_iter().filter(|path| path.exists()));
         needed = needed.or(drop_in(UNIT, ALLOW_READING).exists().then_some(Path::new("hidden logs")));
     }

@@ -1,8 +1,8 @@
 //! Finds the paths that match a pattern such as `/srv/*/access.log`.
 
+use crate::logs::log_access;
 use std::{
     ffi::OsStr,
-    fs,
     os::unix::ffi::OsStrExt as _,
     path::{Component, Path, PathBuf},
 };
@@ -29,15 +29,15 @@ pub(in crate::logs) fn matching_paths(pattern: &Path) -> Vec<PathBuf> {
 }
 
 fn matching_names(directory: &Path, pattern: &OsStr) -> Vec<PathBuf> {
-    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let entries = log_access::list(directory).into_iter().flatten();
     let mut paths: Vec<_> = entries
         .filter(|entry| {
-            let name = entry.file_name();
+            let name = entry.path.file_name().unwrap_or_default();
             // As in a shell, hidden files have to be named.
             let is_hidden = name.as_bytes().starts_with(b".") && !pattern.as_bytes().starts_with(b".");
             !is_hidden && matches(name.as_bytes(), pattern.as_bytes())
         })
-        .map(|entry| entry.path())
+        .map(|entry| entry.path)
         .collect();
     paths.sort();
     paths
@@ -62,6 +62,7 @@ fn matches(name: &[u8], pattern: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     #[test]
     fn a_star_stands_for_any_characters() {

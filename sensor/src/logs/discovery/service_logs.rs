@@ -1,9 +1,11 @@
 //! Finds the log files of the services in [`SERVICES`].
 
 use super::{Discovery, LogSettings, matching_paths, web_settings::read_settings, without_rotated};
-use crate::logs::services::{COMPLETE_LOGS, LOGIN_LOGS, SERVICES, Service};
+use crate::logs::{
+    log_access,
+    services::{COMPLETE_LOGS, LOGIN_LOGS, SERVICES, Service},
+};
 use std::{
-    fs::{self, File},
     io::{self, ErrorKind},
     path::PathBuf,
 };
@@ -70,8 +72,8 @@ impl Discovery {
     /// Returns the files that match. Closed ones are included on request, so that their readers report the remedy.
     fn existing(&self, patterns: &[&str], includes_closed: bool) -> Vec<PathBuf> {
         let is_closed = |error: io::Error| includes_closed && error.kind() == ErrorKind::PermissionDenied;
-        let is_wanted = |path: &PathBuf| match fs::metadata(path) {
-            Ok(found) => found.is_file() && File::open(path).err().is_none_or(is_closed),
+        let is_wanted = |path: &PathBuf| match log_access::metadata(path) {
+            Ok(found) => found.is_file() && log_access::open(path).err().is_none_or(is_closed),
             Err(error) => is_closed(error),
         };
         let paths = patterns.iter().flat_map(|pattern| matching_paths(&self.below_root(pattern)));

@@ -2,14 +2,13 @@
 //!
 //! Only pieces of a large log are read, since a proxy has many clients in each.
 
-use crate::logs::{Log, rotated_name::is_compressed, source::file::directories::rotated_paths};
+use crate::logs::{Log, log_access, rotated_name::is_compressed, source::file::directories::rotated_paths};
 use netguard_core::{
     logs::{KnownLine, LoggedRequest, Program},
     time::Timestamp,
 };
 use netguard_detect::logs::{ContainerLines, LogReader, Unwrapped};
 use std::{
-    fs::File,
     io::{self, Read as _, Seek as _, SeekFrom},
     path::Path,
 };
@@ -46,10 +45,10 @@ pub(super) fn sample_requests(path: &Path, log: &Log, mut add: impl FnMut(&Logge
 
 pub(in crate::logs) fn sample_file(path: &Path, add: &mut impl FnMut(&[u8])) -> io::Result<()> {
     // Opening a pipe would block until a program writes to it.
-    if !path.metadata()?.is_file() {
+    if !log_access::metadata(path)?.is_file() {
         return Ok(());
     }
-    let mut file = File::open(path)?;
+    let mut file = log_access::open(path)?;
     let length = file.metadata()?.len();
     let step = (length / MAX_PIECES).max(PIECE_BYTES);
     let mut piece = Vec::new();

@@ -17,6 +17,7 @@ use super::{LineSink, RETRY, StopSignal, Stopped};
 use crate::logs::{
     discovery::{Discovery, FoundLog},
     line::LineBatch,
+    log_access,
     position::Positions,
     registry::{LogFault, NewLog},
     rotated_name::is_rotated_path,
@@ -89,7 +90,7 @@ impl FileSource {
             stop,
             readers: BTreeMap::new(),
             directories: Directories::default(),
-            watches: Watches::new(),
+            watches: Watches::new().with_fallback(log_access::watch),
             buffer: vec![0; CHUNK_BYTES],
             waiting: None,
             has_searched_containers: false,
@@ -214,12 +215,13 @@ impl FileSource {
     fn follow(&mut self, log: FoundLog, searched_before: Option<SystemTime>) {
         let FoundLog { path, program, format, is_configured } = log;
         let log = self.sink.register(NewLog { name: &path.to_string_lossy(), program: &program, format });
-        let start = match (searched_before, path.metadata().and_then(|metadata| metadata.created())) {
-            (Some(before), Ok(created)) if before.duration_since(created).unwrap_or_default() <= TICK => {
-                Start::Since((before - TICK).into())
-            }
-            _ => Start::End,
-        };
+        let start =
+            match (searched_before, log_access::metadata(&path).and_then(|metadata| metadata.created())) {
+                (Some(before), Ok(created)) if before.duration_since(created).unwrap_or_default() <= TICK => {
+                    Start::Since((before - TICK).into())
+                }
+                _ => Start::End,
+            };
         let reader = LogReader::new(path.clone(), log, self.positions.clone(), start, is_configured);
         self.readers.insert(path, reader);
     }

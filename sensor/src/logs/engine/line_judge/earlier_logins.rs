@@ -4,8 +4,8 @@ use super::{LineJudge, logins::service_of};
 use crate::{
     capture::file::input::unpacked,
     logs::{
-        Line, Log, Witness, commands::explain::read_limited_line, local_clock, proxies::sample_file,
-        rotated_name::is_compressed, source::file::directories::rotated_paths,
+        Line, Log, Witness, commands::explain::read_limited_line, local_clock, log_access,
+        proxies::sample_file, rotated_name::is_compressed, source::file::directories::rotated_paths,
     },
 };
 use netguard_core::{
@@ -18,7 +18,6 @@ use netguard_detect::{
     standing::USER_DAYS,
 };
 use std::{
-    fs::File,
     io::{self, BufReader, Read},
     path::Path,
     process::{Command, Stdio},
@@ -73,7 +72,7 @@ impl LineJudge {
             if !is_file {
                 return note_failure(&name, learner.read_journal());
             }
-            for file in rotated.iter().rev().filter(|file| file.is_file()).take(MAX_FILES) {
+            for file in rotated.iter().rev().filter(|file| log_access::is_file(file)).take(MAX_FILES) {
                 note_failure(&file.to_string_lossy(), learner.read_file(file));
             }
         };
@@ -117,7 +116,7 @@ impl Learner {
     }
 
     fn read_file(&self, path: &Path) -> io::Result<()> {
-        self.read(unpacked(Box::new(File::open(path)?), path).map_err(io::Error::other)?)
+        self.read(unpacked(Box::new(log_access::open(path)?), path).map_err(io::Error::other)?)
     }
 
     fn read_journal(&self) -> io::Result<()> {

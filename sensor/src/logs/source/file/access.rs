@@ -5,10 +5,7 @@ use crate::logs::{
     registry::LogFault,
     source::user_name,
 };
-use std::{fs::Metadata, io, os::unix::fs::FileTypeExt as _, path::Path};
-
-/// Directories that `ProtectHome=yes` in the unit of the service hides.
-const HOMES: [&str; 3] = ["/home", "/root", "/run/user"];
+use std::{env, fs::Metadata, io, os::unix::fs::FileTypeExt as _, path::Path};
 
 /// Why a file cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -55,12 +52,12 @@ impl FileError {
     /// Describes the error for an operator, with the command that repairs it.
     pub(super) fn fault(&self, path: &Path) -> LogFault {
         let remedy = match self {
-            Self::NotPermitted if HOMES.iter().any(|home| path.starts_with(home)) => GRANT.to_owned(),
-            Self::NotPermitted => {
-                let directory = path.parent().unwrap_or(path).display();
-                let user = user_name();
-                format!("setfacl -R -m u:{user}:rX -m d:u:{user}:rX '{directory}'")
-            }
+            // An ACL would be narrower, but its mask changes what the file's group may do.
+            Self::NotPermitted if is_in_unit() => GRANT.to_owned(),
+            Self::NotPermitted => format!(
+                "add the user {} to the file's group, or start the sensor as root with CAP_DAC_READ_SEARCH",
+                user_name()
+            ),
             Self::NotRegular(_) => "set logs.files[].path to a regular file".to_owned(),
             Self::Compressed => format!(
                 "set logs.files[].path to the log that is being written; `netguard-sensor logs explain {}` shows what this file contains",
@@ -75,19 +72,20 @@ impl FileError {
     }
 }
 
+/// Returns whether systemd has started this process as a service that reports its state (sd_notify(3)).
+fn is_in_unit() -> bool {
+    env::var_os("NOTIFY_SOCKET").is_some()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn each_fault_names_its_remedy() {
-        let fault = FileError::NotPermitted.fault(Path::new("/var/log/httpd/access_log"));
+    fn the_remedy_for_a_closed_log_changes_the_sensor_and_not_the_file() {
+        let fault = FileError::NotPermitted.fault(Path::new("/srv/shop/access.log"));
         assert_eq!(fault.why, "permission denied");
-        assert!(
-            fault.remedy.starts_with("setfacl ") && fault.remedy.ends_with("'/var/log/httpd'"),
-            "{fault:?}"
-        );
-        let hidden = FileError::NotPermitted.fault(Path::new("/home/shop/access.log"));
-        assert!(hidden.remedy.contains("--allow-reading"), "{hidden:?}");
+        let expected = if is_in_unit() { "--allow-reading" } else { "to the file's group" };
+        assert!(fault.remedy.contains(expected), "{fault:?}");
     }
 }

@@ -1,7 +1,7 @@
 //! Lists each directory at most once in a round, for all logs in it.
 
 use super::found_file::modified;
-use crate::logs::rotated_name::is_rotated;
+use crate::logs::{log_access, rotated_name::is_rotated};
 use netguard_core::time::Timestamp;
 use std::{
     collections::HashMap,
@@ -92,7 +92,7 @@ impl Directories {
         let rotated =
             names.filter(|path| path.file_name().is_some_and(|name| is_rotated(name.as_bytes(), log)));
         let files = rotated.filter_map(|path| {
-            let metadata = fs::metadata(path).ok()?;
+            let metadata = log_access::metadata(path).ok()?;
             let version = FileVersion {
                 modified: modified(&metadata),
                 device: metadata.dev(),
@@ -113,12 +113,11 @@ impl Listing {
     /// Lists a directory. If that is impossible, returns an empty list.
     fn of(directory: &Path) -> Self {
         let mut listing = Self::default();
-        for entry in fs::read_dir(directory).into_iter().flatten().flatten().take(MAX_NAMES) {
-            let is_directory = entry.file_type().is_ok_and(|found| found.is_dir());
-            if !is_directory {
-                listing.names.push(entry.path());
+        for entry in log_access::list(directory).into_iter().flatten().take(MAX_NAMES) {
+            if !entry.is_directory {
+                listing.names.push(entry.path);
             } else if listing.subdirectories.len() < MAX_SUBDIRECTORIES {
-                listing.subdirectories.push(entry.path());
+                listing.subdirectories.push(entry.path);
             }
         }
         listing

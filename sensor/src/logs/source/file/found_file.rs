@@ -1,14 +1,17 @@
 //! Opens a file of a log, and recognises whether it was read before.
 
 use super::{access::FileError, splitter::Framing};
-use crate::logs::position::{FilePosition, digest};
+use crate::logs::{
+    log_access,
+    position::{FilePosition, digest},
+};
 use flate2::read::MultiGzDecoder;
 use netguard_core::time::Timestamp;
 use std::{
     ffi::OsStr,
-    fs::{self, File, Metadata},
+    fs::{File, Metadata},
     io::{self, Read as _},
-    os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _},
+    os::unix::fs::{FileExt as _, MetadataExt as _},
     path::Path,
 };
 
@@ -36,10 +39,9 @@ impl FoundFile {
     ///
     /// Errors: [`FileError`].
     pub(super) fn open(path: &Path) -> Result<Self, FileError> {
-        FileError::check_type(&fs::metadata(path)?)?;
+        FileError::check_type(&log_access::metadata(path)?)?;
         // The file may have been replaced by a FIFO since the check.
-        let flags = libc::O_NONBLOCK | libc::O_NOCTTY;
-        let file = File::options().read(true).custom_flags(flags).open(path)?;
+        let file = log_access::open(path)?;
         let metadata = file.metadata()?;
         FileError::check_type(&metadata)?;
         let is_compressed = path.extension() == Some(OsStr::new("gz"));

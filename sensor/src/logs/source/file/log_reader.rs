@@ -14,7 +14,6 @@ use super::{
     splitter::SplitLines,
 };
 use crate::logs::{
-    containers::GRANT,
     line::{LineBatch, ZEEK},
     position::{FilePosition, LogPosition, PositionMark, Positions, advance_file},
     registry::Log,
@@ -22,7 +21,7 @@ use crate::logs::{
 use netguard_core::time::Timestamp;
 use std::{
     collections::BTreeSet,
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -129,13 +128,7 @@ impl LogReader {
     }
 
     fn fail(&self, error: &FileError) {
-        let mut fault = error.fault(&self.path);
-        if matches!(error, FileError::NotPermitted)
-            && fault.remedy != GRANT
-            && !Path::new("/usr/bin/setfacl").exists()
-        {
-            fault.remedy += &format!("; without the package acl, {GRANT}");
-        }
+        let fault = error.fault(&self.path);
         let (why, remedy) = (fault.why.clone(), fault.remedy.clone());
         if self.log.set_fault(fault) {
             tracing::warn!(log = %self.path.display(), why, remedy, "cannot read a log");

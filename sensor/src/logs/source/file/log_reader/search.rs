@@ -2,6 +2,7 @@
 
 use super::{LogReader, Start};
 use crate::logs::{
+    log_access,
     position::FilePosition,
     rotated_name::is_compressed,
     source::file::{
@@ -42,7 +43,7 @@ impl LogReader {
         // If the path is a link, rotation takes place in the directory of the file itself.
         let path = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
         let stamp = DirectoryStamp::of(path.parent().unwrap_or(&path));
-        let id = fs::metadata(&path).map(|metadata| (metadata.dev(), metadata.ino())).ok();
+        let id = log_access::metadata(&path).map(|metadata| (metadata.dev(), metadata.ino())).ok();
         let is_same = id.is_some() && id == self.current && !self.stamp.has_changed(stamp);
         if is_same && !self.is_rewritten {
             return;
@@ -80,12 +81,14 @@ impl LogReader {
         let known = self.known().into_iter().map(|position| position.modified).min();
         known.unwrap_or_else(|| match self.start {
             Start::Since(time) => time,
-            Start::End => fs::metadata(path).map_or(Timestamp::MAX_SANE, |metadata| modified(&metadata)),
+            Start::End => {
+                log_access::metadata(path).map_or(Timestamp::MAX_SANE, |metadata| modified(&metadata))
+            }
         })
     }
 
     fn check_current(&mut self, path: &Path, now: Instant) {
-        let added = if is_compressed(path) && path.is_file() {
+        let added = if is_compressed(path) && log_access::is_file(path) {
             Err(FileError::Compressed)
         } else {
             FoundFile::open(path).and_then(|found| {
