@@ -10,7 +10,7 @@ use crate::{
     content::{LoadedContent, SensorContent},
     host_kernel,
     learning::{LearningMetrics, LearningTask, max_initiators},
-    logs::{LogMetrics, LogReading, LogsConfig, Surroundings, Witness},
+    logs::{KeptLines, LogMetrics, LogReading, LogsConfig, Surroundings, Witness},
     records::{RecordOutputs, RecordType, RecordWriter, RecordsMetrics},
     standing::{self, BlockedSources},
 };
@@ -117,9 +117,8 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
     Box::pin(async move {
         config.check()?;
         let directory = config.data_dir.join("identity");
-        let identity = Identity::load(&directory).context(
-            "this host is not enrolled: run `netguard-sensor enroll --server HOST:7443 --token TOKEN`",
-        )?;
+        let identity = Identity::load(&directory)
+            .context("this host is not enrolled: run `netguard-sensor enroll --server HOST:7443`")?;
         let host = identity.spiffe.id.clone();
         let producer = Producer::new(identity, &directory, config.coordinators.clone())?
             .with_spool(config.data_dir.join("spool"), config.spool_size.0);
@@ -164,10 +163,13 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
             drain.spawn_until_drain(async move { witness.proxies().follow(fleet_settings).await });
         }
         let blocked = witness.as_ref().map(|it| it.blocked.clone()).unwrap_or_default();
+        let kept = KeptLines::in_directory(&config.data_dir);
+        drain.spawn_until_drain(standing::expire_lines(kept.clone()));
         let standing = standing::follow(
             link.standing.subscribe(),
             blocked.clone(),
             witness.as_ref().map(|it| it.logins.clone()),
+            kept.clone(),
         );
         let (capture, options) = start_capture(
             &config,
@@ -210,6 +212,7 @@ pub fn run(mut config: SensorConfig, drain: Drain) -> BoxFuture<'static, anyhow:
         let surroundings = witness.map(|witness| Surroundings {
             queue: EvidenceQueue::beside(updates, dropped.clone()),
             witness,
+            kept,
             watched: capture.watched(),
             content: content.for_capture(),
             host,

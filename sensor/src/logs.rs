@@ -42,7 +42,7 @@ pub use coverage::{ListeningSocket, ServicesFile, TestTarget};
 pub use discovery::{LogSettings, NamedFiles};
 pub use engine::{EngineSettings, LogEngine, ReplaySensor, ZeekSettings, addresses_in};
 pub(crate) use geoip::check_database;
-pub use kept_lines::{KeptLine, kept_lines};
+pub use kept_lines::{KeptLine, KeptLines, kept_lines};
 pub use line::{Author, Line, LineBatch, LogId, MAX_LINE_BYTES, Symbol};
 pub use listen::{ForwardListen, InvalidListen, SyslogListen, SyslogTransport};
 pub use local_clock::local_clock;

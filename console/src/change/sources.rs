@@ -97,7 +97,7 @@ pub(super) const FORGET: Action = Action {
     title: |name, _| html! { "Forget the standing of " (name) },
     request: |input| Ok(Request::Forget(ForgetRequest { address: input.what })),
     preview: |trial| {
-        let effect = html! { "It is a stranger again on all hosts. Its decisions and events stay." };
+        let effect = html! { "It is a stranger again on all hosts, which erase the log lines that they have kept about it. Its decisions and events stay." };
         Words { name: trial.change.what.trim().to_owned(), effects: vec![effect], ..Words::default() }.ready()
     },
 };

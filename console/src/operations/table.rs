@@ -202,7 +202,7 @@ operations! {
     change POST "/rollouts/{id}/revert" revert_rollout = cluster::revert; RevertRollout []
         "Takes a large change back."
     change POST "/forget" forget = cluster::forget; Forget []
-        "Erases the standing of an address on all hosts."
+        "Erases the standing and the kept log lines of an address on all hosts."
     change POST "/breaker/reset" reset_breaker = cluster::reset_breaker; ResetBreaker []
         "Lets automatic decisions be enforced again, after the circuit breaker stopped that."
 

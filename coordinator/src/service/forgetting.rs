@@ -20,7 +20,7 @@ impl Service {
         let erased = Prefix::containing(address, if address.is_ipv4() { 32 } else { 64 });
         let in_words = |_: &Outcome| {
             format!(
-                "any standing of {erased} is erased on all hosts, with its offences and ended decisions. It remains in:"
+                "any standing of {erased} is erased on all hosts, with its offences, ended decisions and kept log lines. It remains in:"
             )
         };
         let written =

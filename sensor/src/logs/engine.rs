@@ -23,7 +23,7 @@ pub use addresses::addresses_in;
 pub use replay::ReplaySensor;
 pub use zeek::ZeekSettings;
 
-use super::{LineBatch, Logs, PositionMark, Positions, Witness};
+use super::{KeptLines, LineBatch, Logs, PositionMark, Positions, Witness};
 use crate::content::LoadedContent;
 use delivery::Delivery;
 use line_judge::LineJudge;
@@ -58,8 +58,8 @@ pub struct EngineSettings {
     pub watched: watch::Receiver<WatchedInterfaces>,
     /// Files of databases with the country and network of addresses.
     pub geoip: Vec<PathBuf>,
-    /// The directory in which the lines behind the evidence are stored.
-    pub data_dir: PathBuf,
+    /// The store for the lines behind the evidence; `None` in a replay.
+    pub kept: Option<KeptLines>,
     /// The rules that the cluster gives to this sensor.
     pub content: watch::Receiver<LoadedContent>,
     /// The name of this host, for findings about the host itself.

@@ -1,7 +1,7 @@
 //! Runs everything that reads logs: the sources of lines, and the engine that judges them.
 
 use super::{
-    LogMetrics, LogSources, LogsConfig, NewLog, Witness,
+    KeptLines, LogMetrics, LogSources, LogsConfig, NewLog, Witness,
     engine::{EngineSettings, LogEngine, ZeekSettings},
     listeners,
     proxies::read_listed,
@@ -40,6 +40,8 @@ pub struct Surroundings {
     pub queue: EvidenceQueue,
     /// The connections that packets showed.
     pub witness: Arc<Witness>,
+    /// The store for the lines behind the evidence.
+    pub kept: KeptLines,
     /// The addresses of this host.
     pub watched: watch::Receiver<WatchedInterfaces>,
     /// The rules that the cluster gives to this sensor.
@@ -68,7 +70,7 @@ impl LogReading {
         surroundings: Surroundings,
         metrics: &LogMetrics,
     ) -> io::Result<Self> {
-        let Surroundings { queue, witness, watched, content, host, zeek } = surroundings;
+        let Surroundings { queue, witness, kept, watched, content, host, zeek } = surroundings;
         let (sources, mut lines) = LogSources::start(
             config,
             data_dir,
@@ -91,7 +93,7 @@ impl LogReading {
             witness,
             watched,
             geoip: config.geoip.clone(),
-            data_dir: data_dir.to_owned(),
+            kept: Some(kept),
             content,
             host: SubjectName::new(&host).ok(),
             zeek,

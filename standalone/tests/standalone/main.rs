@@ -12,6 +12,7 @@ mod first_block;
 mod first_day;
 mod first_month;
 mod fleet_file;
+mod guest;
 mod machine;
 mod migration;
 mod nginx_logins;

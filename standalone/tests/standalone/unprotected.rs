@@ -46,15 +46,22 @@ pub(crate) struct Host<'a> {
 
 impl<'a> Host<'a> {
     pub(crate) async fn start(world: &'a World, settings: &str) -> anyhow::Result<Self> {
+        Self::start_with(world, settings, "exec").await
+    }
+
+    /// `launcher` is shell code that ends with a command which gets `netguard` as its arguments.
+    pub(crate) async fn start_with(world: &'a World, settings: &str, launcher: &str) -> anyhow::Result<Self> {
         let (namespace, scratch) = (&world.hosts[0], world.scratch().to_owned());
         fs::create_dir_all(scratch.join("log"))?;
         fs::write(scratch.join("standalone.yaml"), settings)?;
-        let run = "mount --bind \"$1/log\" /var/log &&
-            exec \"$0\" run --enforce $2 --data-dir \"$1/data\" --config \"$1/standalone.yaml\"";
+        let run = format!(
+            "mount --bind \"$1/log\" /var/log &&
+            {launcher} \"$0\" run --enforce $2 --data-dir \"$1/data\" --config \"$1/standalone.yaml\""
+        );
         let interface =
             if settings.contains("interfaces:") { String::new() } else { format!("--interface {INTERFACE}") };
         let directory = scratch.display().to_string();
-        let args = ["--mount", "sh", "-c", run, PROGRAM, directory.as_str(), interface.as_str()];
+        let args = ["--mount", "sh", "-c", &run, PROGRAM, directory.as_str(), interface.as_str()];
         let netguard = Process::start(namespace, &scratch, "netguard", "unshare", &args)?;
         let host = Self { namespace, scratch, netguard };
         host.wait_for(&["status"], "1 of 1 connected\nresponders    1 of 1 connected", true).await?;

@@ -6,7 +6,7 @@ use netguard_evidence::{EvidenceQueue, UplinkUpdate};
 use netguard_sensor::{
     capture::Capture,
     content::LoadedContent,
-    logs::{LogFileConfig, LogMetrics, LogReading, LogsConfig, Surroundings, Witness},
+    logs::{KeptLines, LogFileConfig, LogMetrics, LogReading, LogsConfig, Surroundings, Witness},
 };
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{mpsc, watch};
@@ -38,6 +38,7 @@ impl LogLoad {
             zeek: None,
             queue: EvidenceQueue::beside(updates, dropped.clone()),
             witness,
+            kept: KeptLines::in_directory(log.directory()),
             watched: capture.watched(),
             content,
             host: "lab".to_owned(),

@@ -110,9 +110,8 @@ struct LogState {
 
 impl LineJudge {
     pub(super) fn new(settings: EngineSettings) -> Self {
-        let EngineSettings {
-            logs, witness, watched, geoip, data_dir, mut content, host, dropped, zeek, ..
-        } = settings;
+        let EngineSettings { logs, witness, watched, geoip, kept, mut content, host, dropped, zeek, .. } =
+            settings;
         // Makes the first batch load the content.
         content.mark_changed();
         Self {
@@ -126,7 +125,7 @@ impl LineJudge {
             facts: LogFacts::new(rand::random()).with_history(witness.logins.clone()),
             witness,
             geoip: geoip::Databases::new(geoip),
-            kept: Some(KeptLines::in_directory(&data_dir)),
+            kept,
             replayed_at: None,
             announcements: standing::Announcements::new(),
             first_requests: FirstRequests::default(),
@@ -442,7 +441,7 @@ impl LineJudge {
 
     /// Returns the evidence since the last call, see [`CollectedEvidence::take`].
     pub(super) fn take_evidence(&mut self) -> Vec<Vec<EvidenceRecord>> {
-        self.kept.iter_mut().for_each(KeptLines::flush);
+        self.kept.iter().for_each(KeptLines::flush);
         let mut groups = self.collected.take();
         groups.iter_mut().for_each(|records| self.witness.stamp(records));
         groups

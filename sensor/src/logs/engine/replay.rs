@@ -16,7 +16,6 @@ use netguard_detect::{logs::AccessFormat, packet::FiveTuple};
 use netguard_evidence::{EvidenceQueue, WatchedInterfaces};
 use std::{
     net::{IpAddr, Ipv4Addr},
-    path::PathBuf,
     sync::Arc,
     time::Duration,
 };
@@ -46,7 +45,7 @@ impl Default for ReplaySensor {
             witness: witness.clone(),
             watched: watch::channel(WatchedInterfaces { interfaces: Vec::new(), monitored }).1,
             geoip: Vec::new(),
-            data_dir: PathBuf::new(),
+            kept: None,
             content: watch::channel(LoadedContent::default()).1,
             host: None,
             zeek: None,

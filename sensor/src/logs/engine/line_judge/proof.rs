@@ -147,7 +147,7 @@ impl LineJudge {
         let record = self.collected.record(&subject, judged_at);
         record.add_destination(target.0);
         if !finding.is_listed {
-            if let Some(kept) = &mut self.kept {
+            if let Some(kept) = &self.kept {
                 kept.add(&KeptLine::new(at.timestamp(), source, log.name(), rule, text));
             }
             record.add_log(LogSummary {

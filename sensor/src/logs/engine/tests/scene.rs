@@ -61,7 +61,7 @@ pub(super) fn settings(
         witness: Arc::new(Witness::new()),
         watched,
         geoip: Vec::new(),
-        data_dir: data_dir.to_owned(),
+        kept: Some(crate::logs::KeptLines::in_directory(data_dir)),
         content: watch::channel(LoadedContent::default()).1,
         host: None,
         zeek: config.zeek(),
