@@ -181,7 +181,7 @@ pub enum Command {
     },
     /// Save decisions, settings and keys in one file
     #[command(
-        after_help = "Examples:\n  netguard-admin backup netguard.backup\n  netguard-admin backup netguard.backup --key-file /root/backup.key\n\nAnybody who has the file, and its key if it is encrypted, can issue certificates for any role. `netguard restore FILE` goes back to it."
+        after_help = "Examples:\n  netguard-admin backup netguard.backup\n  netguard-admin backup netguard.backup --key-file /root/backup.key\n\nAnybody who has the file, and its key if it is encrypted, can issue certificates for any role, and read the passwords and URLs of alert channels. `netguard restore FILE` goes back to it."
     )]
     Backup(BackupArgs),
     /// The earlier name of `backup`

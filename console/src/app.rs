@@ -51,9 +51,8 @@ pub fn run(
         config.check()?;
         let directory = config.data_dir.join("identity");
         let endpoints = Endpoints::new(config.coordinators.clone())?.remembering(&directory);
-        let identity = Identity::load(&directory).context(
-            "this host is not enrolled: run `netguard-console enroll --server HOST:7443 --token TOKEN`",
-        )?;
+        let identity = Identity::load(&directory)
+            .context("this host is not enrolled: run `netguard-console enroll --server HOST:7443`")?;
         let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
 
         let mut shown = metrics::Metrics::new("netguard-console", env!("CARGO_PKG_VERSION"));

@@ -21,7 +21,7 @@ pub async fn run(config: &RelayConfig) -> SelfTestReport {
         config.check_settings().map(|_| format!("{outputs} outputs, {channels} channels for alerts"));
     findings.add("configuration", settings);
     let identity = Identity::load(&config.data_dir.join("identity"))
-        .context("this host is not enrolled: run `netguard-relay enroll --server HOST:7443 --token TOKEN`");
+        .context("this host is not enrolled: run `netguard-relay enroll --server HOST:7443`");
     findings.add_identity("identity", identity, SystemTime::now());
     findings.add(
         "data directory",

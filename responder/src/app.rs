@@ -116,9 +116,8 @@ pub async fn run_with<B: Backend + 'static>(
     config.check()?;
     let directory = config.data_dir.join("identity");
     let endpoints = Endpoints::new(config.coordinators.clone())?.remembering(&directory);
-    let identity = Identity::load(&directory).context(
-        "this host is not enrolled: run `netguard-responder enroll --server HOST:7443 --token TOKEN`",
-    )?;
+    let identity = Identity::load(&directory)
+        .context("this host is not enrolled: run `netguard-responder enroll --server HOST:7443`")?;
 
     let mut shown = metrics::Metrics::new("netguard-responder", env!("CARGO_PKG_VERSION"));
     let responder_metrics = ResponderMetrics::default();

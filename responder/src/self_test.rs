@@ -16,9 +16,8 @@ pub async fn run(config: &ResponderConfig) -> SelfTestReport {
     for RenamedSetting { former, current } in &config.renamed {
         findings.warn("configuration", &format!("`{former}` is called `{current}` now; both names work"));
     }
-    let identity = Identity::load(&config.data_dir.join("identity")).context(
-        "this host is not enrolled: run `netguard-responder enroll --server HOST:7443 --token TOKEN`",
-    );
+    let identity = Identity::load(&config.data_dir.join("identity"))
+        .context("this host is not enrolled: run `netguard-responder enroll --server HOST:7443`");
     findings.add_identity("identity", identity, SystemTime::now());
     findings.add(
         "data directory",

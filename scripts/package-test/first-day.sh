@@ -5,8 +5,8 @@
 guesser=10.2.0.66
 
 install_package() { run_documented 'apt install ./target' 's/_\*/_1.1_*/' >/dev/null; }
-# Prints the token that follows this text in its line.
-token() { sed -n "s/^ *$1\(ngj1[^ ]*\)\$/\1/p" /shared/init; }
+# Prints the first token, which is for hosts, or the second one.
+token() { grep -o 'ngj1[^ ]*' /shared/init | sed -n "$1p"; }
 # Runs a documented command twice: the second time must change nothing.
 twice() {
     run_documented "$@"
@@ -31,16 +31,14 @@ init)
 coordinator)
     install_package
     # `script` provides the terminal at which the token is pasted.
-    twice 'netguard join --coordinator$' "s|.*|echo $(token '') \\| script -qec '&' /dev/null|"
+    twice 'netguard join --coordinator$' "s|.*|echo $(token 2) \\| script -qec '&' /dev/null|"
     ;;
 host)
     install -D -o nobody -m 600 /dev/null /var/log/caddy/shop.log
     sh /shared/install.sh --keys /shared/keys /shared/release
-    twice 'netguard join ngj1.…$' "s/ngj1.…/$(token 'sudo netguard join ')/"
+    twice 'netguard join$' "s|.*|echo $(token 1) \\| script -qec '&' /dev/null|"
     eventually has_open netguard-sensor /var/log/caddy/shop.log
-    chmod 600 /var/log/caddy/shop.log
-    systemctl start netguard-log-access.service
-    eventually runuser -u netguard-sensor -- test -r /var/log/caddy/shop.log
+    [ "$(stat -c %a /var/log/caddy/shop.log)" = 600 ] || fail "the log of Caddy has other rights"
     systemctl start dovecot
     ;;
 guess)

@@ -26,7 +26,7 @@ run_documented 'coordinator init' >/dev/null
 run_documented 'enable --now netguard-coordinator$'
 for role in sensor responder; do
     token=$(run_documented 'token create --role sensor' "s/sensor/$role/")
-    run_documented "netguard-$role enroll .*…$" "s/ngj1.…/$token/"
+    paste_token "netguard-$role enroll .*7443$" "$token"
 done
 run_documented 'enable --now netguard-sensor netguard-responder'
 for unit in netguard-{coordinator,sensor,responder}; do
@@ -49,7 +49,7 @@ run_documented 'responder preflight'
 
 say "a relay does nothing at first, and then sends events to a web server and to files"
 token=$(admin token create --role relay)
-run_documented 'relay enroll' "s/ngj1.…/$token/"
+paste_token 'relay enroll' "$token"
 run_documented 'relay run --test'
 run_documented 'enable --now netguard-relay'
 echo 'server { listen 127.0.0.1:8081; location / { return 200; } }' >/etc/nginx/sites-enabled/default
@@ -74,7 +74,7 @@ systemctl stop nginx
 
 say "a console signs an owner in, by a name of its own and with a certificate"
 token=$(admin token create --role console)
-run_documented 'console enroll' "s/ngj1.…/$token/"
+paste_token 'console enroll' "$token"
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=c1.example -addext subjectAltName=DNS:c1.example \
     -keyout privkey.pem -out fullchain.pem 2>/dev/null
 run_documented 'netguard-console fullchain.pem'
@@ -93,7 +93,7 @@ rm fullchain.pem privkey.pem
 systemd-analyze security --no-pager netguard-console | tail -n 1
 
 say "a decoy greets on a low port, from a worker without rights"
-netguard-decoy enroll --server c1.example:7443 --token "$(admin token create --role decoy)"
+admin token create --role decoy | netguard-decoy enroll --server c1.example:7443 --token -
 systemctl enable --now netguard-decoy
 decoy_greets 23
 

@@ -6,5 +6,5 @@ say "a second coordinator joins, installed without dpkg"
 cd target/package
 run_documented 'tar -C' "s/VERSION_ARCH/1.1_$architecture/"
 run_documented systemd-sysusers
-run_documented 'coordinator join' "s/ngj1.…/$(cat /shared/token)/"
+paste_token 'coordinator join' "$(cat /shared/token)"
 run_documented 'enable --now netguard-coordinator$'

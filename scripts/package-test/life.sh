@@ -18,7 +18,7 @@ eventually systemctl is-active netguard-sensor
 say "a host whose certificates have expired enrols again"
 run_documented 'rm -r'
 token=$(run_documented 'token create --role sensor')
-run_documented 'enroll .*--id web-1$' "s/ngj1.…/$token/"
+paste_token 'enroll .*--id web-1$' "$token"
 run_documented 'systemctl restart'
 back() { [[ $(admin sensors) =~ web-1\ .*connected\ to ]]; }
 eventually back
@@ -71,7 +71,7 @@ echo 'decoys: [telnet]' >>/etc/netguard/standalone.yaml
 systemctl restart netguard
 decoy_greets 23
 
-say "purge leaves only the backups, and the sensor's account, for which logs have ACLs"
+say "purge leaves only the backups, and the sensor's account, for which logs may have ACLs"
 install -D /etc/hostname /var/lib/netguard/standalone/coordinator/backups/daily.backup
 dpkg -P netguard
 cmp /etc/hostname /var/backups/netguard/standalone/coordinator/backups/daily.backup || fail "the purge has deleted a backup"

@@ -13,7 +13,7 @@ has_rule() { [[ $(nft list table inet netguard | sed -n '/set block/,/^\t}/p') =
 # Each guesser has a network of its own, so that no block is widened.
 guesser() { echo "198.18.$1.66"; }
 install_package() { apt-get install ./target/package/netguard_1.1_*.deb >/dev/null; }
-with_token() { run_documented "$1" "s/ngj1.…/$(cat /shared/token)/"; }
+with_token() { paste_token "$1" "$(cat /shared/token)"; }
 route() { ip route replace default via 10.2.0.25; }
 
 prepare() {
@@ -62,7 +62,7 @@ resolve_alert() {
     netguard-admin alerts resolve --as real "$(grep -oP 'the alert \K\d+(?= .compromised)' /shared/client.log)"
 }
 decoy() {
-    netguard-decoy enroll --server 10.2.0.1:7443 --token "$(cat /shared/token)"
+    netguard-decoy enroll --server 10.2.0.1:7443 --token - </shared/token
     systemctl start netguard-decoy
     shows 'decoy *working'
     netguard stop
@@ -76,7 +76,7 @@ replace() {
 }
 reinstall() {
     install_package
-    with_token 'join ngj1.… --name web-1'
+    with_token 'join - --name web-1'
 }
 
 copy_disk() { tar -C /var/lib --exclude=socket -cf /shared/disk.tar netguard || [ $? = 1 ]; }
@@ -88,7 +88,7 @@ boot_copy() {
     systemctl start netguard-sensor netguard-responder
     shows 'identity of another'
 }
-join_as_clone() { with_token 'join ngj1.… --name web-2'; }
+join_as_clone() { with_token 'join --name web-2'; }
 leave() {
     run_documented 'netguard leave$'
     if prints netguard nft list tables; then fail "rules are left"; fi
@@ -127,7 +127,7 @@ restore() {
     cd /shared
     run_documented 'netguard restore' >/dev/null
     shows 'third: sensor and responder not connected'
-    prints 'join --coordinator --name second' netguard hosts replace second || fail "a lost coordinator returns as an ordinary host"
+    prints 'join --coordinator - --name second' netguard hosts replace second || fail "a lost coordinator returns as an ordinary host"
     for name in second third; do netguard-admin hosts remove $name; done
     eventually netguard-admin alerts test email
     eventually prints 10.2.0.66 netguard-admin events 10.2.0.66 --since 1d

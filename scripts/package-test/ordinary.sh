@@ -129,7 +129,7 @@ eventually own status
 
 say "a single host writes records, becomes the first of a fleet, and keeps its decisions"
 echo 'records: [{ format: eve, to: file, path: /var/log/netguard/eve.json }]' >>/etc/netguard/netguard.yaml
-token=$(run_documented 'netguard init$' | sed -n 's/^ *sudo netguard join \(ngj1[^ ]*\)$/\1/p')
+token=$(run_documented 'netguard init$' | grep -o 'ngj1[^ ]*' | sed -n 1p)
 eventually test -e /var/log/netguard/eve.json
 systemctl is-active --quiet netguard || fail "the service does not run any more"
 ip netns add second
@@ -137,7 +137,7 @@ ip link add link0 type veth peer name eth0 netns second
 ip address add 10.3.0.1/24 dev link0
 ip link set link0 up
 printf '%s\n' 'address add 10.3.0.2/24 dev eth0' 'link set eth0 up' 'link set lo up' 'route add default via 10.3.0.1' | ip -n second -batch -
-ip netns exec second netguard join "$token" --name second --data-dir /srv/second
+ip netns exec second netguard join - --name second --data-dir /srv/second <<<"$token"
 shared_block() { [[ $(ip netns exec second nft list ruleset) == *10.1.0.31* ]]; }
 eventually shared_block
 ip netns exec second netguard stop --data-dir /srv/second

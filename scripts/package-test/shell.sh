@@ -32,6 +32,8 @@ run_documented() {
     echo "\$ $command" >&2
     bash -c "$command" || fail "$command"
 }
+# paste_token EXPRESSION TOKEN: runs a documented command at a terminal, and answers its prompt.
+paste_token() { run_documented "$1" "s|.*|script -qec '&' /dev/null|" <<<"$2"; }
 admin() { netguard-admin --server c1.example:7443 "$@"; }
 # There is no pipe: grep would exit after the first match, and nft would fail.
 blocked() { [[ $(nft list ruleset) == *203.0.113.7* ]]; }

@@ -51,7 +51,7 @@ async fn replace(
     );
     if output.format == Format::Table {
         output.remark(&format!("The present {} stays a member until this token is used.", request.name));
-        tokens::introduce(&created, false, output);
+        tokens::introduce(&created, output);
     }
     output.show(&created)
 }

@@ -46,8 +46,8 @@ pub(super) async fn execute(
         .map_err(|error| failure_at(parent, &error))?;
     output.write(&format!("saved the whole cluster to {} ({bytes} bytes)", file.display()))?;
     output.remark(match keys {
-        None => "The file contains the private keys of the cluster's certificate authorities: protect it like the root password.",
-        Some(_) => "The file is encrypted: keep its key elsewhere. Without the key, nobody can restore the cluster.",
+        None => "The file contains the fleet's private keys, and the passwords and URLs of its alert channels: protect it like the root password.",
+        Some(_) => "The file has the fleet's private keys and the secrets of its alert channels, and is encrypted: keep its key elsewhere. Without the key, nobody can restore the cluster.",
     });
     Ok(())
 }

@@ -8,12 +8,10 @@ use crate::{
     moment::{ago, time_left},
     output::{Format, Output, View, table},
 };
-use netguard_core::identity::Token;
 use netguard_proto::{
     json::{NewToken, Tokens},
     v1::{CreateTokenRequest, ListTokensRequest, RevokeTokenRequest, preview_request::Change},
 };
-use std::io::{IsTerminal as _, stdout};
 
 impl View for NewToken {
     /// Returns only the token, so that `$(netguard-admin token create …)` works.
@@ -67,9 +65,7 @@ pub(super) async fn execute(
                 return Err(Failure::Refused("--ephemeral needs an upgrade of all coordinators".to_owned()));
             }
             if output.format == Format::Table {
-                // Scripts for 0.2.0 capture the token, and may write the remarks to a log.
-                let may_be_logged = created.role != Token::HOST && uses.is_none() && !stdout().is_terminal();
-                introduce(&created, may_be_logged, output);
+                introduce(&created, output);
             }
             output.show(&created)
         }
@@ -87,15 +83,12 @@ pub(super) async fn execute(
 }
 
 /// Prints the command for the new host, and the line above the token.
-pub(super) fn introduce(created: &NewToken, hides_secret: bool, output: &mut Output<'_>) {
-    let NewToken { token, id, role, uses, command, .. } = created;
+pub(super) fn introduce(created: &NewToken, output: &mut Output<'_>) {
+    let NewToken { id, role, uses, command, .. } = created;
     if !command.is_empty() {
-        // An argument would show the token with the fleet's keys in sudo's log. `join` prompts for it.
-        let command = command.replace(&format!("{token} --coordinator"), "--coordinator");
         let place = if *uses == 1 { "the" } else { "each" };
-        let then = if command.contains(token) { "" } else { ", and paste the token when it prompts for one" };
-        let command = if hides_secret { command.replace(token, "TOKEN") } else { command };
-        for line in [&format!("Run this on {place} new host{then}:"), "", &format!("  {command}"), ""] {
+        let heading = format!("Run this on {place} new host, and paste the token when it prompts for one:");
+        for line in [&heading, "", &format!("  {command}"), ""] {
             output.remark(line);
         }
     }

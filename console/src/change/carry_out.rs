@@ -2,7 +2,12 @@
 
 use super::Change;
 use crate::{problem::Problem, session::Visitor};
-use netguard_proto::{SIGN_IN_LINK_PATH, change::Answer, json::NewHoneytoken, v1::WriteResponse};
+use netguard_proto::{
+    SIGN_IN_LINK_PATH,
+    change::Answer,
+    json::NewHoneytoken,
+    v1::{CreateTokenResponse, WriteResponse},
+};
 
 /// The result of a change, for a page.
 #[derive(Debug, Default)]
@@ -12,8 +17,8 @@ pub(crate) struct Done {
     pub(crate) notes: Vec<String>,
     /// A sign-in link for another person, which is shown only once.
     pub(crate) link: Option<String>,
-    /// The command with which a machine joins.
-    pub(crate) command: Option<String>,
+    /// The command with which a machine joins, and its token.
+    pub(crate) joining: Option<CreateTokenResponse>,
     /// A honeytoken, which is shown only once too.
     pub(crate) honeytoken: Option<NewHoneytoken>,
 }
@@ -29,7 +34,7 @@ impl Change {
             }
             Answer::CreateToken(new) => Done {
                 outcome: "a token is created, which is valid for an hour and not shown again".to_owned(),
-                command: Some(new.command),
+                joining: Some(new),
                 ..Done::default()
             },
             other => {
@@ -38,7 +43,7 @@ impl Change {
                     _ => None,
                 };
                 let WriteResponse { outcome, notes, .. } = other.into();
-                Done { outcome, notes, link: None, command: None, honeytoken }
+                Done { outcome, notes, link: None, joining: None, honeytoken }
             }
         })
     }

@@ -199,7 +199,12 @@ fn result(visitor: &Visitor, change: &Change, name: &str, done: &Done, undo: &[C
         section {
             p.done role="status" { (prose(&done.outcome)) }
             @for note in &done.notes { p.note { (prose(note)) } }
-            @if let Some(command) = &done.command { p { "Run this on the new machine:" } pre.commands.whole { (command) } }
+            @if let Some(joining) = &done.joining {
+                p { "Run this on the new machine:" }
+                pre.commands.whole { (joining.command) }
+                p { "Paste this token when it prompts for one:" }
+                pre.commands.whole { (joining.token) }
+            }
             @if let Some(link) = &done.link {
                 p { "Send this link to " (text(&change.what)) ". It works once, within an hour, and is not shown again:" }
                 p { code { (text(link)) } }

@@ -10,9 +10,8 @@ use netguard_cluster::{
 };
 use netguard_core::identity::Role;
 use netguard_daemon::{
-    config::read_secret,
-    identity::{EnrolmentCredential, IdentityDir},
-    joining::JoinOptions,
+    identity::IdentityDir,
+    joining::{JoinOptions, TokenOptions},
     say,
 };
 use std::path::PathBuf;
@@ -48,12 +47,8 @@ pub(super) struct JoinArgs {
     /// Any coordinator of the cluster: host:port of its listener for agents [default: those in the token]
     #[arg(long, env = "NETGUARD_SERVER")]
     server: Option<String>,
-    /// Join token, from `netguard-admin token create --role coordinator`; safer in the environment or in a file
-    #[arg(long, env = "NETGUARD_TOKEN", hide_env_values = true, required_unless_present = "token_file")]
-    token: Option<String>,
-    /// File with the join token; its mode must be 0600
-    #[arg(long, env = "NETGUARD_TOKEN_FILE", conflicts_with = "token")]
-    token_file: Option<PathBuf>,
+    #[command(flatten)]
+    token: TokenOptions,
     /// Address at which agents and admins will reach this coordinator, host:port
     #[arg(long, env = "NETGUARD_ADVERTISE_AGENTS")]
     advertise_agents: HostPort,
@@ -138,12 +133,7 @@ pub(super) fn init(args: InitArgs) -> anyhow::Result<()> {
 
 pub(super) async fn join(args: JoinArgs) -> anyhow::Result<()> {
     require_ports(&[&args.advertise_agents, &args.advertise_peers])?;
-    let text = match (args.token, args.token_file) {
-        (Some(token), _) => token,
-        (None, Some(file)) => read_secret(&file)?,
-        (None, None) => anyhow::bail!("a join token is required: --token or --token-file"),
-    };
-    let ticket: EnrolmentCredential = text.parse()?;
+    let ticket = args.token.read()?;
     let server = args.server.or_else(|| ticket.servers().first().cloned());
     let join = JoinSettings {
         data_dir: args.data_dir,

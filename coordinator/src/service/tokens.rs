@@ -89,14 +89,16 @@ impl Service {
         let mut servers = self.shared.consensus.cluster().borrow().agent_addresses();
         servers.push(server.to_string());
         let token = if counts_hosts { token.with_servers(&servers) } else { token };
+        // Each of these prompts for the token, since an argument would show in the list of processes. `-` makes a host
+        // that has an identity prompt too.
         let command = match (role, counts_hosts) {
-            _ if with_responder => format!("sudo netguard join {token}"),
-            (Role::Coordinator, true) => format!("sudo netguard join {token} --coordinator"),
+            _ if with_responder => "sudo netguard join -".to_owned(),
+            (Role::Coordinator, true) => "sudo netguard join --coordinator -".to_owned(),
             (Role::Coordinator, false) => format!(
-                "sudo netguard-coordinator join --server {server} --token {token} --advertise-agents HOST:7443 --advertise-peers HOST:7444"
+                "sudo netguard-coordinator join --server {server} --advertise-agents HOST:7443 --advertise-peers HOST:7444"
             ),
-            (_, true) => format!("sudo netguard-{role} enroll --token {token}"),
-            (_, false) => format!("sudo netguard-{role} enroll --server {server} --token {token}"),
+            (_, true) => format!("sudo netguard-{role} enroll"),
+            (_, false) => format!("sudo netguard-{role} enroll --server {server}"),
         };
         Ok(NewToken { token, id, expires_at, command, role: uses.role_name(role), uses: uses.limit })
     }

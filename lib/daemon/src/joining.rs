@@ -2,9 +2,11 @@
 
 mod agent;
 mod pod;
+mod token_input;
 
 pub use agent::EnrolOptions;
 pub use pod::{PodOptions, Waiting};
+pub use token_input::{TokenOptions, read_token};
 
 use crate::remark;
 use crate::{
@@ -29,20 +31,14 @@ pub struct JoinOptions {
     /// host:port on which a coordinator listens for agents, usually with port 7443 [default: those in the token]
     #[arg(long, env = "NETGUARD_SERVER")]
     server: Option<String>,
-    /// Token from `netguard-admin token create`
-    #[arg(
-        long,
-        env = "NETGUARD_TOKEN",
-        hide_env_values = true,
-        required_unless_present = "service_account_token"
-    )]
-    token: Option<String>,
+    #[command(flatten)]
+    token: TokenOptions,
     /// For pods, instead of a join token: file with the token of the pod's service account for this cluster. A valid
     /// identity from an earlier start is kept
-    #[arg(long, value_name = "FILE", requires = "ca", conflicts_with = "token")]
+    #[arg(long, value_name = "FILE", requires = "ca", conflicts_with_all = ["token", "token_file"])]
     service_account_token: Option<PathBuf>,
     /// File with the cluster's CA certificate, for --service-account-token
-    #[arg(long, value_name = "FILE", requires = "service_account_token", conflicts_with = "token")]
+    #[arg(long, value_name = "FILE", requires = "service_account_token", conflicts_with_all = ["token", "token_file"])]
     ca: Option<PathBuf>,
     /// How long to retry while no coordinator answers, such as 5m
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "0s")]
@@ -59,10 +55,12 @@ impl JoinOptions {
         directory: &Path,
         enrol_at: impl AsyncFn(&str, EnrolmentCredential) -> anyhow::Result<Identity>,
     ) -> anyhow::Result<Identity> {
+        // Standard input has its token only once, while Kubernetes renews that of a pod.
+        let typed = self.service_account_token.is_none().then(|| self.token.read()).transpose()?;
         let started = Instant::now();
         let mut backoff = Backoff::between(RETRY_DELAYS.0, RETRY_DELAYS.1);
         loop {
-            match self.try_enrol(directory, &enrol_at).await {
+            match self.try_enrol(directory, typed.clone(), &enrol_at).await {
                 Err(error) if started.elapsed() < self.wait => {
                     remark!("could not enrol this host, trying again: {error:#}");
                     backoff.wait().await;
@@ -76,9 +74,10 @@ impl JoinOptions {
     async fn try_enrol(
         &self,
         directory: &Path,
+        typed: Option<EnrolmentCredential>,
         enrol_at: &impl AsyncFn(&str, EnrolmentCredential) -> anyhow::Result<Identity>,
     ) -> anyhow::Result<Identity> {
-        let credential = self.credential()?;
+        let credential = typed.map_or_else(|| self.credential_of_pod(), Ok)?;
         match self.reusable_identity(directory, &credential)? {
             Some(identity) => Ok(identity),
             None => {
@@ -90,17 +89,12 @@ impl JoinOptions {
         }
     }
 
-    fn credential(&self) -> anyhow::Result<EnrolmentCredential> {
-        match (&self.token, &self.service_account_token, &self.ca) {
-            (Some(token), ..) => Ok(token.parse()?),
-            (None, Some(token), Some(ca)) => {
-                let ca = fs::read_to_string(ca).with_context(|| {
-                    format!("cannot read the cluster's CA certificate in {}", ca.display())
-                })?;
-                EnrolmentCredential::from_service_account(token, &ca)
-            }
-            _ => anyhow::bail!("a join token is missing: use --token or NETGUARD_TOKEN"),
-        }
+    fn credential_of_pod(&self) -> anyhow::Result<EnrolmentCredential> {
+        let files = self.service_account_token.as_ref().zip(self.ca.as_ref());
+        let (token, ca) = files.context("a pod needs --service-account-token and --ca")?;
+        let ca = fs::read_to_string(ca)
+            .with_context(|| format!("cannot read the cluster's CA certificate in {}", ca.display()))?;
+        EnrolmentCredential::from_service_account(token, &ca)
     }
 
     /// Returns a pod's identity from an earlier start if it is still valid. One that is not is deleted, since
@@ -145,10 +139,16 @@ mod tests {
     }
 
     #[test]
-    fn either_a_join_token_or_a_service_account_token_is_needed() {
-        assert!(read(&["--token", "x"]).is_ok());
+    fn a_join_token_and_a_service_account_token_exclude_each_other() {
+        for good in [&[][..], &["--token", "-"], &["--token-file", "/t"]] {
+            assert!(read(good).is_ok(), "{good:?}");
+        }
         assert!(read(&["--service-account-token", "/t", "--ca", "/c", "--wait", "5m"]).is_ok());
-        for bad in [&[][..], &["--service-account-token", "/t"], &["--token", "x", "--ca", "/c"]] {
+        for bad in [
+            &["--service-account-token", "/t"][..],
+            &["--token", "x", "--ca", "/c"],
+            &["--token-file", "/t", "--service-account-token", "/t", "--ca", "/c"],
+        ] {
             assert!(read(bad).is_err(), "{bad:?}");
         }
     }

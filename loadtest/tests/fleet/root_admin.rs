@@ -29,7 +29,9 @@ async fn root_needs_no_identity_and_no_address_while_its_coordinator_is_down() {
     .await;
     let [token, remarks] = [created.stdout, created.stderr].map(|text| String::from_utf8(text).unwrap());
     assert!(
-        token.starts_with("ngj1.") && remarks.contains(&format!("sudo netguard join {token}")),
+        token.starts_with("ngj1.")
+            && remarks.contains("  sudo netguard join -\n")
+            && !remarks.contains("ngj1."),
         "{remarks}"
     );
     cluster.stop().await;

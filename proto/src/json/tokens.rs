@@ -16,7 +16,7 @@ shown! {
         pub expires_at_us: u64 = created.expires_at,
         /// The number of hosts that can join with it.
         pub uses: u32 = created.uses.max(1),
-        /// The command line for the new host.
+        /// The command line for the new host. It prompts for the token, which is never one of its arguments.
         pub command: String,
     }
 }

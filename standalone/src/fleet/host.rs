@@ -44,7 +44,7 @@ pub(super) const ROLES: [Role; 6] =
 /// A file beside an identity from the time in which the host was alone.
 pub(super) const FORMER_MARK: &str = "former";
 
-pub(super) const IS_COPY: &str = "this machine has the identity of another one: run `netguard join TOKEN --name NAME`, with a token from \
+pub(super) const IS_COPY: &str = "this machine has the identity of another one: run `netguard join --name NAME`, and paste a token from \
     `netguard-admin token create`, or from `netguard-admin hosts replace` if the other one is gone";
 
 #[derive(Debug, Args)]
@@ -251,7 +251,7 @@ impl Host {
         let roles = self.roles()?;
         anyhow::ensure!(
             !roles.is_empty(),
-            "NetGuard is not set up in {}: run `netguard init` or `netguard join TOKEN`, or name its directory with --data-dir. A single host starts with `systemctl enable --now netguard`",
+            "NetGuard is not set up in {}: run `netguard init` or `netguard join`, or name its directory with --data-dir. A single host starts with `systemctl enable --now netguard`",
             self.home.display()
         );
         Ok(roles)
@@ -397,7 +397,7 @@ impl Host {
         {
             if backup::is_backup(&entry.path()) {
                 remark!(
-                    "The backups in {} are kept, and contain the keys of the fleet. Copy those that you need: new daily backups replace old ones.",
+                    "The backups in {} are kept, and contain the keys of the fleet and the secrets of its alert channels. Copy those that you need: new daily backups replace old ones.",
                     entry.path().display()
                 );
                 continue;

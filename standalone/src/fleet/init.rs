@@ -117,11 +117,9 @@ impl Init {
             ),
         ] {
             let token = admin.run(&["token", "create", "--role", role, "--uses", uses, "--ttl", ttl]).await?;
-            // An argument would show the token with the fleet's keys in sudo's log and in the list of processes.
-            let rest =
-                if option.is_empty() { " " } else { "\nPaste this token when it prompts for one:\n  " };
+            // An argument would show the token in sudo's log and in the list of processes.
             text += &format!(
-                "\n\nThis adds up to {uses} {role}s within {ttl}. {needs}:\n  sudo netguard join{option}{rest}{token}"
+                "\n\nThis adds up to {uses} {role}s within {ttl}. {needs}:\n  sudo netguard join{option}\nPaste this token when it prompts for one:\n  {token}"
             );
             report[format!("{role}_token")] = json!(token);
         }

@@ -15,24 +15,19 @@ use netguard_cluster::{
     setup::{JoinSettings, join_as_member},
 };
 use netguard_core::identity::Role;
-use netguard_daemon::{config::read_group_secret, identity::EnrolmentCredential};
+use netguard_daemon::{identity::EnrolmentCredential, joining::read_token};
 use netguard_ledger::IDS_PER_INCARNATION;
 use serde_json::json;
-use std::{
-    io::{BufRead as _, IsTerminal as _, Read as _, stdin},
-    path::PathBuf,
-};
+use std::path::PathBuf;
 
-/// A token that names seven coordinators has less than half of this.
-const MAX_TOKEN_BYTES: u64 = 8_192;
-const NO_TOKEN: &str = "a token is missing: `sudo netguard init --tokens` on the first host prints it. Without a terminal, pass it with --token-file FILE, or on standard input with `-`";
+const NO_TOKEN: &str = "a token is missing: `sudo netguard init --tokens` on the first host prints it. `netguard join -` prompts for it or reads it from standard input, and --token-file FILE from a file";
 
 #[derive(Debug, Args)]
 pub(crate) struct Join {
-    /// Token from `netguard init` or `netguard token create`, or `-` for standard input [default: prompt for it, unless the host has joined]
+    /// `-` reads the token from standard input; other users could read a token that stands here [default: prompt for it, unless the host has joined]
     #[arg(env = "NETGUARD_TOKEN", hide_env_values = true)]
     token: Option<String>,
-    /// File with the token, which keeps it out of the list of processes
+    /// File with the token from `netguard init` or `netguard token create`
     #[arg(long, env = "NETGUARD_TOKEN_FILE", value_name = "FILE", conflicts_with = "token")]
     token_file: Option<PathBuf>,
     /// Also become a coordinator; this needs a token for coordinators
@@ -51,18 +46,10 @@ pub(crate) struct Join {
 impl Join {
     pub(crate) async fn run(self) -> anyhow::Result<()> {
         let host = Host::settled(&self.options.place, None, Caller::Command).await?;
-        let mut text = self.token_file.as_deref().map(read_group_secret).transpose()?.or(self.token.clone());
         let role = if self.coordinator { Role::Coordinator } else { Role::Responder };
-        let needs_token =
-            text.is_none() && (host.is_alone() || host.is_copy()? || host.identity(role)?.is_none());
-        if text.as_deref() == Some("-") || needs_token && stdin().is_terminal() {
-            text = Some(read_token()?);
-        }
-        // Mail wraps a token, and templates leave quotes around it.
-        let text = text
-            .map(|text| text.replace(|sign: char| sign.is_whitespace() || matches!(sign, '"' | '\''), ""));
-        let token: Option<EnrolmentCredential> =
-            text.filter(|text| !text.is_empty()).map(|text| text.parse()).transpose()?;
+        let is_given = self.token.is_some() || self.token_file.is_some();
+        let needs_token = !is_given && (host.is_alone() || host.is_copy()? || host.identity(role)?.is_none());
+        let token = read_token(self.token.as_deref(), self.token_file.as_deref(), needs_token)?;
         match &token {
             Some(token) => Self::check_fleet(&host, token)?,
             None if host.is_copy()? => anyhow::bail!(super::host::IS_COPY),
@@ -166,22 +153,9 @@ impl Join {
     }
 }
 
-/// Reads the token from standard input, which keeps it out of sudo's log and the list of processes.
-fn read_token() -> anyhow::Result<String> {
-    let (mut token, mut input) = (String::new(), stdin().lock().take(MAX_TOKEN_BYTES));
-    let read = if stdin().is_terminal() {
-        eprint!("Paste the token: ");
-        input.read_line(&mut token)
-    } else {
-        input.read_to_string(&mut token)
-    };
-    read.context("cannot read the token from standard input")?;
-    Ok(token)
-}
-
 fn with_remedies(refusal: anyhow::Error) -> anyhow::Error {
     anyhow::anyhow!(
-        "{refusal:#}\n`sudo netguard init --tokens` on a coordinator prints new lines to paste, one for hosts and one for coordinators. --name NAME gives this host another name."
+        "{refusal:#}\n`sudo netguard init --tokens` on a coordinator prints new tokens, one for hosts and one for coordinators. --name NAME gives this host another name."
     )
 }
 

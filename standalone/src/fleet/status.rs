@@ -159,7 +159,7 @@ async fn check_membership(host: &Host) -> anyhow::Result<()> {
     };
     anyhow::ensure!(
         netguard_client::enrolment::is_accepted(&identity, server).await?,
-        "the fleet no longer knows this host: run `netguard join TOKEN` with a new token, or `netguard leave`"
+        "the fleet no longer knows this host: run `netguard join -` and paste a new token, or `netguard leave`"
     );
     Ok(())
 }

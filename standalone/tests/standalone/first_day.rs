@@ -33,7 +33,23 @@ mod long {
             let join = format!("join {}", fleet["host_token"]);
             web.refuses("join", "a token is missing");
             web.refuses(&format!("{join} --server {}:1", first.network.address()), "open that TCP port");
-            assert_eq!(web.set_up(&join)?["name"], "web-1");
+            let token = fleet["host_token"].as_str().unwrap_or_default();
+            let file = world.scratch().join("token");
+            fs::write(&file, token)?;
+            assert_eq!(web.set_up(&format!("join - <{}", file.display()))?["name"], "web-1");
+            let id = token.split('.').nth(1).unwrap_or_default();
+            assert!(web.output(&join).contains(&format!("token revoke {id}")));
+            assert!(!web.output(&format!("join - <{}", file.display())).contains("token revoke"));
+            for command in
+                ["init --tokens", "token create", "token create --role relay", "hosts replace web-1"]
+            {
+                let printed = first.output(command);
+                let tokens = Vec::from_iter(printed.lines().filter(|line| line.contains("ngj1.")));
+                assert!(
+                    !tokens.is_empty() && tokens.iter().all(|line| line.trim().starts_with("ngj1.")),
+                    "{printed}"
+                );
+            }
             assert_eq!(web.set_up(&join)?["changed"], false);
             web.refuses("init", "belongs to the fleet netguard");
             twin.refuses(&join, "cannot join as web-1");

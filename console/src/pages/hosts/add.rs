@@ -104,8 +104,10 @@ pub(crate) async fn create(visitor: Visitor, Form(form): Form<AddForm>) -> Resul
     let main = html! {
         h1 { "Add a host" }
         section {
-            p { "Install the package on the new host, and run this there. Copy it now: it is not shown again." }
+            p { "Install the package on the new host, and run this there:" }
             pre.commands.whole { (created.command) }
+            p { "Paste this token when it prompts for one. Copy it now: it is not shown again." }
+            pre.commands.whole { (created.token) }
             p {
                 "It admits " (counted(uses as usize, "host")) " within " (format_duration(ttl_seconds))
                 ". A host then appears under its host name in " a href="/ui/hosts" { "Hosts" } "."

@@ -163,12 +163,18 @@ async fn the_command_for_new_hosts_is_shown_once_and_never_to_another_website() 
     let fake = cluster().await;
     fake.answer("CreateToken", |request: v1::CreateTokenRequest| {
         assert_eq!((request.role.as_str(), request.uses, request.ttl_seconds), ("host", 3, 86_400));
-        Ok(v1::CreateTokenResponse { command: "sudo netguard join secret".into(), ..Default::default() })
+        Ok(v1::CreateTokenResponse {
+            command: "sudo netguard join -".into(),
+            token: "ngj1.secret".into(),
+            ..Default::default()
+        })
     });
     let mut browser = Browser::open(&fake).await;
     let form = [("uses", "3"), ("ttl", "1d")];
     let text = browser.post("/ui/hosts/add", &form).await.text();
-    assert!(text.contains("sudo netguard join secret") && text.contains("3 hosts"), "{text}");
+    for part in ["sudo netguard join -", "ngj1.secret", "3 hosts"] {
+        assert!(text.contains(part), "{text}");
+    }
     for uses in ["0", "", "-1", "many"] {
         let refused = browser.post("/ui/hosts/add", &[("uses", uses), ("ttl", "1d")]).await;
         assert!(refused.text().contains("whole number"), "{uses}");

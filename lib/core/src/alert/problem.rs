@@ -240,12 +240,12 @@ impl Problem {
         Self {
             kind: "host.unknown",
             meaning: "a host has a certificate of this fleet, but is not in the restored backup, so it is not protected",
-            remedy: "run `netguard join TOKEN` there, with a token from `netguard-admin token create`",
+            remedy: "run `netguard join -` there, and paste a token from `netguard-admin token create`",
         },
         Self {
             kind: IDENTITY_COPIED,
             meaning: "a copy of this host's disk runs on another machine, so the state of the original is unknown",
-            remedy: "run `netguard join TOKEN --name NAME` on the copy; if the original is gone, take the token from `netguard-admin hosts replace HOST`",
+            remedy: "run `netguard join --name NAME` on the copy, and paste a token; if the original is gone, take the token from `netguard-admin hosts replace HOST`",
         },
         Self {
             kind: "log.hides_clients",

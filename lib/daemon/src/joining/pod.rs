@@ -1,6 +1,6 @@
 //! Enrols a program in a pod when it starts, while its health can already be read.
 
-use super::{JoinOptions, RETRY_DELAYS};
+use super::{JoinOptions, RETRY_DELAYS, TokenOptions};
 use crate::{
     backoff::Backoff,
     metrics::{Metrics, serve_during},
@@ -72,7 +72,7 @@ impl PodOptions {
         let enrolled = async {
             let mut backoff = Backoff::between(RETRY_DELAYS.0, RETRY_DELAYS.1);
             for server in coordinators.iter().cycle() {
-                let error = match self.joining(server).try_enrol(&directory, &enrol_at).await {
+                let error = match self.joining(server).try_enrol(&directory, None, &enrol_at).await {
                     Ok(identity) => {
                         tracing::info!(identity = %identity.spiffe, "this pod is enrolled");
                         return;
@@ -99,7 +99,7 @@ impl PodOptions {
         let Self { service_account_token, ca } = self.clone();
         JoinOptions {
             server: Some(server.to_owned()),
-            token: None,
+            token: TokenOptions::default(),
             service_account_token,
             ca,
             wait: Duration::ZERO,
