@@ -40,7 +40,7 @@ pub(crate) use names::{ModeName, OriginName, Shell, VerbName};
 pub(crate) use outputs::OutputCommand;
 pub(crate) use past::{BlocklistArgs, ReportArgs, ReportFormat};
 pub(crate) use people::{ApiTokenCommand, PeopleCommand, PersonRole};
-pub(crate) use rules::{AllowlistCommand, BreakerCommand, PolicyCommand, RolloutCommand};
+pub(crate) use rules::{AllowlistCommand, PolicyCommand, RolloutCommand};
 pub(crate) use suspects::SuspectCommand;
 
 use crate::{
@@ -432,12 +432,6 @@ pub enum Command {
     Alerts {
         #[command(subcommand)]
         command: Option<AlertCommand>,
-    },
-    /// Let NetGuard block again after it has stopped itself from cutting off your usual clients
-    #[command(after_help = "Example:\n  netguard-admin breaker reset")]
-    Breaker {
-        #[command(subcommand)]
-        command: BreakerCommand,
     },
     /// List, add or remove the addresses that are never blocked
     #[command(

@@ -163,7 +163,6 @@ pub(crate) async fn execute(
         Command::Relays { command } => relays::execute(command, cluster, output).await,
         Command::Outputs { command } => outputs::execute(command, cluster, output).await,
         Command::Alerts { command } => alerts::execute(command, cluster, output).await,
-        Command::Breaker { command } => rollouts::breaker(command, cluster, output).await,
         Command::Allowlist { command } => {
             allowlist::execute(command.unwrap_or(AllowlistCommand::List), cluster, output).await
         }

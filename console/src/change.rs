@@ -75,7 +75,6 @@ acts! {
     Promote "promote" = enforcement::PROMOTE,
     /// Takes back what is limited to canaries.
     Revert "revert" = enforcement::REVERT,
-    ResetBreaker "reset-breaker" = enforcement::RESET_BREAKER,
     AddFeed "add-feed" = feeds::ADD,
     SetFeed "set-feed" = feeds::SET,
     RefreshFeed "refresh-feed" = feeds::REFRESH,

@@ -112,16 +112,6 @@ impl Collector for ClusterCollector {
                 count(ledger.pending_rollouts().count()),
             ),
             (
-                "breaker_trips",
-                "Responders that refuse decisions because they would block too many known peers",
-                count(ledger.breaker().trips.len()),
-            ),
-            (
-                "breaker_open",
-                "Whether the circuit breaker is open: automatic decisions are only simulated, because they would have blocked known peers",
-                u64::from(ledger.breaker().open_since.is_some()),
-            ),
-            (
                 "new_decisions_last_minute",
                 "Automatic decisions that began to act within the last minute: about proven sources, about sources that may be forged, or shields, whichever are most",
                 ledger.count_new_decisions(wall_clock::now()),

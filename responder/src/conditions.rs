@@ -3,8 +3,9 @@
 use crate::host::SessionsSeen;
 use netguard_access::nginx::{Conflict, Harm};
 use netguard_core::{
-    alert::{ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED, Problem},
+    alert::{DECISIONS_WITHHELD, ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED, Problem},
     escape::{beginning, one_line},
+    known_peers::{GRACE, PeerGuard},
 };
 use netguard_proto::convert::Condition;
 
@@ -28,7 +29,8 @@ const PROXY_UNCHECKED: &str = "proxy.unchecked";
 const MAX_QUOTED: usize = 700;
 
 /// The names of all conditions, as in metrics and events.
-pub(crate) const CONDITIONS: [&str; 10] = [
+pub(crate) const CONDITIONS: [&str; 11] = [
+    DECISIONS_WITHHELD,
     ENFORCEMENT_STOPPED,
     IDENTITY_COPIED,
     SESSIONS_NOT_RECOGNISED,
@@ -71,6 +73,24 @@ pub(crate) fn sessions_unseen(seen: &SessionsSeen) -> Option<Condition> {
          such addresses with `netguard-admin allowlist add`"
     );
     Some(condition(SESSIONS_NOT_RECOGNISED, what))
+}
+
+/// Returns a condition while blocks are withheld from known peers.
+pub(crate) fn decisions_withheld(guard: &PeerGuard) -> Option<Condition> {
+    let mut withheld = guard.withheld();
+    let first = withheld.next()?;
+    let mut what = format!(
+        "blocks would cut off {}, so these peers are spared for up to {} min: if the blocks are wrong, run \
+         `netguard-admin unblock {}`",
+        first.affected,
+        GRACE.as_secs() / 60,
+        first.block.source
+    );
+    let more = withheld.count();
+    if more > 0 {
+        what += &format!(", and the same for {more} more that `netguard-admin blocklist` shows");
+    }
+    Some(condition(DECISIONS_WITHHELD, what))
 }
 
 /// Returns the condition that saved rules will not load at boot.

@@ -54,7 +54,6 @@ pub struct ResponderMetrics {
     stopped_bytes: Counter,
     good_peers: Gauge,
     withheld: Gauge,
-    breaker_tripped: Gauge,
     probe: Family<OutcomeLabel, Gauge>,
     conditions: Family<ConditionLabel, Gauge>,
 }
@@ -78,7 +77,6 @@ impl Default for ResponderMetrics {
             stopped_bytes: Counter::default(),
             good_peers: Gauge::default(),
             withheld: Gauge::default(),
-            breaker_tripped: Gauge::default(),
             probe: Family::default(),
             conditions: Family::default(),
         }
@@ -201,11 +199,6 @@ impl ResponderMetrics {
             "Decisions that are not enforced because they would block known peers",
             self.withheld.clone(),
         );
-        registry.register(
-            "breaker_tripped",
-            "1 after too many known peers would have been blocked, until the breaker is reset",
-            self.breaker_tripped.clone(),
-        );
     }
 
     pub(crate) fn applied(&self, took: Duration) {
@@ -247,10 +240,9 @@ impl ResponderMetrics {
     }
 
     /// Shows the number of known peers, and of the decisions withheld because of them.
-    pub(crate) fn known_peers(&self, known: usize, withheld: usize, is_breaker_tripped: bool) {
+    pub(crate) fn known_peers(&self, known: usize, withheld: usize) {
         self.good_peers.set(i64::try_from(known).unwrap_or(i64::MAX));
         self.withheld.set(i64::try_from(withheld).unwrap_or(i64::MAX));
-        self.breaker_tripped.set(i64::from(is_breaker_tripped));
     }
 
     /// Shows the result of a probe: `met`, `unmet` or `unknown`.

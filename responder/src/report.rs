@@ -56,9 +56,7 @@ fn good_peers(known_peers: &PeerProtection) -> convert::KnownPeersReport {
     let count = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
     convert::KnownPeersReport {
         known: count(known_peers.peers.count()),
-        tripped: known_peers.breaker.tripped().unwrap_or_default().to_owned(),
-        resets: known_peers.breaker.resets(),
-        withheld: count(known_peers.breaker.withheld().count()),
+        withheld: count(known_peers.withheld().count()),
         unmeasured: known_peers.sampling_error.clone().unwrap_or_default(),
     }
 }

@@ -28,7 +28,7 @@ const TASKS: [(&str, &str); 6] = [
     ("Protect more", "policy proxy-config access feeds import packs decoys honeytoken suspects models"),
     ("Several hosts and people", "init join token coordinators config people admins api-tokens outputs"),
     ("What happened", "events audit rollouts"),
-    ("When something is wrong", "doctor panic resume breaker backup restore support stop start leave"),
+    ("When something is wrong", "doctor panic resume backup restore support stop start leave"),
 ];
 /// What only the help with all commands lists.
 const FURTHER: [(&str, &str); 3] = [

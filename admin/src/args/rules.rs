@@ -1,4 +1,4 @@
-//! Commands that manage the policy and what limits automatic decisions: allowlist, rollouts and circuit breaker.
+//! Commands that manage the policy and what limits automatic decisions: allowlist and rollouts.
 
 use super::ModeName;
 use crate::{lists::ListFormat, moment::parse_seconds};
@@ -151,19 +151,6 @@ pub enum RolloutCommand {
     Revert {
         /// Its id, as `rollouts list` shows it
         id: u64,
-        /// Reason, for the record
-        #[arg(long, default_value = "")]
-        reason: String,
-    },
-}
-
-#[derive(Debug, Subcommand)]
-pub enum BreakerCommand {
-    /// Close the breaker: automatic decisions act again, and responders enforce the decisions that they withheld
-    #[command(
-        after_help = "Check first that the decisions are right: `netguard-admin status` shows which responders refused to enforce them."
-    )]
-    Reset {
         /// Reason, for the record
         #[arg(long, default_value = "")]
         reason: String,

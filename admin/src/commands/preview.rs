@@ -22,7 +22,7 @@ use netguard_proto::{
 /// none of them changes something.
 pub(super) fn has_preview(command: &Command) -> bool {
     match command {
-        Command::Block { .. } | Command::Breaker { .. } | Command::Forget { .. } => true,
+        Command::Block { .. } | Command::Forget { .. } => true,
         Command::Access { command } => command.is_some(),
         Command::Policy { command } => {
             matches!(command, PolicyCommand::Set { .. } | PolicyCommand::Apply { .. })

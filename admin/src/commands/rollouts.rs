@@ -1,10 +1,9 @@
-//! `rollouts`: large changes that are enforced on a few hosts first; `breaker`: the circuit breaker that protects
-//! known peers.
+//! `rollouts`: large changes that are enforced on a few hosts first.
 
 use super::{POLL_INTERVAL, change};
 use crate::{
     Failure,
-    args::{BreakerCommand, RolloutCommand},
+    args::RolloutCommand,
     cluster::{Cluster, Retry},
     moment::ago,
     output::{Output, View, table},
@@ -13,7 +12,7 @@ use netguard_client::progress::Progress;
 use netguard_core::rollout::RolloutState;
 use netguard_proto::{
     json::{Rollout, Rollouts},
-    v1::{EndRolloutRequest, ListRolloutsRequest, ResetBreakerRequest, preview_request::Change},
+    v1::{EndRolloutRequest, ListRolloutsRequest, preview_request::Change},
 };
 
 /// Describes how the rollout ended, or how its canaries are doing.
@@ -107,14 +106,4 @@ async fn wait(id: u64, cluster: &mut Cluster) -> Result<Rollouts, Failure> {
         line.describe(&progress(rollout));
         tokio::time::sleep(POLL_INTERVAL).await;
     }
-}
-
-pub(super) async fn breaker(
-    command: BreakerCommand,
-    cluster: &mut Cluster,
-    output: &mut Output<'_>,
-) -> Result<(), Failure> {
-    let BreakerCommand::Reset { reason } = command;
-    let request = ResetBreakerRequest { reason };
-    change::make(Retry::Never, Change::ResetBreaker(request), cluster, output).await
 }

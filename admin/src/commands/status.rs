@@ -12,9 +12,6 @@ use netguard_proto::{
     v1::GetStatusRequest,
 };
 
-/// Number of tripped breakers that are described; further ones are counted.
-const MAX_DESCRIBED_TRIPS: usize = 2;
-
 /// Number of logs that are named; further ones are counted.
 const MAX_NAMED_LOGS: usize = 16;
 
@@ -24,17 +21,6 @@ fn summary(status: &Status) -> String {
         1 => "1 problem".to_owned(),
         several => format!("{several} problems"),
     }
-}
-
-/// Describes the first tripped breakers with their reasons.
-fn describe_trips(status: &Status) -> Vec<String> {
-    let mut lines: Vec<String> =
-        status.breaker.iter().take(MAX_DESCRIBED_TRIPS).map(|trip| format!("breaker: {trip}")).collect();
-    let more = status.breaker.len() - lines.len();
-    if let Some(last) = lines.last_mut().filter(|_| more > 0) {
-        last.push_str(&format!("; and {more} more (all: `netguard-admin -o json status`)"));
-    }
-    lines
 }
 
 /// Names the logs that are read, with the number of hosts if there are several.
@@ -82,9 +68,7 @@ impl View for Status {
         let attention: String = self
             .attention
             .iter()
-            .cloned()
-            .chain(describe_trips(self))
-            .map(|line| format!("\n  ! {}", crate::escape::one_line(&line)))
+            .map(|line| format!("\n  ! {}", crate::escape::one_line(line)))
             .chain(self.notices.iter().map(|notice| format!("\n  - {notice}")))
             .collect();
         let mode = if self.mode == "simulate" {
@@ -193,7 +177,6 @@ mod tests {
 
     #[test]
     fn many_problems_are_summarised_in_a_few_lines() {
-        let trips = (1..=40).map(|n| format!("web-{n} refuses to stop 5 of 20 good peers"));
         let down = |id| v1::Coordinator { id, ..v1::Coordinator::default() };
         let log = |log: &str, state: v1::LogState, why: &str, remedy: &str| v1::HostLog {
             status: Some(v1::LogStatus {
@@ -230,7 +213,6 @@ mod tests {
             responders: 40,
             responders_connected: 40,
             responders_effective: 40,
-            breaker: trips.collect(),
             conditions: vec![v1::HostCondition {
                 condition: Some(v1::Condition {
                     name: "clock.off".into(),
@@ -248,13 +230,10 @@ mod tests {
         });
         assert_eq!(
             status.text(0),
-            "prod (version 1.2.3): 4 problems\n  \
+            "prod (version 1.2.3): 3 problems\n  \
              ! coordinators 2, 3 are down: run `systemctl status netguard-coordinator` on their hosts\n  \
              ! web-1, web-2, web-3 and 2 more: the clock is wrong\n  \
-             ! web-1: the log /var/log/httpd/access_log cannot be read: permission denied (setfacl)\n  \
-             ! the circuit breaker tripped on 40 responders: check their decisions, then run `netguard-admin breaker reset`\n  \
-             ! breaker: web-1 refuses to stop 5 of 20 good peers\n  \
-             ! breaker: web-2 refuses to stop 5 of 20 good peers; and 38 more (all: `netguard-admin -o json status`)\n\
+             ! web-1: the log /var/log/httpd/access_log cannot be read: permission denied (setfacl)\n\
              mode          enforce\n\
              coordinators  1 of 3 live, leader is coordinator 1, term 7\n\
              sensors       40 of 40 connected\n\

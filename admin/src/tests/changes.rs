@@ -54,14 +54,13 @@ async fn a_preview_shows_whom_a_block_would_affect_and_blocks_nobody() {
 #[tokio::test]
 async fn every_command_with_a_preview_sends_only_that() {
     let fake = FakeCoordinator::start().await;
-    let commands: [&[&str]; 25] = [
+    let commands: [&[&str]; 24] = [
         &["block", "203.0.113.7"],
         &["unblock", "203.0.113.7"],
         &["allowlist", "add", "203.0.113.7"],
         &["allowlist", "remove", "203.0.113.7"],
         &["rollouts", "promote", "7"],
         &["rollouts", "revert", "7"],
-        &["breaker", "reset"],
         &["alerts", "acknowledge", "7"],
         &["alerts", "resolve", "7", "--as", "real"],
         &["alerts", "silence", "--host", "web-1", "--for", "2h", "--reason", "disk"],

@@ -115,8 +115,6 @@ pub(super) fn status() -> Status {
         coordinators: vec![coordinator, old],
         answered_by: 2,
         rollouts: 26,
-        breaker: texts(["web-3 refuses to stop 5 of 20 known peers"]),
-        breaker_open: true,
         sensors_gone: 27,
         responders_gone: 28,
         decoys: 29,

@@ -61,7 +61,6 @@ fn summarise_status(status: &Status) -> Value {
         "responders_effective": status.responders_effective,
         "decisions": status.decisions,
         "simulated": status.simulated,
-        "breaker_open": status.breaker_open,
         "attention": status.attention,
     })
 }

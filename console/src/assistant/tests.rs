@@ -43,7 +43,12 @@ fn attack(fake: &FakeCoordinator) {
         ..v1::Decision::default()
     };
     fake.answer("GetStatus", |_: v1::GetStatusRequest| {
-        Ok(v1::Status { leader: 1, decisions: 1, breaker: vec![LURE.into()], ..v1::Status::default() })
+        Ok(v1::Status {
+            leader: 1,
+            decisions: 1,
+            critical_alerts: vec![LURE.into()],
+            ..v1::Status::default()
+        })
     });
     fake.answer("ListDecisions", move |_: v1::ListDecisionsRequest| {
         let decisions = vec![decision()];

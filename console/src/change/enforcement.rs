@@ -1,4 +1,4 @@
-//! Changes about rollouts and the circuit breaker.
+//! Changes about rollouts.
 
 use super::action::{Action, Form, Input, Trial, Words};
 use crate::{
@@ -9,7 +9,7 @@ use crate::{
 use maud::html;
 use netguard_proto::{
     json::Rollout,
-    v1::{EndRolloutRequest, ResetBreakerRequest, preview_request::Change as Request},
+    v1::{EndRolloutRequest, preview_request::Change as Request},
 };
 
 pub(super) const PROMOTE: Action = Action {
@@ -26,14 +26,6 @@ pub(super) const REVERT: Action = Action {
     title: |name, _| html! { "Take back: " (name) },
     request: |input| end_rollout(input).map(Request::RevertRollout),
     preview: |trial| Box::pin(revert(trial)),
-};
-
-pub(super) const RESET_BREAKER: Action = Action {
-    place: Place::Hosts,
-    form: Form { needs_subject: false, ..Form::REASON },
-    title: |_, _| html! { "Reset the circuit breaker" },
-    request: |input| Ok(Request::ResetBreaker(ResetBreakerRequest { reason: input.reason })),
-    preview: |trial| Box::pin(reset_breaker(trial)),
 };
 
 fn end_rollout(input: Input<'_>) -> Result<EndRolloutRequest, Problem> {
@@ -61,11 +53,4 @@ async fn revert(trial: Trial<'_>) -> Result<Words, Problem> {
     let (decisions, canaries) = (counted(decisions, "decision"), counted(canaries.len(), "canary host"));
     let effect = html! { (decisions) " lifted, also on " (canaries) "." };
     Ok(Words { name: summary, effects: vec![effect], ..Words::default() })
-}
-
-async fn reset_breaker(trial: Trial<'_>) -> Result<Words, Problem> {
-    let status = trial.visitor.status().await?;
-    let effect = html! { "Decisions are enforced again, also those that were held back." };
-    let trips = status.breaker.iter().map(|why| html! { "It tripped because: " (text(why)) });
-    Ok(Words { effects: vec![effect], warnings: trips.collect(), ..Words::default() })
 }

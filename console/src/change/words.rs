@@ -101,6 +101,5 @@ mod tests {
                 .missing()
                 .is_none()
         );
-        assert!(Change::new(Act::ResetBreaker, "").missing().is_none());
     }
 }

@@ -170,7 +170,7 @@ mod tests {
             ("Block", false),
             ("ApplyPolicy", false),
             ("SignIn", false),
-            ("ResetBreaker", false),
+            ("RevertRollout", false),
             ("TestOutput", false),
         ] {
             assert_eq!(is_read(&format!("/netguard.v1.AdminService/{call}")), expected, "{call}");

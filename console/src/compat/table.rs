@@ -191,7 +191,7 @@ pub(super) static ROUTES: &[OlderRoute] = &[
     ),
     get(PROJECT, "/api/docs/swagger/", Documentation),
     get(PROJECT, "/api/live/threats/", Events("decision,warning,detection")),
-    get(PROJECT, "/api/live/alerts/", Events("warning,detection,condition,not_effective,breaker")),
+    get(PROJECT, "/api/live/alerts/", Events("warning,detection,condition,not_effective")),
     get(PROJECT, "/api/live/anomalies/", Events(SUSPICIOUS)),
     get(PROJECT, "/api/live/decoys/", Events("decoy_session,decoy_port,honeytoken")),
 ];

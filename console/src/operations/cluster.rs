@@ -12,8 +12,7 @@ use netguard_proto::{
     json::{AuditEntry, Flows, Host, Hosts, Rollouts, Services, Session, Status},
     v1::{
         AuditFilter, EndRolloutRequest, ForgetRequest, GetSessionRequest, GetStatusRequest, HostQuery,
-        ListAgentsRequest, ListAuditRequest, ListFlowsRequest, ListRolloutsRequest, ResetBreakerRequest,
-        preview_request::Change,
+        ListAgentsRequest, ListAuditRequest, ListFlowsRequest, ListRolloutsRequest, preview_request::Change,
     },
 };
 use schemars::JsonSchema;
@@ -188,14 +187,6 @@ pub(super) fn revert(_: &Context, EndRollout { id, reason }: EndRollout) -> Chan
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct ResetBreaker {
-    /// Why, for the audit trail.
-    #[serde(default)]
-    reason: String,
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
 pub(super) struct Forget {
     /// An IP address. One of IPv6 stands for its /64.
     address: String,
@@ -203,10 +194,6 @@ pub(super) struct Forget {
 
 pub(super) fn forget(_: &Context, Forget { address }: Forget) -> Change {
     Change::Forget(ForgetRequest { address })
-}
-
-pub(super) fn reset_breaker(_: &Context, ResetBreaker { reason }: ResetBreaker) -> Change {
-    Change::ResetBreaker(ResetBreakerRequest { reason })
 }
 
 #[derive(Debug, Default, Deserialize, JsonSchema)]

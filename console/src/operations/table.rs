@@ -203,8 +203,6 @@ operations! {
         "Takes a large change back."
     change POST "/forget" forget = cluster::forget; Forget []
         "Erases the standing and the kept log lines of an address on all hosts."
-    change POST "/breaker/reset" reset_breaker = cluster::reset_breaker; ResetBreaker []
-        "Lets automatic decisions be enforced again, after the circuit breaker stopped that."
 
     read GET "/policy" get_policy = policy::get; GetPolicy [for_assistant is_versioned]
         "Returns the policy. Its `ETag` is the version."

@@ -147,7 +147,6 @@ impl admin_service_server::AdminService for Admin {
     forward!(upgrade_cluster(UpgradeClusterRequest {}) -> WriteResponse);
     forward!(expect_peer(ExpectPeerRequest) -> WriteResponse);
     forward!(remove_bouncer(RemoveBouncerRequest { name }) -> WriteResponse);
-    forward!(reset_breaker(ResetBreakerRequest { reason }) -> WriteResponse);
     forward!(prune_agents(PruneAgentsRequest { dry_run }) -> PruneAgentsResponse);
     forward!(set_channel(SetChannelRequest) -> WriteResponse);
     forward!(remove_channel(RemoveChannelRequest { name }) -> WriteResponse);

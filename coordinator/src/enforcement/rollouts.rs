@@ -53,15 +53,19 @@ pub(crate) async fn drive_rollouts(consensus: Consensus, agents: Agents) {
     }
 }
 
-/// Lifts the decisions of reverted rollouts step by step, while this coordinator is the leader.
+/// Lifts the decisions of reverted rollouts step by step, and closes the breaker that an older release has left open,
+/// while this coordinator is the leader.
 pub(crate) async fn finish_reverts(consensus: Consensus) {
     let mut changes = consensus.changes();
     loop {
         let is_leader = consensus.cluster().borrow().leader == Some(consensus.node_id());
-        let next = consensus
-            .ledger()
-            .unfinished_revert()
-            .map(|it| Command::RolloutRevert { id: it.id, why: it.why.clone() });
+        let next = {
+            let ledger = consensus.ledger();
+            let revert = ledger.unfinished_revert();
+            revert
+                .map(|it| Command::RolloutRevert { id: it.id, why: it.why.clone() })
+                .or_else(|| ledger.breaker_closing())
+        };
         let Some(step) = next.filter(|_| is_leader) else {
             changes.next().await;
             continue;
@@ -168,17 +172,6 @@ pub(crate) fn act_on_report(consensus: &Consensus, responder: &str, changes: &Re
             let (consensus, id) = (consensus.clone(), report.rollout);
             tokio::spawn(async move { propose(&consensus, Command::RolloutRevert { id, why }).await });
         }
-    }
-    if let Some(peers) = &changes.tripped
-        && peers.resets == ledger.breaker().resets
-        && ledger.accepts_trip(responder)
-    {
-        let (responder, resets, why) =
-            (responder.to_owned(), peers.resets, truncate_reason(peers.tripped.clone()));
-        let consensus = consensus.clone();
-        tokio::spawn(async move {
-            propose(&consensus, Command::BreakerTrip { responder, resets, why }).await;
-        });
     }
 }
 

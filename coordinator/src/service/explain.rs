@@ -403,13 +403,6 @@ fn reasons_for_inaction(ledger: &Ledger, target: &ExplainTarget, live: &[Decisio
         notes.push(reason::effect_of_mode(ledger.policy().mode).to_owned());
     }
     notes.extend(reason::lack_of_room(ledger.decision_room(), ledger.decision_count()));
-    if ledger.breaker().open_since.is_some() {
-        let trips = rollouts::circuit_breaker_trips(ledger).join("; ");
-        notes.push(format!(
-            "new automatic decisions are not enforced while the circuit breaker is open ({trips}): find the cause, then run \
-             `netguard-admin breaker reset`"
-        ));
-    }
     if live.is_empty()
         && let ExplainTarget::Decision(id) = target
         && ledger.ended_decision(*id).is_none()

@@ -1,4 +1,4 @@
-//! Lists and ends rollouts, and resets the circuit breaker.
+//! Lists and ends rollouts.
 
 use super::{
     Service,
@@ -6,7 +6,7 @@ use super::{
     writer::{ChangeContext, Writer, Written},
 };
 use netguard_core::rollout::{CanaryReport, Rollout, RolloutId};
-use netguard_ledger::{Command, Ledger, Outcome};
+use netguard_ledger::{Command, Outcome};
 use netguard_proto::convert;
 use std::collections::BTreeMap;
 
@@ -69,24 +69,6 @@ impl Service {
             .commit_and_describe(Command::RolloutRevert { id, why }, |outcome| describe_outcome(id, outcome))
             .await
     }
-
-    pub(crate) async fn reset_breaker(
-        &self,
-        by: ChangeContext,
-        reason: String,
-    ) -> Result<Written, ServiceError> {
-        let reason = convert::text("reason", reason)?;
-        self.writer("breaker.reset", by)
-            .commit_and_describe(Command::BreakerReset { reason }, |outcome| {
-                match outcome {
-                    Outcome::Unchanged => "the circuit breaker is not open",
-                    _ => "the circuit breaker is closed: automatic decisions act again as the policy says, and responders \
-                          enforce what they withheld",
-                }
-                .to_owned()
-            })
-            .await
-    }
 }
 
 pub(super) fn reason_with_author(writer: &Writer, reason: String) -> Result<String, ServiceError> {
@@ -113,10 +95,4 @@ pub(super) fn pending_reason(rollout: &Rollout) -> String {
         return format!("held by rollout {} until it has canaries", rollout.id);
     }
     format!("held by rollout {}: enforced first on {}", rollout.id, rollout.canaries.join(", "))
-}
-
-/// Lists what opened the circuit breaker, one line for each responder.
-pub(super) fn circuit_breaker_trips(ledger: &Ledger) -> Vec<String> {
-    let trips = &ledger.breaker().trips;
-    trips.iter().map(|(responder, trip)| format!("{responder} refuses to stop {}", trip.why)).collect()
 }

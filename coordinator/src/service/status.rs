@@ -5,7 +5,6 @@ mod attention;
 use super::{
     Service,
     host_logs::{HostLog, MAX_GROUPS, host_logs, host_services},
-    rollouts,
 };
 use crate::{
     conditions::{HostCondition, explain, has_channels, of_components, of_ledger},
@@ -55,9 +54,6 @@ pub(crate) struct ClusterStatus {
     pub(crate) answered_by: NodeId,
     /// Rollouts that are limited to their canaries.
     pub(crate) rollouts: usize,
-    /// Which responders withhold decisions, and why.
-    pub(crate) breaker_trips: Vec<String>,
-    pub(crate) breaker_open: bool,
     /// Conditions that an operator has to resolve.
     pub(crate) conditions: Vec<HostCondition>,
     /// The hosts with agents that are not connected.
@@ -155,8 +151,6 @@ impl Service {
             clocks_differ: !clocks.has_majority && clocks.ahead.len() * 2 > view.voters.len(),
             answered_by: view.node_id,
             rollouts: ledger.pending_rollouts().count(),
-            breaker_trips: rollouts::circuit_breaker_trips(&ledger),
-            breaker_open: ledger.breaker().open_since.is_some(),
             conditions: conditions(counts.exceptions.iter())
                 .into_iter()
                 .chain(reported)
@@ -171,10 +165,7 @@ impl Service {
             logs,
             more_logs_and_services,
             evidence,
-            limits: SafetyLimits {
-                decisions_per_minute: ledger.decision_limit(),
-                breaker_responders: u32::try_from(ledger.breaker_threshold()).unwrap_or(u32::MAX),
-            },
+            limits: SafetyLimits { decisions_per_minute: ledger.decision_limit() },
             collects_no_signs: !ledger.collects_signs(),
             cluster_version: ledger.version(),
             absent: attention::absent(&ledger, &fleet, wall_clock::now()),

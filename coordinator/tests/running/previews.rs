@@ -124,7 +124,6 @@ async fn changes(cluster: &Cluster) -> Vec<(bool, Change)> {
         (MADE, Change::PromoteRollout(rollout(1))),
         (MADE, canary("203.0.113.10")),
         (MADE, Change::RevertRollout(rollout(2))),
-        (MADE, Change::ResetBreaker(ResetBreakerRequest { reason: "checked".into() })),
         (REFUSED, Change::AcknowledgeAlert(AcknowledgeAlertRequest { id: 99, for_seconds: 0 })),
         (
             REFUSED,

@@ -49,6 +49,4 @@ pub enum Change {
     Hold(Hold),
     /// Ends the limit of a rollout to its canaries, so that all hosts enforce its remaining decisions.
     Release(RolloutId),
-    /// The number of breaker resets. When it changes, responders enforce what they withheld.
-    BreakerResets(u64),
 }

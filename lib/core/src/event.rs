@@ -131,7 +131,7 @@ events! {
     Rollout(RolloutEvent) = "rollout"
         "A large change is enforced on a few hosts first: `opened`, `staged`, `promoted` to all hosts, or `reverted`.",
     Breaker(BreakerEvent) = "breaker"
-        "Automatic decisions would block known peers of hosts: `tripped` by one host, `open` once they are only simulated, `reset`.",
+        "Only from coordinators up to 0.5.0, whose breaker stopped all automatic decisions: `tripped` by one host, `open`, `reset`.",
     Allowlist(AllowlistEvent) = "allowlist"
         "The allowlist, or the list of what must never be blocked, has changed.",
     Policy(PolicyEvent) = "policy"

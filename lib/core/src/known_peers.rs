@@ -1,7 +1,7 @@
 //! Known peers: remote addresses with which a host has long exchanged data and which it should not lose.
 //!
 //! Pure. A [`KnownPeers`] learns known peers from samples of the host's TCP connections. A
-//! [`PeerBreaker`] withholds decisions that would stop too many of them.
+//! [`PeerGuard`] withholds decisions that would stop too many of them.
 //!
 //! A peer becomes known by one connection that was open for [`MIN_CONNECTION_AGE`] and in which data moved in
 //! both directions in several minutes. Password guessers do not get that far: sshd closes a connection
@@ -9,9 +9,9 @@
 //! however many there are. Blocked and throttled sources are not learned. An attacker who does keep up such a
 //! connection is one known peer of many, and all addresses of its network count as one.
 
-mod breaker;
+mod guard;
 
-pub use breaker::{MIN_AFFECTED, NewElement, PeerBreaker, WINDOW};
+pub use guard::{GRACE, GRACE_EVERY, MIN_AFFECTED, NewElement, PeerGuard, WINDOW, Withheld};
 
 use crate::{net::Prefix, time::Timestamp};
 use std::{

@@ -10,7 +10,7 @@
 //! * [`rules`]: packs of further kinds
 //! * [`content`]: rule packs, indicator sets and models for sensors, named by their digests
 //! * [`rollout`]: canary rollouts: the choice of canaries, and when to promote or revert
-//! * [`known_peers`]: peers with which a host has long exchanged data, and the breaker that keeps automatic
+//! * [`known_peers`]: peers with which a host has long exchanged data, and the guard that keeps automatic
 //!   decisions from blocking several of them
 //! * [`event`]: the event stream, its JSON and its words
 //! * [`feed`]: lists of what others know to be bad

@@ -1,6 +1,9 @@
-//! Stops automatic decisions if several responders report that they would stop known peers.
+//! The breaker of versions 3 to 7, which stopped all automatic decisions if several responders withheld some.
+//!
+//! This program never trips it. It applies the commands of older coordinators and of old logs as those did, so that all
+//! replicas agree. Version 8 has no breaker.
 
-use super::{Change, Ledger, Outcome, Refusal, apply::Context};
+use super::{Change, Command, Ledger, Outcome, Refusal, apply::Context};
 use netguard_core::{
     identity::{Role, is_name},
     time::Timestamp,
@@ -14,43 +17,44 @@ const RESPONDERS_PER_TRIP: usize = 100;
 
 /// A responder that refuses decisions, because they would stop its known peers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Trip {
-    pub at: Timestamp,
+pub(crate) struct Trip {
+    pub(crate) at: Timestamp,
     /// A description of the known peers that the decisions would stop.
-    pub why: String,
+    pub(crate) why: String,
 }
 
 /// The cluster's breaker. It keeps automatic decisions from being enforced if they stop known peers of
 /// several responders.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Breaker {
+pub(crate) struct Breaker {
     /// The responders that have tripped since the last reset, by name.
-    pub trips: BTreeMap<String, Trip>,
+    pub(crate) trips: BTreeMap<String, Trip>,
     /// When the breaker opened. Since then, automatic decisions are simulated.
-    pub open_since: Option<Timestamp>,
+    pub(crate) open_since: Option<Timestamp>,
     /// Number of resets by operators.
-    pub resets: u64,
+    pub(crate) resets: u64,
 }
 
 impl Ledger {
+    /// Returns the command that closes the breaker, if an older coordinator has tripped it.
     #[must_use]
-    pub fn breaker(&self) -> &Breaker {
-        &self.breaker
+    pub fn breaker_closing(&self) -> Option<Command> {
+        let close = || Command::BreakerReset { reason: "NetGuard 0.6.0 has no breaker".to_owned() };
+        (!self.breaker.trips.is_empty()).then(close)
     }
 
     /// Returns the number of responders that have to trip before the breaker opens. It reads every responder.
-    #[must_use]
-    pub fn breaker_threshold(&self) -> usize {
+    fn breaker_threshold(&self) -> usize {
         let responders = self.count_responders(self.now, usize::MAX);
         let share = if self.version() >= 5 { responders.div_ceil(RESPONDERS_PER_TRIP) } else { 0 };
         (self.policy().breaker_responders as usize).min(responders).max(share).max(1)
     }
 
     /// Returns whether a trip of this responder would be recorded.
-    #[must_use]
-    pub fn accepts_trip(&self, responder: &str) -> bool {
+    fn accepts_trip(&self, responder: &str) -> bool {
         let Breaker { trips, open_since, .. } = &self.breaker;
-        !trips.contains_key(responder)
+        self.version() < 8
+            && !trips.contains_key(responder)
             && (trips.len() < MAX_TRIPS || (self.version() >= 5 && open_since.is_none()))
     }
 
@@ -93,7 +97,8 @@ impl Ledger {
             return Ok(Outcome::Unchanged);
         }
         self.breaker = Breaker { resets: self.breaker.resets + 1, ..Breaker::default() };
-        context.changes.push(Change::BreakerResets(self.breaker.resets));
+        // Older replicas begin a new revision here, and a revision needs a change. This one has no effect.
+        context.changes.push(Change::ThrottlePerMinute(self.policy().throttle_per_minute));
         Ok(Outcome::Breaker { open: false })
     }
 }

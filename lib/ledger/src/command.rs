@@ -170,14 +170,14 @@ pub enum Command {
         id: RolloutId,
         why: String,
     },
-    /// Records that a responder refuses to stop its known peers. `resets` is the number of breaker resets
-    /// that it knew of.
+    /// Records that a responder refuses to stop its known peers. `resets` is the number of breaker resets that it
+    /// knew of. Only older coordinators propose it, and since version 8 it has no effect.
     BreakerTrip {
         responder: String,
         resets: u64,
         why: String,
     },
-    /// Resets the breaker: automatic decisions are enforced again, and responders enforce what they withheld.
+    /// Closes the breaker of a version before 8, so that automatic decisions are enforced again.
     BreakerReset {
         reason: String,
     },

@@ -101,7 +101,6 @@ pub use apply::MAX_STEP;
 pub use audit::{MAX_AUDIT, MAX_AUDIT_BY_PEOPLE};
 pub use authorities::{AuthorityCommand, AuthorityState, ROOT_ADMIN_PREFIX, Rotation, RotationStep};
 pub use bouncers::{Bouncer, BouncerScope, MAX_BOUNCERS};
-pub use breaker::{Breaker, Trip};
 pub use capture::{CaptureCommand, Pause};
 pub use channels::StoredChannel;
 pub use command::{Actor, AgentRole, Applied, Command, Outcome, Refusal, Request};

@@ -188,7 +188,7 @@ impl Ledger {
         if cause.is_some() || live.is_some_and(|live| !live.is_simulated()) {
             return cause;
         }
-        if self.breaker().open_since.is_some() {
+        if self.breaker.open_since.is_some() {
             return Some(SimulationCause::CircuitBreaker);
         }
         let per_minute = self.decision_limit();

@@ -63,6 +63,7 @@ pub struct Ledger {
     pub(crate) removals: Removals,
     pub(crate) offences: Offences,
     pub(crate) rollouts: Rollouts,
+    /// Stored until version 7.
     pub(crate) breaker: Breaker,
     /// Stored since version 4.
     pub(crate) clock: Clock,

@@ -46,9 +46,13 @@ struct TestLedger {
 impl TestLedger {
     /// Creates an initialised ledger whose policy enforces decisions.
     fn new() -> Self {
+        Self::in_version(NEWEST_VERSION)
+    }
+
+    fn in_version(version: u16) -> Self {
         let mut test = Self { ledger: Ledger::new(), now: 1_000_000, next: 1 };
         test.accepted(Command::Initialise { cluster: "prod".into(), never_block: vec![] });
-        test.accepted(Command::RaiseVersion { to: NEWEST_VERSION });
+        test.accepted(Command::RaiseVersion { to: version });
         let policy = Box::new(Policy { mode: Mode::Enforce, ..Policy::default() });
         test.accepted(Command::PolicyApply { policy, base_version: 0 });
         test

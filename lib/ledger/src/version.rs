@@ -4,7 +4,7 @@
 //! back to an older one. Everything that `apply` does differently since some version depends on
 //! [`Ledger::version`].
 
-use super::{Ledger, Outcome, Refusal};
+use super::{Ledger, Outcome, Refusal, breaker::Breaker};
 
 /// The oldest version that this program can read and use: that of NetGuard 0.1.0.
 pub const OLDEST_VERSION: u16 = 3;
@@ -53,6 +53,9 @@ impl Ledger {
         }
         if to >= 7 && self.version.0 < 7 {
             self.suspects.since = self.now;
+        }
+        if to >= 8 {
+            self.breaker = Breaker::default();
         }
         self.version = Version(to);
         self.derive_policy();

@@ -67,7 +67,6 @@ impl Entries {
                 last: false,
                 throttle_per_minute: None,
                 holds: Vec::new(),
-                breaker_resets: 0,
                 left_out: Vec::new(),
             })
         })

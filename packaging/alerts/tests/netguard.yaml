@@ -31,7 +31,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -62,7 +62,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -100,7 +100,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -137,7 +137,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -174,7 +174,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -211,7 +211,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -248,7 +248,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -279,7 +279,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x10 stale' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x10 stale' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x10 stale' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x10 stale' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x10 stale' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x10 stale' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x10 stale' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -325,7 +325,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -356,7 +356,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -387,7 +387,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -418,7 +418,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -449,7 +449,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -480,7 +480,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -511,7 +511,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -542,7 +542,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -573,7 +573,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+400x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -604,7 +604,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '600x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -612,7 +612,7 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="NetGuardCapReached"}', value: 1 }]
-  - name: NetGuardBreakerOpen
+  - name: NetGuardBlocksWithheld
     interval: 1m
     input_series:
       - { series: 'netguard_raft_leader_known{instance="c1"}', values: '1x60' }
@@ -635,14 +635,14 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '1x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '1x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
-        exp_samples: [{ labels: '{alertname="NetGuardBreakerOpen"}', value: 1 }]
+        exp_samples: [{ labels: '{alertname="NetGuardBlocksWithheld"}', value: 1 }]
   - name: NetGuardDisk
     interval: 1m
     input_series:
@@ -666,7 +666,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '9x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '36000x60' }
@@ -697,7 +697,7 @@ tests:
       - { series: 'netguard_coordinator_proposals_total{instance="c1",outcome="committed"}', values: '0+20x60' }
       - { series: 'netguard_new_decisions_last_minute{instance="c1"}', values: '20x60' }
       - { series: 'netguard_new_decisions_cap{instance="c1"}', values: '600x60' }
-      - { series: 'netguard_breaker_open{instance="c1"}', values: '0x60' }
+      - { series: 'netguard_responder_condition{instance="h1",condition="decisions.withheld"}', values: '0x60' }
       - { series: 'netguard_data_available_bytes{instance="c1"}', values: '50x60' }
       - { series: 'netguard_data_size_bytes{instance="c1"}', values: '100x60' }
       - { series: 'netguard_certificate_left_seconds{instance="h1"}', values: '20000x60' }

@@ -169,8 +169,6 @@ impl From<v1::Agent> for AgentStatus {
             canary_reports: reports.collect(),
             known_peers: wire.good_peers.map(|peers| KnownPeersReport {
                 known: peers.known,
-                tripped: peers.tripped,
-                resets: peers.resets,
                 withheld: peers.withheld,
                 unmeasured: peers.unmeasured,
             }),

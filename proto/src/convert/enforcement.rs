@@ -33,7 +33,6 @@ pub struct SnapshotPart {
     pub last: bool,
     pub throttle_per_minute: Option<u32>,
     pub holds: Vec<Hold>,
-    pub breaker_resets: u64,
     /// What a newer coordinator sent and this program does not know.
     pub left_out: Vec<LeftOut>,
 }
@@ -178,7 +177,6 @@ impl TryFrom<v1::Change> for Change {
             v1::change::Of::NeverBlockRemove(prefix) => Self::NeverBlockRemove(prefix.try_into()?),
             v1::change::Of::Hold(hold) => Self::Hold(hold.try_into()?),
             v1::change::Of::Release(rollout) => Self::Release(RolloutId(rollout)),
-            v1::change::Of::BreakerResets(resets) => Self::BreakerResets(resets),
             v1::change::Of::Settings(settings) => Self::ThrottlePerMinute(throttle_per_minute(settings)?),
         })
     }
@@ -190,7 +188,6 @@ impl From<Change> for v1::Change {
             Change::Put(entry) => v1::change::Of::Put(entry.into()),
             Change::Hold(hold) => v1::change::Of::Hold(hold.into()),
             Change::Release(rollout) => v1::change::Of::Release(rollout.0),
-            Change::BreakerResets(resets) => v1::change::Of::BreakerResets(resets),
             Change::Remove { verb, target } => v1::change::Of::Remove((verb, target).into()),
             Change::NeverBlock(entries) => v1::change::Of::NeverBlock(v1::NeverBlockList {
                 entries: entries.into_iter().map(Into::into).collect(),
@@ -288,7 +285,6 @@ impl TryFrom<v1::SnapshotPart> for SnapshotPart {
                 .settings
                 .and_then(|settings| newer::or_left_out(throttle_per_minute(settings), &mut left_out)),
             holds: newer::holds(wire.holds, &mut left_out),
-            breaker_resets: wire.breaker_resets,
             left_out,
         };
         for change in packed {
@@ -316,7 +312,6 @@ impl From<SnapshotPart> for v1::SnapshotPart {
                 .throttle_per_minute
                 .map(|throttle_per_minute| v1::EnforcementSettings { throttle_per_minute }),
             holds: part.holds.into_iter().map(Into::into).collect(),
-            breaker_resets: part.breaker_resets,
             packed: Bytes::new(),
         }
     }

@@ -12,11 +12,7 @@ pub const MAX_CANARY_REPORTS: usize = MAX_PENDING_ROLLOUTS;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct KnownPeersReport {
     pub known: u64,
-    /// Why it refuses decisions that would stop some of them, in words. Empty if it does not.
-    pub tripped: String,
-    /// The number of breaker resets that it knew of when it tripped.
-    pub resets: u64,
-    /// The number of elements that it withholds for this reason.
+    /// The number of blocks that it withholds from them.
     pub withheld: u64,
     /// Why the host's connections cannot be examined. Empty if they can.
     pub unmeasured: String,
@@ -92,8 +88,6 @@ impl TryFrom<v1::GoodPeers> for KnownPeersReport {
     fn try_from(wire: v1::GoodPeers) -> Result<Self, ConvertError> {
         Ok(Self {
             known: wire.known,
-            tripped: text("good_peers.tripped", wire.tripped)?,
-            resets: wire.resets,
             withheld: wire.withheld,
             unmeasured: text("good_peers.unmeasured", wire.unmeasured)?,
         })
@@ -102,13 +96,7 @@ impl TryFrom<v1::GoodPeers> for KnownPeersReport {
 
 impl From<KnownPeersReport> for v1::GoodPeers {
     fn from(peers: KnownPeersReport) -> Self {
-        Self {
-            known: peers.known,
-            tripped: peers.tripped,
-            resets: peers.resets,
-            withheld: peers.withheld,
-            unmeasured: peers.unmeasured,
-        }
+        Self { known: peers.known, withheld: peers.withheld, unmeasured: peers.unmeasured }
     }
 }
 

@@ -52,10 +52,10 @@ proptest! {
         let set = SetDigest { count: revision, hash: [7; 16] };
         let digest = Digest { revision, entries: set, never_block: (revision % 2 == 0).then_some(set) };
         prop_assert_eq!(over_the_wire::<_, v1::Digest>(&digest), Ok(digest));
-        let part = SnapshotPart { ledger_id: "l".into(), revision, entries, never_block, last: true, throttle_per_minute: Some(20), holds, breaker_resets: revision, left_out: vec![] };
+        let part = SnapshotPart { ledger_id: "l".into(), revision, entries, never_block, last: true, throttle_per_minute: Some(20), holds, left_out: vec![] };
         prop_assert_eq!(over_the_wire::<_, v1::SnapshotPart>(&part), Ok(part));
         prop_assert_eq!(over_the_wire::<_, v1::CanaryReport>(&canary_report), Ok(canary_report));
-        let good_peers = KnownPeersReport { known: 9, tripped: "3 of 9".into(), resets: revision, withheld: 3, unmeasured: "no module".into() };
+        let good_peers = KnownPeersReport { known: 9, withheld: 3, unmeasured: "no module".into() };
         prop_assert_eq!(over_the_wire::<_, v1::GoodPeers>(&good_peers), Ok(good_peers));
         let not = NotEffective { verb, target, why: "no nft".into(), decision: Some(DecisionId(7)) };
         prop_assert_eq!(over_the_wire::<_, v1::NotEffective>(&not), Ok(not));

@@ -41,8 +41,6 @@ pub struct Status {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disk_budget: Option<u64>,
     pub rollouts: u32,
-    pub breaker_open: bool,
-    pub breaker: Vec<String>,
     pub coordinators: Vec<Coordinator>,
     /// The protocol version that the coordinators use with each other.
     pub cluster_version: u32,
@@ -137,11 +135,8 @@ impl Status {
     /// Describes the safety limits of a large fleet, which can exceed those of its policy.
     #[must_use]
     pub fn describe_limits(&self) -> Option<String> {
-        let v1::SafetyLimits { decisions_per_minute, breaker_responders } =
-            self.limits.filter(|_| self.is_large())?;
-        Some(format!(
-            "{decisions_per_minute} automatic decisions a minute; {breaker_responders} responders open the circuit breaker"
-        ))
+        let limits = self.limits.filter(|_| self.is_large())?;
+        Some(format!("{} automatic decisions a minute", limits.decisions_per_minute))
     }
 }
 
@@ -189,8 +184,6 @@ impl From<v1::Status> for Status {
             evidence: status.evidence.map(Into::into),
             limits: status.limits,
             rollouts: status.rollouts,
-            breaker_open: status.breaker_open,
-            breaker: status.breaker,
             coordinators: status.coordinators.into_iter().map(Coordinator::from).collect(),
         }
     }
@@ -245,8 +238,7 @@ fn find_alert_kinds(status: &v1::Status) -> BTreeSet<String> {
         status.conditions.iter().filter_map(|found| Some(found.condition.as_ref()?.name.clone()));
     let logs = status.logs.iter().filter_map(|log| LogStatus::try_from(log.status.clone()?).ok());
     let packs = (!status.incomplete_packs.is_empty()).then(|| "pack.incomplete".to_owned());
-    let breaker = (status.breaker_open || !status.breaker.is_empty()).then(|| "breaker".to_owned());
-    conditions.chain(logs.filter_map(|log| log.condition())).chain(packs).chain(breaker).collect()
+    conditions.chain(logs.filter_map(|log| log.condition())).chain(packs).collect()
 }
 
 /// Lists the problems of the coordinators.
@@ -326,7 +318,7 @@ fn find_agent_problems(status: &v1::Status) -> Vec<String> {
     found
 }
 
-/// Lists the problems on connected hosts, in packs, of decoys, and of the circuit breaker.
+/// Lists the problems on connected hosts, in packs, and of decoys.
 fn find_other_problems(status: &v1::Status) -> Vec<String> {
     let mut found = Vec::new();
     found.extend(status.conditions.iter().filter_map(describe_condition));
@@ -339,15 +331,6 @@ fn find_other_problems(status: &v1::Status) -> Vec<String> {
     if status.decoys_connected < status.decoys && status.absent.is_empty() && status.leader != 0 {
         let (away, all) = (status.decoys - status.decoys_connected, status.decoys);
         found.push(format!("{away} of {all} decoys are not connected: `netguard-admin decoys` shows which"));
-    }
-    if status.breaker_open {
-        found.push(
-            "the circuit breaker is open, so automatic decisions are only simulated: check them, then run `netguard-admin breaker reset`"
-                .to_owned(),
-        );
-    } else if !status.breaker.is_empty() {
-        let tripped = status.breaker.len();
-        found.push(format!("the circuit breaker tripped on {tripped} responders: check their decisions, then run `netguard-admin breaker reset`"));
     }
     found
 }

@@ -68,7 +68,7 @@ impl<B: Backend> Enforcer<B> {
         let scope = if updates.updates_all {
             Scope::All
         } else {
-            let withheld = self.peer_protection.breaker.withheld().copied();
+            let withheld = self.peer_protection.withheld();
             touched = self.changed.iter().copied().chain(withheld).collect();
             Scope::Touched(&touched)
         };

@@ -37,7 +37,8 @@ impl<B: Backend> Enforcer<B> {
         })
     }
 
-    /// Limits new lifts to the decisions that exist now, and passes the holes on to the plan.
+    /// Limits new lifts to the decisions that exist now, and passes the holes on to the plan, with those for known
+    /// peers.
     pub(super) fn settle_lifts(&mut self) {
         let mut holes = BTreeMap::<DecisionId, Vec<Prefix>>::new();
         for (address, lifted) in &mut self.lifts {
@@ -50,6 +51,9 @@ impl<B: Backend> Enforcer<B> {
                 holes.entry(*decision).or_default().push(Prefix::host(*address));
             }
         }
+        for withheld in self.peer_protection.partly_withheld() {
+            holes.entry(withheld.block.decision).or_default().extend(&withheld.spared);
+        }
         self.mirror.desired_mut().set_host_holes(holes);
     }
 
@@ -60,13 +64,18 @@ impl<B: Backend> Enforcer<B> {
             let around = desired.protected_by(&Prefix::host(*address)).into_iter();
             around.filter(move |element| self.is_lifted_for(element, *address) && !self.is_lifted(element))
         });
-        lifted.filter_map(move |element| {
+        let spared = self.peer_protection.partly_withheld().map(|withheld| NotEffective {
+            element: withheld.block.element,
+            decision: withheld.block.decision,
+            why: withheld.reason(),
+        });
+        spared.chain(lifted.filter_map(move |element| {
             Some(NotEffective {
                 element,
                 decision: desired.entry(&element)?.decision,
                 why: HAS_HOLE.to_owned(),
             })
-        })
+        }))
     }
 
     /// Iterates over the elements of the firewall, with their ends.

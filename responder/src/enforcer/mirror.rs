@@ -44,7 +44,6 @@ struct PartialSnapshot {
     never_block: Vec<NeverBlockEntry>,
     throttle_per_minute: Option<u32>,
     holds: Vec<Hold>,
-    breaker_resets: u64,
     left_out: Vec<LeftOut>,
 }
 
@@ -143,7 +142,6 @@ impl Mirror {
             never_block: Vec::new(),
             throttle_per_minute: None,
             holds: Vec::new(),
-            breaker_resets: 0,
             left_out: Vec::new(),
         });
         if incoming.position != position
@@ -158,28 +156,19 @@ impl Mirror {
         incoming.never_block.extend(part.never_block);
         incoming.throttle_per_minute = part.throttle_per_minute.or(incoming.throttle_per_minute);
         incoming.holds.extend(part.holds);
-        incoming.breaker_resets = incoming.breaker_resets.max(part.breaker_resets);
         incoming.left_out.extend(part.left_out);
         if !part.last {
             self.partial_snapshot = Some(incoming);
             return Ok(MirrorChange::Incomplete);
         }
-        let PartialSnapshot {
-            position,
-            entries,
-            never_block,
-            throttle_per_minute,
-            holds,
-            breaker_resets,
-            left_out,
-        } = incoming;
+        let PartialSnapshot { position, entries, never_block, throttle_per_minute, holds, left_out } =
+            incoming;
         self.ignored = IgnoredItems::default();
         self.ignored.add(&left_out);
         self.digest = SetDigest::default();
         holds.iter().for_each(|hold| self.digest.insert_hold(hold));
         self.desired.replace(entries, holds);
         self.desired.apply(Change::NeverBlock(never_block));
-        self.desired.apply(Change::BreakerResets(breaker_resets));
         let rate = throttle_per_minute.unwrap_or_else(|| Desired::default().throttle_per_minute());
         self.desired.apply(Change::ThrottlePerMinute(rate));
         for entry in self.desired.entries() {
@@ -228,8 +217,6 @@ impl Mirror {
                     }
                     changed.extend(self.desired.elements_of_rollout(*rollout));
                 }
-                // The enforcer reads this value when it checks the known peers.
-                Change::BreakerResets(_) => {}
             }
             match &change {
                 Change::Put(entry) => self.digest.insert(entry),

@@ -32,7 +32,7 @@ impl<B: Backend> Enforcer<B> {
             let entry = self.mirror.desired().entry_behind(element)?;
             (entry.revision == *revision).then(|| why.clone())
         };
-        self.peer_protection.breaker.withheld_reason(element).map(str::to_owned).or_else(rolled_back)
+        self.peer_protection.withheld_reason(element).or_else(rolled_back)
     }
 
     /// Returns the elements that the next [`Self::enforce`] would add. Returns an empty set, without

@@ -5,18 +5,23 @@ use crate::{
     backend::Backend,
     clock::now,
     conditions::{
-        CLOCK_OFF, clock_off, ebpf_failing, firewall_bypassed, rules_unloadable, sessions_unseen, version_old,
+        CLOCK_OFF, clock_off, decisions_withheld, ebpf_failing, firewall_bypassed, rules_unloadable,
+        sessions_unseen, version_old,
     },
 };
+use netguard_core::alert::DECISIONS_WITHHELD;
 use netguard_daemon::clock;
 use netguard_proto::convert::Condition;
 use std::path::Path;
 use tokio::time::Instant;
 
 impl<B: Backend> Service<B> {
-    /// Reports a new coverage at once, so that no report calls a decision effective that packets bypass.
+    /// Reports a new coverage at once, so that no report calls a decision effective that packets bypass. The same
+    /// holds for blocks that are withheld.
     pub(super) fn follow_coverage(&mut self) {
-        if self.enforcer.backend().coverage() != self.coverage {
+        let withheld = decisions_withheld(&self.enforcer.peer_protection.guard);
+        let reported = self.conditions.iter().find(|condition| condition.name == DECISIONS_WITHHELD);
+        if self.enforcer.backend().coverage() != self.coverage || withheld.as_ref() != reported {
             self.update_conditions();
         }
     }
@@ -33,8 +38,9 @@ impl<B: Backend> Service<B> {
         let before = std::mem::replace(&mut self.coverage, self.enforcer.backend().coverage());
         let bypassed = self.coverage.bypassed.clone().map(firewall_bypassed);
         let failing = self.coverage.failure.clone().map(ebpf_failing);
+        let withheld = decisions_withheld(&self.enforcer.peer_protection.guard);
         let is_stopped = self.local.emergency_stop.as_mut().is_some_and(|switch| switch.is_stopped());
-        let current: Vec<Condition> = [sessions, clock, old, unloadable, bypassed, failing]
+        let current: Vec<Condition> = [sessions, clock, old, unloadable, bypassed, failing, withheld]
             .into_iter()
             .flatten()
             .chain(crate::conditions::of_host(is_stopped, self.local.is_copy))

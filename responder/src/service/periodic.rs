@@ -25,6 +25,9 @@ impl<B: Backend> Service<B> {
     /// Extends the elements' expiry while the cluster is connected. Removes all elements if it was
     /// unreachable for too long.
     pub(super) async fn check_deadline(&mut self) {
+        if self.enforcer.peer_protection.guard.is_due(now()) {
+            self.enforce(ReceivedChanges { has_changes: true, ..ReceivedChanges::default() }).await;
+        }
         self.extend_expiry();
         let Some(cut_off) = self.disconnected else {
             if self.enforcer.is_pending() && self.verify_schedule.is_healthy() {

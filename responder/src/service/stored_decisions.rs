@@ -99,7 +99,6 @@ fn encode(mirror: &Mirror, position: &Position) -> Vec<u8> {
         ledger_id: position.ledger_id.clone(),
         revision: position.revision,
         settings: Some(v1::EnforcementSettings { throttle_per_minute: desired.throttle_per_minute() }),
-        breaker_resets: desired.breaker_resets(),
         ..v1::SnapshotPart::default()
     };
     let mut bytes = Vec::new();

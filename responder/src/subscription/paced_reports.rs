@@ -86,10 +86,7 @@ impl Stream for PacedReports {
 
 /// Returns whether a problem has begun or ended, a rollout waits for the report, or no later one repeats its counters.
 fn is_urgent(report: &EnforcementReport, known: &EnforcementReport) -> bool {
-    let [tripped, was_tripped] =
-        [report, known].map(|it| it.good_peers.as_ref().map(|peers| (&peers.tripped, peers.resets)));
-    tripped != was_tripped
-        || report.not_effective != known.not_effective
+    report.not_effective != known.not_effective
         || report.conditions != known.conditions
         || report.left_out_decisions != known.left_out_decisions
         || (report.digest_revision > 0 && !report.digest_equal)

@@ -10,7 +10,7 @@ pub(super) const NAME: &str = "preview_link";
 pub(super) const DESCRIPTION: &str = "Prepares a change and returns a link to its preview. Nothing is changed before a person confirms it there.";
 
 /// The changes that a model may prepare. Those about people are not among them.
-const ACTS: [Act; 10] = [
+const ACTS: [Act; 9] = [
     Act::Block,
     Act::Throttle,
     Act::Unblock,
@@ -20,7 +20,6 @@ const ACTS: [Act; 10] = [
     Act::Resolve,
     Act::Promote,
     Act::Revert,
-    Act::ResetBreaker,
 ];
 /// Longest argument, in bytes.
 const MAX_ARGUMENT: usize = 100;
@@ -91,7 +90,6 @@ mod tests {
         assert_eq!(link(block).unwrap(), "/ui/preview?act=block&what=203.0.113.7&ttl=4h");
         let resolve = json!({ "act": "resolve", "what": 7, "as": "real" });
         assert_eq!(link(resolve).unwrap(), "/ui/preview?act=resolve&what=7&as=real");
-        assert!(link(json!({ "act": "reset-breaker" })).is_some());
     }
 
     #[test]

@@ -227,7 +227,7 @@ fn responder_facts(host: &Host<'_>, agent: &Agent, revision: u64) -> Markup {
             dt { "Known peers" }
             dd {
                 (count(peers.known))
-                @if !peers.tripped.is_empty() { ", " strong.bad { (text(&peers.tripped)) } }
+                @if peers.withheld > 0 { ", " strong.bad { "blocks withheld from them: " (count(peers.withheld)) } }
                 @if !peers.unmeasured.is_empty() { ", " (text(&peers.unmeasured)) }
             }
         }

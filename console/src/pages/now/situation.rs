@@ -25,12 +25,6 @@ pub(super) fn judge(status: &Status, newest: &Blocklist, now: Moment) -> (&'stat
         Some(first) => html! { ", the newest " (now.since(first.created_at_us)) },
         None => Markup::default(),
     };
-    if status.breaker_open {
-        return (
-            "bad",
-            html! { "Held back: the circuit breaker is open, so new decisions are simulated and stop nobody." },
-        );
-    }
     if status.mode == "simulate" {
         return (
             "warning",
@@ -100,15 +94,13 @@ mod tests {
             (tone, &*text),
             ("warning", "Protected: no attack is going on now. Silent: 1 of 12 sensors.")
         );
-        let changes: [fn(&mut v1::Status); 5] = [
+        let changes: [fn(&mut v1::Status); 4] = [
             |status| status.sensors_connected = 0,
             |status| status.sensors = 0,
             |status| status.leader = 0,
-            |status| status.breaker_open = true,
             |status| status.mode = "simulate".into(),
         ];
-        let words =
-            ["Blind", "Nothing is watched yet", "Nothing new is decided", "Held back", "Only watching"];
+        let words = ["Blind", "Nothing is watched yet", "Nothing new is decided", "Only watching"];
         for (change, expected) in changes.into_iter().zip(words) {
             let (tone, text) = sentence(change);
             assert!(tone != "good" && text.starts_with(expected), "{tone}: {text}");

@@ -470,8 +470,6 @@ impl From<ClusterStatus> for v1::Status {
             coordinators: status.coordinators.into_iter().map(Into::into).collect(),
             answered_by: status.answered_by,
             rollouts: to_u32(status.rollouts),
-            breaker: status.breaker_trips,
-            breaker_open: status.breaker_open,
             clocks_differ: status.clocks_differ,
             conditions: status.conditions.into_iter().map(Into::into).collect(),
             no_alert_channel: status.no_alert_channel,

@@ -283,7 +283,7 @@ mod tests {
             "netguard.v1.AdminService" => match name {
                 "Block" | "Unblock" | "AddAllowlist" | "RemoveAllowlist" | "Import" | "ImportAllowlist"
                 | "AcknowledgeAlert" | "ResolveAlert" | "SilenceAlerts" | "EndSilence" | "TestChannel"
-                | "PromoteRollout" | "RevertRollout" | "ResetBreaker" | "AddContent" | "PromoteContent"
+                | "PromoteRollout" | "RevertRollout" | "AddContent" | "PromoteContent"
                 | "RollBackContent" | "RemoveContent" | "TestOutput" | "RetryOutput" | "ReplayOutput"
                 | "SetDecoyPort" | "CreateHoneytoken" | "RevokeHoneytoken" | "TrainModel"
                 | "ActivateModel" | "SwitchModels" | "ImportQuality" | "Forget" | "ExpectPeer"

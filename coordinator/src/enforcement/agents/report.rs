@@ -58,8 +58,6 @@ pub struct ReportChanges {
     pub probe_change: Option<Probe>,
     /// Rollouts whose canary reports a problem.
     pub failing_canaries: Vec<CanaryReport>,
-    /// Known peers that the responder refuses to block.
-    pub tripped: Option<KnownPeersReport>,
     /// The name of each changed condition. One that the first report to this coordinator has existed before.
     pub conditions: Vec<(String, ConditionAction)>,
 }
@@ -122,7 +120,6 @@ impl Agents {
         changes.failing_canaries =
             report.canary_reports.iter().filter(|report| !report.problem.is_empty()).cloned().collect();
         agent.canary_reports = report.canary_reports;
-        changes.tripped = (!report.known_peers.tripped.is_empty()).then(|| report.known_peers.clone());
         agent.known_peers = report.known_peers;
         report
             .conditions

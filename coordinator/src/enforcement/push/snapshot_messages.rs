@@ -16,7 +16,6 @@ pub(super) fn packed_snapshot_messages(ledger: &Ledger) -> impl Iterator<Item = 
         ledger_id: ledger.id().to_owned(),
         revision: ledger.revision(),
         settings: Some(v1::EnforcementSettings { throttle_per_minute: ledger.policy().throttle_per_minute }),
-        breaker_resets: ledger.breaker().resets,
         ..v1::SnapshotPart::default()
     };
     let never_block = ledger.never_block().entries().cloned().map(Change::NeverBlockPut);
@@ -49,7 +48,6 @@ pub(super) fn snapshot_messages(ledger: &Ledger) -> impl Iterator<Item = Snapsho
             last: is_complete,
             throttle_per_minute: Some(ledger.policy().throttle_per_minute),
             holds: std::mem::take(&mut holds),
-            breaker_resets: ledger.breaker().resets,
             left_out: Vec::new(),
         })
     })

@@ -37,14 +37,7 @@ pub(super) fn enforcement_reason(ledger: &Ledger, decision: &Decision) -> String
             | SimulationCause::ForeignService { .. }
             | SimulationCause::CircuitBreaker
             | SimulationCause::DecisionLimit { .. }),
-        ) => {
-            let when = if ledger.breaker().open_since.is_some() {
-                "after `netguard-admin breaker reset`"
-            } else {
-                "if the activity continues"
-            };
-            format!("not enforced when it was made: {cause}; it is evaluated again {when}")
-        }
+        ) => format!("not enforced when it was made: {cause}; it is evaluated again if the activity continues"),
     }
 }
 

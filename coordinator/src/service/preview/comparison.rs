@@ -177,7 +177,6 @@ fn state_before(ledger: &Ledger, command: &Command) -> String {
         Command::Feed(command) => ledger
             .feed(command.name())
             .map(|feed| format!("{} {:?}", feed.version, feed.held.as_ref().map(|set| set.digest))),
-        Command::BreakerReset { .. } => Some(ledger.breaker().trips.keys().cloned().collect()),
         Command::RolloutPromote { id, .. } | Command::RolloutRevert { id, .. } => {
             ledger.rollout(*id).map(|rollout| format!("{} {}", rollout.state.name(), rollout.decisions))
         }

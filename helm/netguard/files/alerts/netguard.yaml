@@ -183,12 +183,12 @@ groups:
             {{ $value }} decisions were made within a minute, which is the limit of the policy (max_new_decisions_per_minute).
             Further ones are only simulated.
 
-      - alert: NetGuardBreakerOpen
-        expr: max by (cluster) (netguard_breaker_open) == 1
+      - alert: NetGuardBlocksWithheld
+        expr: netguard_responder_condition{condition="decisions.withheld"} == 1
         labels: { severity: page }
         annotations:
-          summary: Automatic decisions are only simulated, because they would have blocked known peers
-          description: netguard-admin status shows on which hosts. netguard-admin breaker reset enables enforcement again.
+          summary: Blocks would cut off many known peers of {{ $labels.instance }}, which spares them for ten minutes
+          description: netguard-admin status names the blocks. If they are wrong, netguard-admin unblock lifts them.
 
       - alert: NetGuardDisk
         expr: netguard_data_available_bytes < 0.1 * netguard_data_size_bytes

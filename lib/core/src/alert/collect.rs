@@ -4,16 +4,16 @@ use super::{
     AlertChange, AlertNews, Basis, Concern, MAX_NAMED_SOURCES, Problem, Sighting, Silences,
     change::later_end,
     problem::{
-        BREAKER, CONTENT_WITHDRAWN, ENFORCEMENT_OFF, ENROLMENT_REFUSED, FIREWALL_CHANGED, HOST_LEFT,
-        MODEL_WITHDRAWN, NOT_EFFECTIVE, ROLLOUT_REVERTED,
+        CONTENT_WITHDRAWN, ENFORCEMENT_OFF, ENROLMENT_REFUSED, FIREWALL_CHANGED, HOST_LEFT, MODEL_WITHDRAWN,
+        NOT_EFFECTIVE, ROLLOUT_REVERTED,
     },
 };
 use crate::{
     decision::Origin,
     escape::beginning,
     event::{
-        AgentEvent, BreakerAction, ConditionAction, DecisionDetails, DecisionEvent, Event, EventRecord,
-        EventSubject, EventTarget, MembershipEvent, Severity,
+        AgentEvent, ConditionAction, DecisionDetails, DecisionEvent, Event, EventRecord, EventSubject,
+        EventTarget, MembershipEvent, Severity,
     },
     kind::Kind,
     net::Prefix,
@@ -274,10 +274,6 @@ fn observe(record: &EventRecord) -> Option<Observation> {
         Event::Content(event) if event.alarm => {
             Some(Observation::seen(CONTENT_WITHDRAWN, Concern::Cluster, Seen::occurrence(later(DAY))))
         }
-        Event::Breaker(event) if event.action == BreakerAction::Reset => {
-            Some(Observation::over(BREAKER, Concern::Cluster))
-        }
-        Event::Breaker(_) => Some(Observation::seen(BREAKER, Concern::Cluster, Seen::condition())),
         Event::Condition(event) => {
             let concern = event.sensor.as_ref().or(event.responder.as_ref()).map_or(Concern::Cluster, host);
             Some(match event.action {

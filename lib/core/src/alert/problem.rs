@@ -5,8 +5,11 @@ use crate::kind::Kind;
 /// The daily notice of new entries in `suspects`.
 pub const ACTIVITY_TO_REVIEW: &str = "activity_to_review";
 pub const AGENT_GONE: &str = "agent_gone";
+/// NetGuard 0.5.0 and earlier raised alerts of this kind, which may still be open.
 pub(super) const BREAKER: &str = "breaker";
 pub(super) const CONTENT_WITHDRAWN: &str = "content_withdrawn";
+/// The condition of a responder that spares known peers from blocks.
+pub const DECISIONS_WITHHELD: &str = "decisions.withheld";
 pub(super) const ENFORCEMENT_OFF: &str = "enforcement_off";
 pub(super) const ENROLMENT_REFUSED: &str = "enrolment_refused";
 pub(super) const EVENTS_EXPIRING: &str = "events_expiring";
@@ -51,11 +54,6 @@ impl Problem {
             kind: "block.ineffective",
             meaning: "a blocked attacker still gets answers on a host",
             remedy: "`netguard-admin status` names the address, the port and what to check",
-        },
-        Self {
-            kind: BREAKER,
-            meaning: "automatic decisions would block known peers of hosts",
-            remedy: "check `netguard-admin blocklist`; if the breaker is open, run `netguard-admin breaker reset`",
         },
         Self {
             kind: "capture.blind",
@@ -111,6 +109,11 @@ impl Problem {
             kind: "decisions.nearly_full",
             meaning: "the list of decisions is nearly full",
             remedy: "lift imported decisions with `netguard-admin unblock --origin import`, or import shorter lists",
+        },
+        Self {
+            kind: DECISIONS_WITHHELD,
+            meaning: "blocks would cut off many known peers of a host, which spares these peers for ten minutes",
+            remedy: "if the blocks are wrong, lift them with `netguard-admin unblock`; otherwise they take effect by themselves",
         },
         Self {
             kind: "decoy.listener_off",

@@ -5,6 +5,7 @@ use super::{
     alerts::is_known_since,
     collect::MAX_SUMMARY,
     compare::{SETTLING_TIME, over},
+    problem::BREAKER,
 };
 use crate::{escape::beginning, event::Severity, time::Timestamp};
 use std::{collections::BTreeMap, mem, time::Duration};
@@ -73,8 +74,8 @@ impl StandingConditions {
             is_settled
                 && alert.concern == Concern::Cluster
                 && alert.basis == Basis::Condition
-                // Other kinds, such as `breaker`, are ended by their own events.
-                && alert.kind.contains('.')
+                // Other kinds, such as `events_expiring`, are ended by their own events.
+                && (alert.kind.contains('.') || alert.kind == BREAKER)
                 && alert.is_open(now)
                 && !groups.contains_key(&(alert.kind.as_str(), &alert.concern))
         };
@@ -155,6 +156,25 @@ mod tests {
         assert_eq!(cluster.compare(205, &["a", "b"]), ["2: (1 of 2) b at 205"]);
         assert_eq!(cluster.compare(220, &["b"]), ["2: (1 of 2) b at 205"]);
         assert!(cluster.compare(235, &[]).is_empty());
+    }
+
+    #[test]
+    fn an_open_alert_about_the_former_breaker_ends() {
+        let mut cluster = Cluster::new();
+        let condition = StandingCondition {
+            kind: BREAKER.to_owned(),
+            concern: Concern::Cluster,
+            component: String::new(),
+            severity: Severity::Error,
+            summary: "open".to_owned(),
+            patience: Duration::ZERO,
+        };
+        let now = Timestamp::from_secs(1);
+        for change in cluster.0.changes(&cluster.1, &[condition], now) {
+            cluster.1.record(&change, now);
+        }
+        assert_eq!(cluster.compare(2, &[]), ["1: open"]);
+        assert!(cluster.compare(100, &[]).is_empty());
     }
 
     #[test]

@@ -17,7 +17,7 @@ pub enum SimulationCause {
     SingleSensor { sensor: String, limit: u32 },
     /// Only one sensor reports an attack on the service, and the service's address belongs to another sensor.
     ForeignService { sensor: String, address: IpAddr, owner: String },
-    /// The circuit breaker is open.
+    /// The breaker of the whole fleet was open. Until version 7.
     CircuitBreaker,
     /// The policy's limit of new decisions is reached.
     DecisionLimit { per_minute: u32 },

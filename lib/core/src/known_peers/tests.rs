@@ -98,85 +98,103 @@ fn twenty_known_peers() -> KnownPeers {
     table_that_knows(&apart.chain(together).collect::<Vec<_>>())
 }
 
-#[test]
-fn the_third_known_peer_within_a_minute_trips_the_breaker_and_all_three_are_planned_again() {
-    let (mut peers, mut breaker) = (twenty_known_peers(), PeerBreaker::default());
-    assert_eq!(
-        breaker.check(at(700), &[new_element("198.51.1.7"), new_element("192.0.2.1")], &mut peers),
-        []
-    );
-    assert_eq!(breaker.check(at(720), &[new_element("198.51.2.7")], &mut peers), []);
-    let released = breaker.check(at(750), &[new_element("198.51.3.7")], &mut peers);
-    assert_eq!(released.len(), 3);
-    assert_eq!(breaker.tripped(), Some("3 of 20 known peers within 60 s"));
-    assert!(breaker.withheld_reason(&new_element("198.51.1.7").element).unwrap().contains("breaker reset"));
-    assert_eq!(breaker.withheld_reason(&new_element("192.0.2.1").element), None, "not a known peer");
-    breaker.check(at(760), &[new_element("198.51.4.7"), new_element("192.0.2.9")], &mut peers);
-    assert_eq!(breaker.withheld().count(), 4, "while tripped, every known peer is withheld");
+fn blocks<const N: usize>(sources: [&str; N]) -> [NewElement; N] {
+    sources.map(new_element)
+}
 
-    let source = |element: &Element| element.target.source();
-    assert_eq!(breaker.apply_resets(0, &mut peers, source), []);
-    assert_eq!(breaker.apply_resets(1, &mut peers, source).len(), 4);
-    assert_eq!((breaker.tripped(), breaker.resets(), peers.count()), (None, 1, 16));
+fn still_wanted(_: &Element) -> Option<DecisionId> {
+    Some(DecisionId(1))
 }
 
 #[test]
-fn one_network_counts_as_one_peer_and_slow_decisions_do_not_trip_the_breaker() {
-    let (mut peers, mut breaker) = (twenty_known_peers(), PeerBreaker::default());
-    let attackers: Vec<NewElement> = (0..10).map(|n| new_element(&format!("203.0.113.{n}"))).collect();
-    assert_eq!(breaker.check(at(700), &attackers, &mut peers), []);
-    assert_eq!(breaker.tripped(), None, "ten addresses of one network count as one peer");
-    breaker.check(at(760), &[new_element("198.51.1.7"), new_element("198.51.2.7")], &mut peers);
+fn the_third_known_peer_within_a_minute_has_all_three_withheld_until_their_grace_ends() {
+    let (mut peers, mut guard) = (twenty_known_peers(), PeerGuard::default());
+    let [first, second, third, fourth, stranger] =
+        blocks(["198.51.1.7", "198.51.2.7", "198.51.3.7", "198.51.4.7", "192.0.2.1"]);
+    assert_eq!(guard.check(at(700), &[first, stranger], &mut peers), []);
+    assert_eq!(guard.check(at(720), &[second], &mut peers), []);
+    assert_eq!(guard.check(at(750), &[third], &mut peers), [first, second, third]);
     assert_eq!(
-        (breaker.tripped(), peers.count()),
-        (None, 10),
-        "the peers blocked a minute ago are forgotten"
+        guard.get(&first.element).unwrap().reason(),
+        "withheld for up to 10 min, since decisions would have stopped 3 of 20 known peers within 60 s"
     );
-    breaker.check(at(820), &[new_element("198.51.3.7")], &mut peers);
-    assert_eq!(breaker.tripped(), None);
+    assert_eq!(guard.check(at(900), &[fourth, stranger], &mut peers), [], "a later peer counts by itself");
+
+    assert!(!guard.is_due(at(1_349)) && guard.is_due(at(1_350)));
+    assert_eq!(guard.release(at(1_349), &mut peers, still_wanted), []);
+    assert_eq!(guard.release(at(1_350), &mut peers, still_wanted), [first, second, third]);
+    assert_eq!(guard.check(at(1_350), &[first, second, third], &mut peers), []);
+    assert_eq!((guard.withheld().count(), peers.count()), (0, 16));
+}
+
+#[test]
+fn a_network_is_spared_once_a_day_and_cannot_have_others_spared_meanwhile() {
+    let mut guard = PeerGuard::default();
+    let mut attack = |seconds, sources: [&str; 4]| {
+        let mut peers = table_that_knows(&sources.map(address));
+        guard.release(at(seconds), &mut peers, |_| None);
+        guard.check(at(seconds), &blocks(sources), &mut peers).len()
+    };
+    assert_eq!(attack(700, ["198.51.1.7", "198.51.2.7", "198.51.3.7", "2001:db8:1::7"]), 4);
+    assert_eq!(attack(1_300, ["198.51.1.8", "198.51.2.8", "192.0.2.1", "2001:db8:1:2::7"]), 0);
+    assert_eq!(attack(700 + 86_400, ["198.51.1.7", "198.51.2.7", "198.51.3.7", "2001:db8:1::7"]), 4);
+}
+
+#[test]
+fn new_decisions_do_not_prolong_a_grace() {
+    let (mut peers, mut guard) = (twenty_known_peers(), PeerGuard::default());
+    let attackers = blocks(["198.51.1.7", "198.51.2.7", "198.51.3.7"]);
+    guard.check(at(700), &attackers, &mut peers);
+    assert_eq!(guard.release(at(1_200), &mut peers, |_| Some(DecisionId(2))), attackers);
+    assert_eq!(peers.count(), 20, "peers whose blocks were lifted stay known");
+    assert_eq!(guard.check(at(1_200), &attackers, &mut peers), attackers);
+    assert!(guard.withheld().all(|withheld| withheld.until == at(1_300)));
+}
+
+#[test]
+fn one_network_counts_as_one_peer_and_slow_decisions_are_not_withheld() {
+    let (mut peers, mut guard) = (twenty_known_peers(), PeerGuard::default());
+    let attackers: Vec<NewElement> = (0..10).map(|n| new_element(&format!("203.0.113.{n}"))).collect();
+    assert_eq!(guard.check(at(700), &attackers, &mut peers), []);
+    assert_eq!(guard.check(at(760), &blocks(["198.51.1.7", "198.51.2.7"]), &mut peers), []);
+    assert_eq!(peers.count(), 10, "the peers blocked a minute ago are forgotten");
+    assert_eq!(guard.check(at(820), &blocks(["198.51.3.7"]), &mut peers), []);
 }
 
 #[test]
 fn a_wide_prefix_counts_all_peers_in_it_and_one_percent_is_tolerated() {
-    let (mut peers, mut breaker) = (twenty_known_peers(), PeerBreaker::default());
-    breaker.check(at(700), &[new_element("203.0.113.0/24")], &mut peers);
-    assert_eq!(breaker.tripped(), Some("10 of 20 known peers within 60 s"));
+    let (mut peers, mut guard) = (twenty_known_peers(), PeerGuard::default());
+    let network = new_element("203.0.113.0/24");
+    guard.check(at(700), &[network], &mut peers);
+    let withheld = guard.get(&network.element).unwrap();
+    assert_eq!(withheld.affected, "10 of 20 known peers within 60 s");
+    assert!(
+        !withheld.is_whole() && withheld.spared.len() == 10 && withheld.spared.iter().all(Prefix::is_host)
+    );
 
     let known: Vec<IpAddr> =
         (0..400_u32).map(|n| IpAddr::from((0x0a00_0000 + n * 256).to_be_bytes())).collect();
-    let (mut peers, mut breaker) = (table_that_knows(&known), PeerBreaker::default());
-    let some = |n: usize| NewElement { source: Prefix::host(known[n]), ..new_element(&known[n].to_string()) };
-    breaker.check(at(700), &[some(1), some(2), some(3), some(4)], &mut peers);
-    assert_eq!(breaker.tripped(), None, "4 of 400 is not more than 1 %");
-    breaker.check(at(701), &[some(5)], &mut peers);
-    assert_eq!(breaker.tripped(), Some("5 of 400 known peers within 60 s"));
-}
-
-#[test]
-fn elements_that_are_no_longer_wanted_are_no_longer_withheld() {
-    let (mut peers, mut breaker) = (twenty_known_peers(), PeerBreaker::default());
-    breaker.check(at(700), &[new_element("203.0.113.0/24")], &mut peers);
-    breaker.retain_wanted(|_| Some(DecisionId(1)));
-    assert_eq!(breaker.withheld().count(), 1);
-    breaker.retain_wanted(|_| Some(DecisionId(2)));
-    assert_eq!(breaker.withheld().count(), 0);
+    let (mut peers, mut guard) = (table_that_knows(&known), PeerGuard::default());
+    let some = |n: usize| new_element(&known[n].to_string());
+    assert_eq!(guard.check(at(700), &[some(1), some(2), some(3), some(4)], &mut peers), [], "only 1 %");
+    assert_eq!(guard.check(at(701), &[some(5)], &mut peers).len(), 5);
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// With decisions about single addresses, the breaker trips exactly if they are in three networks and
+    /// With decisions about single addresses, blocks are withheld exactly if they are in three networks and
     /// affect more than 1 % of the known peers.
     #[test]
-    fn the_breaker_trips_at_its_threshold(hosts in proptest::collection::btree_set((0..30_u8, 0..4_u8), 1..40), others in 1..600_u32) {
+    fn blocks_are_withheld_from_the_threshold_on(hosts in proptest::collection::btree_set((0..30_u8, 0..4_u8), 1..40), others in 1..600_u32) {
         let blocked: Vec<IpAddr> = hosts.iter().map(|(net, host)| address(&format!("198.51.{net}.{host}"))).collect();
         let others = (0..others).map(|n| IpAddr::from((0x0a00_0000 + n * 256).to_be_bytes()));
         let mut peers = table_that_knows(&blocked.iter().copied().chain(others).collect::<Vec<_>>());
-        let (known, mut breaker) = (peers.count(), PeerBreaker::default());
+        let (known, mut guard) = (peers.count(), PeerGuard::default());
         for peer in &blocked {
-            breaker.check(at(700), &[new_element(&peer.to_string())], &mut peers);
+            guard.check(at(700), &[new_element(&peer.to_string())], &mut peers);
         }
         let networks = hosts.iter().map(|(net, _)| net).collect::<BTreeSet<_>>().len();
-        prop_assert_eq!(breaker.tripped().is_some(), networks >= MIN_AFFECTED && networks * 100 > known);
+        prop_assert_eq!(guard.withheld().count() > 0, networks >= MIN_AFFECTED && networks * 100 > known);
     }
 }

@@ -100,7 +100,6 @@ pub struct Desired {
     throttle_per_minute: u32,
     horizon: Timestamp,
     holds: CanaryHolds,
-    breaker_resets: u64,
 }
 
 impl Default for Desired {
@@ -115,7 +114,6 @@ impl Default for Desired {
             throttle_per_minute: Policy::default().throttle_per_minute,
             horizon: Timestamp::MAX_SANE,
             holds: CanaryHolds::default(),
-            breaker_resets: 0,
         }
     }
 }
@@ -152,10 +150,6 @@ impl Desired {
             }
             Change::Release(rollout) => {
                 self.holds.release(rollout);
-                None
-            }
-            Change::BreakerResets(resets) => {
-                self.breaker_resets = resets;
                 None
             }
         }
@@ -245,12 +239,6 @@ impl Desired {
     #[must_use]
     pub fn elements_of_rollout(&self, rollout: RolloutId) -> Vec<Element> {
         self.holds.elements(rollout).copied().collect()
-    }
-
-    /// Returns how often the cluster's breaker has been reset.
-    #[must_use]
-    pub fn breaker_resets(&self) -> u64 {
-        self.breaker_resets
     }
 
     /// Sets what must not be blocked on this host, whatever the cluster decides: its own addresses, gateways,

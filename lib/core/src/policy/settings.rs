@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{decision::Verb, kind::Kind, net::Prefix};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -48,6 +48,11 @@ const DECISIONS_PER_MINUTE: u32 = 600;
 /// Less than a hundredth of the list of decisions.
 const DECISIONS_PER_SENSOR: u32 = 2_000;
 const BOTNET_ADDRESSES: u32 = 8;
+const BREAKER_RESPONDERS: u32 = 2;
+
+fn ignore_breaker_responders<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
+    u32::deserialize(deserializer).map(|_| BREAKER_RESPONDERS)
+}
 
 const fn is_default_botnet(addresses: &u32) -> bool {
     *addresses == BOTNET_ADDRESSES
@@ -110,9 +115,10 @@ pub struct Policy {
     pub max_address_share_percent: u32,
     /// Which decisions are enforced on canaries first.
     pub canary: CanarySettings,
-    /// Number of responders that have to refuse decisions for the sake of their known peers before all
-    /// automatic decisions are only simulated, until an operator resets the breaker. In a smaller fleet, all
-    /// responders have to; in a larger one, at least 1 % of them.
+    /// No setting any more: a file may name it, and its value is ignored. Stored policies have it, and ledgers up to
+    /// version 7 apply their old logs with it.
+    #[serde(skip_serializing, deserialize_with = "ignore_breaker_responders")]
+    #[schemars(skip)]
     pub breaker_responders: u32,
     /// Settings of single kinds, by name. They override the table of kinds.
     pub kinds: BTreeMap<String, KindSettings>,
@@ -237,7 +243,7 @@ impl Default for Policy {
             throttle_per_minute: 20,
             max_address_share_percent: 25,
             canary: CanarySettings::default(),
-            breaker_responders: 2,
+            breaker_responders: BREAKER_RESPONDERS,
             kinds: BTreeMap::new(),
             groups: BTreeMap::new(),
             trusted: Trusted::default(),

@@ -189,7 +189,7 @@ impl Follower {
                 Change::NeverBlock(_) => panic!("the ledger publishes differences"),
                 Change::NeverBlockPut(entry) => self.2.insert(entry),
                 Change::NeverBlockRemove(prefix) => self.2.remove(&prefix),
-                Change::ThrottlePerMinute(_) | Change::BreakerResets(_) => {}
+                Change::ThrottlePerMinute(_) => {}
             }
         }
     }

@@ -9,7 +9,11 @@ const FIRST: RolloutId = RolloutId(1);
 
 /// Creates a ledger that enforces decisions and has `count` responders, `web-1`, `web-2` ….
 fn with_responders(count: u64) -> TestLedger {
-    let mut test = TestLedger::new();
+    with_responders_in(NEWEST_VERSION, count)
+}
+
+fn with_responders_in(version: u16, count: u64) -> TestLedger {
+    let mut test = TestLedger::in_version(version);
     for n in 1..=count {
         let id = TokenId(n);
         let secret_sha256 = [1; 32];
@@ -159,8 +163,8 @@ fn rollouts_are_bounded() {
 }
 
 #[test]
-fn enough_tripped_responders_open_the_breaker_until_it_is_reset() {
-    let mut test = with_responders(3);
+fn version_7_applies_the_commands_of_its_breaker_as_its_release_does() {
+    let mut test = with_responders_in(7, 3);
     assert_eq!(test.accepted(trip("web-1", 0)), Outcome::Breaker { open: false });
     assert_eq!(test.accepted(trip("web-1", 0)), Outcome::Unchanged, "one responder counts once");
     assert!(!test.decided(propose(proposal(1, "192.0.2.1"))).is_simulated());
@@ -169,21 +173,26 @@ fn enough_tripped_responders_open_the_breaker_until_it_is_reset() {
     assert_eq!(decision.simulated_because, Some(SimulationCause::CircuitBreaker));
     assert!(!test.decided(block(3, "192.0.2.3", 60)).is_simulated(), "an admin's decision is enforced");
 
-    let reset = Command::BreakerReset { reason: "looked into it".into() };
-    assert_eq!(
-        test.apply(reset.clone()),
-        (Ok(Outcome::Breaker { open: false }), vec![Change::BreakerResets(1)])
-    );
+    let (reset, revision) = (test.ledger.breaker_closing().unwrap(), test.ledger.revision());
+    assert_eq!(test.accepted(reset.clone()), Outcome::Breaker { open: false });
+    assert_eq!(test.ledger.revision(), revision + 1);
     assert_eq!(test.accepted(reset), Outcome::Unchanged);
     assert!(!test.decided(propose(proposal(4, "192.0.2.4"))).is_simulated());
     assert_eq!(test.accepted(trip("web-3", 0)), Outcome::Unchanged, "reported before the reset");
-    assert_eq!(test.ledger.breaker().trips.len(), 0);
+    assert!(test.ledger.breaker_closing().is_none());
 }
 
 #[test]
-fn the_only_responder_opens_the_breaker_alone() {
-    let mut test = with_responders(1);
+fn an_open_breaker_ends_with_version_8_and_nothing_opens_it_again() {
+    let mut test = with_responders_in(7, 1);
     assert_eq!(test.accepted(trip("web-1", 0)), Outcome::Breaker { open: true });
+    test.ledger = Ledger::from_bytes(&test.ledger.to_bytes().unwrap()).unwrap();
+    assert!(test.decided(propose(proposal(1, "192.0.2.1"))).is_simulated());
+
+    test.accepted(Command::RaiseVersion { to: 8 });
+    assert_eq!(test.accepted(trip("web-1", 0)), Outcome::Unchanged);
+    test.ledger = Ledger::from_bytes(&test.ledger.to_bytes().unwrap()).unwrap();
+    assert!(!test.decided(propose(proposal(2, "192.0.2.1"))).is_simulated());
 }
 
 #[test]

@@ -118,8 +118,7 @@ impl Responder {
             Change::NeverBlock(_)
             | Change::NeverBlockPut(_)
             | Change::NeverBlockRemove(_)
-            | Change::ThrottlePerMinute(_)
-            | Change::BreakerResets(_) => {}
+            | Change::ThrottlePerMinute(_) => {}
         }
     }
 

@@ -253,6 +253,5 @@ pub(super) fn changes() -> impl Strategy<Value = Change> {
         (1u32..=60_000).prop_map(Change::ThrottlePerMinute),
         holds().prop_map(Change::Hold),
         any::<u64>().prop_map(|rollout| Change::Release(RolloutId(rollout))),
-        any::<u64>().prop_map(Change::BreakerResets),
     ]
 }

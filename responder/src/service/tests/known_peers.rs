@@ -119,13 +119,13 @@ async fn a_canary_reports_at_once_that_a_known_peer_would_be_blocked() {
     assert_eq!((report.good_hit, report.good_known, report.failing, report.elements), (1, 2, 1, 2));
     service.holds(&["block 203.0.113.0/24"]).await;
 
-    // After the operator's release the block applies here too: one peer does not trip the breaker.
+    // After the operator's release the block applies here too: one peer is too few to withhold it.
     service.delta(1, 6, 7, vec![Change::Release(ROLLOUT)]).await;
     service.holds(&["block 198.18.0.0/15", "block 203.0.113.0/24"]).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_breaker_withholds_blocks_of_known_peers_until_it_is_reset() {
+async fn withheld_blocks_are_a_condition_until_they_are_lifted() {
     let mut service = TestService::start().await;
     service.snapshot(1, 5, &[]).await;
     service.report().await;
@@ -134,19 +134,20 @@ async fn the_breaker_withholds_blocks_of_known_peers_until_it_is_reset() {
     service.holds(&["block 192.0.2.1", "block 198.51.1.9"]).await;
     service.delta(1, 6, 7, vec![Change::Put(block("198.51.2.9")), Change::Put(block("198.51.3.9"))]).await;
     let report = service.report_where(|report| report.effective_revision == 7).await;
-    let peers = report.good_peers.clone().unwrap();
-    assert_eq!((peers.tripped.as_str(), peers.withheld), ("3 of 4 known peers within 60 s", 3));
+    assert_eq!(report.good_peers.clone().unwrap().withheld, 3);
+    assert_eq!(Vec::from_iter(report.conditions.iter().map(|it| it.name.as_str())), ["decisions.withheld"]);
     assert!(report.not_effective.iter().all(|not| not.why.starts_with("withheld")), "{report:?}");
     service.holds(&["block 192.0.2.1"]).await;
 
-    service.delta(1, 7, 8, vec![Change::BreakerResets(1)]).await;
+    let lifted = ["198.51.1.9", "198.51.2.9", "198.51.3.9"].map(block);
+    let lifted = lifted.map(|entry| Change::Remove { verb: entry.verb, target: entry.target });
+    service.delta(1, 7, 8, lifted.into()).await;
     let report = service.report_where(|report| report.effective_revision == 8).await;
-    assert!(report.not_effective.is_empty() && report.good_peers.unwrap().tripped.is_empty());
-    service.holds(&["block 192.0.2.1", "block 198.51.1.9", "block 198.51.2.9", "block 198.51.3.9"]).await;
+    assert!(report.not_effective.is_empty() && report.conditions.is_empty(), "{report:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn peers_that_were_blocked_before_the_start_do_not_trip_the_breaker() {
+async fn peers_that_were_blocked_before_the_start_stay_blocked() {
     let mut service = TestService::start().await;
     service.make_known(&["198.51.1.9", "198.51.2.9", "198.51.3.9"]).await;
     let held = [block("198.51.1.9"), block("198.51.2.9"), block("198.51.3.9")];
@@ -162,6 +163,6 @@ async fn peers_that_were_blocked_before_the_start_do_not_trip_the_breaker() {
     tokio::time::sleep(Duration::from_secs(60)).await;
     service.snapshot(1, 5, &held).await;
     let report = service.report_where(|report| report.effective_revision == 5).await;
-    assert_eq!(report.good_peers.unwrap().tripped, "");
+    assert_eq!(report.good_peers.unwrap().withheld, 0);
     service.holds(&["block 198.51.1.9", "block 198.51.2.9", "block 198.51.3.9"]).await;
 }

@@ -144,7 +144,7 @@ impl Responder {
                         Change::Release(rollout) => {
                             self.holds.remove(&rollout);
                         }
-                        Change::ThrottlePerMinute(_) | Change::BreakerResets(_) => {}
+                        Change::ThrottlePerMinute(_) => {}
                     }
                 }
                 self.revision = delta.revision;

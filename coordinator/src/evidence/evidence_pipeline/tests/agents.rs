@@ -304,8 +304,7 @@ impl Responder {
                         Change::NeverBlock(_)
                         | Change::NeverBlockPut(_)
                         | Change::NeverBlockRemove(_)
-                        | Change::ThrottlePerMinute(_)
-                        | Change::BreakerResets(_) => {}
+                        | Change::ThrottlePerMinute(_) => {}
                     }
                 }
                 if !delta.more {

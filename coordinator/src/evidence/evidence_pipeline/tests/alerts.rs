@@ -84,16 +84,3 @@ async fn what_people_did_with_alerts_at_any_coordinator_survives_the_loss_of_the
         .await;
     }
 }
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_open_breaker_is_an_alert_until_it_is_reset() {
-    let cluster = Cluster::of_three().await;
-    let why = "3 of 9 known peers would be stopped".to_owned();
-    let trip = Command::BreakerTrip { responder: "web-1".into(), resets: 0, why };
-    cluster.commit(1, trip).await.outcome.unwrap();
-    let open = alert(&cluster, 1, "breaker", |_| true).await;
-    assert_eq!((open.severity, open.ended), (Severity::Error, None));
-    assert!(open.summary.contains("3 of 9 known peers"), "{}", open.summary);
-    cluster.commit(1, Command::BreakerReset { reason: "looked at".into() }).await.outcome.unwrap();
-    alert(&cluster, 3, "breaker", |alert| alert.ended.is_some()).await;
-}

@@ -4,14 +4,16 @@ use super::{
     agents::Responder,
     cluster::{Cluster, until},
 };
+use netguard_cluster::raft::Timing;
 use netguard_core::{
     decision::{DecisionId, Verb},
     identity::Role,
     policy::{CanarySettings, Mode, Policy},
     rollout::{Rollout, RolloutId, RolloutState},
 };
-use netguard_ledger::{Command, EndReason};
+use netguard_ledger::{Command, EndReason, Outcome};
 use netguard_proto::v1;
+use std::time::Duration;
 
 const FIRST: RolloutId = RolloutId(1);
 
@@ -158,21 +160,15 @@ async fn a_new_leader_continues_a_rollout() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_refusing_hosts_open_the_circuit_breaker() {
-    let (cluster, responders) = with_responders(Cluster::of_three().await).await;
-    let tripped = || {
-        let peers = v1::GoodPeers { known: 9, tripped: "3 of 9 good peers".into(), ..Default::default() };
-        v1::EnforcementReport { good_peers: Some(peers), ..Default::default() }
-    };
-    responders[0].report(&cluster, 1, vec![tripped(), tripped()]).await;
-    let consensus = &cluster.nodes[&3].consensus;
-    until("one responder has tripped the breaker", async || {
-        (consensus.ledger().breaker().trips.len() == 1).then_some(())
+async fn a_breaker_that_an_older_coordinator_has_opened_closes_before_the_version_is_raised() {
+    let timing = Timing::of(Duration::from_secs(1), Duration::from_secs(10));
+    let cluster = Cluster::with_timing(Timing { newest_version: 7, ..timing }).await;
+    let trip = Command::BreakerTrip { responder: "web-1".into(), resets: 0, why: "3 of 9".into() };
+    assert_eq!(cluster.commit(1, trip).await.outcome, Ok(Outcome::Breaker { open: true }));
+    let ledger = until("the breaker is closed", async || {
+        Some(cluster.nodes[&3].consensus.ledger())
+            .filter(|ledger| ledger.latest_audit(u64::MAX, 100).any(|entry| entry.action == "breaker.reset"))
     })
     .await;
-    assert_eq!(consensus.ledger().breaker().open_since, None);
-    responders[1].report(&cluster, 2, vec![tripped()]).await;
-    until("the breaker is open", async || consensus.ledger().breaker().open_since).await;
-    cluster.commit(1, Command::BreakerReset { reason: "looked".into() }).await.outcome.unwrap();
-    assert_eq!(cluster.nodes[&1].consensus.ledger().breaker().trips.len(), 0);
+    assert!(ledger.version() == 7 && ledger.breaker_closing().is_none());
 }

@@ -247,7 +247,7 @@ stored! {
 }
 
 stored! {
-    pub(crate) struct Breaker for ledger::Breaker {
+    pub(crate) struct Breaker for ledger::breaker::Breaker {
         trips: BTreeMap<String, Trip>,
         open_since: Option<Timestamp>,
         resets: u64,
@@ -255,5 +255,5 @@ stored! {
 }
 
 stored! {
-    pub(crate) struct Trip for ledger::Trip { at: Timestamp, why: String }
+    pub(crate) struct Trip for ledger::breaker::Trip { at: Timestamp, why: String }
 }

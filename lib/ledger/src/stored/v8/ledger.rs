@@ -4,7 +4,7 @@ use super::Policies;
 use crate as ledger;
 use crate::stored::{
     ByPrefix, Map,
-    v3::{AllowlistEntry, Breaker, NeverBlockEntry, Offences, Removals, Rollouts, Timestamp},
+    v3::{AllowlistEntry, NeverBlockEntry, Offences, Removals, Rollouts, Timestamp},
     v4::{Admins, AlertState, Audit, Claims, Clock, Contents, Relay},
     v5::{AuthorityState, Decoys, Detections, Models, Pauses, Quality, Quotas, Registry},
     v6::{Access, Bouncer, Decisions, Feeds, Hosts, People, RequestCache},
@@ -30,7 +30,6 @@ stored! {
         removals: Removals,
         offences: Offences,
         rollouts: Rollouts,
-        breaker: Breaker,
         clock: Clock,
         claims: Claims,
         detections: Detections,
@@ -55,5 +54,6 @@ stored! {
         access: Access,
         channels: Map<String, StoredChannel>,
     }
+    without { breaker = ledger::breaker::Breaker::default() }
     derived { version, derived }
 }
