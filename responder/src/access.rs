@@ -1,7 +1,7 @@
 //! Applies the access rules of this host: those for ports in the firewall, and those for websites in forward authentication.
 //!
-//! Invariants: a rule that this host cannot read, or whose addresses it lacks, refuses nobody and is reported; the firewall
-//! ends all rules by itself within a day of the last contact with a coordinator.
+//! Invariants: a rule that this host cannot read, or whose addresses it lacks, refuses nobody and is reported; rules have no
+//! timeout, so that no outage opens what they close.
 
 mod kernel;
 mod lock_out;
@@ -19,7 +19,6 @@ use netguard_access::Exemptions;
 use netguard_core::{
     net::AddressSet,
     policy::{Source, SourceRanges},
-    time::Timestamp,
 };
 use netguard_proto::v1;
 use rule::Rule;
@@ -112,7 +111,6 @@ impl Access {
         &mut self,
         [allowed, needed]: [AddressSet; 2],
         is_known: impl Fn(IpAddr, u16) -> bool,
-        until: Timestamp,
     ) {
         if self.settings.is_none() {
             return;
@@ -131,7 +129,7 @@ impl Access {
                     .into_iter()
                     .map(|it| (it, rule.matched.clone()))
             });
-            kernel.set(of_ports.unzip(), until);
+            kernel.set(of_ports.unzip());
         }
         if let Some(forward_auth) = &self.forward_auth {
             let of_sites =

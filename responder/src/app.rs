@@ -3,7 +3,8 @@
 use crate::{
     access::{Access, Kernel, LockOuts},
     backend::{
-        AccessFirewall, Backend, Ebpf, Firewall, Firewalld, Iptables, Nftables, Persistent, Treatment, Ufw,
+        AccessFirewall, Backend, Ebpf, Firewall, Firewalld, Iptables, Memory, Nftables, Persistent,
+        Treatment, Ufw,
     },
     choice::{self, Choice},
     clock::now,
@@ -93,6 +94,9 @@ pub(crate) fn create_backend(config: &ResponderConfig) -> Firewall {
         }
         BackendKind::Firewalld => Firewall::Firewalld(Box::new(Firewalld::new(treatment, state_dir))),
         BackendKind::Ufw => Firewall::Ufw(Box::new(Ufw::new(treatment, state_dir))),
+        BackendKind::Memory if config.forward_auth.is_some() => {
+            Firewall::StoredMemory(Box::new(Persistent::new(Memory::default(), state_dir)))
+        }
         BackendKind::Memory => Firewall::Memory(Box::default()),
     }
 }

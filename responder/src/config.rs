@@ -26,11 +26,6 @@ use std::{
 /// Port of the listener for metrics and health checks.
 pub const METRICS_PORT: u16 = 9445;
 
-/// With a shorter deadline, a coordinator's restart could remove all decisions.
-const MIN_DISCONNECT: Duration = Duration::from_secs(60);
-/// Longer than any outage that somebody is paged for, but shorter than a weekend without supervision.
-const DEFAULT_DISCONNECT: Duration = Duration::from_secs(24 * 3600);
-
 /// Where the eBPF program runs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
@@ -115,11 +110,10 @@ pub struct ResponderConfig {
     #[serde(alias = "good_after")]
     #[schemars(extend("x-former-name" = "good_after"))]
     pub known_peer_after: HumanDuration,
-    /// Removes all decisions if no coordinator can be reached for this long; `0s`: never. Firewalls hold
-    /// nothing for longer than this plus a quarter, so decisions also end if the responder dies.
+    /// No setting any more. Files of earlier releases may name it.
     #[serde(alias = "unreachable_lapse")]
-    #[schemars(extend("x-former-name" = "unreachable_lapse"))]
-    pub remove_after_disconnect: HumanDuration,
+    #[schemars(skip)]
+    pub remove_after_disconnect: Option<HumanDuration>,
     /// Answers reverse proxies whether a client may pass. Without this setting nothing listens.
     #[serde(alias = "gate")]
     #[schemars(extend("x-former-name" = "gate"))]
@@ -178,7 +172,7 @@ impl Default for ResponderConfig {
             run_dir: PathBuf::from(RUN_DIR),
             confirm: Confirm::default(),
             known_peer_after: HumanDuration(MIN_CONNECTION_AGE),
-            remove_after_disconnect: HumanDuration(DEFAULT_DISCONNECT),
+            remove_after_disconnect: None,
             forward_auth: None,
             sandbox: Sandbox::default(),
             telemetry: TelemetryConfig::default(),
@@ -197,11 +191,6 @@ impl ResponderConfig {
         );
         self.blocked.check().context("`blocked` in the configuration")?;
         self.decoys.check()?;
-        anyhow::ensure!(
-            self.remove_after_disconnect.0.is_zero() || self.remove_after_disconnect.0 >= MIN_DISCONNECT,
-            "remove_after_disconnect (formerly unreachable_lapse) is {}: at least 1m, or 0s for never",
-            self.remove_after_disconnect
-        );
         anyhow::ensure!(
             self.known_peer_after.0 >= LOWEST_CONNECTION_AGE,
             "known_peer_after (formerly good_after) is {}: use at least 10s, or 5m on hosts with logins (a client that guesses passwords stays connected for 2m)",
@@ -304,6 +293,5 @@ mod tests {
             "known_peer_after: 7m\nremove_after_disconnect: 3h\nforward_auth: { header: X-Real-IP }\n";
         assert_eq!(format!("{config:?}"), format!("{:?}", parse(current).unwrap()));
         assert_eq!(config.known_peer_after, HumanDuration(Duration::from_secs(7 * 60)));
-        assert_eq!(config.remove_after_disconnect, HumanDuration(Duration::from_secs(3 * 3600)));
     }
 }

@@ -5,7 +5,7 @@
 //! * Nothing is enforced before the first complete snapshot, so a restart without the cluster changes
 //!   nothing.
 //! * A delta is only applied to the revision that it follows. After a gap, a new snapshot is requested.
-//! * Without the cluster, no expiry is extended.
+//! * Without the cluster, each decision lasts to its end.
 
 mod challenged;
 mod drift;

@@ -5,7 +5,7 @@
 //! * Its entries are exactly the planned ones: never-block lists, canaries, known peers and rollbacks apply
 //!   as they do for the firewall. It does not wait for the firewall, and works even if the firewall fails.
 //! * It refuses a client only because of a current decision, an access rule or a busy site. Before the first snapshot, it
-//!   refuses those in the firewall. Every client passes after all decisions were removed, and while enforcement is switched off.
+//!   refuses those in the firewall. Every client passes while enforcement is switched off.
 //! * Updates block answers only for the time of a few entries, and never copy all entries.
 //! * It runs on its own threads, so neither a large plan nor a slow firewall delays an answer.
 
@@ -147,14 +147,6 @@ impl ForwardAuth {
                 std::thread::yield_now();
             }
         }
-    }
-
-    /// Removes all entries, because all decisions were removed.
-    pub fn clear(&self) {
-        self.set_open_reason(OpenReason::Lapsed);
-        let sources = std::mem::take(&mut *self.write());
-        // A million entries are freed after the lock is released.
-        drop(sources);
     }
 
     /// Returns whether a proxy has asked about a request since the start.

@@ -16,6 +16,11 @@ pub async fn run(config: &ResponderConfig) -> SelfTestReport {
     for RenamedSetting { former, current } in &config.renamed {
         findings.warn("configuration", &format!("`{former}` is called `{current}` now; both names work"));
     }
+    if config.remove_after_disconnect.is_some() {
+        let warning =
+            "`remove_after_disconnect` has no effect any more, since blocks last to their end: delete it";
+        findings.warn("configuration", warning);
+    }
     let identity = Identity::load(&config.data_dir.join("identity"))
         .context("this host is not enrolled: run `netguard-responder enroll --server HOST:7443`");
     findings.add_identity("identity", identity, SystemTime::now());

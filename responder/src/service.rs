@@ -29,7 +29,7 @@ use crate::{
     subscription::{FromCluster, PUSH_QUEUE, ResumePoint},
 };
 use cluster_time::ClockOffset;
-use commit_confirm::{Disconnected, Unconfirmed};
+use commit_confirm::Unconfirmed;
 use netguard_core::{plan::Element, time::Timestamp};
 use netguard_daemon::{drain::Drain, metrics::DropCounters, readiness::Blocker, ticks::Ticks};
 use netguard_proto::{
@@ -64,8 +64,6 @@ pub struct Status {
     pub effective_revision: u64,
     pub entries: usize,
     pub not_effective: Vec<String>,
-    /// Whether everything was removed because no coordinator could be reached for too long.
-    pub lapsed: bool,
     /// The result of the last packet that was sent through our own rules.
     pub probed: ProbeResult,
 }
@@ -95,8 +93,6 @@ pub(crate) struct Service<B> {
     unconfirmed: Option<Unconfirmed>,
     /// The new elements of large changes that the firewall refused.
     refused_elements: BTreeSet<Element>,
-    /// When the connection to the cluster was lost; `None` while connected.
-    disconnected: Option<Disconnected>,
     /// How far the cluster's time is ahead of the local steady clock.
     clock_offset: ClockOffset,
     /// Whether this service sets the time of the process. If a coordinator runs in the same process, the
@@ -166,7 +162,6 @@ impl<B: Backend> Service<B> {
             commit_confirm: CommitConfirm::default(),
             unconfirmed: None,
             refused_elements: BTreeSet::new(),
-            disconnected: Some(Disconnected::now()),
             clock_offset: ClockOffset::default(),
             follows_time: false,
             report_due: false,
@@ -200,7 +195,7 @@ impl<B: Backend> Service<B> {
         Self { known_peers_file: Some(file), ..self }
     }
 
-    /// Runs until the process drains. The rules stay in force until their own timeouts.
+    /// Runs until the process drains. Decisions stay in force until their ends, and access rules stay.
     pub(crate) async fn run(mut self, drain: Drain) {
         self.enforcer.answer_from_firewall(self.stored.unconfirmed.as_ref());
         self.follow_access();
@@ -270,14 +265,12 @@ impl<B: Backend> Service<B> {
                     self.follow_name();
                     self.reports = Some(reports);
                     self.report_due = true;
-                    self.disconnected = None;
                     self.stopped_totals.reset_reported();
                     self.stored
                         .unconfirmed
                         .as_mut()
                         .unwrap_or(&mut self.enforcer.mirror)
                         .start_subscription();
-                    self.extend_expiry();
                     self.connected(true);
                 }
                 FromCluster::Lost { why } => {
@@ -286,7 +279,6 @@ impl<B: Backend> Service<B> {
                         "the subscription ended: current decisions stay in force until they expire"
                     );
                     self.reports = None;
-                    self.disconnected.get_or_insert_with(Disconnected::now);
                     self.connected(false);
                 }
                 FromCluster::Push { number, .. } if number != self.subscription => {
@@ -453,7 +445,7 @@ impl<B: Backend> Service<B> {
             self.change_noticed();
         }
         self.follow_access();
-        self.check_deadline().await;
+        self.enforce_pending().await;
         if self.report_due {
             self.report();
         }
@@ -504,10 +496,7 @@ impl<B: Backend> Service<B> {
 
     fn connected(&self, connected: bool) {
         self.metrics.connected(connected);
-        self.status.send_modify(|status| {
-            status.connected = connected;
-            status.lapsed &= !connected;
-        });
+        self.status.send_modify(|status| status.connected = connected);
     }
 
     fn revision(&self) -> u64 {

@@ -124,7 +124,8 @@ pub struct StandaloneConfig {
     pub confirm: Confirm,
     /// How long a connection has to exist before its peer becomes a known peer.
     pub known_peer_after: Option<HumanDuration>,
-    /// How long decisions stay in the firewall without a coordinator.
+    /// No setting any more. Files of earlier releases may name it.
+    #[schemars(skip)]
     pub remove_after_disconnect: Option<HumanDuration>,
     /// Directory for the mark of `panic`.
     pub run_dir: Option<PathBuf>,

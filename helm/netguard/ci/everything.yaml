@@ -83,7 +83,6 @@ responder:
   ebpf: on
   managementNetworks: [10.1.0.0/16]
   config:
-    remove_after_disconnect: 48h
   forwardAuth:
     enabled: true
     tlsSecret: forward-auth

@@ -2,11 +2,9 @@
 
 use crate::{
     backend::{AccessFirewall, BackendError},
-    clock::now,
     emergency_stop::EmergencyStop,
 };
 use netguard_access::PortRule;
-use netguard_core::time::Timestamp;
 use netguard_daemon::ticks;
 use std::{
     sync::{
@@ -24,7 +22,6 @@ const CHECK_EVERY: Duration = Duration::from_secs(5);
 struct Plan {
     rules: Vec<PortRule>,
     counters: Vec<Arc<AtomicU64>>,
-    until: Timestamp,
 }
 
 /// The last plan that was tried, and why it failed.
@@ -57,8 +54,8 @@ impl Kernel {
         (Self { wanted, outcome }, task)
     }
 
-    pub(super) fn set(&self, (rules, counters): (Vec<PortRule>, Vec<Arc<AtomicU64>>), until: Timestamp) {
-        self.wanted.send_replace(Arc::new(Plan { rules, counters, until }));
+    pub(super) fn set(&self, (rules, counters): (Vec<PortRule>, Vec<Arc<AtomicU64>>)) {
+        self.wanted.send_replace(Arc::new(Plan { rules, counters }));
     }
 
     /// Returns whether the firewall has the latest rules.
@@ -79,24 +76,22 @@ struct Writer {
 
 impl Writer {
     async fn follow(&mut self, plan: &Arc<Plan>) -> Result<(), BackendError> {
-        let seconds = u32::try_from(plan.until.since(now()).as_secs()).unwrap_or(u32::MAX);
         if let Some((held, before)) = self.held.take()
             && let Some(counts) = self.firewall.read(&held.rules).await?
         {
             for ((counter, count), before) in held.counters.iter().zip(&counts).zip(before) {
                 counter.fetch_add(count.saturating_sub(before), Ordering::Relaxed);
             }
-            self.held =
-                ((&held.rules, held.until) == (&plan.rules, plan.until)).then(|| (plan.clone(), counts));
+            self.held = (held.rules == plan.rules).then(|| (plan.clone(), counts));
         }
         if self.held.is_none() && !self.switch.is_stopped() {
-            self.firewall.replace(if seconds > 0 { &plan.rules } else { &[] }, seconds).await?;
+            self.firewall.replace(&plan.rules).await?;
             self.held = Some((plan.clone(), vec![0; plan.rules.len()]));
         }
         // `panic` may have run during the replacement.
         if self.switch.is_stopped() {
             self.held = None;
-            self.firewall.replace(&[], 0).await?;
+            self.firewall.replace(&[]).await?;
             return Err(BackendError::SwitchedOff);
         }
         Ok(())

@@ -23,11 +23,11 @@ impl AccessFirewall {
         }
     }
 
-    /// Replaces all rules. The kernel ends them after `seconds`. Without rules, nothing of them is left.
-    pub async fn replace(&mut self, rules: &[PortRule], seconds: u32) -> Result<(), BackendError> {
+    /// Replaces all rules. They have no timeout. Without rules, nothing of them is left.
+    pub async fn replace(&mut self, rules: &[PortRule]) -> Result<(), BackendError> {
         match self {
-            Self::Nftables(firewall) => firewall.replace_access(rules, seconds).await,
-            Self::Iptables(firewall) => firewall.replace_access(rules, seconds).await,
+            Self::Nftables(firewall) => firewall.replace_access(rules).await,
+            Self::Iptables(firewall) => firewall.replace_access(rules).await,
         }
     }
 

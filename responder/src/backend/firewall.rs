@@ -24,6 +24,8 @@ pub enum Firewall {
     Firewalld(Box<Firewalld>),
     Ufw(Box<Ufw>),
     Memory(Box<Memory>),
+    /// No firewall, with elements that reverse proxies get again after a restart.
+    StoredMemory(Box<Persistent<Memory>>),
 }
 
 impl Firewall {
@@ -48,6 +50,7 @@ macro_rules! delegate {
             Firewall::Firewalld($backend) => $call,
             Firewall::Ufw($backend) => $call,
             Firewall::Memory($backend) => $call,
+            Firewall::StoredMemory($backend) => $call,
         }
     };
 }

@@ -291,7 +291,15 @@ impl Backend for Iptables {
         if self.repair_management_peers()? {
             repaired.push("the list of connections to keep open was altered".to_owned());
         }
-        let elements = self.contents()?.read_all(now, &mut repaired).map_err(netlink_error)?;
+        let mut elements = self.contents()?.read_all(now, &mut repaired).map_err(netlink_error)?;
+        let renewals = self.contents()?.due_renewals(&elements);
+        if !renewals.is_empty() {
+            // After a failure, the plan finds that the elements end too early.
+            if let Err(error) = self.contents()?.write(&renewals, now) {
+                tracing::warn!(?error, "blocks that outlast the kernel's longest timeout cannot be renewed");
+            }
+            elements = self.contents()?.read_all(now, &mut repaired).map_err(netlink_error)?;
+        }
         self.shielded = shielded_services(elements.keys());
         self.config.synproxy = self.needs_synproxy(&self.shielded);
         let mut floods = BTreeSet::new();
@@ -415,7 +423,7 @@ impl Backend for Iptables {
     async fn flush(&mut self) -> Result<(), BackendError> {
         // Empties the sets first, which always works: from then on our rules stop no packets.
         prerequisites::empty_all(self.contents()?)?;
-        let access = self.replace_access(&[], 0).await;
+        let access = self.replace_access(&[]).await;
         let removed = match self.tables().await {
             Ok(tables) => {
                 let others = prerequisites::clean_other_variants(tables).await;

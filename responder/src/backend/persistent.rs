@@ -6,7 +6,11 @@
 use super::{Backend, BackendError, Survey, schedule::Schedule};
 use crate::probe::is_probe_action;
 use netguard_core::{plan::Action, time::Timestamp};
-use std::path::Path;
+use std::{path::Path, time::Duration};
+
+/// An element that ends this much before its time has met the longest timeout of the kernel. Smaller differences come
+/// from the clock.
+const EARLY: Duration = Duration::from_secs(60);
 
 /// Backend `B`, which gets missing elements back from the schedule.
 #[derive(Debug)]
@@ -23,20 +27,24 @@ impl<B: Backend> Persistent<B> {
         Self { firewall, schedule: Schedule::in_directory(state_dir), is_compared: false }
     }
 
-    /// Restores the elements that are in the schedule but not in the firewall. Returns their number.
-    async fn restore_missing(&mut self, held: &Survey, now: Timestamp) -> Result<usize, BackendError> {
-        let missing: Vec<Action> = self
-            .schedule
-            .load(now)
-            .into_iter()
-            .filter(|(element, _)| !held.actual.elements.contains_key(element))
-            .filter(|(element, _)| self.firewall.unsupported_reason(element).is_none())
-            .map(|(element, expires_at)| Action::Add { element, expires_at })
-            .collect();
-        if !missing.is_empty() {
-            self.firewall.apply(&missing, now).await?;
+    /// Restores the elements that are in the schedule but not in the firewall, and renews those that would end early
+    /// there. Returns the actions.
+    async fn restore(&mut self, held: &Survey, now: Timestamp) -> Result<Vec<Action>, BackendError> {
+        let restored = |(element, expires_at)| match held.actual.elements.get(&element) {
+            None => self
+                .firewall
+                .unsupported_reason(&element)
+                .is_none()
+                .then_some(Action::Add { element, expires_at }),
+            Some(end) => {
+                (end.saturating_add(EARLY) < expires_at).then_some(Action::Extend { element, expires_at })
+            }
+        };
+        let actions: Vec<Action> = self.schedule.load(now).into_iter().filter_map(restored).collect();
+        if !actions.is_empty() {
+            self.firewall.apply(&actions, now).await?;
         }
-        Ok(missing.len())
+        Ok(actions)
     }
 }
 
@@ -56,9 +64,12 @@ impl<B: Backend> super::Layer for Persistent<B> {
         if self.is_compared && survey.repaired.is_empty() {
             return Ok(survey);
         }
-        let refilled = self.restore_missing(&survey, now).await?;
-        if refilled > 0 {
+        let actions = self.restore(&survey, now).await?;
+        if !actions.is_empty() {
             survey.actual = self.firewall.survey(now).await?.actual;
+        }
+        let refilled = actions.iter().filter(|action| matches!(action, Action::Add { .. })).count();
+        if refilled > 0 {
             survey.repaired.push(format!("{refilled} missing elements were restored from the schedule"));
         }
         self.is_compared = true;
@@ -91,6 +102,19 @@ mod tests {
             element: Element::block(prefix.parse().unwrap()),
             expires_at: Timestamp::from_secs(secs),
         }
+    }
+
+    #[tokio::test]
+    async fn a_restart_renews_an_element_that_the_kernel_would_end_early() {
+        let directory = tempfile::tempdir().unwrap();
+        let now = Timestamp::from_secs(1000);
+        let mut before = Persistent::new(Memory::default(), directory.path());
+        before.apply(&[add("192.0.2.1", 9_000_000)], now).await.unwrap();
+        let wanted = before.firewall.contents().clone();
+        before.firewall.apply(&[add("192.0.2.1", 2_000_000)], now).await.unwrap();
+
+        let survey = Persistent::new(before.firewall, directory.path()).survey(now).await.unwrap();
+        assert_eq!((survey.actual.elements, survey.repaired), (wanted.elements, Vec::new()));
     }
 
     #[tokio::test]

@@ -51,14 +51,6 @@ impl<B: Backend> Enforcer<B> {
         forward_auth.replace(entries, desired.throttle_per_minute());
     }
 
-    /// Lets all clients pass after everything was removed.
-    pub(super) fn clear_forward_auth(&mut self) {
-        self.update_forward_auth_fully();
-        if let Some(updates) = &self.forward_auth {
-            updates.forward_auth.clear();
-        }
-    }
-
     /// Passes on the elements that changed since the last successful transaction, and those that are withheld
     /// to protect known peers.
     pub(super) fn update_forward_auth(&mut self, now: Timestamp) {

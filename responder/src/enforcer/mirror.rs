@@ -111,18 +111,9 @@ impl Mirror {
         &mut self.desired
     }
 
-    /// Forgets everything that was pushed. The next subscription has to start with a snapshot.
-    pub(super) fn forget(&mut self) {
-        let mut desired = Desired::default();
-        desired.copy_host_never_block(&self.desired);
-        desired.set_own_name(&self.own_name);
-        *self = Self { desired, own_name: std::mem::take(&mut self.own_name), ..Self::default() };
-    }
-
     /// Takes the cluster's decisions from another copy, and keeps what belongs to this host.
     pub(crate) fn adopt(&mut self, mut other: Self) {
         other.desired.copy_host_never_block(&self.desired);
-        other.desired.set_horizon(self.desired.horizon());
         other.set_own_name(&self.own_name);
         *self = other;
     }

@@ -1,7 +1,7 @@
-//! Rollback of large changes, removal of all elements, and the reasons for leaving elements out.
+//! Rollback of large changes, and the reasons for leaving elements out.
 
 use super::Enforcer;
-use crate::backend::{Backend, BackendError};
+use crate::backend::Backend;
 use netguard_core::{
     plan::{Action, Element, Scope},
     time::Timestamp,
@@ -66,30 +66,5 @@ impl<B: Backend> Enforcer<B> {
             desired.entry_behind(element).is_some_and(|entry| entry.revision == *revision)
         });
         self.mark_all_changed();
-    }
-
-    /// Limits all expiry times to `horizon`, see [`Desired::set_horizon`](netguard_core::plan::Desired).
-    pub fn limit_expiry(&mut self, horizon: Timestamp) {
-        if self.mirror.desired_mut().set_horizon(horizon) {
-            self.mark_all_changed();
-        }
-    }
-
-    /// Removes all elements and forgets the cluster's decisions. Returns the number of removed elements.
-    ///
-    /// Errors: the firewall refused the removal. Its own timeouts still end the elements.
-    pub async fn remove_all(&mut self, now: Timestamp) -> Result<usize, BackendError> {
-        self.mirror.forget();
-        self.clear_forward_auth();
-        self.changed.clear();
-        self.not_effective.clear();
-        self.survey(now).await?;
-        let actions: Vec<_> =
-            self.actual.elements.keys().map(|element| Action::Remove { element: *element }).collect();
-        let held = actions.len();
-        self.apply(&actions, now).await?;
-        self.read_back(actions, now).await?;
-        self.metrics.held(self.actual.elements.len(), 0);
-        Ok(held)
     }
 }

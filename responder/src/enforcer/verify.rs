@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 impl<B: Backend> Enforcer<B> {
     /// Compares the whole firewall with the wanted state, and repairs it. `connected`: whether the cluster
-    /// can be reached; without it, no expiry is extended.
+    /// can be reached.
     pub async fn verify(&mut self, connected: bool, clock: impl Fn() -> Timestamp) -> Verified {
         let mut drift = match self.survey(clock()).await {
             Ok(repaired) => repaired,
@@ -36,10 +36,7 @@ impl<B: Backend> Enforcer<B> {
             return self.record_error(&error, now);
         }
         let soon = now.saturating_add(EXPIRY_TOLERANCE);
-        let mut actions = layout.diff(&self.actual);
-        if !connected {
-            actions.retain(|action| !matches!(action, Action::Extend { .. }));
-        }
+        let actions = layout.diff(&self.actual);
         // Elements that expire within the tolerance are no drift.
         let wrong = actions.iter().filter(|action| match action {
             Action::Add { expires_at, .. } => *expires_at > soon,

@@ -12,8 +12,6 @@ pub enum OpenReason {
     Closed,
     /// There was no snapshot yet.
     NoSnapshot,
-    /// All decisions were removed because no coordinator could be reached for too long.
-    Lapsed,
     /// Enforcement was switched off by `netguard-responder panic` or `flush`.
     SwitchedOff,
 }
@@ -23,8 +21,7 @@ impl OpenReason {
         match self {
             Self::NoSnapshot => 0,
             Self::Closed => 1,
-            Self::Lapsed => 2,
-            Self::SwitchedOff => 3,
+            Self::SwitchedOff => 2,
         }
     }
 
@@ -32,7 +29,6 @@ impl OpenReason {
         match number {
             0 => Self::NoSnapshot,
             1 => Self::Closed,
-            2 => Self::Lapsed,
             _ => Self::SwitchedOff,
         }
     }
@@ -43,7 +39,6 @@ impl OpenReason {
         match self {
             Self::Closed => "no",
             Self::NoSnapshot => "no-snapshot",
-            Self::Lapsed => "lapsed",
             Self::SwitchedOff => "switched-off",
         }
     }

@@ -149,8 +149,6 @@ fn every_client_passes_while_nothing_may_be_enforced() {
     assert_eq!(gate.decide(blocked, now()), Answer::Open(OpenReason::SwitchedOff));
     gate.set_switched_off(false);
     assert!(!gate.decide(blocked, now()).passes());
-    gate.clear();
-    assert_eq!((gate.decide(blocked, now()), gate.entries()), (Answer::Open(OpenReason::Lapsed), 0));
     update(&gate, &Desired::default(), Scope::All);
     assert_eq!(gate.decide(blocked, now()), Answer::Pass);
 }

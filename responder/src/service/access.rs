@@ -1,4 +1,4 @@
-//! Keeps the access rules current with the cluster's settings, the never-block lists and the time.
+//! Keeps the access rules current with the cluster's settings and the never-block lists.
 
 use super::Service;
 use crate::{
@@ -21,9 +21,6 @@ use std::{
 };
 use tokio::time::Instant;
 
-/// The rules in the firewall last for a day, and are renewed four times within it.
-const LEASE_SECONDS: u64 = 86_400;
-const RENEWAL_SECONDS: u64 = LEASE_SECONDS / 4;
 /// New counts are reported at this interval, and all other changes at once.
 const COUNTS_EVERY_SECONDS: u64 = 5;
 /// The stored rules need the allowlist, which is stored with the decisions.
@@ -32,9 +29,8 @@ const STORE_ALLOWLIST_AFTER: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(super) struct AccessState {
     rules: Access,
-    /// The never-block lists and the end with which the rules were applied.
-    applied: Option<(SetDigest, AddressSet, Timestamp)>,
-    until: Timestamp,
+    /// The never-block lists with which the rules were applied.
+    applied: Option<(SetDigest, AddressSet)>,
     pub(super) report: v1::AccessReport,
     reported_at: Timestamp,
     file: Option<PathBuf>,
@@ -44,9 +40,8 @@ impl<B: Backend> Service<B> {
     pub(crate) fn with_access(mut self, rules: Access, directory: &Path) -> Self {
         self.access.rules = rules;
         let file = self.access.file.insert(directory.join(ACCESS_FILE));
-        if let Some((settings, until)) = stored::read(file, now()) {
+        if let Some(settings) = stored::read(file) {
             self.access.rules.receive(settings);
-            self.access.until = until;
         }
         self.access.report = self.access.rules.report(false);
         self
@@ -67,30 +62,23 @@ impl<B: Backend> Service<B> {
         if self.stored.unconfirmed.as_ref().unwrap_or(&self.enforcer.mirror).position().is_none() {
             return;
         }
-        let now = now();
         if self.access.applied.is_none() || self.access.rules.is_in_use() {
-            self.apply_access(now);
+            self.apply_access();
         }
-        self.report_access(now);
+        self.report_access(now());
     }
 
-    fn apply_access(&mut self, now: Timestamp) {
+    fn apply_access(&mut self) {
         let state = &mut self.access;
-        if self.disconnected.is_none() {
-            let lease =
-                Timestamp::from_secs(now.as_secs() / RENEWAL_SECONDS * RENEWAL_SECONDS + LEASE_SECONDS);
-            state.until = lease.min(self.commit_confirm.max_expiry(now).unwrap_or(lease));
-        }
         let host = self.host.borrow().clone();
         let allowed =
             self.stored.unconfirmed.as_ref().unwrap_or(&self.enforcer.mirror).desired().cluster_never_block();
         let needed: AddressSet =
             host.never_block.iter().chain(&builtin_never_block()).map(|it| it.prefix).collect();
-        let inputs = Some((allowed.digest(), needed.clone(), state.until));
+        let inputs = Some((allowed.digest(), needed.clone()));
         if state.applied != inputs {
-            let is_stored = state.applied.as_ref().is_some_and(|(.., until)| *until == state.until);
-            if let Some(file) = state.file.as_ref().filter(|_| !is_stored) {
-                stored::write(file, state.rules.whole_settings(), state.until);
+            if let Some(file) = state.file.as_ref().filter(|_| state.applied.is_none()) {
+                stored::write(file, state.rules.whole_settings());
             }
             if state.rules.is_in_use() {
                 self.save_peers_at = self.save_peers_at.min(Instant::now() + STORE_ALLOWLIST_AFTER);
@@ -104,11 +92,7 @@ impl<B: Backend> Service<B> {
                     || host.management_peers.iter().any(|it| it.ip() == address)
                     || peers.within(&Prefix::host(address)).next().is_some()
             };
-            state.rules.apply(
-                [allowed.entries().map(|it| it.prefix).collect(), needed],
-                is_known,
-                state.until,
-            );
+            state.rules.apply([allowed.entries().map(|it| it.prefix).collect(), needed], is_known);
         }
     }
 

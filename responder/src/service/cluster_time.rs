@@ -71,7 +71,6 @@ impl<B: Backend> Service<B> {
             after = after.as_micros(),
             "decisions end by the cluster's time from now on"
         );
-        self.extend_expiry();
         if let Some(file) = &self.known_peers_file {
             // With the wrong time, peers may have been dropped as too old.
             self.enforcer.peer_protection.peers.restore(after, file.load());

@@ -1,5 +1,4 @@
-//! Confirms large changes, or rolls them back if they cut this host off. Also removes all decisions if the
-//! cluster cannot be reached for too long.
+//! Confirms large changes, or rolls them back if they cut this host off.
 //!
 //! The never-block list protects the known coordinators and gateways. This is for dependencies that it does
 //! not cover: a proxy, a tunnel, or a name whose address changed.
@@ -9,8 +8,7 @@ use crate::{
     reachability::{self, Reachable},
 };
 use netguard_client::known_coordinators::KnownCoordinators;
-use netguard_core::{plan::Element, time::Timestamp};
-use netguard_daemon::clock;
+use netguard_core::plan::Element;
 use std::{collections::BTreeSet, time::Duration};
 use tokio::{task::JoinHandle, time::Instant};
 
@@ -20,9 +18,6 @@ const BEFORE_TIMEOUT: Duration = Duration::from_secs(1);
 const ROUND_TIMEOUT: Duration = Duration::from_secs(1);
 /// Pause between two rounds.
 const PAUSE: Duration = Duration::from_millis(200);
-/// The maximum expiry moves in steps of this part of the deadline. Elements with a later expiry are therefore
-/// renewed once per step, all others never.
-const STEPS_PER_DEADLINE: u32 = 4;
 
 /// The settings for commit confirmation.
 #[derive(Debug, Clone, Default)]
@@ -31,8 +26,6 @@ pub(crate) struct CommitConfirm {
     /// Further coordinators, which the cluster has sent.
     known_coordinators: KnownCoordinators,
     confirm: Confirm,
-    /// How long the cluster may be unreachable before everything is removed; `None`: for ever.
-    remove_after: Option<Duration>,
 }
 
 /// A large change that is not confirmed yet.
@@ -45,12 +38,10 @@ pub(super) struct Unconfirmed {
 
 impl CommitConfirm {
     pub(crate) fn from_config(config: &ResponderConfig) -> Self {
-        let remove_after = config.remove_after_disconnect.0;
         Self {
             coordinators: config.coordinators.clone(),
             known_coordinators: KnownCoordinators::default(),
             confirm: config.confirm,
-            remove_after: (!remove_after.is_zero()).then_some(remove_after),
         }
     }
 
@@ -93,38 +84,6 @@ impl CommitConfirm {
         let wanted = before.clone();
         let task = tokio::spawn(async move { lost(&coordinators, &wanted, within).await });
         Unconfirmed { new_elements, before, task }
-    }
-
-    /// Returns the latest expiry that the firewall may have while the cluster is connected: the deadline from
-    /// now, plus up to one step. `None`: unlimited.
-    pub(super) fn max_expiry(&self, now: Timestamp) -> Option<Timestamp> {
-        let remove_after = self.remove_after?;
-        let step = u64::try_from((remove_after / STEPS_PER_DEADLINE).as_micros()).unwrap_or(u64::MAX).max(1);
-        let begun = Timestamp::from_micros(now.as_micros() / step * step);
-        Some(begun.saturating_add(remove_after).saturating_add(Duration::from_micros(step)))
-    }
-
-    /// Whether the deadline has passed, so that everything has to be removed.
-    pub(super) fn is_deadline_over(&self, cut_off: Disconnected) -> bool {
-        self.remove_after.is_some_and(|remove_after| cut_off.elapsed() >= remove_after)
-    }
-}
-
-/// When the subscription was lost. Includes the time for which the host was suspended, which timers do not
-/// count.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Disconnected {
-    since: Instant,
-    slept: Duration,
-}
-
-impl Disconnected {
-    pub(super) fn now() -> Self {
-        Self { since: Instant::now(), slept: clock::suspended() }
-    }
-
-    pub(super) fn elapsed(self) -> Duration {
-        self.since.elapsed() + clock::suspended().saturating_sub(self.slept)
     }
 }
 
@@ -171,13 +130,9 @@ async fn lost(coordinators: &[String], before: &Reachable, within: Duration) -> 
 mod tests {
     use super::*;
 
-    fn settings(remove_after: Option<Duration>) -> CommitConfirm {
-        CommitConfirm { remove_after, ..CommitConfirm::default() }
-    }
-
     #[test]
     fn a_change_is_large_by_its_number_of_elements_or_by_a_wide_prefix() {
-        let settings = settings(None);
+        let settings = CommitConfirm::default();
         let elements = |prefixes: &[&str]| {
             prefixes.iter().map(|prefix| Element::block(prefix.parse().unwrap())).collect::<BTreeSet<_>>()
         };
@@ -189,21 +144,5 @@ mod tests {
         });
         let many: BTreeSet<_> = many.collect();
         assert!(settings.is_large(&many) && many.len() > settings.max_unconfirmed());
-    }
-
-    #[test]
-    fn the_maximum_expiry_is_after_the_deadline_and_moves_in_steps() {
-        let day = Duration::from_secs(86_400);
-        let settings = settings(Some(day));
-        let mut horizons = BTreeSet::new();
-        for minute in 0..24 * 60 {
-            let now = Timestamp::from_secs(1_700_000_000 + minute * 60);
-            let horizon = settings.max_expiry(now).unwrap();
-            let left = horizon.since(now);
-            assert!(left > day && left <= day + day / STEPS_PER_DEADLINE, "{left:?}");
-            horizons.insert(horizon);
-        }
-        assert!((4..=5).contains(&horizons.len()), "{horizons:?}");
-        assert_eq!(CommitConfirm::default().max_expiry(Timestamp::from_secs(1)), None);
     }
 }

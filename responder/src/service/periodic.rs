@@ -13,56 +13,12 @@ const COUNT_PAUSE_FACTOR: u32 = 50;
 pub(super) const SAVE_PEERS_EVERY: Duration = Duration::from_secs(60);
 
 impl<B: Backend> Service<B> {
-    /// While the cluster is connected, extends the maximum expiry.
-    pub(super) fn extend_expiry(&mut self) {
-        if self.disconnected.is_none()
-            && let Some(horizon) = self.commit_confirm.max_expiry(now())
-        {
-            self.enforcer.limit_expiry(horizon);
-        }
-    }
-
-    /// Extends the elements' expiry while the cluster is connected. Removes all elements if it was
-    /// unreachable for too long.
-    pub(super) async fn check_deadline(&mut self) {
-        if self.enforcer.peer_protection.guard.is_due(now()) {
+    /// Enforces the changes that no push brings, such as blocks whose known peers are no longer spared.
+    pub(super) async fn enforce_pending(&mut self) {
+        let is_due = self.enforcer.is_pending() || self.enforcer.peer_protection.guard.is_due(now());
+        if is_due && self.verify_schedule.is_healthy() {
             self.enforce(ReceivedChanges { has_changes: true, ..ReceivedChanges::default() }).await;
         }
-        self.extend_expiry();
-        let Some(cut_off) = self.disconnected else {
-            if self.enforcer.is_pending() && self.verify_schedule.is_healthy() {
-                self.enforce(ReceivedChanges { has_changes: true, ..ReceivedChanges::default() }).await;
-            }
-            return;
-        };
-        if !self.commit_confirm.is_deadline_over(cut_off) || self.status.borrow().lapsed {
-            return;
-        }
-        // The next subscription has to start with a snapshot.
-        self.resume.send_modify(|resume| resume.position = None);
-        let noticed_at = now();
-        match self.enforcer.remove_all(noticed_at).await {
-            Ok(elements) => {
-                let hours = cut_off.elapsed().as_secs_f64() / 3600.0;
-                tracing::error!(
-                    elements,
-                    hours,
-                    "no coordinator could be reached for too long: all decisions were removed"
-                );
-                let what = format!(
-                    "no coordinator could be reached for {hours:.1} h: all {elements} elements were removed"
-                );
-                self.pending_report.add_drifts(vec![what], noticed_at, None);
-            }
-            Err(error) => {
-                tracing::error!(
-                    %error,
-                    "no coordinator could be reached for too long: decisions end by the firewall's own timeouts"
-                );
-            }
-        }
-        self.status.send_modify(|status| status.lapsed = true);
-        self.update_status();
     }
 
     /// Writes the known peers to disk in the background. The handle is for a caller that is about to end the

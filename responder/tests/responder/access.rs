@@ -10,7 +10,6 @@ use netguard_responder::{
     config::BackendKind,
     conformance::now,
 };
-use netguard_testkit::waiting::wait_until;
 use std::{net::UdpSocket, time::Duration};
 
 fn check(kind: BackendKind, mut decisions: impl Backend) {
@@ -41,11 +40,11 @@ fn check(kind: BackendKind, mut decisions: impl Backend) {
     async_inside(host, || async {
         let mut firewall = AccessFirewall::beside(kind).unwrap();
         decisions.survey(now()).await.unwrap();
-        firewall.replace(&rules(false), 600).await.unwrap();
+        firewall.replace(&rules(false)).await.unwrap();
         assert_eq!(reached(30_000), [true; 3]);
         assert!(firewall.read(&rules(false)).await.unwrap() >= Some(vec![3]));
 
-        firewall.replace(&rules(true), 600).await.unwrap();
+        firewall.replace(&rules(true)).await.unwrap();
         assert_eq!(decisions.survey(now()).await.unwrap().repaired, [""; 0]);
         assert_eq!(reached(300), [false; 3]);
         assert!(
@@ -58,11 +57,13 @@ fn check(kind: BackendKind, mut decisions: impl Backend) {
         own.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
         assert_eq!(own.recv(&mut [0; 16]).unwrap(), "answer".len());
 
-        firewall.replace(&rules(true), 1).await.unwrap();
-        wait_until("the kernel ends the rule", || reached(300) == [true; 3]);
-        assert_eq!(firewall.read(&rules(true)).await.unwrap(), None);
+        let listing = match kind {
+            BackendKind::Nftables => run(&["nft", "list", "table", "inet", "netguard_access"]),
+            _ => run(&["ipset", "save"]).lines().filter(|line| line.contains("netguard-access")).collect(),
+        };
+        let timeouts = listing.split(" timeout ").skip(1).filter(|rest| !rest.starts_with('0'));
+        assert!(listing.contains("10.77.1.2") && timeouts.count() == 0, "{listing}");
 
-        firewall.replace(&rules(true), 600).await.unwrap();
         decisions.flush().await.unwrap();
         assert_eq!(reached(30_000), [true; 3]);
         assert_eq!(firewall.read(&rules(true)).await.unwrap(), None);
@@ -70,11 +71,11 @@ fn check(kind: BackendKind, mut decisions: impl Backend) {
 }
 
 #[test]
-fn nftables_refuses_only_incoming_connections_and_frees_itself() {
+fn nftables_refuses_only_incoming_connections_until_it_is_flushed() {
     check(BackendKind::Nftables, Nftables::default());
 }
 
 #[test]
-fn iptables_refuses_only_incoming_connections_and_frees_itself() {
+fn iptables_refuses_only_incoming_connections_until_it_is_flushed() {
     check(BackendKind::Iptables, Iptables::default());
 }

@@ -127,3 +127,27 @@ fn very_long_lifetimes_still_get_a_timeout() {
         }
     });
 }
+
+#[test]
+fn a_block_that_outlasts_the_longest_timeout_of_ipset_is_renewed_without_a_report() {
+    if !has_tools_and(&["ipset", "iptables"]) {
+        return;
+    }
+    let wanted = [(block("192.0.2.1"), Timestamp::from_secs(now().as_secs() + 30 * 86_400))];
+    let namespaces = Namespaces::new();
+    async_inside(&namespaces.host, move || async move {
+        let mut firewall = Iptables::default();
+        write(&mut firewall, &desired(&wanted)).await;
+        let member = |word: usize| {
+            let saved = run(&["ipset", "save"]);
+            let line = saved.lines().find(|line| line.contains(" 192.0.2.1 timeout ")).unwrap();
+            line.split(' ').nth(word).unwrap().to_owned()
+        };
+        // The kernel has this after 24 days.
+        run(&["ipset", "add", "-exist", &member(1), "192.0.2.1", "timeout", "70000"]);
+
+        let survey = firewall.survey(now()).await.unwrap();
+        assert_eq!((survey.actual.elements, survey.repaired), (wanted.into(), Vec::new()));
+        assert!(member(4).parse::<u32>().unwrap() > 2_000_000);
+    });
+}

@@ -81,7 +81,10 @@ mod long {
             let web = Machine::new(world, &world.hosts[0], "web-1");
             fs::create_dir_all(&web.directory)?;
             let file = web.directory.join("netguard.yaml");
-            fs::write(&file, "host_name: shop\nnever_block: [192.0.2.9]\nforward_auth: {}\n")?;
+            fs::write(
+                &file,
+                "host_name: shop\nnever_block: [192.0.2.9]\nforward_auth: {}\nremove_after_disconnect: 1m\n",
+            )?;
             let arguments =
                 ["run", "--decoys", "telnet", "--data-dir", web.directory.to_str().context("no UTF-8")?];
             let alone = Process::start(web.network, world.scratch(), "alone", NETGUARD, &arguments)?;
@@ -125,6 +128,8 @@ mod long {
             fs::write(&file, "never_blok: []")?;
             web.refuses("join", "netguard.yaml:1");
             assert!(web.network.listens(9446));
+            web.run("panic")?;
+            assert!(!web.has_rule() && !has_access_rule());
             Ok(())
         })
         .await

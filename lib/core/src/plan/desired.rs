@@ -98,7 +98,6 @@ pub struct Desired {
     /// The addresses that this host leaves out of single decisions.
     host_holes: BTreeMap<DecisionId, Vec<Prefix>>,
     throttle_per_minute: u32,
-    horizon: Timestamp,
     holds: CanaryHolds,
 }
 
@@ -112,7 +111,6 @@ impl Default for Desired {
             host_never_block: NeverBlock::with_builtin([]),
             host_holes: BTreeMap::new(),
             throttle_per_minute: Policy::default().throttle_per_minute,
-            horizon: Timestamp::MAX_SANE,
             holds: CanaryHolds::default(),
         }
     }
@@ -153,24 +151,6 @@ impl Desired {
                 None
             }
         }
-    }
-
-    /// Sets the time up to which the firewall may keep elements, however long their decisions last, so that a
-    /// firewall removes them even if its responder is dead or cut off. Returns whether the time changed.
-    pub fn set_horizon(&mut self, horizon: Timestamp) -> bool {
-        std::mem::replace(&mut self.horizon, horizon) != horizon
-    }
-
-    #[must_use]
-    pub fn horizon(&self) -> Timestamp {
-        self.horizon
-    }
-
-    /// Returns when the firewall stops enforcing an entry: at its expiry, or at the horizon if that is
-    /// earlier.
-    #[must_use]
-    pub fn enforced_until(&self, entry: &Entry) -> Timestamp {
-        entry.expires_at.min(self.horizon)
     }
 
     pub fn insert(&mut self, entry: Entry) -> Option<Entry> {

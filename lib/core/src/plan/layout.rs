@@ -159,7 +159,7 @@ impl<'a, F: Fn(&Element) -> Option<String>> EnforcementCheck<'a, F> {
     /// Returns whether an entry is to be enforced now: it has not expired, and is not held back for canaries
     /// on other hosts.
     fn is_enforceable(&self, entry: &Entry) -> bool {
-        self.desired.enforced_until(entry) > self.now && !self.desired.holds().is_held_back(entry)
+        entry.expires_at > self.now && !self.desired.holds().is_held_back(entry)
     }
 
     /// Returns until when wider elements cover all of `region`.
@@ -169,7 +169,7 @@ impl<'a, F: Fn(&Element) -> Option<String>> EnforcementCheck<'a, F> {
             .filter(|entry| {
                 self.is_enforceable(entry) && self.refusal_reason(&Element::from_entry(entry)).is_none()
             })
-            .map(|entry| self.desired.enforced_until(&entry))
+            .map(|entry| entry.expires_at)
             .max()
     }
 
@@ -185,7 +185,7 @@ impl<'a, F: Fn(&Element) -> Option<String>> EnforcementCheck<'a, F> {
         // around it.
         let mut around: Vec<(Element, Timestamp)> = Vec::new();
         let laid_out = entries.filter_map(move |entry| {
-            let expires_at = self.desired.enforced_until(&entry);
+            let expires_at = entry.expires_at;
             if !self.is_enforceable(&entry) {
                 return None;
             }

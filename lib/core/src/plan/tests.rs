@@ -342,19 +342,6 @@ proptest! {
 }
 
 #[test]
-fn no_element_lasts_longer_than_the_horizon() {
-    let wanted = [("192.0.2.0/24", 100), ("192.0.2.1", 9_000), ("198.51.100.1", 50)];
-    let wanted = wanted.map(|(source, seconds)| (Element::block(prefix(source)), at(seconds)));
-    let mut desired = desired(&wanted);
-    assert!(desired.set_horizon(at(60)));
-    assert!(!desired.set_horizon(at(60)));
-    let laid_out_at = |now| Layout::new(&desired, now, Scope::All).elements().clone();
-    // With the horizon, the address within the prefix expires together with it, so that it is covered.
-    assert_eq!(laid_out_at(NOW), [(wanted[0].0, at(60)), (wanted[2].0, at(50))].into());
-    assert!(laid_out_at(at(60)).is_empty());
-}
-
-#[test]
 fn late_expiries_of_a_slow_firewall_are_accepted_and_early_ones_are_not() {
     let [late, early] = ["192.0.2.1", "192.0.2.2"].map(|source| Element::block(prefix(source)));
     let desired = desired(&[(late, at(100)), (early, at(100))]);

@@ -19,18 +19,19 @@ use std::time::Instant;
 
 const CHAIN: &str = "NETGUARD-ACCESS";
 pub(super) const SET_PREFIX: &str = "netguard-access";
+/// With this timeout, ipset keeps an element for ever.
+const NO_TIMEOUT: u32 = 0;
 
 impl Iptables {
     pub(in crate::backend) async fn replace_access(
         &mut self,
         rules: &[PortRule],
-        seconds: u32,
     ) -> Result<(), BackendError> {
         let former = self.access_sets()?;
         if rules.is_empty() && former.is_empty() {
             return Ok(());
         }
-        let written = self.write_access(rules, seconds).await;
+        let written = self.write_access(rules).await;
         let unused = if written.is_ok() { former } else { self.access_sets()? };
         let _no_listing = LISTED_SETS.write().await;
         let deadline = Instant::now() + RELEASE_TIMEOUT;
@@ -53,13 +54,13 @@ impl Iptables {
             .collect())
     }
 
-    async fn write_access(&mut self, rules: &[PortRule], seconds: u32) -> Result<(), BackendError> {
+    async fn write_access(&mut self, rules: &[PortRule]) -> Result<(), BackendError> {
         let (tables, generation) = (self.tables().await?, rand::random::<u32>());
         for family in Tables::ip_versions() {
             let mut script = format!("*mangle\n:{CHAIN} - [0:0]\n");
             for (number, rule) in rules.iter().enumerate() {
                 let set = format!("{SET_PREFIX}{}-{number}-{generation:x}", family.digit());
-                self.fill_access_set(&set, rule, family, seconds).await?;
+                self.fill_access_set(&set, rule, family).await?;
                 for PortRange { is_udp, first, last } in &rule.ports {
                     let opening = if *is_udp {
                         "udp -m conntrack --ctstate NEW"
@@ -88,14 +89,13 @@ impl Iptables {
         name: &str,
         rule: &PortRule,
         family: Family,
-        timeout: u32,
     ) -> Result<(), BackendError> {
         let prefixes = || rule.sources.prefixes().filter(move |it| Family::of(it.is_ipv4()) == family);
         let size = u32::try_from(prefixes().count()).unwrap_or(u32::MAX).max(1_024);
         let options = SetOptions {
             kind: "hash:net",
             family,
-            timeout,
+            timeout: NO_TIMEOUT,
             counters: false,
             max_elements: size,
             hash_size: size / 2,
@@ -105,7 +105,7 @@ impl Iptables {
         for some in prefixes().collect::<Vec<_>>().chunks(1_024) {
             let elements: Vec<_> = some
                 .iter()
-                .map(|it| NewElement { element: Element::block(*it), timeout, stopped: None })
+                .map(|it| NewElement { element: Element::block(*it), timeout: NO_TIMEOUT, stopped: None })
                 .collect();
             self.contents()?.ipset.add(name, &elements).map_err(netlink_error)?;
             // Decisions do not wait for a whole country.

@@ -6,7 +6,10 @@ use super::{
     sets::{Family, Set},
 };
 use crate::backend::Stopped;
-use netguard_core::{plan::Element, time::Timestamp};
+use netguard_core::{
+    plan::{Action, Element},
+    time::Timestamp,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
@@ -93,6 +96,16 @@ impl SetContents {
         self.last_written.clear();
         self.long_lived.retain(|element, until| *until > now && elements.contains_key(element));
         Ok(elements)
+    }
+
+    /// Returns the renewals of those `held` elements that would end before their time, because that is beyond the
+    /// kernel's longest timeout.
+    pub(super) fn due_renewals(&self, held: &Elements) -> Vec<Action> {
+        let due = self
+            .long_lived
+            .iter()
+            .filter(|(element, until)| held.get(element).is_some_and(|end| end < until));
+        due.map(|(element, until)| Action::Extend { element: *element, expires_at: *until }).collect()
     }
 
     /// Whether the kernel's number of elements cannot be explained by what was written.

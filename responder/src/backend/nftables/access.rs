@@ -18,10 +18,9 @@ impl Nftables {
     pub(in crate::backend) async fn replace_access(
         &mut self,
         rules: &[PortRule],
-        seconds: u32,
     ) -> Result<(), BackendError> {
         if !rules.is_empty() {
-            return self.nft.transact(&script(rules, seconds)).await;
+            return self.nft.transact(&script(rules)).await;
         }
         if self.netlink()?.has_table(TABLE).map_err(netlink_error)? {
             self.nft.transact(REMOVAL).await?;
@@ -37,10 +36,7 @@ impl Nftables {
 fn read(rules: &[PortRule]) -> io::Result<Option<Vec<u64>>> {
     let mut netlink = Netlink { table: TABLE, ..Netlink::open()? };
     let lines = rules.iter().map(|rule| 2 * rule.ports.len()).sum::<usize>();
-    if netlink.objects(Objects::Rules)?.len() != lines
-        || netlink.is_dormant()?
-        || netlink.dump("lease", |_| Some(()))?.is_empty()
-    {
+    if netlink.objects(Objects::Rules)?.len() != lines || netlink.is_dormant()? {
         return Ok(None);
     }
     for (number, rule) in rules.iter().enumerate() {
@@ -61,10 +57,8 @@ fn read(rules: &[PortRule]) -> io::Result<Option<Vec<u64>>> {
 
 /// The chain comes before DNAT, so that a port is the published one. It comes after connection tracking, which distinguishes
 /// answers to our own datagrams.
-fn script(rules: &[PortRule], seconds: u32) -> String {
-    let mut objects = format!(
-        "set lease {{ type nf_proto; flags timeout; elements = {{ ipv4 timeout {seconds}s, ipv6 timeout {seconds}s }} }}\n"
-    );
+fn script(rules: &[PortRule]) -> String {
+    let mut objects = String::new();
     let mut chain = String::new();
     for (number, PortRule { name, ports, sources, drops }) in rules.iter().enumerate() {
         objects += &format!("counter matched_{number} {{}}\n");
@@ -82,7 +76,7 @@ fn script(rules: &[PortRule], seconds: u32) -> String {
                 let (protocol, opening) =
                     if *is_udp { ("udp", "ct state new") } else { ("tcp", "tcp flags & (syn|ack) == syn") };
                 chain += &format!(
-                    "{protocol} dport {} {opening} {family} saddr @refused_{family}_{number} iif != lo fib daddr type local meta nfproto @lease \
+                    "{protocol} dport {} {opening} {family} saddr @refused_{family}_{number} iif != lo fib daddr type local \
                      counter name matched_{number} {} comment \"{name}\"\n",
                     span(first, last),
                     if *drops { "drop" } else { "" }

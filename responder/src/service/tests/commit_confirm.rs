@@ -1,4 +1,4 @@
-//! Tests of large changes, the deadline for unreachable coordinators, and counters of stopped packets.
+//! Tests of large changes, unreachable coordinators, and counters of stopped packets.
 
 use super::*;
 use crate::config::{Confirm, ResponderConfig};
@@ -7,7 +7,6 @@ use tokio::net::TcpListener;
 
 fn settings(change: impl FnOnce(&mut ResponderConfig)) -> CommitConfirm {
     let mut config = ResponderConfig {
-        remove_after_disconnect: HumanDuration(Duration::ZERO),
         confirm: Confirm { elements: 3, within: HumanDuration(Duration::from_secs(1)), ..Confirm::default() },
         ..ResponderConfig::default()
     };
@@ -103,34 +102,21 @@ async fn a_large_change_stays_if_everything_still_answers() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_the_cluster_for_too_long_everything_is_removed() {
-    let remove_after = Duration::from_secs(3600);
-    let mut service =
-        TestService::with(settings(|config| config.remove_after_disconnect = HumanDuration(remove_after)))
-            .await;
-    let long = entry(Element::block("192.0.2.1".parse().unwrap()), 30 * 86_400);
-    service.snapshot(1, 5, &[long.clone(), block("192.0.2.2")]).await;
+async fn without_the_cluster_blocks_last_to_their_end_in_the_firewall_and_for_proxies() {
+    let mut service = TestService::start().await;
+    let long = entry(Element::block("192.0.2.1".parse().unwrap()), 7 * 86_400);
+    service.snapshot(1, 5, std::slice::from_ref(&long)).await;
     service.report().await;
-    // If the responder dies, the elements end too: the firewall holds nothing for longer than the deadline
-    // and a quarter of it.
-    let held = service.firewall.0.lock().await.memory.contents().elements.clone();
-    let left = held.values().max().unwrap().since(now());
-    assert!(left > remove_after && left <= remove_after + remove_after / 4, "{left:?}");
-
     service.to_service.send(FromCluster::Lost { why: "test".into() }).await.unwrap();
-    tokio::time::sleep(remove_after - Duration::from_secs(10)).await;
-    service.holds(&["block 192.0.2.1", "block 192.0.2.2"]).await;
-    service.status.wait_for(|status| status.lapsed).await.unwrap();
-    service.holds(&[]).await;
-    assert_eq!(service.resume.borrow().position, None, "the old position is outdated");
+    service.status.wait_for(|status| !status.connected).await.unwrap();
 
-    // After a reconnection, the current decisions count.
-    service.connect(2).await;
-    service.snapshot(2, 9, &[long]).await;
-    let report = service.report().await;
-    assert!(report.drift[0].what.contains("all 2 elements were removed"), "{report:?}");
+    tokio::time::advance(Duration::from_secs(2 * 86_400)).await;
+    service.firewall.tamper(|actual| actual.elements.clear()).await;
     service.holds(&["block 192.0.2.1"]).await;
-    assert!(!service.status.borrow().lapsed);
+    let ends: Vec<_> = service.firewall.0.lock().await.memory.contents().elements.values().copied().collect();
+    assert_eq!(ends, [long.expires_at]);
+    let passes = |at| service.gate.decide("192.0.2.1".parse().unwrap(), at).passes();
+    assert!(!passes(long.expires_at.saturating_sub(Duration::from_secs(1))) && passes(long.expires_at));
 }
 
 #[tokio::test(start_paused = true)]

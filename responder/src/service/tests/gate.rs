@@ -1,12 +1,8 @@
 //! Forward authentication follows the decisions sooner than the firewall, and independently of it.
 
 use super::*;
-use crate::{
-    config::ResponderConfig,
-    forward_auth::{Answer, OpenReason},
-};
+use crate::forward_auth::{Answer, OpenReason};
 use netguard_core::{net::Prefix, rollout::Hold, rollout::RolloutId};
-use netguard_daemon::config::HumanDuration;
 
 impl TestService {
     fn answer(&self, client: &str) -> Answer {
@@ -65,23 +61,4 @@ async fn never_blocked_clients_and_pending_rollouts_pass_the_gate() {
     service.refuses(&["203.0.113.1", "198.18.0.5"], &["203.0.113.1"]).await;
     service.delta(1, 6, 7, vec![Change::Release(rollout)]).await;
     service.refuses(&["203.0.113.1", "198.18.0.5"], &["203.0.113.1", "198.18.0.5"]).await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn without_the_cluster_the_gate_keeps_its_decisions_until_the_deadline() {
-    let remove_after = Duration::from_secs(3_600);
-    let config = ResponderConfig {
-        remove_after_disconnect: HumanDuration(remove_after),
-        ..ResponderConfig::default()
-    };
-    let service = TestService::with(CommitConfirm::from_config(&config)).await;
-    let long = entry(Element::block("192.0.2.1".parse().unwrap()), 86_400);
-    service.snapshot(1, 5, &[long]).await;
-    service.refuses(&ALL, &["192.0.2.1"]).await;
-    service.to_service.send(FromCluster::Lost { why: "cut".into() }).await.unwrap();
-    tokio::time::sleep(remove_after / 2).await;
-    assert!(!service.answer("192.0.2.1").passes());
-    tokio::time::sleep(remove_after).await;
-    service.refuses(&ALL, &[]).await;
-    assert_eq!(service.answer("192.0.2.1"), Answer::Open(OpenReason::Lapsed));
 }
