@@ -44,10 +44,10 @@ pub(crate) async fn rename(
     Ok(wanted.to_owned())
 }
 
-/// Returns the commands that move the networks and silences of former names to the new one, and revoke the former agents.
+/// Returns the commands that move the groups, networks and silences of former names to the new one, and revoke the former agents.
 fn hand_over(ledger: &Ledger, name: &str) -> Vec<Command> {
     let former: Vec<&Agent> = own_agents(ledger).filter(|agent| agent.id != name).collect();
-    let mut commands = Vec::new();
+    let mut commands = Vec::from_iter(follow_in_groups(ledger, &former, name));
     // The former sensor still has the addresses of this host, so the new one would wait for an admin to accept them.
     for place in former.iter().filter_map(|agent| agent.place.as_ref()) {
         let mut named = Box::new(place.pinned.clone());
@@ -72,4 +72,20 @@ fn hand_over(ledger: &Ledger, name: &str) -> Vec<Command> {
         reason: RENAMED.to_owned(),
     }));
     commands
+}
+
+/// Returns the change of the policy that keeps the host in its groups. A start cannot be refused as `hosts rename` is,
+/// so a group with an access rule also gets the new name if a pattern or a label has selected the former one.
+fn follow_in_groups(ledger: &Ledger, former: &[&Agent], name: &str) -> Option<Command> {
+    let mut policy = ledger.policy().clone();
+    for (group_name, group) in &mut policy.groups {
+        let was_selected = former.iter().any(|agent| group.selects(&agent.id, ledger.labels_of(&agent.id)));
+        former.iter().for_each(|agent| group.rename_host(&agent.id, name));
+        let has_rule = policy.access.values().any(|rule| rule.group.as_ref() == Some(group_name));
+        if has_rule && was_selected && !group.selects(name, ledger.labels_of(name)) {
+            group.names.push(name.to_owned());
+        }
+    }
+    let base_version = ledger.policy_version();
+    (policy != *ledger.policy()).then(|| Command::PolicyApply { policy: Box::new(policy), base_version })
 }

@@ -76,6 +76,7 @@ mod quality;
 pub(crate) mod registry;
 pub(crate) mod relay;
 mod relay_progress;
+mod renamed_hosts;
 pub(crate) mod rollouts;
 pub(crate) mod selected;
 mod shared_blocks;

@@ -39,6 +39,11 @@ pub(crate) fn has_former_name(agent: &Agent) -> bool {
     agent.revoked.as_ref().is_some_and(|revocation| revocation.reason == RENAMED)
 }
 
+/// Returns the name of the single host, if it had this one before.
+pub(crate) fn present_name<'a>(ledger: &'a Ledger, former: &str) -> Option<&'a str> {
+    own_name(ledger).filter(|_| ledger.host_agents(former).any(has_former_name))
+}
+
 /// Iterates over the agents that a coordinator has enrolled for its own process, and that are not revoked.
 pub(crate) fn own_agents(ledger: &Ledger) -> impl Iterator<Item = &Agent> {
     let is_own = move |agent: &Agent| {

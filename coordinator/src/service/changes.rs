@@ -208,7 +208,6 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         | Command::BouncerAdd { .. }
         | Command::BouncerAddFor { .. }
         | Command::Forget { .. }
-        | Command::Host { .. }
         | Command::BackupFetched
         | Command::BouncerRemove { .. }
         | Command::MembershipChanged { .. }
@@ -219,6 +218,7 @@ fn topics_of(command: &Command) -> &'static [Topic] {
         | Command::Authority(_)
         | Command::RaiseVersion { .. }
         | Command::SetClock { .. } => &[Topic::Hosts],
+        Command::Host { .. } => &[Topic::Hosts, Topic::Policy],
         Command::Content(_) => &[Topic::Content],
         Command::Feed(_) => &[Topic::Content, Topic::Decisions, Topic::Rollouts],
         Command::Decoy(_) => &[Topic::Decoys],

@@ -3,6 +3,7 @@
 use super::{
     Service,
     error::ServiceError,
+    renamed_hosts,
     text::escape_input,
     tokens::{NewToken, TokenOrder, TokenRole},
     writer::{ChangeContext, Written},
@@ -85,10 +86,18 @@ impl Service {
             };
             return Err(ServiceError::precondition(format!("the {} of {name} {why}", agent.role)));
         }
-        let notes = vec![format!(
-            "earlier events keep the name {name}: change it in groups, silences, channels and the fleet's file"
+        let rename = HostCommand::Rename { to: to.clone() };
+        let trial = self.on_copy();
+        trial.change_host(by.clone(), &name, rename.clone()).await?;
+        let renamed = trial.ledger();
+        renamed_hosts::check_renaming(&ledger, &renamed, &name, &to)?;
+        let mut notes = vec![format!(
+            "earlier events keep the name {name}: change it in silences, channels and the fleet's file"
         )];
-        Ok(Written { notes, ..self.change_host(by, &name, HostCommand::Rename { to }).await? })
+        if renamed.policy_version() != ledger.policy_version() {
+            notes.push(format!("the groups that listed {name} list {to} now, so their access rules follow"));
+        }
+        Ok(Written { notes, ..self.change_host(by, &name, rename).await? })
     }
 
     pub(crate) async fn replace_host(

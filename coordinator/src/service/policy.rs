@@ -48,6 +48,7 @@ impl Service {
         let changes = changes(ledger.policy(), &policy);
         let summary = if changes.is_empty() { "nothing changes".to_owned() } else { changes.join("\n") };
         let completed = ledger.complete_policy(policy.clone());
+        super::renamed_hosts::check_policy(&ledger, &completed)?;
         let notes = mode_notes::of_change(&ledger, &completed, &self.shared.pipeline.rules());
         let warnings: Vec<_> = conditions::of_policy(&completed)
             .map(|it| format!("{}: {}", it.named.concat(), it.condition.what))

@@ -152,6 +152,14 @@ impl Ledger {
             .last()
     }
 
+    /// Returns the name of the host that had this one last, if it was renamed and still exists.
+    #[must_use]
+    pub fn present_name(&self, former: &str) -> Option<&str> {
+        let (name, generation) = self.renamed(former, self.generation(former).checked_sub(1)?)?;
+        let exists = self.generation(name) == *generation && self.host_agents(name).next().is_some();
+        exists.then_some(name)
+    }
+
     pub(super) fn change_host(
         &mut self,
         context: &mut Context<'_>,
@@ -166,7 +174,7 @@ impl Ledger {
                 self.hosts.labels.remove_mut(name);
                 self.hosts.lost_coordinators.remove(name);
             }
-            HostCommand::Rename { to } => self.rename_host(context.now, name, to)?,
+            HostCommand::Rename { to } => self.rename_host(context, name, to)?,
             HostCommand::Replace(token) => {
                 let created = self.counted_token_create(context, token)?;
                 self.hosts.replacements.insert_mut(name.to_owned(), token.id);
@@ -206,13 +214,16 @@ impl Ledger {
             kept_until,
         };
         for (ended, _) in self.hosts.former.clone().iter().filter(|(_, former)| former.kept_until < now) {
-            self.hosts.former.remove_mut(ended);
+            // A file with the policy may have the former name of a host for as long as that exists.
+            if self.version() < 8 || self.present_name(ended).is_none() {
+                self.hosts.former.remove_mut(ended);
+            }
         }
         self.hosts.former.insert_mut(name.to_owned(), former);
         ROLES.into_iter().for_each(|role| self.remove_agent(role, name));
     }
 
-    fn rename_host(&mut self, now: Timestamp, name: &str, to: &str) -> Result<(), Refusal> {
+    fn rename_host(&mut self, context: &Context<'_>, name: &str, to: &str) -> Result<(), Refusal> {
         check_name("a host's name", to)?;
         let agents: Vec<Agent> = self.host_agents(name).cloned().collect();
         if agents.is_empty() || name == to {
@@ -237,8 +248,9 @@ impl Ledger {
         if self.hosts.lost_coordinators.remove(name) {
             self.hosts.lost_coordinators.insert(to.to_owned());
         }
-        self.free_name(now, name, Some((to.to_owned(), self.generation(to))));
+        self.free_name(context.now, name, Some((to.to_owned(), self.generation(to))));
         agents.into_iter().for_each(|agent| self.registry.insert(Agent { id: to.to_owned(), ..agent }));
+        self.rename_in_groups(context, name, to);
         Ok(())
     }
 

@@ -104,6 +104,16 @@ impl Ledger {
         }
     }
 
+    /// Puts the new name of a host into the groups that list it, as a new version of the policy. Since version 8.
+    pub(super) fn rename_in_groups(&mut self, context: &Context<'_>, name: &str, to: &str) {
+        let (_, before) = self.policies.current();
+        let mut policy = before.clone();
+        policy.groups.values_mut().for_each(|group| group.rename_host(name, to));
+        if self.version() >= 8 && policy != before {
+            self.add_policy_version(context, &policy);
+        }
+    }
+
     pub(super) fn derive_policy(&mut self) {
         self.derived.policy = Arc::new(self.complete_policy(self.policies.current().1));
     }
@@ -125,7 +135,14 @@ impl Ledger {
         if policy.throttle_per_minute != self.derived.policy.throttle_per_minute {
             context.changes.push(Change::ThrottlePerMinute(policy.throttle_per_minute));
         }
-        let version = current + 1;
+        let version = self.add_policy_version(context, policy);
+        self.end_trials();
+        Ok(Outcome::PolicyVersion(version))
+    }
+
+    /// Puts a policy in force. Returns its version.
+    fn add_policy_version(&mut self, context: &Context<'_>, policy: &Policy) -> u64 {
+        let version = self.policy_version() + 1;
         let applied = PolicyVersion {
             version,
             // The log does not carry these fields, so they may differ between replicas.
@@ -146,7 +163,6 @@ impl Ledger {
             self.policies.versions.remove_mut(&oldest);
         }
         self.derive_policy();
-        self.end_trials();
-        Ok(Outcome::PolicyVersion(version))
+        version
     }
 }

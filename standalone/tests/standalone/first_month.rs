@@ -23,10 +23,21 @@ mod long {
             }
             first.run("admin hosts label web-1 role=till")?;
             assert!(first.run("admin hosts rename web-1 c1").is_err());
+            let rule = "access.redis={group: db, ports: [6379], only: [192.0.2.1], mode: enforce}";
+            first.run(&format!("policy set 'groups.db={{names: [web-*]}}' '{rule}'"))?;
+            let is_closed =
+                || old.network.run("nft", &["list", "ruleset"]).is_ok_and(|rules| rules.contains("6379"));
+            old.wait_until("the access rule", is_closed).await?;
+            let refusal = first.output("admin hosts rename web-1 shop");
+            assert!(refusal.contains("lose the access rule redis"), "{refusal}");
+            first.run("policy set 'groups.db.names=[web-1]'")?;
             first.run("admin hosts rename web-1 shop")?;
+            let refusal = first.output("policy set 'groups.db.names=[web-1]'");
+            assert!(refusal.contains("web-1 has the name shop now"), "{refusal}");
             first.run(&format!("admin block {ATTACKER} --reason test"))?;
             old.blocks().await?;
             first.shows(&format!("admin explain {ATTACKER}"), "effective on 2 of 2").await?;
+            assert!(is_closed());
 
             old.run("stop")?;
             first.shows("admin status", "shop: sensor and responder not connected").await?;

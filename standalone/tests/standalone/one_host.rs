@@ -226,6 +226,8 @@ fn a_host_that_was_local_takes_its_name_with_its_silences_and_stays_one_host() -
 
         let mut before = start("local").await?;
         silence("port_scan")?;
+        let rule = "access.redis={group: db, ports: [6379], only: [192.0.2.1]}";
+        admin(&["policy", "set", "groups.db={names: [loc*]}", "groups.quiet={names: [local]}", rule])?;
         before.stop();
 
         let after = start("web-1").await?;
@@ -233,6 +235,10 @@ fn a_host_that_was_local_takes_its_name_with_its_silences_and_stays_one_host() -
         assert!(silenced.contains("host web-1") && !silenced.contains("warning"), "{silenced}");
         let silences = admin(&["alerts", "silences"])?;
         assert_eq!(silences.matches("web-1").count(), 2, "{silences}");
+        let policy = admin(&["policy", "show"])?;
+        assert_eq!(policy.matches("web-1").count(), 2, "both groups follow: {policy}");
+        let refusal = format!("{:?}", admin(&["policy", "set", "groups.db.names=[local]"]));
+        assert!(refusal.contains("local has the name web-1 now"), "{refusal}");
         for role in ["sensors", "responders"] {
             let listed = admin(&[role, "-o", "json"])?;
             assert!(listed.contains("\"web-1\"") && !listed.contains("\"local\""), "{listed}");

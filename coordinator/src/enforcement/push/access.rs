@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use netguard_cluster::{raft::Consensus, wall_clock::now};
 use netguard_core::{
+    identity::Role,
     net::{AddressSet, Prefix},
     policy::{AccessRule, Mode, Policy, SourceRanges},
     trace::TraceParent,
@@ -10,7 +11,7 @@ use netguard_core::{
 use netguard_ledger::{AccessCommand, Actor, Command, Ledger, RequestId, RuleTrial};
 use netguard_proto::v1;
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
     sync::Arc,
     time::Duration,
@@ -27,6 +28,8 @@ const MAX_CHALLENGEABLE: usize = 20_000;
 struct Published {
     policy: Policy,
     trials: BTreeMap<String, RuleTrial>,
+    /// The names of all responders, if a rule applies to a group.
+    responders: Option<BTreeSet<String>>,
     /// What is the same for all hosts.
     common: v1::AccessSettings,
 }
@@ -124,7 +127,10 @@ impl Published {
             keys: access.keys.iter().map(|key| Bytes::copy_from_slice(key)).collect(),
             ..v1::AccessSettings::default()
         };
+        let has_groups = policy.access.values().any(|rule| rule.group.is_some());
+        let responders = ledger.agents().filter(|agent| agent.role == Role::Responder);
         Self {
+            responders: has_groups.then(|| responders.map(|agent| agent.id.clone()).collect()),
             policy: policy.clone(),
             trials: access.trials.iter().map(|(name, it)| (name.clone(), it.clone())).collect(),
             common,
@@ -192,6 +198,10 @@ impl AccessFeed {
     /// Returns the settings unless they were sent. Addresses that the host has are left out.
     pub(super) fn next(&mut self, host: &str) -> Option<Box<v1::AccessSettings>> {
         let published = self.published.borrow_and_update().clone()?;
+        // During a renaming, the subscription and the groups have different names for a moment. The host keeps its rules.
+        if published.responders.as_ref().is_some_and(|known| !known.contains(host)) {
+            return None;
+        }
         let challengeable =
             self.challengeable.as_mut().map(|it| it.borrow_and_update().clone()).unwrap_or_default();
         let before = self.sent.replace((published.clone(), challengeable.clone()));
@@ -213,5 +223,26 @@ impl AccessFeed {
             (settings.keys, settings.sites) = Default::default();
         }
         Some(Box::new(settings))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_subscriber_whose_name_the_groups_do_not_know_keeps_its_rules() {
+        let publisher = Publisher::default();
+        let publish = |host: &str| {
+            let responders = Some([host.to_owned()].into());
+            publisher
+                .published
+                .send_replace(Some(Arc::new(Published { responders, ..Published::default() })));
+        };
+        let [mut former, mut present] = [(); 2].map(|()| publisher.subscribe(false, false));
+        publish("db-1");
+        assert!(former.next("db-1").is_some() && present.next("orders").is_none());
+        publish("orders");
+        assert!(former.next("db-1").is_none() && present.next("orders").is_some());
     }
 }

@@ -87,6 +87,15 @@ impl HostGroup {
                 && self.labels.iter().all(|(key, value)| labels.get(key) == Some(value)))
     }
 
+    /// Replaces the name of a host in `names`. Patterns stay as they are.
+    pub fn rename_host(&mut self, name: &str, to: &str) {
+        if self.names.iter().any(|listed| listed == to) {
+            self.names.retain(|listed| listed != name);
+        } else if let Some(listed) = self.names.iter_mut().find(|listed| *listed == name) {
+            to.clone_into(listed);
+        }
+    }
+
     /// Returns whether it depends on the enrolled hosts.
     #[must_use]
     pub fn needs_members(&self) -> bool {

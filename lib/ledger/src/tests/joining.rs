@@ -114,6 +114,38 @@ fn a_certificate_follows_a_renaming_but_not_that_of_a_later_holder() {
 }
 
 #[test]
+fn since_version_8_groups_follow_a_renamed_host_and_not_its_former_name() {
+    for (version, members, policy_version) in [(7, ["db-1"], 3), (8, ["orders"], 4)] {
+        let mut test = TestLedger::in_version(version);
+        test.accepted(create(1, Sensor, 5, None));
+        test.accepted(join(1, Sensor, "db-1", (1, 1)));
+        let group = netguard_core::policy::HostGroup { names: vec!["db-1".into()], ..Default::default() };
+        let policy = Box::new(Policy { groups: [("db".into(), group)].into(), ..Policy::default() });
+        test.accepted(Command::PolicyApply { policy, base_version: 0 });
+
+        test.accepted(host("db-1", crate::HostCommand::Rename { to: "orders".into() }));
+        test.accepted(join(1, Sensor, "db-1", (2, 2)));
+        let stored = Ledger::from_bytes(&test.ledger.to_bytes().unwrap()).unwrap();
+        assert_eq!(Vec::from_iter(&stored.policy().groups["db"].members.names), members);
+        assert_eq!((stored.policy_version(), stored.present_name("db-1")), (policy_version, Some("orders")));
+    }
+}
+
+#[test]
+fn a_former_name_is_remembered_while_its_host_exists() {
+    let mut test = with_token(Sensor, 5);
+    test.accepted(join(1, Sensor, "db-1", (1, 1)));
+    test.accepted(join(1, Sensor, "web-1", (2, 2)));
+    test.accepted(host("db-1", crate::HostCommand::Rename { to: "db-2".into() }));
+    test.accepted(host("db-2", crate::HostCommand::Rename { to: "orders".into() }));
+    test.now += 365 * 86_400;
+    test.accepted(host("web-1", crate::HostCommand::Remove));
+    assert_eq!(test.ledger.present_name("db-1"), Some("orders"));
+    test.accepted(host("orders", crate::HostCommand::Remove));
+    assert_eq!(test.ledger.present_name("db-1"), None);
+}
+
+#[test]
 fn a_host_is_replaced_only_when_the_token_for_that_is_used() {
     let mut test = with_token(Sensor, 5);
     test.accepted(join(1, Sensor, "web-1", (1, 1)));
