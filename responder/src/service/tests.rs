@@ -323,7 +323,7 @@ async fn changes_during_a_transaction_are_applied_in_one_more() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_the_cluster_elements_are_restored_but_not_extended() {
+async fn without_the_cluster_elements_are_restored_with_their_ends() {
     let mut service = TestService::start().await;
     let (kept, gone) = (block("192.0.2.1"), block("192.0.2.2"));
     service.snapshot(1, 5, &[kept.clone(), gone.clone()]).await;
@@ -343,14 +343,8 @@ async fn without_the_cluster_elements_are_restored_but_not_extended() {
     service.holds(&["block 192.0.2.1", "block 192.0.2.2"]).await;
     tokio::time::sleep(Duration::from_secs(120)).await;
     let held = service.firewall.0.lock().await.memory.contents().elements.clone();
-    assert_eq!(held.get(&element(&kept)), Some(&shorter));
-    assert_eq!(held.get(&element(&gone)), Some(&gone.expires_at));
-
-    // After a reconnection, the expiry is the decided one again.
-    service.connect(2).await;
-    tokio::time::sleep(Duration::from_secs(60)).await;
-    let held = service.firewall.0.lock().await.memory.contents().elements.clone();
     assert_eq!(held.get(&element(&kept)), Some(&kept.expires_at));
+    assert_eq!(held.get(&element(&gone)), Some(&gone.expires_at));
 }
 
 #[tokio::test(start_paused = true)]
