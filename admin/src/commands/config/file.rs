@@ -231,13 +231,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_fleet_file_of_each_release_keeps_its_meaning() {
-        for release in ["0.4.0", "0.5.0"] {
-            let fixtures = format!("{}/tests/fixtures/{release}", env!("CARGO_MANIFEST_DIR"));
-            let file = &std::path::Path::new(&fixtures).join("fleet.yaml");
-            let source = Source::read(file).unwrap();
-            assert_eq!(serde_norway::to_string(&source.parse().unwrap()).unwrap(), source.text);
-        }
+    fn the_fleet_file_of_0_4_0_keeps_its_meaning() {
+        let file =
+            std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/fleet.yaml"));
+        let source = Source::read(file).unwrap();
+        assert_eq!(serde_norway::to_string(&source.parse().unwrap()).unwrap(), source.text);
     }
 
     fn read(text: &str) -> Result<String, String> {
@@ -261,6 +259,14 @@ mod tests {
         {
             assert!(read(mistake).unwrap_err().starts_with("fleet.yaml:2:"), "{mistake}");
         }
+    }
+
+    #[test]
+    fn the_fleet_file_of_0_5_0_is_exported_alike() {
+        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.5.0/fleet.yaml");
+        let source = Source::read(std::path::Path::new(file)).unwrap();
+        let exported = super::super::defaults::shortened(&source.parse().unwrap()).unwrap();
+        assert_eq!(serde_norway::to_string(&exported).unwrap(), source.text);
     }
 
     #[test]
