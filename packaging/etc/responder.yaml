@@ -17,6 +17,9 @@ backend: auto
 #never_block:
 #  - 198.51.100.7
 
+# All blocks are removed if the responder reaches no coordinator for this time.
+#remove_after_disconnect: 24h
+
 # The address for metrics and health checks.
 #metrics: 127.0.0.1:9445
 
