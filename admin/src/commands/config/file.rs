@@ -230,12 +230,18 @@ impl Source {
 mod tests {
     use super::*;
 
+    /// A former setting in the file of 0.4.0, which is read and ignored.
+    const IGNORED: &str = "  breaker_responders: 2\n";
+
     #[test]
     fn the_fleet_file_of_0_4_0_keeps_its_meaning() {
         let file =
             std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.4.0/fleet.yaml"));
         let source = Source::read(file).unwrap();
-        assert_eq!(serde_norway::to_string(&source.parse().unwrap()).unwrap(), source.text);
+        assert_eq!(
+            serde_norway::to_string(&source.parse().unwrap()).unwrap(),
+            source.text.replace(IGNORED, "")
+        );
     }
 
     fn read(text: &str) -> Result<String, String> {
@@ -280,7 +286,7 @@ mod tests {
             "policy:\n  mode: simulate\n  canary:\n    percent: 50\n"
         );
         let whole = include_str!("../../../tests/fixtures/0.4.0/fleet.yaml");
-        assert_eq!(read(&export(whole)).unwrap(), whole);
+        assert_eq!(read(&export(whole)).unwrap(), whole.replace(IGNORED, ""));
         assert!(!export(whole).contains(": null"));
     }
 }
