@@ -203,7 +203,7 @@ responder:
     trustedProxies: []
     # -- Visitors with a `web` block get the challenge, and are not dropped by the firewall
     challenge: false
-    # -- You have checked nginx for `satisfy any` and other `auth_request` lines, which a responder in a pod cannot read
+    # -- You have checked nginx for NetGuard's old `auth_request` lines, which a responder in a pod cannot read
     nginxChecked: false
   # -- Further settings of the configuration file, see docs/reference/configuration.md
   config: {}

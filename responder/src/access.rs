@@ -26,6 +26,7 @@ use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
 
 const NO_FIREWALL: &str = "the backend `memory` has no firewall: limit the rule to a `group`";
 const OPEN: &str = "its responder lets all visitors pass: `netguard-admin status` gives the reason";
+const BLOCKS_ONLY: &str = "its nginx has no Lua and enforces only blocks, so visitors pass through the CDN: see docs/reverse-proxies.md";
 const BYPASSED: &str =
     "eBPF networking lets some packets bypass the firewall: use `sites`, or a policy of that network";
 
@@ -154,6 +155,11 @@ impl Access {
     pub(crate) fn report(&mut self, is_bypassed: bool) -> v1::AccessReport {
         let written = self.kernel.as_ref().map_or(Ok(true), Kernel::is_current);
         let is_open = self.forward_auth.as_ref().is_some_and(|it| it.open_reason() != OpenReason::Closed);
+        let passes_cdn = self
+            .forward_auth
+            .as_ref()
+            .map(ForwardAuth::web)
+            .is_some_and(|web| web.has_fronts() && web.websites().reads_block_files());
         let rules = self.rules.iter_mut().map(|(name, rule)| {
             let has_ports = !rule.settings.closed_ports().is_empty();
             let refusal = written.clone().err().filter(|_| has_ports);
@@ -164,6 +170,9 @@ impl Access {
                 None if !rule.settings.ports.is_empty() => NO_FIREWALL,
                 Some(_) if has_ports && is_bypassed => BYPASSED,
                 _ if !has_ports && is_open => OPEN,
+                _ if passes_cdn && rule.settings.ports.is_empty() && rule.settings.sites.is_empty() => {
+                    BLOCKS_ONLY
+                }
                 _ => "",
             };
             rule.report(name, failure.as_deref().or(rule.warning.as_deref()).unwrap_or(weakness))

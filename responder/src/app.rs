@@ -18,6 +18,7 @@ use crate::{
     local,
     metrics::ResponderMetrics,
     nginx_check::NginxCheck,
+    nginx_without_lua::NginxWithoutLua,
     service::{CommitConfirm, Inputs, Local, Service, Status, is_recoverable},
     subscription::{FromCluster, PUSH_QUEUE, ResumePoint, Subscription},
 };
@@ -260,12 +261,16 @@ async fn read_host(
     drain: &Drain,
 ) -> Inputs {
     let decoys = DecoySockets::new(&config.decoys.endpoints, &Files::with_root("/"));
-    let nginx_file = config.forward_auth.clone().unwrap_or_default().nginx_config;
-    let nginx = (nginx_file.as_os_str() != "off").then(|| NginxCheck::new(nginx_file, forward_auth.clone()));
+    let ForwardAuthConfig { nginx_config, nginx_containers, .. } =
+        config.forward_auth.clone().unwrap_or_default();
+    let without_lua = forward_auth
+        .clone()
+        .map(|answers| NginxWithoutLua::new(config.run_dir.clone(), nginx_containers, answers));
+    let nginx = NginxCheck::new(nginx_config, forward_auth.clone()).with_files(without_lua);
     let mut host = Host::new(config.never_block.clone(), config.coordinators.clone())
         .with_known_coordinators(known_coordinators)
         .with_decoys(decoys.clone())
-        .with_nginx(nginx)
+        .with_nginx(Some(nginx))
         .with_forward_auth(forward_auth)
         .with_management(config.management.clone());
     let (list, host_view) = watch::channel(host.read().await);

@@ -1,13 +1,14 @@
 //! Conditions on a host that need an operator's attention but do not stop the responder.
 
 use crate::host::SessionsSeen;
-use netguard_access::nginx::{Conflict, Harm};
+use netguard_access::apache;
 use netguard_core::{
     alert::{DECISIONS_WITHHELD, ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED, Problem},
     escape::{beginning, one_line},
     known_peers::{GRACE, PeerGuard},
 };
 use netguard_proto::convert::Condition;
+use std::path::Path;
 
 /// SSH sessions cannot be distinguished from connections that only guess passwords.
 const SESSIONS_NOT_RECOGNISED: &str = "ssh.sessions_unseen";
@@ -20,7 +21,7 @@ const VERSION_OLD: &str = "version.old";
 const RULES_UNLOADABLE: &str = "rules.unloadable";
 /// The eBPF program does not run where it should.
 const EBPF_FAILING: &str = "ebpf.failing";
-/// NetGuard's lines conflict with a site's own directives.
+/// NetGuard's lines are outdated, cannot work, or conflict with a site's own directives.
 const PROXY_UNSAFE: &str = "proxy.unsafe";
 /// It is unknown whether they do.
 const PROXY_UNCHECKED: &str = "proxy.unchecked";
@@ -116,25 +117,31 @@ pub(crate) fn of_host(is_stopped: bool, is_copy: bool) -> impl Iterator<Item = C
         .map(|name| condition(name, Problem::describe(name)))
 }
 
-/// Returns the condition that names the first of these conflicts.
-pub(crate) fn nginx_unsafe(conflicts: &[Conflict]) -> Option<Condition> {
-    let (first, others) = conflicts.split_first()?;
-    let mut what = beginning(&one_line(&first.to_string()), MAX_QUOTED).to_owned();
-    if first.harm <= Harm::RewritesQuery {
-        what += "; or replace the lines by `netguard proxy-config nginx --install`";
-    }
+/// Returns the condition that names the first of these problems of a web server.
+pub(crate) fn proxy_unsafe(problems: &[String]) -> Option<Condition> {
+    let (first, others) = problems.split_first()?;
+    let mut what = beginning(&one_line(first), MAX_QUOTED).to_owned();
     if !others.is_empty() {
-        what +=
-            &format!(" (the first of {} conflicts; the next is shown once it is mended)", conflicts.len());
+        what += &format!(" (the first of {} conflicts; the next is shown once it is mended)", problems.len());
     }
     Some(condition(PROXY_UNSAFE, what))
+}
+
+/// Returns a condition if Apache has the hook of 0.5.0. It reads files, and so blocks the thread.
+pub(crate) fn apache_outdated() -> Option<Condition> {
+    let script = apache::DIRECTORIES.map(Path::new).into_iter().find_map(apache::outdated_script)?;
+    proxy_unsafe(&[format!(
+        "{}: NetGuard's old hook can let `.htaccess` run programs, and delays each request while NetGuard hangs: \
+         run `sudo netguard proxy-config apache --install`",
+        script.display()
+    )])
 }
 
 /// Returns the condition that the configuration of nginx is unknown.
 pub(crate) fn nginx_unchecked(why: &str) -> Condition {
     let what = format!(
         "nginx's configuration cannot be checked ({}): make it readable, or name its main file as \
-         `forward_auth.nginx_config`; or look for `satisfy any` and another `auth_request` yourself, as \
+         `forward_auth.nginx_config`; or look for NetGuard's old lines yourself, as \
          docs/reverse-proxies.md says, and set that to `off`",
         beginning(&one_line(why), MAX_QUOTED)
     );

@@ -12,7 +12,10 @@ mod guarded;
 
 pub use guarded::Guarded;
 
-use crate::backend::{Backend, BackendError, Firewall, Nftables, iptables};
+use crate::{
+    backend::{Backend, BackendError, Firewall, Nftables, iptables},
+    block_files,
+};
 use std::{
     fs, io,
     path::{Path, PathBuf},
@@ -111,6 +114,9 @@ impl EmergencyStop {
             Err(error) => done.failures.push(BackendError::Ebpf(error).to_string()),
         }
         self.clean_other_firewalls(&mut done).await;
+        if let Err(error) = block_files::end_leases(&self.run_dir) {
+            done.failures.push(format!("the files of blocks for nginx: {error}"));
+        }
         done
     }
 
@@ -206,6 +212,7 @@ pub fn remove_state(data_dir: &Path, run_dir: &Path, purge: bool) -> anyhow::Res
     {
         check_removed(file.clone(), remove(&file, fs::remove_file))?;
     }
+    check_removed(run_dir.to_owned(), block_files::remove_directory(run_dir))?;
     if purge {
         let identity = data_dir.join("identity");
         check_removed(identity.clone(), remove(&identity, fs::remove_dir_all))?;

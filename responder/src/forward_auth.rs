@@ -10,6 +10,7 @@
 //! * It runs on its own threads, so neither a large plan nor a slow firewall delays an answer.
 
 mod answer;
+mod blocked_networks;
 mod buckets;
 mod challenged_blocks;
 mod config;
@@ -21,11 +22,13 @@ mod web;
 mod websites;
 
 pub use answer::{Answer, OpenReason};
+pub(crate) use blocked_networks::BlockChange;
 pub use config::{ChallengeBlocked, ForwardAuthConfig, OnError, Tls};
 pub use metrics::ForwardAuthMetrics;
 pub use serve::listen;
 pub use web::{Web, WebAccess, WebRule};
 
+use blocked_networks::Follower;
 use buckets::Buckets;
 use netguard_core::{
     decision::{DecisionId, Verb},
@@ -36,7 +39,7 @@ use netguard_core::{
 use std::{
     net::IpAddr,
     sync::{
-        Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
+        Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard,
         atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicUsize, Ordering},
     },
 };
@@ -64,6 +67,7 @@ struct Shared {
     is_switched_off: AtomicBool,
     was_asked: AtomicBool,
     was_queried_by_nginx: AtomicBool,
+    follower: Mutex<Option<Follower>>,
 }
 
 impl ForwardAuth {
@@ -120,9 +124,11 @@ impl ForwardAuth {
                 chunk.into_iter().filter(|(element, wanted)| held.get(element) != Some(*wanted)).collect();
             drop(held);
             self.write_in_chunks(&changes, |sources, (element, held)| sources.insert(element, *held));
+            self.announce_elements(changes.iter().map(|(element, _)| element));
         }
         let stale = self.read().stale_elements(layout);
         self.write_in_chunks(&stale, |sources, element| sources.remove(element));
+        self.announce_elements(stale.iter());
         self.set_open_reason(OpenReason::Closed);
     }
 
@@ -135,6 +141,7 @@ impl ForwardAuth {
         self.0.per_minute.store(per_minute, Ordering::Relaxed);
         std::mem::swap(&mut *self.write(), &mut sources);
         self.set_open_reason(OpenReason::Closed);
+        self.announce([BlockChange::All]);
     }
 
     fn write_in_chunks<T>(&self, all: &[T], change: impl Fn(&mut DecidedSources, &T)) {
@@ -156,11 +163,15 @@ impl ForwardAuth {
 
     /// Sets whether enforcement is switched off on this host.
     pub fn set_switched_off(&self, off: bool) {
-        self.0.is_switched_off.store(off, Ordering::Relaxed);
+        if self.0.is_switched_off.swap(off, Ordering::Relaxed) != off {
+            self.announce([BlockChange::All]);
+        }
     }
 
     fn set_open_reason(&self, open: OpenReason) {
-        self.0.open_reason.store(open.number(), Ordering::Release);
+        if self.0.open_reason.swap(open.number(), Ordering::AcqRel) != open.number() {
+            self.announce([BlockChange::All]);
+        }
     }
 
     /// Returns why every client passes now, or [`OpenReason::Closed`].

@@ -60,7 +60,7 @@ pub struct HostView {
     pub management_peers: BTreeSet<SocketAddr>,
     /// Which SSH sessions can be recognised.
     pub sessions_seen: SessionsSeen,
-    /// What is wrong in the configuration of nginx.
+    /// What is wrong in the configuration of nginx or Apache.
     pub nginx: Vec<Condition>,
 }
 
@@ -132,7 +132,11 @@ impl Host {
 
     async fn check_nginx(&mut self) -> Vec<Condition> {
         let Some(mut check) = self.nginx.take() else { return Vec::new() };
-        let checking = tokio::task::spawn_blocking(move || (check.conditions(), Some(check)));
+        let checking = tokio::task::spawn_blocking(move || {
+            let mut conditions = check.conditions();
+            conditions.extend(crate::conditions::apache_outdated());
+            (conditions, Some(check))
+        });
         let (conditions, check) = checking.await.unwrap_or_default();
         self.nginx = check;
         conditions

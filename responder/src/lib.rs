@@ -9,8 +9,10 @@
 
 mod access;
 mod agent_ports;
+pub mod any_certificate;
 pub mod app;
 pub mod backend;
+mod block_files;
 pub mod callers;
 mod canary;
 pub mod choice;
@@ -32,6 +34,7 @@ pub mod hostile;
 pub mod local;
 pub mod metrics;
 mod nginx_check;
+mod nginx_without_lua;
 pub mod preflight;
 pub mod privileges;
 mod probe;
@@ -39,6 +42,8 @@ pub mod reachability;
 mod report;
 pub mod self_test;
 mod service;
+mod site_checks;
+pub mod site_probe;
 mod stopped_totals;
 pub mod subscription;
 

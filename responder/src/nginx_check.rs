@@ -2,37 +2,52 @@
 
 use crate::{
     clock::now,
-    conditions::{nginx_unchecked, nginx_unsafe},
+    conditions::{nginx_unchecked, proxy_unsafe},
     forward_auth::ForwardAuth,
+    nginx_without_lua::NginxWithoutLua,
 };
 use netguard_access::nginx::{Configuration, Lines};
 use netguard_proto::convert::Condition;
 use std::path::PathBuf;
 
+const NO_FORWARD_AUTH: &str = "nginx looks for the files of blocks, which NetGuard keeps only with `forward_auth`: \
+    run `sudo netguard proxy-config nginx --install --form files`";
+
 /// Checks the configuration of nginx, and reads it again only after a change.
 #[derive(Debug)]
 pub(crate) struct NginxCheck {
+    /// The main file, or `off`.
     file: PathBuf,
     /// `None` without a listener. The lines do their harm then too, since they let all visitors pass.
     answers: Option<ForwardAuth>,
     configuration: Option<Configuration>,
     /// Whether the files have had the lines with `auth_request`, so that such queries can be theirs.
     was_connected: bool,
+    without_lua: Option<NginxWithoutLua>,
 }
 
 impl NginxCheck {
     pub(crate) const fn new(file: PathBuf, answers: Option<ForwardAuth>) -> Self {
-        Self { file, answers, configuration: None, was_connected: false }
+        Self { file, answers, configuration: None, was_connected: false, without_lua: None }
+    }
+
+    pub(crate) fn with_files(self, without_lua: Option<NginxWithoutLua>) -> Self {
+        Self { without_lua, ..self }
     }
 
     /// Returns the present conditions. It reads files, and so blocks the thread.
     pub(crate) fn conditions(&mut self) -> Vec<Condition> {
+        let is_off = self.file.as_os_str() == "off";
         self.configuration.take_if(|known| known.has_changed());
         let configuration = self.configuration.get_or_insert_with(|| {
-            let configuration = Configuration::read(&self.file);
+            let configuration =
+                if is_off { Configuration::default() } else { Configuration::read(&self.file) };
             if let Some(answers) = &self.answers {
                 let servers = configuration.servers();
                 answers.web().websites().set_nginx(servers, now());
+            }
+            if let Some(without_lua) = &mut self.without_lua {
+                without_lua.follow(&configuration);
             }
             configuration
         });
@@ -45,6 +60,7 @@ impl NginxCheck {
         let has_queried = self.answers.as_ref().is_some_and(ForwardAuth::was_queried_by_nginx);
         let may_query = self.answers.is_some() && self.file.try_exists().unwrap_or(true);
         let unchecked = match configuration.failure() {
+            _ if is_off => None,
             Some(why) if has_queried || may_query || configuration.has_auth_request() => {
                 Some(nginx_unchecked(why))
             }
@@ -54,8 +70,15 @@ impl NginxCheck {
             _ => None,
         };
         let mut conflicts = configuration.conflicts(Lines::Installed);
-        conflicts.retain(|conflict| conflict.harm.is_serious());
-        nginx_unsafe(&conflicts).into_iter().chain(unchecked).collect()
+        if self.answers.as_ref().is_some_and(|answers| answers.web().has_fronts()) {
+            conflicts.extend(configuration.conflicts_behind_cdn());
+        }
+        let mut problems = Vec::from_iter(conflicts.iter().map(ToString::to_string));
+        problems.extend(match &self.without_lua {
+            Some(without_lua) => without_lua.problem(),
+            None => configuration.reads_block_files().then(|| NO_FORWARD_AUTH.to_owned()),
+        });
+        proxy_unsafe(&problems).into_iter().chain(unchecked).collect()
     }
 }
 
@@ -75,7 +98,8 @@ mod tests {
             (Some("include closed;"), idle.clone(), Some("proxy.unchecked")),
             (Some("http { satisfy any; }"), idle, None),
             (Some("http {}"), Some(queried.clone()), Some("proxy.unchecked")),
-            (Some("http { auth_request /.netguard; }"), Some(queried), None),
+            (Some("http { auth_request /.netguard; }"), Some(queried), Some("proxy.unsafe")),
+            (Some("http { server { return 403 'blocked by NetGuard'; } }"), None, Some("proxy.unsafe")),
             (Some("http { auth_request /.netguard; satisfy any; }"), None, Some("proxy.unsafe")),
         ] {
             let directory = tempfile::tempdir().unwrap();

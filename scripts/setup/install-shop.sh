@@ -8,6 +8,7 @@ need() { PATH="$PATH:/usr/sbin:/sbin" command -v "$1" >/dev/null || missing+=("$
 need ip iproute2
 need nft nftables
 need nginx nginx-light
+[ -e /usr/lib/nginx/modules/ngx_http_lua_module.so ] || missing+=(libnginx-mod-http-lua)
 need curl curl
 need hydra hydra
 need sshd openssh-server

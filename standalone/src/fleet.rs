@@ -4,7 +4,6 @@
 //! interruption.
 
 mod address;
-mod any_certificate;
 mod applied;
 mod entering;
 mod fallback;

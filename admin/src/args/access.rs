@@ -19,7 +19,7 @@ pub struct ProxyConfigArgs {
     /// nginx, apache, caddy, traefik or haproxy
     #[arg(value_parser = parse_proxy)]
     pub proxy: Proxy,
-    /// How nginx queries NetGuard [default: lua if nginx loads that module]
+    /// How nginx checks visitors. `files` needs no module, and enforces only blocks [default: lua if nginx loads that module]
     #[arg(long, value_enum)]
     pub form: Option<NginxForm>,
     /// Where the responder listens, as in its `forward_auth.listen`
@@ -28,9 +28,12 @@ pub struct ProxyConfigArgs {
     /// The main file of nginx, which is checked for directives with which the lines are not safe
     #[arg(long, default_value = netguard_access::nginx::USUAL_FILE, value_name = "FILE")]
     pub nginx_config: PathBuf,
-    /// Connect this host's nginx or Apache: write one file, test, reload and check it, or take all back. Only with `sudo netguard`
-    #[arg(long, conflicts_with_all = ["remove", "form", "responder"])]
+    /// Connect this host's nginx or Apache: write its files, test, reload and check it, or take all back. Only with `sudo netguard`
+    #[arg(long, conflicts_with_all = ["remove", "responder"])]
     pub install: bool,
+    /// Install the hook for Apache although all who can write a `.htaccess` can then run programs as its user
+    #[arg(long, requires = "install")]
+    pub allow_lua_in_htaccess: bool,
     /// Undo --install
     #[arg(long)]
     pub remove: bool,
@@ -39,8 +42,15 @@ pub struct ProxyConfigArgs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum NginxForm {
     Lua,
-    #[value(alias = "auth_request")]
-    AuthRequest,
+    Files,
+}
+
+impl ProxyConfigArgs {
+    /// Whether the command names the form for nginx without Lua.
+    #[must_use]
+    pub fn wants_files(&self) -> bool {
+        self.form == Some(NginxForm::Files)
+    }
 }
 
 fn parse_proxy(text: &str) -> Result<Proxy, &'static str> {

@@ -13,9 +13,11 @@ use netguard_access::{
 use netguard_core::escape::one_line;
 use serde::Serialize;
 
-const PREFER_LUA: &str = "These lines use `auth_request`, which is not safe for every site. The Lua form is, \
-    and `--form lua` prints it. For an nginx outside of containers, install libnginx-mod-http-lua and run \
-    `sudo netguard proxy-config nginx --install` on its host.";
+const BLOCKS_ONLY: &str = "These lines need no module, and enforce only blocks. On NetGuard's host, \
+    `sudo netguard proxy-config nginx --install --form files` adds them; for a container, see docs/docker.md. Rate \
+    limits and access rules need the Lua module: install libnginx-mod-http-lua, and use `--form lua`.";
+const HTACCESS: &str = "these lines load mod_lua. All who can write a `.htaccess` can then run programs as Apache's \
+    user, unless `AllowOverride` and `AllowOverrideList` are `None` everywhere. `--install` checks that";
 const NEEDS_LISTENER: &str = "No host answers proxies yet. To add `forward_auth` to its settings, see \
     \"Connect another proxy\" in docs/reverse-proxies.md, or for a container docs/docker.md.";
 
@@ -48,6 +50,7 @@ pub(super) async fn print(
 ) -> Result<(), Failure> {
     let (proxy, warnings) = match args.proxy {
         Proxy::NginxLua => choose_for_nginx(args),
+        Proxy::Apache => (Proxy::Apache, vec![HTACCESS.to_owned()]),
         other => (other, Vec::new()),
     };
     if !proxy.can_reach(&args.responder) {
@@ -62,8 +65,8 @@ pub(super) async fn print(
     for warning in &shown.warnings {
         output.remark(&format!("Warning: {}", one_line(warning)));
     }
-    if proxy == Proxy::NginxAuthRequest {
-        output.remark(PREFER_LUA);
+    if proxy == Proxy::NginxFiles {
+        output.remark(BLOCKS_ONLY);
     }
     // Only a host with `forward_auth` reports websites.
     if access.websites.iter().all(|site| site.hosts.is_empty()) {
@@ -75,23 +78,12 @@ pub(super) async fn print(
 /// Returns the form, and a warning for each directive with which it would not be safe.
 fn choose_for_nginx(args: &ProxyConfigArgs) -> (Proxy, Vec<String>) {
     let configuration = Configuration::read(&args.nginx_config);
-    // Another address is for an nginx elsewhere, about which these files say nothing. A script that renews the lines of
-    // `auth_request` has to get that form again.
-    let prefers_lua =
-        configuration.loads_lua() && args.responder.starts_with("127.") && !configuration.has_auth_request();
-    if args.form.map_or(prefers_lua, |form| form == NginxForm::Lua) {
-        return (
-            Proxy::NginxLua,
-            configuration.conflicts(Lines::WithHook).iter().map(ToString::to_string).collect(),
-        );
-    }
-    let conflicts = configuration.conflicts(Lines::InEachServer);
-    let unchecked = configuration.failure().map(|why| {
-        format!(
-            "nginx's configuration could not be checked ({why}): name its main file with --nginx-config, or look for \
-             `satisfy any` and `auth_request` in the output of `nginx -T` before you add these lines"
-        )
-    });
-    let warnings = conflicts.iter().map(|conflict| format!("if every `server` gets these lines: {conflict}"));
-    (Proxy::NginxAuthRequest, warnings.chain(unchecked).collect())
+    // Another address is for an nginx elsewhere, about which these files say nothing.
+    let prefers_lua = configuration.loads_lua() && args.responder.starts_with("127.");
+    let (proxy, lines) = if args.form.map_or(prefers_lua, |form| form == NginxForm::Lua) {
+        (Proxy::NginxLua, Lines::WithHook)
+    } else {
+        (Proxy::NginxFiles, Lines::WithFiles)
+    };
+    (proxy, configuration.conflicts(lines).iter().map(ToString::to_string).collect())
 }

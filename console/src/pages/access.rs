@@ -121,7 +121,7 @@ fn proxies(visitor: &Visitor, found: &AccessOverview) -> Markup {
         }
         @for proxy in Proxy::ALL {
             details {
-                summary { "Lines for " (proxy.name()) @if proxy == Proxy::NginxAuthRequest { " without Lua" } }
+                summary { "Lines for " (proxy.name()) @if proxy == Proxy::NginxFiles { " without Lua (blocks only)" } }
                 @for snippet in proxy.snippets(Proxy::USUAL_RESPONDER, &found.fronts) {
                     p { (prose(&snippet.place)) ":" }
                     pre.commands { (snippet.lines) }

@@ -113,15 +113,21 @@ pub(super) fn of_fleet(ledger: &Ledger, fleet: &Fleet) -> Vec<ComponentCondition
 
 fn of_websites(ledger: &Ledger, websites: &Websites) -> Option<ComponentCondition> {
     const UNPROTECTED: &str = "site.unprotected";
-    let mut needed = named_by(ledger.policy());
+    let with_policy = named_by(ledger.policy());
+    let mut needed = with_policy.clone();
     if has_foreign_front(ledger) {
         needed.insert(Connection::ANY_SITE.to_owned());
-        // Until a first request, the files of nginx are all that is known.
+        // Until a first request, the files of nginx are all that is known. Without Lua, each site needs its own line.
         if !websites.state(Connection::ANY_SITE).queries() {
             needed.extend(websites.names().map(str::to_owned));
         }
     }
-    let named = websites.describe(needed.iter().map(String::as_str), Connection::NoRequests)?;
+    // A CDN needs only the blocks, but a rate or a rule needs queries.
+    let is_unprotected = |name: &&str| match websites.state(name) {
+        Connection::BlocksOnly => with_policy.contains(*name),
+        state => state >= Connection::NoRequests,
+    };
+    let named = websites.list(needed.iter().map(String::as_str).filter(is_unprotected))?;
     let is_quiet = needed.iter().any(|name| websites.state(name) == Connection::NoRequests);
     let hint = if is_quiet { ". If it is connected and only quiet, open it once" } else { "" };
     Some(condition(

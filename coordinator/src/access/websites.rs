@@ -39,7 +39,8 @@ impl Websites {
         }
         for states in sites.values_mut() {
             // A host without requests for a site does not serve it, if another host is known to.
-            let is_known = |state: &Connection| state.queries() || *state == Connection::NotConnected;
+            let is_known =
+                |state: &Connection| !matches!(state, Connection::NotYetSeen | Connection::NoRequests);
             if states.keys().any(is_known) {
                 states.retain(|state, _| is_known(state));
             } else if states.is_empty() {
@@ -65,7 +66,12 @@ impl Websites {
         names: impl Iterator<Item = &'a str>,
         from: Connection,
     ) -> Option<String> {
-        let mut found = names.filter(|name| self.state(name) >= from).map(|name| {
+        self.list(names.filter(|name| self.state(name) >= from))
+    }
+
+    /// Names the sites with their states.
+    pub(crate) fn list<'a>(&self, names: impl Iterator<Item = &'a str>) -> Option<String> {
+        let mut found = names.map(|name| {
             let shown = if name == Connection::ANY_SITE { "any site" } else { name };
             format!("{shown:.80} ({})", self.state(name).name().replace('_', " "))
         });

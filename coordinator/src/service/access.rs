@@ -226,7 +226,7 @@ fn explain(ledger: &Ledger, address: IpAddr, websites: &Websites) -> Vec<Applyin
             .find(|it| it.is_location())
             .map(|it| format!(", by {}", origin(ledger, it)))
             .unwrap_or_default();
-        let limit = match websites.describe(websites::of_rule(rule), Connection::Partly) {
+        let limit = match websites.describe(websites::of_rule(rule), Connection::BlocksOnly) {
             _ if rule.mode != Mode::Enforce => String::new(),
             Some(sites) => format!(", but is not known to hold at {sites}: see `netguard-admin access`"),
             None => ", unless it is logged in to that host or another exception holds: see `netguard-admin access`".to_owned(),

@@ -6,6 +6,8 @@ use std::str::FromStr;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Connection {
     Connected,
+    /// nginx without Lua refuses blocked visitors, and applies no rate or access rule.
+    BlocksOnly,
     /// Some locations of nginx answer without a query.
     Partly,
     /// No request has come yet, and it is too early to conclude anything.
@@ -29,6 +31,7 @@ impl Connection {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Connected => "connected",
+            Self::BlocksOnly => "blocks_only",
             Self::Partly => "partly_connected",
             Self::NotYetSeen => "not_yet_seen",
             Self::NoRequests => "no_requests",
@@ -46,9 +49,16 @@ impl FromStr for Connection {
     type Err = ();
 
     fn from_str(name: &str) -> Result<Self, ()> {
-        [Self::Connected, Self::Partly, Self::NotYetSeen, Self::NoRequests, Self::NotConnected]
-            .into_iter()
-            .find(|state| state.name() == name)
-            .ok_or(())
+        [
+            Self::Connected,
+            Self::BlocksOnly,
+            Self::Partly,
+            Self::NotYetSeen,
+            Self::NoRequests,
+            Self::NotConnected,
+        ]
+        .into_iter()
+        .find(|state| state.name() == name)
+        .ok_or(())
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! Invariant: a rule becomes the set of addresses that it refuses. So a set that is missing, emptied or expired refuses nobody.
 
+pub mod apache;
 mod connection;
 pub mod nginx;
 mod proxies;

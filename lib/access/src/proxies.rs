@@ -6,7 +6,8 @@ use std::net::SocketAddr;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Proxy {
     NginxLua,
-    NginxAuthRequest,
+    /// nginx without Lua. It sends no query, and looks for the files of blocks instead.
+    NginxFiles,
     Apache,
     Caddy,
     Traefik,
@@ -22,7 +23,7 @@ pub struct Snippet {
 
 impl Proxy {
     pub const ALL: [Self; 6] =
-        [Self::NginxLua, Self::NginxAuthRequest, Self::Apache, Self::Caddy, Self::Traefik, Self::Haproxy];
+        [Self::NginxLua, Self::NginxFiles, Self::Apache, Self::Caddy, Self::Traefik, Self::Haproxy];
     /// Where a responder listens for a proxy on its own host.
     pub const USUAL_RESPONDER: &str = "127.0.0.1:9446";
     /// The path at which NetGuard answers in place of a connected site, and the beginning of that answer.
@@ -32,7 +33,7 @@ impl Proxy {
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
-            Self::NginxLua | Self::NginxAuthRequest => "nginx",
+            Self::NginxLua | Self::NginxFiles => "nginx",
             Self::Apache => "apache",
             Self::Caddy => "caddy",
             Self::Traefik => "traefik",
@@ -64,8 +65,8 @@ impl Proxy {
             Self::NginxLua => {
                 concat!(include_str!("proxies/nginx-lua.txt"), include_str!("proxies/nginx-real-ip.txt"))
             }
-            Self::NginxAuthRequest => {
-                concat!(include_str!("proxies/nginx.txt"), include_str!("proxies/nginx-real-ip.txt"))
+            Self::NginxFiles => {
+                concat!(include_str!("proxies/nginx-files.txt"), include_str!("proxies/nginx-real-ip.txt"))
             }
             Self::Apache => include_str!("proxies/apache.txt"),
             Self::Caddy => include_str!("proxies/caddy.txt"),
@@ -112,6 +113,22 @@ fn is_address(responder: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn nothing_for_nginx_can_admit_a_visitor_or_hide_sites_from_certbot() {
+        for proxy in [Proxy::NginxLua, Proxy::NginxFiles] {
+            for Snippet { lines, .. } in proxy.snippets(Proxy::USUAL_RESPONDER, &[]) {
+                assert!(!lines.contains("auth_request") && !lines.contains("_by_lua_block"), "{lines}");
+            }
+        }
+    }
+
+    /// Debian's module has a patch for CVE-2024-33452, so the tests with a real nginx cannot show this.
+    #[test]
+    fn the_hook_of_nginx_discards_the_body_before_it_answers() {
+        let script = Proxy::NginxLua.snippets(Proxy::USUAL_RESPONDER, &[]).remove(0).lines;
+        assert!(script.split_once("ngx.status =").unwrap().0.ends_with("ngx.req.discard_body()\n"));
+    }
 
     #[test]
     fn haproxy_reaches_a_responder_by_its_name() {

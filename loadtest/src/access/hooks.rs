@@ -14,8 +14,8 @@ const ROUNDS: usize = 3;
 
 pub(super) async fn run(scene: &Scene<'_>) -> anyhow::Result<Value> {
     let mut figures = json!({});
-    for (proxy, form) in [("nginx", "lua"), ("nginx", "auth-request"), ("apache", "lua")] {
-        let lines = scene.admin.proxy_config(proxy, form)?;
+    for proxy in ["nginx", "apache"] {
+        let lines = scene.admin.proxy_config(proxy)?;
         let mut without = Vec::new();
         let mut with = Vec::new();
         for _ in 0..ROUNDS {
@@ -26,7 +26,7 @@ pub(super) async fn run(scene: &Scene<'_>) -> anyhow::Result<Value> {
             times.sort_by(f64::total_cmp);
             round(times[ROUNDS / 2])
         });
-        figures[format!("{proxy} with {form}")] =
+        figures[format!("{proxy} with lua")] =
             json!({ "us_without": without, "us_with": with, "us_added": round(with - without) });
     }
     Ok(figures)

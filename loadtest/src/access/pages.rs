@@ -32,7 +32,7 @@ pub(super) async fn run(scene: &Scene<'_>) -> anyhow::Result<Value> {
         location ~ \.gif$ {{ empty_gif; }} location /costly/ {{ alias {files}/; }}
         add_header Content-Security-Policy $policy always; }}
         map $uri $policy {{ /costly/strict "default-src 'self'; img-src *"; }}"#,
-        hook = scene.admin.proxy_config("nginx", "lua")?.concat(),
+        hook = proxies::nginx_lines(&scene.admin.proxy_config("nginx")?, path)?.0,
         files = path.display(),
     );
     let mut servers = Vec::new();

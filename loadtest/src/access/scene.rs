@@ -145,7 +145,7 @@ impl<'a> Scene<'a> {
         let mut command = network.command(&path_to_string(&proxies::program(proxy))?);
         command.env("HOME", &directory).args(proxies::configure(
             proxy,
-            &self.admin.proxy_config(proxy, "lua")?,
+            &self.admin.proxy_config(proxy)?,
             Some("127.0.0.1:8001"),
             &directory,
         )?);

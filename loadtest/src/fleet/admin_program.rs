@@ -73,9 +73,9 @@ impl AdminProgram {
         self.wait_for(&["feeds", "show", name], |feed| (feed["sensors"] == sensors).then_some(())).await
     }
 
-    /// Returns the lines that `proxy-config` prints for each place.
-    pub(crate) fn proxy_config(&self, proxy: &str, nginx_form: &str) -> anyhow::Result<Vec<String>> {
-        let printed = self.run(&["proxy-config", proxy, "--form", nginx_form])?;
+    /// Returns the lines that `proxy-config` prints for each place, for nginx those with Lua.
+    pub(crate) fn proxy_config(&self, proxy: &str) -> anyhow::Result<Vec<String>> {
+        let printed = self.run(&["proxy-config", proxy, "--form", "lua"])?;
         Ok(printed["snippets"]
             .as_array()
             .into_iter()

@@ -43,9 +43,7 @@ pub(super) async fn demonstrate(
     }
     say("Opening the shop: nginx with TLS and the application on each host, with a database and a cache.");
     let admin = AdminProgram::new(world, binaries)?;
-    let servers =
-        Servers::start(&fleet, world.scratch(), args.buyers, &admin.proxy_config("nginx", "auth-request")?)
-            .await?;
+    let servers = Servers::start(&fleet, world.scratch(), args.buyers, &admin.proxy_config("nginx")?).await?;
     use_rules(world, binaries).await?;
     fleet.wait_until_ready().await?;
 

@@ -7,6 +7,7 @@ use crate::{
     world::{namespace::Namespace, process::Process, tools},
 };
 use anyhow::{Context, bail};
+use netguard_testkit::servers::proxies;
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -42,9 +43,9 @@ impl Servers {
         let [database_host, cache_host, ..] = fleet.hosts.as_slice() else {
             bail!("the shop needs two hosts")
         };
-        let [http, server, real_ip @ ..] = netguard else { bail!("`proxy-config nginx` has other places") };
         let directory = scratch.join("shop");
         fs::create_dir(&directory)?;
+        let (hook, _) = proxies::nginx_lines(netguard, &directory)?;
         for (name, text) in PROGRAMS {
             fs::write(directory.join(name), text)?;
         }
@@ -67,14 +68,7 @@ impl Servers {
         let mut processes = vec![database, cache];
         for host in &fleet.hosts {
             processes.push(start_application(&host.namespace, host.number, &directory, &addresses).await?);
-            processes.push(
-                nginx::start_with(
-                    &host.files,
-                    &(http.clone() + &real_ip.concat()),
-                    &(server.clone() + &website()),
-                )
-                .await?,
-            );
+            processes.push(nginx::start_with(&host.files, proxies::LUA_MODULES, &hook, &website()).await?);
         }
         // The database is the last one to stop, since it waits for its clients.
         processes.reverse();

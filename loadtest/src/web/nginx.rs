@@ -13,11 +13,16 @@ const START_DEADLINE: Duration = Duration::from_secs(120);
 
 /// Starts nginx. `server` has the directives of its website, such as `location / { return 200; }`.
 pub async fn start(host: &HostFiles, server: &str) -> anyhow::Result<Process> {
-    start_with(host, "", server).await
+    start_with(host, "", "", server).await
 }
 
-/// Does the same, with further directives for the block `http`.
-pub(crate) async fn start_with(host: &HostFiles, http: &str, server: &str) -> anyhow::Result<Process> {
+/// Does the same, with modules to load, and further directives for the block `http`.
+pub(crate) async fn start_with(
+    host: &HostFiles,
+    modules: &str,
+    http: &str,
+    server: &str,
+) -> anyhow::Result<Process> {
     let directory = host.directory().join("nginx");
     fs::create_dir_all(&directory)?;
     fs::create_dir_all(host.path("/var/log/nginx"))?;
@@ -28,7 +33,7 @@ pub(crate) async fn start_with(host: &HostFiles, http: &str, server: &str) -> an
     fs::write(&key, certified.signing_key.serialize_pem())?;
     let config = directory.join("nginx.conf");
     let (certificate, key) = (path_to_string(&certificate)?, path_to_string(&key)?);
-    fs::write(&config, configuration(&certificate, &key, http, server))
+    fs::write(&config, modules.to_owned() + &configuration(&certificate, &key, http, server))
         .with_context(|| format!("cannot write {}", config.display()))?;
     let arguments = ["-e", "stderr", "-c", &path_to_string(&config)?];
     let mut nginx = Process::start(host.namespace(), &directory, "nginx", "nginx", &arguments)?;

@@ -27,7 +27,9 @@ impl<B: Backend> Enforcer<B> {
     }
 
     pub(crate) fn serves_proxies(&self) -> bool {
-        self.forward_auth.as_ref().is_some_and(|it| it.forward_auth.was_asked())
+        self.forward_auth.as_ref().is_some_and(|it| {
+            it.forward_auth.was_asked() || it.forward_auth.web().websites().reads_block_files()
+        })
     }
 
     pub(super) fn update_forward_auth_fully(&mut self) {

@@ -36,6 +36,9 @@ pub struct ForwardAuthConfig {
     pub challenge: ChallengeBlocked,
     /// The main file of nginx, which is checked for directives with which NetGuard's lines are not safe, or `off`.
     pub nginx_config: PathBuf,
+    /// The published addresses of containers whose nginx has the lines without Lua, such as `127.0.0.1:443`. NetGuard keeps the
+    /// files of blocks for them, and checks there that they are connected.
+    pub nginx_containers: Vec<SocketAddr>,
 }
 
 /// `on` or `off`.
@@ -76,6 +79,7 @@ impl Default for ForwardAuthConfig {
             header: HeaderName::from_static("x-forwarded-for"),
             on_error: OnError::default(),
             nginx_config: netguard_access::nginx::USUAL_FILE.into(),
+            nginx_containers: Vec::new(),
             challenge: ChallengeBlocked::Off,
         }
     }

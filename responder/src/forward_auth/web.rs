@@ -83,6 +83,10 @@ impl Web {
         self.access.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(crate) fn has_fronts(&self) -> bool {
+        !self.access().fronts.is_empty()
+    }
+
     /// Returns the blocks that the firewall leaves open, if they have changed. There are none until a proxy can show the challenge.
     pub(crate) fn take_challenged(&self) -> Option<BTreeSet<DecisionId>> {
         self.has_described.load(Ordering::Relaxed).then(|| self.blocks().take_changed())?

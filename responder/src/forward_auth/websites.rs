@@ -44,6 +44,8 @@ pub(crate) struct Websites {
     /// By the patterns of both in lower case.
     requests: BTreeMap<String, Requests>,
     listeners: BTreeSet<u64>,
+    /// For the sites without Lua, whether they have answered the check.
+    checked: BTreeMap<String, bool>,
 }
 
 impl Websites {
@@ -59,7 +61,8 @@ impl Websites {
             for name in names {
                 let known = found.entry(name).or_insert(connection);
                 if *known != connection {
-                    *known = Connection::Partly;
+                    let has_queries = known.queries() || connection.queries();
+                    *known = if has_queries { Connection::Partly } else { Connection::NotConnected };
                 }
             }
         }
@@ -72,6 +75,15 @@ impl Websites {
         self.had_lines |= best.is_some_and(Connection::queries);
         self.in_nginx = found;
         self.update_names(now);
+    }
+
+    pub(crate) fn set_checked(&mut self, checked: BTreeMap<String, bool>) {
+        self.checked = checked;
+    }
+
+    /// Whether a site without Lua is known to refuse blocked visitors.
+    pub(crate) fn reads_block_files(&self) -> bool {
+        self.checked.get(Connection::ANY_SITE) == Some(&true)
     }
 
     /// Counts the queries for lines that a new reading of the files has found, and drops the others.
@@ -164,6 +176,13 @@ impl Websites {
                 // Files alone prove nothing: nginx may not have loaded them, or may not reach this responder.
                 (Some(configured), _) if configured.queries() && has_any => *configured,
                 _ if is_recent(requests) => Connection::Connected,
+                // A container has no names, and this host's files say nothing about it.
+                _ if name == Connection::ANY_SITE && self.reads_block_files() => Connection::BlocksOnly,
+                (Some(Connection::BlocksOnly), _) => match self.checked.get(name) {
+                    Some(true) => Connection::BlocksOnly,
+                    Some(false) => Connection::NotConnected,
+                    None => Connection::NotYetSeen,
+                },
                 (Some(Connection::NotConnected), _) => Connection::NotConnected,
                 (_, Requests::NoneSince(since)) if now.since(*since) < FIRST_REQUEST_WITHIN => {
                     Connection::NotYetSeen
@@ -204,6 +223,17 @@ mod tests {
         websites.record(&Request::default(), Other, at(300));
         websites.set_nginx(vec![server("c", NotConnected)], at(301));
         assert!(!states(&websites, 302).contains(&Connected));
+    }
+
+    #[test]
+    fn a_site_without_lua_counts_only_after_its_own_answer() {
+        let mut websites = Websites::default();
+        let half = [server("c", BlocksOnly), server("c", NotConnected)];
+        websites.set_nginx([[server("a", BlocksOnly), server("b", BlocksOnly)], half].concat(), NOW);
+        assert_eq!(states(&websites, 0), [NotYetSeen, NotYetSeen, NotYetSeen, NotConnected]);
+        let checked = [("*", true), ("a", true), ("b", false), ("c", true)];
+        websites.set_checked(checked.map(|(name, has_answered)| (name.to_owned(), has_answered)).into());
+        assert_eq!(states(&websites, 0), [BlocksOnly, BlocksOnly, NotConnected, NotConnected]);
     }
 
     const NOW: Timestamp = Timestamp::from_secs(0);

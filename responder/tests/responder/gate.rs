@@ -5,9 +5,11 @@
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
 
 mod comparison;
+mod hooks;
 mod proxy;
 mod tls;
 mod visitor;
+mod without_lua;
 
 use crate::{
     cluster::{Ca, Coordinator, block, delta, enrol, part, send},
@@ -73,11 +75,24 @@ async fn start_responder(gate: ForwardAuthConfig, dir: &Path) -> (Coordinator, D
     (coordinator, drain)
 }
 
-async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, elsewhere: bool) {
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Setup {
+    Usual,
+    /// The responder listens on another address, which needs TLS.
+    Elsewhere,
+    /// nginx has the lines with `auth_request` that 0.5.0 printed.
+    OldLines,
+}
+
+async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, setup: Setup) {
+    let elsewhere = setup == Setup::Elsewhere;
     let gate = if elsewhere { tls::gate_elsewhere(dir) } else { gate_behind_balancer() };
     let (mut coordinator, drain) = start_responder(gate, dir).await;
     let address = if elsewhere { tls::ELSEWHERE } else { "127.0.0.1:9446" };
-    let server = proxy::start(proxy, dir, elsewhere.then_some(address));
+    let server = match setup {
+        Setup::OldLines => proxy::start_with_old_lines(dir),
+        _ => proxy::start(proxy, dir, elsewhere.then_some(address)),
+    };
     let log_dir = dir.to_owned();
     let sees = async |from: &'static str, headers: &str, status: &'static str| {
         let (outside, log_dir, headers) = (outside.clone(), log_dir.clone(), headers.to_owned());
@@ -170,8 +185,7 @@ async fn run_scenario(proxy: Proxy, outside: String, dir: &Path, elsewhere: bool
     coordinator.drain.start();
 }
 
-/// Runs the scenario. `elsewhere`: whether the responder listens on another address, which needs TLS.
-fn test(proxy: Proxy, elsewhere: bool) {
+fn test(proxy: Proxy, setup: Setup) {
     if !has_tools_and(&[
         netguard_testkit::servers::proxies::program(proxy.name()).to_str().unwrap(),
         "setpriv",
@@ -182,53 +196,50 @@ fn test(proxy: Proxy, elsewhere: bool) {
     namespaces.more_outside(10..=13);
     let dir = tempfile::tempdir().unwrap();
     let (outside, path) = (namespaces.outside.clone(), dir.path().to_owned());
-    async_inside(
-        &namespaces.host,
-        move || async move { run_scenario(proxy, outside, &path, elsewhere).await },
-    );
+    async_inside(&namespaces.host, move || async move { run_scenario(proxy, outside, &path, setup).await });
 }
 
 #[test]
-fn nginx_follows_the_gates_answers() {
-    test(Proxy::NginxAuthRequest, false);
+fn the_lines_of_0_5_0_for_nginx_still_follow_the_gates_answers() {
+    test(Proxy::NginxLua, Setup::OldLines);
 }
 
 #[test]
 fn the_lua_hook_follows_the_gates_answers() {
-    test(Proxy::NginxLua, false);
+    test(Proxy::NginxLua, Setup::Usual);
 }
 
 #[test]
 fn apache_follows_the_gates_answers() {
-    test(Proxy::Apache, false);
+    test(Proxy::Apache, Setup::Usual);
 }
 
 #[test]
 fn caddy_follows_the_gates_answers() {
-    test(Proxy::Caddy, false);
+    test(Proxy::Caddy, Setup::Usual);
 }
 
 #[test]
 fn traefik_follows_the_gates_answers() {
-    test(Proxy::Traefik, false);
+    test(Proxy::Traefik, Setup::Usual);
 }
 
 #[test]
 fn haproxy_follows_the_gates_answers() {
-    test(Proxy::Haproxy, false);
+    test(Proxy::Haproxy, Setup::Usual);
 }
 
 #[test]
 fn nginx_uses_a_gate_with_tls() {
-    test(Proxy::NginxAuthRequest, true);
+    test(Proxy::NginxLua, Setup::Elsewhere);
 }
 
 #[test]
 fn caddy_uses_a_gate_with_tls() {
-    test(Proxy::Caddy, true);
+    test(Proxy::Caddy, Setup::Elsewhere);
 }
 
 #[test]
 fn traefik_uses_a_gate_with_tls() {
-    test(Proxy::Traefik, true);
+    test(Proxy::Traefik, Setup::Elsewhere);
 }

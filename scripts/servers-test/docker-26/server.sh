@@ -27,14 +27,16 @@ remedy() {
 
 after_remedies() { systemctl restart docker; }
 
-connect_over_bridge() {
+connect_container() {
     local lines
-    printf '%s\n' 'forward_auth: {listen: 172.17.0.1:9446, trusted_proxies: [172.17.0.0/16], nginx_config: off}' >>/etc/netguard/netguard.yaml
+    printf '%s\n' 'forward_auth: {nginx_containers: ["127.0.0.1:8001"], nginx_config: off}' >>/etc/netguard/netguard.yaml
     systemctl restart netguard
     wait_for_netguard
-    lines=$(netguard proxy-config nginx --responder 172.17.0.1:9446 -o json)
-    site=$(jq -r '.snippets[1].lines' <<<"$lines") \
-        run_nginx nginx nginx "access_log /dev/stdout; $(jq -r '.snippets[0].lines' <<<"$lines")" -p 8001:443
+    lines=$(netguard proxy-config nginx --form files -o json)
+    jq -r '.snippets[0].lines' <<<"$lines" >/srv/settings/netguard-blocks.conf
+    site='include /settings/netguard-blocks[.]conf;' \
+        run_nginx nginx nginx "access_log /dev/stdout; $(jq -r '.snippets[2].lines' <<<"$lines")" -p 8001:443 \
+        -v /run/netguard/blocked:/run/netguard/blocked:ro
 }
 
-check_more() { connect_website 8001 connect_over_bridge; }
+check_more() { connect_website 8001 connect_container; }

@@ -12,41 +12,65 @@ http { access_log off; include http[.]conf; server { listen 8081; include server
     location / { satisfy any; allow 192.0.2.1; deny all; auth_basic x; auth_basic_user_file /dev/null; empty_gif; }
 } }";
 
+/// Runs `proxy-config nginx` with options that change the host.
+fn change(host: &Host<'_>, options: &[&str]) -> anyhow::Result<String> {
+    let mut command = host.namespace.command(env!("CARGO_BIN_EXE_netguard"));
+    command.args(["proxy-config", "nginx"]).args(options);
+    command.arg("--nginx-config").arg(host.scratch.join("nginx.conf"));
+    let output = command.arg("--data-dir").arg(host.scratch.join("data")).output()?;
+    Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+}
+
 #[tokio::test]
-async fn a_password_that_the_lines_switch_off_is_named_and_the_remedy_restores_it() -> anyhow::Result<()> {
+async fn old_lines_are_named_and_the_form_without_lua_keeps_the_password() -> anyhow::Result<()> {
     if !has_root() {
         return Ok(());
     }
     in_world(async |world| {
-        let file = world.scratch().join("nginx.conf").display().to_string();
-        let host = Host::start(world, &format!("forward_auth: {{nginx_config: {file}}}")).await?;
-        let print = ["proxy-config", "nginx", "--nginx-config", &file];
-        let stranger_gets = async |status: &str, site: &str| {
-            let _nginx = host.serve("nginx", &["-c"], site)?;
-            repeat_until(&host, || request(&world.innocent, host.namespace.address(), "/", &[]) == status)
-                .await
+        let scratch = world.scratch();
+        let file = scratch.join("nginx.conf").display().to_string();
+        let site = SITE
+            .replace("master_process off", "error_log stderr")
+            .replace("8081;", "8081; server_name shop.example;");
+        let old_lines = "auth_request /.netguard; location = /.netguard { return 204; }";
+        std::fs::write(scratch.join("server.conf"), old_lines)?;
+        std::fs::write(&file, &site)?;
+        let settings = format!("forward_auth: {{nginx_config: {file}}}\nrun_dir: {}/run", scratch.display());
+        let host = Host::start(world, &settings).await?;
+        let visitor_gets = async |address: &str, status: &str| {
+            let through_cdn = ["-H", &format!("X-Forwarded-For: {address}")];
+            repeat_until(&host, || {
+                request(&world.innocent, host.namespace.address(), "/", &through_cdn) == status
+            })
+            .await
         };
-        assert!(host.admin(&print)?.contains("could not be checked"));
-        stranger_gets("401", SITE).await?;
+        let _nginx = host.serve("nginx", &["-c"], &site)?;
+        visitor_gets("198.51.100.8", "200").await?;
+        host.wait_for(&["status"], &format!("{file}:3: NetGuard's old lines switch off this login"), true)
+            .await?;
 
-        let printed = host.admin(&print)?;
-        let (lines, warning) = printed.split_once("Warning: ").expect("there is a warning");
-        assert!(
-            warning.contains(&format!("{file}:3: ")) && warning.contains("add `auth_request off;`"),
-            "{warning}"
-        );
-        host.wait_for(&print, "No host answers proxies yet", false).await?;
-        assert!(!lines.contains("real_ip_header"), "without fronts, the site keeps its own header");
-        for (name, part) in ["http.conf", "server.conf"].into_iter().zip(lines.split("\n\n")) {
-            std::fs::write(world.scratch().join(name), part)?;
-        }
-        stranger_gets("200", SITE).await?;
-        host.wait_for(&["status"], &format!("{file}:3: "), true).await?;
-
-        stranger_gets("401", &SITE.replace("satisfy any;", "satisfy any; auth_request off;")).await?;
+        host.admin(&["policy", "set", &format!("trusted.fronts=[{}]", world.innocent.address())])?;
+        host.admin(&["block", "198.51.100.7"])?;
+        let printed = host.admin(&["proxy-config", "nginx", "--nginx-config", &file])?;
+        assert!(printed.contains("if (-f ") && printed.contains("enforce only blocks"), "{printed}");
+        let real_ip =
+            format!("real_ip_header X-Forwarded-For; set_real_ip_from {};", world.innocent.address());
+        std::fs::write(scratch.join("server.conf"), real_ip)?;
+        let before = std::fs::read_to_string(&file)?;
+        let installed = change(&host, &["--install", "--form", "files"])?;
+        assert!(installed.contains("now refuses blocked visitors"), "{installed}");
+        visitor_gets("198.51.100.7", "403").await?;
+        visitor_gets("198.51.100.8", "401").await?;
+        host.wait_for(&["services"], "shop.example  blocks only", true).await?;
+        host.wait_for(&["status"], "websites", false).await?;
         host.wait_for(&["status"], &file, false).await?;
-        assert!(!host.admin(&print)?.contains("Warning: "));
-        Ok(())
+
+        host.admin(&["policy", "set", "sites.shop.example={requests_per_second: 20}"])?;
+        host.wait_for(&["status"], "shop.example (blocks only)", true).await?;
+
+        assert!(change(&host, &["--remove"])?.contains("netguard-blocks.conf"));
+        assert_eq!(std::fs::read_to_string(&file)?, before);
+        visitor_gets("198.51.100.7", "401").await
     })
     .await
 }
@@ -61,14 +85,7 @@ async fn the_hook_is_installed_or_taken_back_and_each_site_is_reported() -> anyh
         let file = scratch.join("nginx.conf").display().to_string();
         let hook = scratch.join("conf.d/netguard-hook.conf");
         let host = Host::start(world, &format!("forward_auth: {{nginx_config: {file}}}")).await?;
-        let change = |flag: &str| {
-            let mut command = host.namespace.command(env!("CARGO_BIN_EXE_netguard"));
-            let output = command
-                .args(["proxy-config", "nginx", flag, "--nginx-config", &file, "--data-dir"])
-                .arg(scratch.join("data"))
-                .output()?;
-            anyhow::Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
-        };
+        let change = |flag: &str| change(&host, &[flag]);
         let visitor_gets = async |status: &str| {
             let through_cdn = ["-H", "X-Forwarded-For: 198.51.100.7"];
             repeat_until(&host, || {
@@ -92,6 +109,10 @@ async fn the_hook_is_installed_or_taken_back_and_each_site_is_reported() -> anyh
         assert!(refusal.contains("apt install libnginx-mod-http-lua") && !hook.exists(), "{refusal}");
         let modules = "load_module modules/ndk_http_module.so; load_module modules/ngx_http_lua_module.so;";
         std::fs::write(&file, modules.to_owned() + &std::fs::read_to_string(&file)?)?;
+        std::fs::write(&hook, include_str!("nginx-hook-0.5.0.conf"))?;
+        host.namespace.run("nginx", &["-c", &file, "-s", "reload"])?;
+        visitor_gets("403").await?;
+        host.wait_for(&["status"], "NetGuard's old hook", true).await?;
         let installed = change("--install")?;
         assert!(installed.contains("now checks each visitor"), "{installed}");
         visitor_gets("403").await?;
@@ -100,6 +121,7 @@ async fn the_hook_is_installed_or_taken_back_and_each_site_is_reported() -> anyh
         assert!(services.contains("shop.example  connected"), "{services}");
         assert!(services.contains("as soon as one proxy"), "{services}");
         host.wait_for(&["status"], "websites", false).await?;
+        assert!(!std::fs::read_to_string(&hook)?.contains("_by_lua_block"));
 
         host.admin(&[
             "policy",
@@ -122,6 +144,7 @@ async fn the_hook_is_installed_or_taken_back_and_each_site_is_reported() -> anyh
         std::fs::write(&hook, lines)?;
 
         assert!(change("--remove")?.contains("Deleted") && !hook.exists());
+        assert!(!scratch.join("netguard-hook.lua").exists());
         visitor_gets("401").await?;
         host.wait_for(&["status"], "shop.example (not connected)", true).await.map(drop)
     })

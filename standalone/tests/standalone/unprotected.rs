@@ -333,10 +333,10 @@ async fn a_listed_proxy_is_named_unless_it_enforces_the_blocks_of_its_clients() 
     for (setting, enforces) in [("", false), ("forward_auth: {}", false), ("forward_auth: {}", true)] {
         in_world(async |world| {
             let proxy = world.innocent.address();
-            let check = if enforces { "auth_request /netguard;" } else { "" };
+            let check = if enforces { "auth_request /gate;" } else { "" };
             let host = Host::start(world, &format!("logs: {{proxies: [{proxy}]}}\n{setting}")).await?;
             let site = format!(
-                "set_real_ip_from {proxy}; real_ip_header X-Forwarded-For; {check} location = /netguard {{ internal;
+                "set_real_ip_from {proxy}; real_ip_header X-Forwarded-For; {check} location = /gate {{ internal;
                  proxy_pass http://127.0.0.1:9446/auth; proxy_set_header X-Forwarded-For $remote_addr; }}"
             );
             let _nginx = website(&host, &site).await?;

@@ -1,5 +1,7 @@
 //! The blocks and directives of nginx that matter for NetGuard's lines.
 
+use super::{BLOCKS_PATTERN, BLOCKS_SNIPPET, SCRIPT};
+
 /// The comment with which an admin accepts a conflict.
 pub(super) const ACCEPTED: &str = "netguard: accepted";
 
@@ -10,25 +12,21 @@ pub(super) struct Directive {
     /// `FILE:LINE`.
     pub(super) place: String,
     pub(super) comment: String,
+    /// Whether it has one of `$1` to `$9`, and no regular expression of its own sets them.
+    pub(super) uses_capture: bool,
 }
 
 impl Directive {
     pub(super) fn is_checked(name: &str) -> bool {
-        const NAMES: [&str; 19] = [
-            "auth_basic",
+        const NAMES: [&str; 13] = [
             "auth_request",
-            "break",
-            "error_page",
-            "fastcgi_intercept_errors",
             "include",
             "limit_conn_zone",
             "limit_req_zone",
             "listen",
             "load_module",
-            "proxy_intercept_errors",
             "real_ip_header",
             "return",
-            "rewrite",
             "satisfy",
             "server_name",
             "set_real_ip_from",
@@ -36,6 +34,11 @@ impl Directive {
             "server_rewrite_by_lua_file",
         ];
         NAMES.contains(&name)
+    }
+
+    pub(super) fn has_capture(arguments: &[String]) -> bool {
+        let mut variables = arguments.iter().flat_map(|argument| argument.split('$').skip(1));
+        variables.any(|name| name.starts_with(|first: char| first.is_ascii_digit()))
     }
 
     pub(super) fn value(&self) -> &str {
@@ -55,7 +58,10 @@ impl Directive {
             // Earlier manuals had `/netguard`.
             "auth_request" => matches!(self.value(), "/netguard" | "/.netguard"),
             "server_rewrite_by_lua_block" => self.value().contains("x-netguard-answer"),
-            _ => self.has("@netguard"),
+            "server_rewrite_by_lua_file" => self.value().ends_with(SCRIPT),
+            "include" => [BLOCKS_PATTERN, BLOCKS_SNIPPET].iter().any(|name| self.value().ends_with(name)),
+            "return" => self.arguments.iter().any(|text| text.contains("NetGuard")),
+            _ => self.value().starts_with("$netguard_"),
         }
     }
 }
@@ -83,11 +89,20 @@ impl Block {
         self.directives.iter().filter(|directive| directive.name.starts_with("server_rewrite_by_lua"))
     }
 
-    /// Whether it is one of the locations of NetGuard's lines.
-    pub(super) fn is_ours(&self) -> bool {
-        self.arguments.last().is_some_and(|name| {
-            name.starts_with("@netguard") || matches!(name.as_str(), "/netguard" | "/.netguard")
-        })
+    /// Whether this block `server` only redirects or refuses.
+    pub(super) fn serves_nothing(&self) -> bool {
+        self.blocks.is_empty() && self.all("return").any(|it| !it.is_ours())
+    }
+
+    /// Whether it has the lines for nginx without Lua.
+    pub(super) fn reads_block_files(&self) -> bool {
+        self.all("return")
+            .any(|it| it.is_ours() && it.arguments.iter().any(|text| text.starts_with("blocked by")))
+    }
+
+    /// Returns the `include` of those lines, whose file may be missing.
+    pub(super) fn blocks_include(&self) -> Option<&Directive> {
+        self.all("include").find(|include| include.is_ours())
     }
 
     /// Returns the first directive in it or in its inner blocks for which `matches` holds.

@@ -11,31 +11,21 @@ use std::collections::BTreeSet;
 pub enum Lines {
     /// Where the files have them.
     Installed,
-    /// Also in each block `server`, where `proxy-config` says to put them.
-    InEachServer,
+    /// Also as the lines for nginx without Lua, in each block `server`.
+    WithFiles,
     /// Also as the Lua hook in the block `http`.
     WithHook,
-}
-
-/// The `auth_request` that applies to a block.
-#[derive(Debug, Clone, Copy, Default)]
-enum Check<'a> {
-    #[default]
-    None,
-    Ours,
-    Other(&'a Directive),
 }
 
 /// The settings that a block passes on to those within it.
 #[derive(Debug, Clone, Copy, Default)]
 struct Inherited<'a> {
-    check: Check<'a>,
+    auth_request: Option<&'a Directive>,
     satisfy: Option<&'a Directive>,
-    parent: Option<&'a Block>,
 }
 
 impl Configuration {
-    /// Returns whether a block has NetGuard's `auth_request`.
+    /// Returns whether a block has the `auth_request` that NetGuard printed up to 0.5.0.
     #[must_use]
     pub fn has_auth_request(&self) -> bool {
         self.main.has_auth_request()
@@ -45,64 +35,88 @@ impl Configuration {
     #[must_use]
     pub fn conflicts(&self, lines: Lines) -> Vec<Conflict> {
         let mut found = BTreeSet::new();
-        self.main.find_conflicts(Inherited::default(), lines, &mut found);
-        if let Some(http) =
-            self.http().filter(|http| lines == Lines::WithHook || http.hooks().any(Directive::is_ours))
-        {
-            found.extend(http.conflicts_of_hook());
+        self.main.find_old_lines(Inherited::default(), &mut found);
+        if let Some(http) = self.http() {
+            if lines == Lines::WithHook || http.hooks().any(Directive::is_ours) {
+                found.extend(http.conflicts_of_hook());
+            }
+            let servers = http.blocks.iter().filter(|it| lines == Lines::WithFiles || it.reads_block_files());
+            found.extend(servers.flat_map(|server| server.conflicts_of_files(http)));
         }
         found.into_iter().collect()
+    }
+
+    /// Returns a conflict for each site whose lines would look up the address of a CDN, and not that of its visitor.
+    #[must_use]
+    pub fn conflicts_behind_cdn(&self) -> Vec<Conflict> {
+        let Some(http) = self.http().filter(|http| http.get("set_real_ip_from").is_none()) else {
+            return Vec::new();
+        };
+        let servers =
+            http.blocks.iter().filter(|it| it.reads_block_files() && it.get("set_real_ip_from").is_none());
+        let of_server = |server: &Block| {
+            let include = server.blocks_include().filter(|include| !include.is_accepted())?;
+            Some(Conflict::new(Harm::UnknownVisitor, include, server))
+        };
+        servers.filter(|server| !server.serves_nothing()).filter_map(of_server).collect()
     }
 }
 
 impl Block {
-    fn find_conflicts(&self, outer: Inherited<'_>, lines: Lines, found: &mut BTreeSet<Conflict>) {
+    /// Finds the `auth_request` and the block of Lua of earlier releases. nginx takes the answer "not blocked" for
+    /// "authorised", and applies only the innermost `auth_request`.
+    fn find_old_lines(&self, outer: Inherited<'_>, found: &mut BTreeSet<Conflict>) {
         let mut report = |harm, directive: &Directive| {
             found.insert(Conflict::new(harm, directive, self));
         };
-        let is_planned = lines == Lines::InEachServer && self.name == "server";
-        let has_ours = is_planned || self.all("auth_request").any(Directive::is_ours);
-        let other = self.all("auth_request").find(|directive| !directive.is_ours());
-        // Where the lines have to go, a remedy for an inner block would be wrong, so the search ends there.
-        let mut check = match (has_ours, other, outer.check) {
-            (true, Some(other), _) => return report(Harm::Duplicate, other),
-            (true, None, Check::Other(replaced)) => return report(Harm::ReplacesSignOn, replaced),
-            (true, None, _) => Check::Ours,
-            (false, None, inherited) => inherited,
-            (false, Some(other), _) if other.value() == "off" => Check::None,
-            (false, Some(other), inherited) => {
-                if matches!(inherited, Check::Ours) && !other.is_accepted() {
-                    report(Harm::NotQueried, other);
-                }
-                Check::Other(other)
+        if let Some(hook) = self.get("server_rewrite_by_lua_block").filter(|hook| hook.is_ours()) {
+            report(Harm::OldHook, hook);
+        }
+        let own = self.get("auth_request");
+        if let Some(ours) = own.filter(|it| it.is_ours()) {
+            report(Harm::OldLines, ours);
+            if let Some(sign_on) = outer.auth_request.filter(|it| !it.is_ours() && it.value() != "off") {
+                report(Harm::OpensLogin, sign_on);
             }
+        }
+        let mut inherited = Inherited {
+            auth_request: own.or(outer.auth_request),
+            satisfy: self.get("satisfy").or(outer.satisfy),
         };
-        let satisfy = self.get("satisfy").or(outer.satisfy);
-        if let (Check::Ours, Some(any)) = (check, satisfy.filter(|it| it.has("any"))) {
-            report(if has_ours { Harm::OpensBlock } else { Harm::OpensLocation }, any);
-            // Inner blocks are judged as they are after the remedy.
-            check = Check::None;
+        if inherited.auth_request.is_some_and(Directive::is_ours)
+            && let Some(any) = inherited.satisfy.take_if(|it| it.has("any"))
+        {
+            report(Harm::OpensLogin, any);
         }
-        if matches!(check, Check::Ours) {
-            // The printed lines begin with a `break`.
-            let diverts = |directive: &&Directive| matches!(directive.name.as_str(), "break" | "rewrite");
-            let first = self.directives.iter().find(diverts).filter(|_| self.name == "server" && !is_planned);
-            if let Some(rewrite) = first.filter(|first| first.name == "rewrite" && !first.is_accepted()) {
-                report(Harm::RewritesQuery, rewrite);
-            }
-            let inherited =
-                outer.parent.filter(|_| has_ours).into_iter().flat_map(|parent| &parent.directives);
-            for directive in inherited.filter(|it| self.all(&it.name).all(Directive::is_ours)) {
-                directive.lesser_harm(true).into_iter().for_each(|harm| report(harm, directive));
-            }
-            let displaces = !has_ours && !self.all("error_page").any(Directive::is_ours);
-            for directive in &self.directives {
-                directive.lesser_harm(displaces).into_iter().for_each(|harm| report(harm, directive));
-            }
+        for block in &self.blocks {
+            block.find_old_lines(inherited, found);
         }
-        for block in self.blocks.iter().filter(|block| !block.is_ours()) {
-            block.find_conflicts(Inherited { check, satisfy, parent: Some(self) }, lines, found);
+    }
+
+    /// Returns the conflicts of the lines for nginx without Lua in this block `server`.
+    fn conflicts_of_files(&self, http: &Self) -> impl Iterator<Item = Conflict> {
+        let has_groups = |name: &String| name.starts_with('~') && name.contains('(');
+        let captures = self.all("server_name").any(|names| names.arguments.iter().any(has_groups));
+        let lost = self.use_of_capture().filter(|_| captures).map(|it| (Harm::LostCapture, it));
+        let late = self.late_address(http).map(|it| (Harm::LateAddress, it));
+        lost.into_iter().chain(late).map(|(harm, directive)| Conflict::new(harm, directive, self))
+    }
+
+    /// Returns a directive that takes `$1` to `$9` from outside of this block.
+    fn use_of_capture(&self) -> Option<&Directive> {
+        let has_own = |location: &&Self| location.arguments.first().is_some_and(|it| it.starts_with('~'));
+        let direct = self.directives.iter().find(|it| it.uses_capture && !it.is_ours() && !it.is_accepted());
+        direct.or_else(|| self.blocks.iter().filter(|it| !has_own(it)).find_map(Self::use_of_capture))
+    }
+
+    /// Returns a directive with which a location of this block `server` works out the visitor's address.
+    fn late_address(&self, http: &Self) -> Option<&Directive> {
+        let has_proxy = |it: &Directive| it.name == "set_real_ip_from";
+        if !http.directives.iter().any(has_proxy) && self.find(&has_proxy).is_none() {
+            return None;
         }
+        let sets_address = |it: &Directive| it.name.contains("real_ip") && !it.is_accepted();
+        self.blocks.iter().find_map(|location| location.find(&sets_address))
     }
 
     /// Returns the conflicts of the Lua hook in this block `http`.
@@ -117,31 +131,11 @@ impl Block {
             .iter()
             .any(|it| it.name.starts_with("limit_") && it.value().contains("binary_remote_addr"))
         {
-            let sets_address = |it: &Directive| it.name.contains("real_ip") && !it.is_accepted();
-            let has_proxy = |it: &Directive| it.name == "set_real_ip_from";
-            for server in self
-                .blocks
-                .iter()
-                .filter(|server| self.directives.iter().any(has_proxy) || server.find(&has_proxy).is_some())
-            {
-                let late = server.blocks.iter().find_map(|location| location.find(&sets_address));
+            for server in &self.blocks {
+                let late = server.late_address(self);
                 found.extend(late.map(|directive| Conflict::new(Harm::LateAddress, directive, server)));
             }
         }
         found
-    }
-}
-
-impl Directive {
-    /// `is_in_other_block`: NetGuard's `error_page` is in another block, so that only one of the two applies.
-    fn lesser_harm(&self, is_in_other_block: bool) -> Option<Harm> {
-        match self.name.as_str() {
-            _ if self.is_ours() || self.is_accepted() => None,
-            "error_page" if is_in_other_block || self.has("403") => Some(Harm::ErrorPage),
-            "proxy_intercept_errors" | "fastcgi_intercept_errors" if self.has("on") => Some(Harm::ErrorPage),
-            "auth_basic" if !self.has("off") => Some(Harm::AnswersFirst),
-            "return" if self.value() == "200" => Some(Harm::AnswersFirst),
-            _ => None,
-        }
     }
 }

@@ -119,6 +119,7 @@ impl Configuration {
             let mut words = words.into_iter();
             let name = words.next().unwrap_or_default();
             let arguments: Vec<String> = words.collect();
+            let uses_capture = name != "rewrite" && Directive::has_capture(&arguments);
             match (end, name.as_str()) {
                 (End::ClosingBrace, "") if until == End::ClosingBrace => return Ok(()),
                 (End::ClosingBrace | End::File, _) => {
@@ -131,13 +132,16 @@ impl Configuration {
                     if matches!(inner.name.as_str(), "events" | "http" | "server" | "location") {
                         block.blocks.push(inner);
                     } else if inner.name == "if" {
-                        // Its rewrites act in the block around it.
+                        if inner.arguments.iter().any(|word| word.starts_with('~')) {
+                            inner.directives.iter_mut().for_each(|directive| directive.uses_capture = false);
+                        }
+                        // Its directives act in the block around it.
                         block.directives.append(&mut inner.directives);
                     }
                     filled?;
                 }
-                (End::Semicolon, _) if Directive::is_checked(&name) => {
-                    let directive = Directive { name, arguments, place: place(), comment };
+                (End::Semicolon, _) if Directive::is_checked(&name) || uses_capture => {
+                    let directive = Directive { name, arguments, place: place(), comment, uses_capture };
                     if directive.name == "include" {
                         self.include(&self.directory.join(directive.value()), block, depth + 1);
                     }

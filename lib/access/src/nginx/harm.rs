@@ -6,34 +6,20 @@ use std::fmt;
 /// What NetGuard's lines do together with a directive of the site, the worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Harm {
-    /// They replace an `auth_request` of an outer block.
-    ReplacesSignOn,
-    /// `satisfy any` applies to the block that has them.
-    OpensBlock,
-    /// A location below them has `satisfy any`.
-    OpensLocation,
-    /// Their block has another `auth_request`.
-    Duplicate,
-    /// A block below them has its own `auth_request`.
-    NotQueried,
-    /// A rewrite of the block `server` also applies to their subrequest.
-    RewritesQuery,
+    /// The `auth_request` of an earlier release satisfies a login, or replaces it.
+    OpensLogin,
+    /// The hook of 0.5.0, which leaves the body of a request unread.
+    OldHook,
+    /// The `auth_request` of an earlier release.
+    OldLines,
     /// The site has a hook of its own in the place of NetGuard's.
     OtherHook,
-    /// A location works out the visitor's address after the hook has fixed the key of a limit.
+    /// A location works out the visitor's address after NetGuard's lines have read it.
     LateAddress,
-    /// nginx applies the error pages of one block only.
-    ErrorPage,
-    /// It acts before any `auth_request`.
-    AnswersFirst,
-}
-
-impl Harm {
-    /// Whether installed lines need attention for it. The others are only named before lines are added.
-    #[must_use]
-    pub fn is_serious(self) -> bool {
-        self < Self::ErrorPage
-    }
+    /// The regular expressions of the lines replace a capture of `server_name`.
+    LostCapture,
+    /// The site takes a CDN for its visitor.
+    UnknownVisitor,
 }
 
 /// A directive with which NetGuard's lines are not safe. It is displayed with its remedy.
@@ -54,36 +40,22 @@ impl Conflict {
 
 impl fmt::Display for Conflict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const OPENS: &str = "with `satisfy any`, NetGuard's lines admit everybody without a password";
+        const REPLACE: &str = "delete these lines, from `auth_request` to the end of `location @netguard`, reload \
+             nginx, and run `sudo netguard proxy-config nginx --install`";
         let Self { harm, place, block } = self;
-        let leave_out = format!("leave them out of the {block}, and reload nginx");
         match harm {
-            Harm::ReplacesSignOn => {
-                write!(
-                    f,
-                    "{place}: NetGuard's lines replace this `auth_request`, and admit everybody: {leave_out}"
-                )
-            }
-            Harm::OpensBlock => write!(f, "{place}: {OPENS}: {leave_out}"),
-            Harm::OpensLocation => {
-                write!(f, "{place}: {OPENS}: add `auth_request off;` to the {block}, and reload nginx")
-            }
-            Harm::Duplicate => {
-                write!(
-                    f,
-                    "{place}: nginx does not start with this `auth_request` beside NetGuard's lines: {leave_out}"
-                )
-            }
-            Harm::NotQueried => write!(
+            Harm::OpensLogin => write!(
                 f,
-                "{place}: this `auth_request` replaces NetGuard's, so blocked visitors reach the sign-on: nginx cannot \
-                 use both here; to accept that, write `# {ACCEPTED}` after its semicolon"
+                "{place}: NetGuard's old lines switch off this login, and admit everybody to the {block}: {REPLACE}"
             ),
-            Harm::RewritesQuery => write!(
+            Harm::OldHook => write!(
                 f,
-                "{place}: this can divert NetGuard's query, so blocked visitors pass or pages fail: write \
-                 `if ($uri = /.netguard) {{ break; }}` as the first line of the {block}"
+                "{place}: NetGuard's old hook can let visitors smuggle requests, and Certbot cannot read this file: \
+                 run `sudo netguard proxy-config nginx --install`; if you have pasted the hook, delete it first"
             ),
+            Harm::OldLines => {
+                write!(f, "{place}: NetGuard's old lines can switch off a login of the {block}: {REPLACE}")
+            }
             Harm::OtherHook => write!(
                 f,
                 "{place}: nginx runs only one such hook, so the {block} cannot query NetGuard: move this code into \
@@ -91,16 +63,18 @@ impl fmt::Display for Conflict {
             ),
             Harm::LateAddress => write!(
                 f,
-                "{place}: NetGuard's hook runs before this location knows the visitor, so limits by \
-                 `$binary_remote_addr` would count the proxy: move its `real_ip` lines into the {block}"
+                "{place}: NetGuard's lines run before this location knows the visitor, so it would take the proxy \
+                 for the visitor: move its `real_ip` lines into the {block}"
             ),
-            Harm::ErrorPage => write!(
+            Harm::LostCapture => write!(
                 f,
-                "{place}: this conflicts with NetGuard's `error_page`, so an error page or the challenge is lost"
+                "{place}: NetGuard's lines overwrite `$1` to `$9` from the `server_name` of the {block}: name the \
+                 group there, as in `(?<site>.+)`, and write `$site` here"
             ),
-            Harm::AnswersFirst => write!(
+            Harm::UnknownVisitor => write!(
                 f,
-                "{place}: nginx applies this first, so blocked visitors still get its answer or can try passwords"
+                "{place}: behind a CDN, the {block} sees only the CDN's address, so blocked visitors pass: add the \
+                 last part of `netguard proxy-config nginx`; if it is behind none, write `# {ACCEPTED}` after this line"
             ),
         }
     }

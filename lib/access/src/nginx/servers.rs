@@ -24,10 +24,29 @@ impl Configuration {
         self.main.blocks.iter().find(|block| block.name == "http")
     }
 
-    /// Whether nginx loads its Lua module.
+    /// Whether the files are those of OpenResty, whose program has Lua built in.
+    #[must_use]
+    pub fn is_of_openresty(&self) -> bool {
+        self.directory.iter().any(|name| name == "openresty")
+    }
+
+    /// Returns `FILE:LINE` of NetGuard's hook in the block `http`.
+    #[must_use]
+    pub fn place_of_hook(&self) -> Option<&str> {
+        self.http()?.hooks().find(|hook| hook.is_ours()).map(|hook| hook.place.as_str())
+    }
+
+    /// Whether a site has the lines for nginx without Lua.
+    #[must_use]
+    pub fn reads_block_files(&self) -> bool {
+        self.http().is_some_and(|http| http.blocks.iter().any(Block::reads_block_files))
+    }
+
+    /// Whether nginx has its Lua module.
     #[must_use]
     pub fn loads_lua(&self) -> bool {
-        self.main.all("load_module").any(|module| module.value().ends_with("ngx_http_lua_module.so"))
+        self.is_of_openresty()
+            || self.main.all("load_module").any(|module| module.value().ends_with("ngx_http_lua_module.so"))
     }
 
     /// Returns the directories of which the block `http` includes each file `*.conf`.
@@ -54,7 +73,7 @@ impl Configuration {
                 .collect(),
             listeners: server.all("listen").map(|listen| listen.value().to_owned()).collect(),
             connection: connection(server, hook, auth_request),
-            serves_nothing: server.blocks.is_empty() && server.get("return").is_some(),
+            serves_nothing: server.serves_nothing(),
         };
         http.blocks.iter().map(describe).collect()
     }
@@ -68,6 +87,7 @@ fn connection(server: &Block, hook: Option<&Directive>, auth_request: Option<&Di
     let has_gap = server.find(&|it| it.name == "auth_request" && !it.is_ours()).is_some();
     match server.get("auth_request").or(auth_request).is_some_and(Directive::is_ours) {
         true if !has_gap => Connection::Connected,
+        false if !server.has_auth_request() && server.reads_block_files() => Connection::BlocksOnly,
         false if !server.has_auth_request() => Connection::NotConnected,
         _ => Connection::Partly,
     }

@@ -28,9 +28,21 @@ pub(super) enum End {
 
 /// Iterates over the statements of any text. Blocks of Lua count as statements without a block.
 pub fn statements(text: &str) -> impl Iterator<Item = Statement> {
-    let mut reader =
-        Reader { rest: text.trim_start_matches('\u{feff}').chars().peekable(), line: 1, taken: 0 };
+    let mut reader = Reader::new(text);
     std::iter::from_fn(move || reader.statement())
+}
+
+/// Returns for each block `server` its line, and the offset in bytes after its brace and a comment there.
+pub(super) fn starts_of_servers(text: &str) -> Vec<(usize, usize)> {
+    let mut reader = Reader::new(text);
+    let mut starts = Vec::new();
+    while let Some(Statement { words, line, end, .. }) = reader.statement() {
+        if end == End::OpeningBrace && words == ["server"] {
+            let left: usize = reader.rest.clone().map(char::len_utf8).sum();
+            starts.push((line, text.len() - left));
+        }
+    }
+    starts
 }
 
 struct Reader<'a> {
@@ -40,7 +52,11 @@ struct Reader<'a> {
     taken: usize,
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    fn new(text: &'a str) -> Self {
+        Self { rest: text.trim_start_matches('\u{feff}').chars().peekable(), line: 1, taken: 0 }
+    }
+
     fn take(&mut self) -> Option<char> {
         let character = self.rest.next()?;
         self.line += usize::from(character == '\n');

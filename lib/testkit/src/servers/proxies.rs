@@ -9,6 +9,10 @@ use std::{
 /// The port at which the proxies listen.
 pub const PORT: u16 = 8080;
 
+/// The lines that load the Lua module of nginx.
+pub const LUA_MODULES: &str =
+    "load_module modules/ndk_http_module.so; load_module modules/ngx_http_lua_module.so;";
+
 /// The main file of each proxy. Traefik needs its extension.
 pub const FILE: &str = "proxy.yaml";
 
@@ -33,16 +37,11 @@ pub fn configure(
     };
     let text = match (proxy, snippets) {
         ("nginx", _) => {
-            let (server, http): (Vec<&str>, Vec<&str>) =
-                snippets.iter().map(String::as_str).partition(|lines| lines.contains("auth_request "));
+            let (http, server) = nginx_lines(snippets, directory)?;
             let site = serve("proxy_pass http://", &format!("root {dir}"));
             whole_nginx(
                 directory,
-                &format!(
-                    "{} server {{ listen {PORT};\n{}location / {{ {site}; }} }}",
-                    http.concat(),
-                    server.concat()
-                ),
+                &format!("{http} server {{ listen {PORT};\n{server}location / {{ {site}; }} }}"),
             )
         }
         ("apache", _) => {
@@ -93,6 +92,18 @@ pub fn configure(
     write(proxy, &text, directory)
 }
 
+/// Writes the file that is the first of nginx's snippets. Returns the lines for the blocks `http` and `server`.
+pub fn nginx_lines(snippets: &[String], directory: &Path) -> io::Result<(String, String)> {
+    let [text, directive, real_ip @ ..] = snippets else { return Ok(Default::default()) };
+    let directive = directive.replace("/etc/nginx", &directory.to_string_lossy());
+    if directive.starts_with("include ") {
+        fs::write(directory.join("netguard-blocks.conf"), text)?;
+        return Ok((real_ip.concat(), directive));
+    }
+    fs::write(directory.join("netguard-hook.lua"), text)?;
+    Ok((directive + &real_ip.concat(), String::new()))
+}
+
 /// Returns the main file of an nginx with Lua, around the content of its block `http`.
 #[must_use]
 pub fn whole_nginx(directory: &Path, http: &str) -> String {
@@ -101,7 +112,7 @@ pub fn whole_nginx(directory: &Path, http: &str) -> String {
         .map(|kind| format!("{kind}_temp_path {dir}/{kind};\n"))
         .concat();
     format!(
-        "load_module modules/ndk_http_module.so; load_module modules/ngx_http_lua_module.so;
+        "{LUA_MODULES}
          daemon off; master_process off; user root; pid {dir}/nginx.pid; error_log stderr; events {{}}
          http {{ access_log {dir}/access.log; {temporary}{http} }}"
     )

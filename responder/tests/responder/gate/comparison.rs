@@ -12,8 +12,9 @@ use crate::{
 };
 use netguard_access::{
     Proxy,
-    nginx::{Configuration, Lines},
+    nginx::{Configuration, Lines, block_files::USUAL_DIRECTORY},
 };
+use netguard_responder::forward_auth::ForwardAuthConfig;
 use netguard_testkit::{servers::proxies, waiting};
 use std::{
     fs,
@@ -44,6 +45,8 @@ struct Site<'a> {
     text: &'a str,
     dir: &'a Path,
     outside: &'a str,
+    /// The responder's directory with the files of blocks.
+    blocks: &'a Path,
 }
 
 impl Site<'_> {
@@ -67,6 +70,14 @@ impl Site<'_> {
             "traefik" => self.whole_traefik(&own, snippets.last().map(|snippet| snippet.lines.as_str())),
             _ => own,
         };
+        if self.proxy.name() == "nginx" {
+            let blocks =
+                if responder == Some(NO_RESPONDER) { "/nonexistent" } else { self.blocks.to_str().unwrap() };
+            let lines =
+                Vec::from_iter(snippets.iter().take(2).map(|it| it.lines.replace(USUAL_DIRECTORY, blocks)));
+            let (http, server) = proxies::nginx_lines(&lines, self.dir).unwrap();
+            text = text.replace("%1", &http).replace("%2", &server);
+        }
         let mut required = snippets.iter().filter(|it| !it.place.starts_with("Optional")).map(|it| {
             it.lines
                 .replace("/etc/haproxy", dir)
@@ -118,7 +129,7 @@ impl Site<'_> {
 
     fn answers(&self, visitor: &str) -> [Page; REQUESTS.len()] {
         let (from, preface, header) = match self.note() {
-            "" | "unsafe" => (visitor, String::new(), String::new()),
+            "" => (visitor, String::new(), String::new()),
             "PROXY" => (BALANCER, format!("PROXY TCP4 {visitor} 10.77.1.1 50000 80\r\n"), String::new()),
             header => (BALANCER, String::new(), format!("{header}: {visitor}\r\n")),
         };
@@ -143,13 +154,18 @@ impl Site<'_> {
             "{} serves nothing: {before:#?}",
             self.heading
         );
-        if self.proxy == Proxy::NginxAuthRequest {
-            let conflicts = Configuration::read(&self.dir.join(proxies::FILE)).conflicts(Lines::InEachServer);
-            assert_eq!(!conflicts.is_empty(), self.note() == "unsafe", "{}: {conflicts:?}", self.heading);
-            if !conflicts.is_empty() {
-                return Vec::new();
-            }
+        let reads_files = self.proxy == Proxy::NginxFiles;
+        if reads_files
+            && !Configuration::read(&self.dir.join(proxies::FILE)).conflicts(Lines::WithFiles).is_empty()
+        {
+            let _server = self.start(Some(Proxy::USUAL_RESPONDER)).await;
+            let changes = before.iter().zip(self.answers(INNOCENT)).any(|(old, new)| old.text != new.text);
+            return Vec::from_iter(
+                (!changes).then(|| format!("{}: its conflict changes nothing", self.heading)),
+            );
         }
+        // Without Lua, only a site that works out the visitor's address can refuse it. `status` names the others.
+        let knows_visitor = !reads_files || self.note().is_empty() || self.text.contains("real_ip");
         let mut found = Vec::new();
         for responder in [Proxy::USUAL_RESPONDER, NO_RESPONDER] {
             let _server = self.start(Some(responder)).await;
@@ -169,15 +185,11 @@ impl Site<'_> {
                 changed
                     .map(|(old, new)| format!("{} with {responder}: {old:?} became {new:?}", self.heading)),
             );
-            if responder != NO_RESPONDER {
-                // nginx redirects before any `auth_request`.
-                let is_refusal = |page: &Page| {
-                    page.status == "403" || page.status == "301" && self.proxy == Proxy::NginxAuthRequest
-                };
+            if responder != NO_RESPONDER && knows_visitor {
                 let served = self
                     .answers(GUILTY)
                     .into_iter()
-                    .find(|page| !is_refusal(page) || page.text.contains("welcome"));
+                    .find(|page| page.status != "403" || page.text.contains("welcome"));
                 found.extend(served.map(|page| format!("{}: a blocked visitor got {page:?}", self.heading)));
             }
         }
@@ -206,13 +218,22 @@ fn repeat_request(stream: &TcpStream) {
 
 async fn compare_sites(proxy: Proxy, outside: &str, dir: &Path) {
     let own = tempfile::tempdir().unwrap();
-    let (mut coordinator, drain) = start_responder(gate_behind_balancer(), own.path()).await;
+    let blocks = &own.path().join("run/blocked");
+    let nginx_containers =
+        Vec::from_iter((proxy == Proxy::NginxFiles).then(|| "127.0.0.1:1".parse().unwrap()));
+    let gate = ForwardAuthConfig { nginx_containers, ..gate_behind_balancer() };
+    let (mut coordinator, drain) = start_responder(gate, own.path()).await;
     let (_, pushes) = coordinator.subscription().await;
     send(&pushes, part(1, &[block(GUILTY)], true)).await;
     waiting::until("the responder has the block", async || {
         let mut stream = TcpStream::connect(Proxy::USUAL_RESPONDER).ok()?;
         write!(stream, "GET / HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: {GUILTY}\r\n\r\n").ok()?;
         BufReader::new(stream).lines().next()?.ok().filter(|line| line.contains("403"))
+    })
+    .await;
+    let has_lease = || fs::read_dir(blocks.join("running")).is_ok_and(|leases| leases.count() > 0);
+    waiting::eventually("the block has its file", || {
+        proxy != Proxy::NginxFiles || has_lease() && blocks.join(GUILTY).exists()
     })
     .await;
     let application = TcpListener::bind(APPLICATION).unwrap();
@@ -224,7 +245,7 @@ async fn compare_sites(proxy: Proxy, outside: &str, dir: &Path) {
     assert!(sites.clone().next().is_some());
     let mut differences = Vec::new();
     for (heading, text) in sites {
-        differences.extend(Site { proxy, heading, text, dir, outside }.differences().await);
+        differences.extend(Site { proxy, heading, text, dir, outside, blocks }.differences().await);
     }
     assert!(differences.is_empty(), "{}", differences.join("\n"));
     drain.start();
@@ -254,8 +275,8 @@ fn the_lua_hook_changes_no_site_of_nginx() {
 }
 
 #[test]
-fn auth_request_changes_no_site_for_which_it_is_offered() {
-    compare(Proxy::NginxAuthRequest);
+fn the_lines_without_lua_change_no_site_for_which_they_are_offered() {
+    compare(Proxy::NginxFiles);
 }
 
 #[test]

@@ -8,6 +8,8 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
+const REFERENCE: &str = include_str!("../../../../docs/reference/forward-auth.md");
+
 /// Starts a proxy on port 8080. `elsewhere` is the address of a responder on another host.
 pub(crate) fn start(proxy: Proxy, dir: &Path, elsewhere: Option<&str>) -> Server {
     let responder = match elsewhere {
@@ -26,9 +28,30 @@ pub(crate) fn start(proxy: Proxy, dir: &Path, elsewhere: Option<&str>) -> Server
     spawn(proxy, dir, proxies::configure(proxy.name(), &snippets, None, dir).unwrap())
 }
 
+pub(crate) fn start_with_old_lines(dir: &Path) -> Server {
+    let (http, server) = include_str!("auth-request-0.5.0.txt").split_once("### In each").unwrap();
+    std::fs::write(dir.join("index.html"), "OK").unwrap();
+    let site = format!("{http} server {{ listen 8080; root {}; # {server} }}", dir.display());
+    spawn(Proxy::NginxLua, dir, proxies::write("nginx", &proxies::whole_nginx(dir, &site), dir).unwrap())
+}
+
 pub(crate) fn spawn(proxy: Proxy, dir: &Path, arguments: Vec<String>) -> Server {
+    spawn_with(&[], proxy, dir, arguments)
+}
+
+pub(crate) fn spawn_as_nobody(dir: &Path, arguments: Vec<String>) -> Server {
+    spawn_with(
+        &["--reuid", "nobody", "--regid", "nogroup", "--clear-groups"],
+        Proxy::NginxFiles,
+        dir,
+        arguments,
+    )
+}
+
+fn spawn_with(user: &[&str], proxy: Proxy, dir: &Path, arguments: Vec<String>) -> Server {
     let stderr = std::fs::File::create(dir.join("stderr")).unwrap();
     let child = Command::new("setpriv")
+        .args(user)
         .args(["--pdeathsig", "KILL"])
         .arg(proxies::program(proxy.name()))
         .args(arguments)
@@ -43,9 +66,7 @@ pub(crate) fn spawn(proxy: Proxy, dir: &Path, arguments: Vec<String>) -> Server 
 
 /// Changes lines as the reference says.
 fn with_tls(proxy: Proxy, lines: &str) -> String {
-    let (_, rest) = include_str!("../../../../docs/reference/forward-auth.md")
-        .split_once(&format!("# {}: in place of", proxy.name()))
-        .unwrap();
+    let (_, rest) = REFERENCE.split_once(&format!("# {}: in ", proxy.name())).unwrap();
     let documented = rest.split_once('\n').unwrap().1.split_once("```").unwrap().0;
     let from = |end: &str| {
         lines.split_once(end).map_or(lines.to_owned(), |(start, _)| format!("{start}{documented}"))
@@ -53,7 +74,12 @@ fn with_tls(proxy: Proxy, lines: &str) -> String {
     match proxy {
         Proxy::Caddy => from("http://:9450"),
         Proxy::Traefik => from("  services:"),
-        _ => lines.replace("proxy_pass http://netguard/nginx;", documented),
+        _ if lines.contains("server_rewrite_by_lua_file") => format!("{lines}{documented}"),
+        _ => {
+            let (_, rest) = REFERENCE.split_once("-- nginx: below the line with socket:connect\n").unwrap();
+            let handshake = rest.split_once("```").unwrap().0;
+            lines.replace("    local var = ngx.var\n", &format!("{handshake}    local var = ngx.var\n"))
+        }
     }
 }
 

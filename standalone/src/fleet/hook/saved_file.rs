@@ -10,7 +10,7 @@ use std::{
 
 /// A file as it was before a change.
 pub(super) struct SavedFile {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     /// With its mode. `None` if it did not exist.
     content: Option<(Vec<u8>, u32)>,
 }

@@ -1,7 +1,7 @@
 //! Sends a request that fails, and that a server therefore logs.
 
-use crate::fleet::any_certificate;
 use netguard_core::logs::{AccountService, ServiceKind};
+use netguard_responder::any_certificate;
 use netguard_sensor::logs::TestTarget;
 use rustls::{StreamOwned, pki_types::ServerName};
 use socket2::{Domain, Socket, Type};

@@ -1,7 +1,7 @@
 //! Requests the path at which NetGuard answers for a connected site.
 
-use crate::fleet::any_certificate;
-use netguard_access::Proxy;
+use crate::any_certificate;
+use netguard_access::{Proxy, nginx::Server};
 use rustls::{StreamOwned, pki_types::ServerName};
 use std::{
     io::{self, Read, Write},
@@ -13,15 +13,16 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// Most bytes that are read of an answer.
 const MAX_BYTES: u64 = 16 << 10;
 
+/// A website at an address of this host.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Site {
+pub struct Site {
     name: String,
-    pub(super) address: SocketAddr,
+    pub address: SocketAddr,
 }
 
 impl Site {
     /// Reads a listener such as `80`, `*:80`, `192.0.2.1` or `[::]:443`. Linux takes an address of zeros for loopback.
-    pub(super) fn new(listener: &str, name: Option<String>) -> Option<Self> {
+    pub fn new(listener: &str, name: Option<String>) -> Option<Self> {
         let listener = listener.trim_start_matches("*:").trim_start_matches("localhost:");
         let address = match listener.parse::<u16>() {
             Ok(port) => (Ipv4Addr::LOCALHOST, port).into(),
@@ -30,31 +31,38 @@ impl Site {
         Some(Self { name: name.unwrap_or_else(|| "localhost".to_owned()), address })
     }
 
-    pub(super) fn is_connected(&self) -> bool {
-        self.answers().iter().any(|answer| answer.contains(Proxy::CHECK_ANSWER))
+    /// Returns the site of a block `server` at each of its listeners.
+    #[must_use]
+    pub fn of_nginx(server: &Server) -> Vec<Self> {
+        let name = server.names.iter().find(|name| !name.starts_with('*'));
+        let listeners =
+            server.listeners.iter().map(String::as_str).chain(server.listeners.is_empty().then_some("80"));
+        listeners.filter_map(|listener| Self::new(listener, name.cloned())).collect()
     }
 
-    pub(super) fn is_failing(&self) -> bool {
-        self.answers().iter().any(|answer| answer.starts_with("HTTP/1.1 500"))
+    pub fn is_connected(&self) -> bool {
+        self.check() == Some(true)
     }
 
-    /// Returns its answers with and without TLS. If there are none, it may expect the PROXY protocol.
-    fn answers(&self) -> Vec<String> {
+    /// Returns whether NetGuard answers for the site. `None`: it accepts no request, or requires a certificate.
+    pub(crate) fn check(&self) -> Option<bool> {
+        let answer = self.answer()?;
+        Some(answer.contains(Proxy::CHECK_ANSWER))
+    }
+
+    pub fn is_failing(&self) -> bool {
+        self.answer().is_some_and(|answer| answer.starts_with("HTTP/1.1 500"))
+    }
+
+    /// Tries it without and with TLS, and then both after the header of the PROXY protocol.
+    fn answer(&self) -> Option<String> {
         let after = |preface| {
-            let answers = [Self::get, Self::get_over_tls]
+            [Self::get, Self::get_over_tls]
                 .into_iter()
-                .flat_map(|get| get(self, connect(self.address, preface)?));
-            answers.filter(|answer| answer.starts_with("HTTP/")).collect::<Vec<_>>()
+                .flat_map(move |get| get(self, connect(self.address, preface)?))
         };
-        [
-            "",
-            "PROXY UNKNOWN
-",
-        ]
-        .into_iter()
-        .map(after)
-        .find(|answers| !answers.is_empty())
-        .unwrap_or_default()
+        let mut answers = ["", "PROXY UNKNOWN\r\n"].into_iter().flat_map(after);
+        answers.find(|answer| answer.starts_with("HTTP/") && !answer.starts_with("HTTP/1.1 400"))
     }
 
     fn get(&self, stream: TcpStream) -> io::Result<String> {
@@ -68,12 +76,12 @@ impl Site {
     }
 }
 
-pub(super) fn is_open(address: SocketAddr) -> bool {
+pub fn is_open(address: SocketAddr) -> bool {
     connect(address, "").is_ok()
 }
 
 /// Lets the responder forget which sites have queried it.
-pub(super) fn report_removal(responder: SocketAddr) -> io::Result<String> {
+pub fn report_removal(responder: SocketAddr) -> io::Result<String> {
     exchange(connect(responder, "")?, "DELETE", "netguard")
 }
 

@@ -8,7 +8,8 @@ use rustls::{
 };
 use std::sync::Arc;
 
-pub(super) fn client(name: ServerName<'static>) -> Result<ClientConnection, Error> {
+/// Errors: the TLS library refuses the name.
+pub fn client(name: ServerName<'static>) -> Result<ClientConnection, Error> {
     let config =
         ClientConfig::builder().dangerous().with_custom_certificate_verifier(Arc::new(AnyCertificate));
     ClientConnection::new(Arc::new(config.with_no_client_auth()), name)
