@@ -1,6 +1,7 @@
 //! The cluster's state in one response: decisions, agents, coordinators and conditions that need attention.
 
 mod attention;
+mod spared;
 
 use super::{
     Service,

@@ -51,7 +51,7 @@ impl Standing {
                 "is a user: it has logged in within 30 days or is one of your hosts, so it has a higher limit, and a block closes only the attacked service, for an hour at most"
             }
             Self::Shared => {
-                "is shared: it belongs to a CDN or a search engine, so its web requests are only reported"
+                "is shared: many people use it, so it has a higher limit, and a block closes only the attacked service"
             }
         }
     }

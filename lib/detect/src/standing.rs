@@ -3,7 +3,9 @@
 //! Invariants: only successes create lasting entries; users, visitors and strangers have separate limits, so that a crowd
 //! displaces no user; a success that follows attacks earns nothing.
 
+mod crowds;
 mod forgotten;
+mod inside;
 mod paths;
 mod posts;
 mod probes;
@@ -11,6 +13,8 @@ mod requests;
 mod sites;
 mod successes;
 
+pub use crowds::{Crowds, OrdinaryRequest, Visitor};
+pub use inside::InsideSources;
 pub(crate) use requests::VISITOR_FROM;
 pub use requests::is_page_part;
 pub use successes::RETENTION_DAYS as USER_DAYS;
@@ -20,6 +24,7 @@ use crate::{lanes::LaneTable, logins::GUESSING_FROM};
 use netguard_core::{
     decision::Proof,
     evidence::{EvidenceRecord, Fact},
+    net::{canonical, is_public},
     standing::{Standing, holder},
     subject::Subject,
     time::Timestamp,
@@ -56,6 +61,8 @@ pub struct Standings {
     served: LaneTable<u64, (), 1>,
     sites: sites::Sites,
     sought: probes::Sought,
+    pub inside: InsideSources,
+    pub crowds: Crowds,
     new_users: Vec<IpAddr>,
     forgotten: forgotten::List,
     /// The day of the sensor's first evidence.
@@ -88,6 +95,8 @@ pub struct StoredStandings {
     visitors: Vec<(IpAddr, u64)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     forgotten: forgotten::List,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    inside: inside::Stored,
 }
 
 impl StoredStandings {
@@ -114,6 +123,8 @@ impl Standings {
             served: LaneTable::new(seed),
             sites: sites::Sites::new(seed),
             sought: probes::Sought::new(seed),
+            inside: InsideSources::new(seed),
+            crowds: Crowds::new(seed),
             new_users: Vec::new(),
             first_day: None,
             is_changed: false,
@@ -135,6 +146,22 @@ impl Standings {
         }
     }
 
+    /// Whether a source is not public, and this host has served it, or it checks a port on a timer.
+    #[must_use]
+    pub fn is_served(&self, source: IpAddr, now: Timestamp) -> bool {
+        !is_public(canonical(source))
+            && !source.is_loopback()
+            && (self.inside.contains(source, now) || self.of(source, now) >= Standing::Visitor)
+    }
+
+    /// Returns the fact that says why a source's connections may be those of others.
+    pub(crate) fn intermediary(&self, source: IpAddr, now: Timestamp) -> Option<Fact> {
+        if self.is_served(source, now) {
+            return Some(Fact::Served);
+        }
+        self.crowds.is_gateway(source, now).then_some(Fact::Gateway)
+    }
+
     /// Whether the sensor is in its first week.
     #[must_use]
     pub fn is_new(&self, now: Timestamp) -> bool {
@@ -149,6 +176,9 @@ impl Standings {
         let standing = self.of(source, record.end);
         if let Some(fact) = standing.fact() {
             record.counters.add(fact, 1);
+        }
+        if record.counters.get(Fact::Served) == 0 && self.is_served(source, record.end) {
+            record.counters.add(Fact::Served, 1);
         }
         if let (IpAddr::V4(address), true) = (holder(source), record.proof >= Proof::Handshake) {
             let [network @ .., _] = address.octets();
@@ -226,6 +256,18 @@ impl Standings {
         std::mem::take(&mut self.new_users)
     }
 
+    /// Returns the inside sources that have been served for the first time since the last call.
+    pub fn take_new_inside(&mut self) -> Vec<IpAddr> {
+        std::mem::take(&mut self.inside.new)
+    }
+
+    /// Returns the addresses that judges have to know before there is evidence about them.
+    #[must_use]
+    pub fn to_announce(&self, now: Timestamp) -> Vec<IpAddr> {
+        let inside = self.inside.all(now).filter(|source| !self.is_user(*source, now));
+        self.users(now).into_iter().chain(inside).collect()
+    }
+
     #[must_use]
     pub fn users(&self, now: Timestamp) -> Vec<IpAddr> {
         self.stored_logins(now)
@@ -258,6 +300,7 @@ impl Standings {
         self.first_day = stored.first_day;
         self.forgotten = stored.forgotten;
         self.restore_logins(stored.logins);
+        self.inside.restore(stored.inside);
         self.users(now).into_iter().for_each(|user| self.add_neighbour(user, day_of(now)));
         stored.visitors.into_iter().for_each(|(source, day)| self.add_visit(source, day));
     }
@@ -266,6 +309,7 @@ impl Standings {
     pub fn take_changed(&mut self, now: Timestamp, is_last: bool) -> Option<StoredStandings> {
         let pause =
             PAUSE_PER_ENTRY.saturating_mul(u32::try_from(self.logins.len() + self.visitors.len()).ok()?);
+        self.has_new_visits |= std::mem::take(&mut self.inside.is_changed);
         let is_due = |pause| is_last || now.since(self.stored_at) >= pause;
         if !(self.is_changed && is_due(pause) || self.has_new_visits && is_due(PAUSE_FOR_VISITORS)) {
             return None;
@@ -281,6 +325,7 @@ impl Standings {
             logins: self.stored_logins(now),
             visitors,
             forgotten: self.forgotten.clone(),
+            inside: self.inside.stored(now),
         })
     }
 }

@@ -13,9 +13,9 @@
 
 mod body;
 mod context;
-mod crowds;
 mod decoding;
 mod listed_word;
+mod named_client;
 mod normalise;
 mod own_files;
 mod patterns;
@@ -25,10 +25,10 @@ mod tests;
 
 use aho_corasick::{Anchored, automaton::Automaton, dfa::DFA};
 use context::MatchContext;
-pub use crowds::{Crowds, NamedClient};
 use foldhash::quality::RandomState;
 pub(crate) use listed_word::ListedWord;
 use memchr::{memchr, memchr_iter};
+pub use named_client::named_client;
 use netguard_core::honeytoken::Honeytokens;
 use netguard_core::web::{Attack, AttackSet, BodyFormat, MetConditions, RequestPart, RequestPatterns};
 use normalise::Normaliser;

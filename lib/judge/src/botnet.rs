@@ -177,6 +177,7 @@ impl Judge {
         let points =
             census.as_ref().map_or(0, |it| it.points(|_| true) * 80_000 / FULL_POINTS / it.threshold);
         let proposal = census.filter(|_| is_charged).and_then(|census| census.propose(network, case));
+        let proposal = proposal.filter(|_| self.rulebook.exemption(network, None, case.policy).is_none());
         let block = (Verb::Block, Signature::default(), proposal.as_ref().and_then(|it| it.target.ports()));
         let proposal =
             proposal.filter(|it| !state.is_already_proposed(block, false, |_| !it.is_simulated(), now));

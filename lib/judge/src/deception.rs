@@ -4,7 +4,7 @@
 //! arrives, so that one password is not punished again by the next connection. Touches never count against a /64.
 
 use super::{
-    Judge, JudgeOutput, Proposal, RecordContext, Warning,
+    Exemption, Judge, JudgeOutput, Proposal, RecordContext, Warning,
     compact_time::CompactTime,
     reason::{describe_matches, unit},
     rulebook::{PolicyScope, Rulebook},
@@ -30,7 +30,7 @@ const ALERT_INTERVAL: Duration = Duration::from_secs(600);
 /// Touches of one kind that have reached its threshold.
 pub(super) struct Finding {
     pub(super) rule: Rule,
-    /// `None` if the policy makes no decision of them.
+    /// `None` if the policy makes no decision of them, or if their source is spared.
     pub(super) verb: Option<Verb>,
     pub(super) score: Score,
     pub(super) reason: String,
@@ -49,16 +49,30 @@ pub(super) fn findings(
     now: Timestamp,
 ) -> Vec<Finding> {
     let (rules, ignored) = (rulebook.rules(scope, &key), rulebook.ignored_kinds(&key));
+    let exemption = key.source().and_then(|source| rulebook.exemption(source, Some(scope), policy));
     [Kind::Honeytoken, Kind::Decoy, Kind::DecoyContact]
         .into_iter()
         .filter(|kind| !ignored.contains(*kind))
         .filter_map(|kind| {
             Finding::of(touches, rules.iter().find(|rule| rule.row.kind == kind)?, policy, now)
         })
+        .map(|finding| finding.with_exemption(exemption))
         .collect()
 }
 
 impl Finding {
+    /// Withdraws the decision if the source is spared. A honeytoken has an alert of its own.
+    fn with_exemption(self, exemption: Option<Exemption>) -> Self {
+        let (kind, measure) = (self.rule.row.kind, self.rule.row.measure);
+        match exemption.filter(|it| it.covers(measure, kind == Kind::Honeytoken)) {
+            Some(exemption) => {
+                let needs_alert = self.needs_alert || kind == Kind::Decoy && exemption.alert().is_some();
+                Self { verb: None, needs_alert, ..self }
+            }
+            None => self,
+        }
+    }
+
     fn of(touches: &Touches, rule: &Rule, policy: &Policy, now: Timestamp) -> Option<Self> {
         let counts = |touch: &&Touch| {
             Measure::FactCount(touch.fact) == rule.row.measure && now.since(touch.at) <= rule.window

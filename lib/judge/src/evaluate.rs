@@ -1,7 +1,7 @@
 //! Evaluates the evidence about one subject, with a proposal, a warning or an explanation as the result.
 
 use super::{
-    Fleet, JudgeOutput, Proposal, RecordContext, Warning,
+    Exemption, Fleet, JudgeOutput, Proposal, RecordContext, Warning,
     attacked_service::attacked_service,
     balance::Balance,
     compact_time::CompactTime,
@@ -18,7 +18,7 @@ use super::{
 };
 use crate::reach;
 use netguard_core::{
-    decision::{Behaviour, Ports, Proof, SimulationCause, Target, Verb},
+    decision::{Behaviour, Ports, Proof, Score, SimulationCause, Target, Verb},
     kind::{Kind, KindSet},
     policy::{Measure, Mode, Policy, Rule, RuleTraits},
     rules::RuleSet,
@@ -31,6 +31,8 @@ use std::time::Duration;
 
 /// Interval at which a warning about a source is repeated if it continues.
 const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
+/// Interval at which the alert about a spared source is prolonged while it attacks. The alert ends after an hour.
+const SPARED_INTERVAL: Duration = Duration::from_secs(600);
 /// A shield stays up with this fraction of the points that it takes to raise it.
 const SHIELD_HYSTERESIS: u64 = 2;
 
@@ -75,7 +77,9 @@ pub(super) fn evaluate(
         (oldest_match, now),
     ));
     let standing = rulebook.users.standing(key, state, case.policy);
-    reach::narrow(&mut measurements, state, standing, case.policy);
+    let source = key.source().filter(|_| !measurements.is_empty());
+    let exemption = source.and_then(|source| rulebook.exemption(source, Some(case.scope), case.policy));
+    reach::narrow(&mut measurements, state, standing, exemption, case.policy);
     // A balance outlasts its block. Only the next failure leads to another one.
     measurements.retain(|it| {
         it.statement.as_ref().is_none_or(|statement| statement.balance.is_charged_by(case.record))
@@ -129,13 +133,17 @@ pub(super) fn evaluate(
         Some((*alert, reach::assess(measurements, faded, supports, act_milli).into_iter().find(is_new)?))
     });
     let Some((alert, assessment)) = proposed else {
+        let has_alert = rules.iter().any(|rule| rule.row.kind == Kind::MemberAttack)
+            && !ignored_kinds.contains(Kind::MemberAttack);
+        let exemption = exemption.filter(|_| has_alert);
+        let detection = exemption.and_then(|it| report_spared(key, state, case, sensors, &measurements, it));
         let warning = warn(key, state, case, sensors, &measurements, &faded);
         let model = rulebook.supporters.of_model(key, rules, &ignored_kinds, now);
         let assessment =
             model.and_then(|model| score::assess_with_model(&actions, &faded, supports, model, act_milli));
         let proposal =
             assessment.and_then(|assessment| propose_with_model(key, state, case, sensors, &assessment));
-        return JudgeOutput { rests_on_model: proposal.is_some(), proposal, warning, detection: None };
+        return JudgeOutput { rests_on_model: proposal.is_some(), proposal, warning, detection };
     };
     if let (None, Some(leading)) = (key.target(), assessment.measurements.first()) {
         state.remember_proposal(PastProposal::of_detection(assessment.verb, &leading.rule, now));
@@ -156,10 +164,8 @@ pub(super) fn evaluate(
         }
         let mut proposed = PastProposal::of(proposal, signature, alert, now);
         // Rules that only report are never enforced, whatever the mode.
-        proposed.simulated &= !assessment
-            .measurements
-            .first()
-            .is_some_and(|first| first.is_spared || first.rule.row.measure.is_report_only());
+        proposed.simulated &=
+            !assessment.measurements.first().is_some_and(|first| first.rule.row.measure.is_report_only());
         state.remember_proposal(proposed);
     }
     JudgeOutput { proposal, ..JudgeOutput::default() }
@@ -169,7 +175,7 @@ pub(super) fn evaluate(
 /// report. Each group is evaluated by itself, so that none is enforced because of another.
 pub(super) fn by_effect(measurements: &[Measurement]) -> [Vec<&Measurement>; 3] {
     let [mut actions, mut strict, mut alerts] = [const { Vec::new() }; 3];
-    for measurement in measurements.iter().filter(|it| it.rule.mode > Mode::Observe) {
+    for measurement in measurements.iter().filter(|it| it.rule.mode > Mode::Observe && !it.is_spared) {
         match measurement.rule.row {
             row if row.measure.is_strict() => strict.push(measurement),
             row if row.report_only_by_default => alerts.push(measurement),
@@ -177,6 +183,37 @@ pub(super) fn by_effect(measurements: &[Measurement]) -> [Vec<&Measurement>; 3] 
         }
     }
     [actions, strict, alerts]
+}
+
+/// Returns the detection about an inside source that would have a decision without its exemption.
+fn report_spared(
+    key: &SubjectKey,
+    state: &mut SubjectState,
+    case: &RecordContext<'_>,
+    sensors: &SensorRegistry,
+    measurements: &[Measurement],
+    exemption: Exemption,
+) -> Option<Warning> {
+    let (SubjectKey::Source(source), Some(alert)) = (*key, exemption.alert()) else { return None };
+    let now = case.arrival.now;
+    if now.since(state.rare().last_spared.begin()) < SPARED_INTERVAL {
+        return None;
+    }
+    let would_act = |it: &&Measurement| {
+        it.is_spared && it.rule.mode > Mode::Observe && !it.rule.row.measure.is_report_only()
+    };
+    let spared: Vec<_> = measurements.iter().filter(would_act).collect();
+    let act_milli = u64::from(case.policy.act_score) * 1000;
+    let assessment = reach::assess(&spared, &Default::default(), &[], act_milli).into_iter().next()?;
+    state.rare_mut().last_spared = CompactTime::of(now);
+    let attack = describe(key, state, case, sensors, &assessment, now);
+    Some(Warning {
+        kinds: vec![Kind::MemberAttack],
+        score: Score { parts: Vec::new(), ..attack.score },
+        sources: vec![source],
+        reason: format!("{alert}: {}", attack.reason),
+        ..attack
+    })
 }
 
 /// Proposes a throttle that needs the support of the model, unless there is a decision already. It has no proof and no traits,

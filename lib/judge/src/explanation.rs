@@ -1,7 +1,7 @@
 //! What a judge knows about a subject, and why it proposed nothing. The text for people is made here and nowhere else.
 
 use super::{
-    Fleet,
+    Exemption, Fleet,
     evaluate::measure_all,
     measure::{Measurement, PROVING_ENDPOINTS, measure_rule_matches},
     reason::{describe_matches, rounded, unit},
@@ -36,6 +36,11 @@ pub enum Explanation {
     Standing {
         address: IpAddr,
         standing: Standing,
+    },
+    /// Why automatic decisions spare the address.
+    Exempt {
+        address: IpAddr,
+        exemption: Exemption,
     },
     /// From how many points on a decision is proposed, and how many sensors reported evidence.
     ActScore {
@@ -353,6 +358,7 @@ impl fmt::Display for Explanation {
             ),
             Self::Botnet { network, addresses } => write!(f, "{network}: {addresses}"),
             Self::Standing { address, standing } => write!(f, "{address} {}", standing.describe()),
+            Self::Exempt { address, exemption } => write!(f, "{address} {}", exemption.describe()),
             Self::Logged(lines) => lines.fmt(f),
             Self::Contact { host, ago, contact } => write!(f, "{} ago, {host} {contact}", rounded(*ago)),
             Self::Trusted { address, list } => {

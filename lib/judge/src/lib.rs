@@ -5,6 +5,7 @@
 //!   sequence number and subject, and is added to the sub-window of its own time.
 //! * Evidence without proof never leads to [`Verb::Block`], and a flood whose sources may be forged names none of
 //!   them.
+//! * No proposal hits an address for traffic that it may carry for others, see [`Exemption`].
 //! * Memory is bounded by [`MAX_SUBJECTS`] and [`MAX_BYTES`]; the least suspicious subjects are evicted first.
 //! * `now` and the hash seed are arguments, so a replay always leads to the same decisions.
 
@@ -24,6 +25,7 @@ mod distributed_scan;
 mod evaluate;
 mod evicted;
 mod eviction;
+mod exemption;
 mod explanation;
 mod findings;
 mod floods;
@@ -65,6 +67,7 @@ mod witness;
 
 pub use copies::{CopyPage, CopyRequest};
 pub use eviction::{MAX_BYTES, MAX_SUBJECTS};
+pub use exemption::{Exemption, FleetHosts};
 pub use explanation::{ExplainedBucket, ExplainedEvidence, Explanation, LoggedLines};
 pub use policy_preview::{
     DecisionChange, Excerpt, PolicyPreview, PreviewedDecision, Replay, compare, replay,
@@ -219,7 +222,11 @@ impl Judge {
         }
         let scope = self.rulebook.scope(record);
         let key = SubjectKey::of(&record.subject);
-        if self.rulebook.users.add(&key, record, arrival.now) || self.lifts.outdates(&key, record) {
+        if let SubjectKey::Source(source) = key {
+            self.rulebook.intermediaries.add(source, record, arrival.now);
+        }
+        self.rulebook.users.add(&key, record, arrival.now);
+        if standing::is_announcement(record) || self.lifts.outdates(&key, record) {
             return Vec::new();
         }
         let is_load = matches!(record.subject, Subject::Service(Service { protocol: Protocol::ANY, .. }));
@@ -263,7 +270,7 @@ impl Judge {
         let is_judged_alone =
             (output.proposal.is_some() && !output.rests_on_model) || state.is_decided(arrival.now);
         state.update_weight(&mut self.weight);
-        self.report_intrusions(&key, output.proposal.as_ref(), &case);
+        self.report_intrusions(&key, &case);
         if let SubjectKey::Source(host) = key {
             self.report_signs(host, &case);
             self.report_spread_guessing(host, is_judged_alone, &case);
@@ -428,6 +435,7 @@ impl Judge {
         self.contacts.age(now);
         self.age_guessed_logins(now);
         self.rulebook.users.age(now);
+        self.rulebook.intermediaries.age(now);
         self.repeat_erasures(now);
         self.rulebook.supporters.findings.age(now);
         self.lifts.age(now.saturating_sub(reach.everything.max(lifts::MIN_KEPT_FOR)));
@@ -482,6 +490,12 @@ impl Judge {
                 .max();
             // Without evidence, the judge does not know whether an address is a visitor.
             let standing = standing.filter(|it| *it >= Standing::Visitor || !explanations.is_empty());
+            // The policy's lists are explained below.
+            let exemption = self.exemption(host, policy);
+            if let Some(exemption) = exemption.filter(|it| *it != Exemption::TrustedProxy) {
+                explanations.insert(0, Explanation::Exempt { address: host, exemption });
+            }
+            let standing = standing.filter(|_| exemption != Some(Exemption::Host));
             explanations.extend(standing.map(|standing| Explanation::Standing { address: host, standing }));
             explanations.extend(self.explain_botnet(host, policy, now));
             let supporters = &self.rulebook.supporters;

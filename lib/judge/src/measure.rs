@@ -76,7 +76,7 @@ pub(super) struct Measurement {
     pub(super) is_proven: bool,
     /// What a block for it closes. `None`: all ports.
     pub(super) ports_to_close: Option<Ports>,
-    /// Whether it is only reported, since its source carries the requests of others.
+    /// Whether it leads to no decision, since its source may carry the traffic of others.
     pub(super) is_spared: bool,
     pub(super) ports: u64,
     pub(super) hosts: u64,

@@ -239,7 +239,9 @@ fn previewed_decisions(
     let ignored_kinds = rulebook.ignored_kinds(key);
     let mut measurements = measure_all(key, &state, rules, &ignored_kinds, now, fleet, false);
     measurements.extend(measure_rule_matches(key, &state, *scope, rulebook, &ignored_kinds, (now, now)));
-    reach::narrow(&mut measurements, &state, rulebook.users.standing(key, &state, policy), policy);
+    let standing = rulebook.users.standing(key, &state, policy);
+    let exemption = target.source().and_then(|source| rulebook.exemption(source, Some(*scope), policy));
+    reach::narrow(&mut measurements, &state, standing, exemption, policy);
     let [actions, strict, alerts] = by_effect(&measurements);
     let act_milli = u64::from(policy.act_score) * 1000;
     let supports = rulebook.supporters.of(key, rules, &ignored_kinds, now);

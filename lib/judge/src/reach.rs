@@ -3,6 +3,7 @@
 //! Invariant: a block of all ports needs its points from evidence against a stranger that cannot be an accident.
 
 use crate::{
+    Exemption,
     measure::Measurement,
     score::{self, Assessment, FamilyPoints},
     sub_window::ValueSet,
@@ -12,7 +13,7 @@ use crate::{
 use netguard_core::{
     decision::{Ports, Verb},
     evidence::Fact,
-    policy::{Family, Measure, Mode, Policy},
+    policy::{Family, Measure, Policy},
     standing::Standing,
 };
 use std::collections::BTreeSet;
@@ -22,6 +23,7 @@ pub(super) fn narrow(
     measurements: &mut Vec<Measurement>,
     state: &SubjectState,
     standing: Standing,
+    exemption: Option<Exemption>,
     policy: &Policy,
 ) {
     measurements.retain(|it| !it.rule.row.measure.is_strict() || standing < Standing::User);
@@ -30,12 +32,9 @@ pub(super) fn narrow(
         // Balances and jails name their service.
         let own = measurement.ports_to_close.take();
         let ports = own.or_else(|| attacked_ports(measure, state));
-        if standing == Standing::Shared && (ports == Some(Ports::Web) || is_of_requests(measure)) {
-            measurement.rule.mode = measurement.rule.mode.min(Mode::Simulate);
-            measurement.rule.max_verb = measurement.rule.max_verb.min(Verb::Throttle);
-            measurement.rule.row.report_only_by_default = true;
-            measurement.is_spared = true;
-        } else if standing >= Standing::Visitor && ports.is_none() {
+        measurement.is_spared =
+            exemption.is_some_and(|it| it.covers(measure, may_be_at_website(measure, ports, state)));
+        if standing >= Standing::Visitor && ports.is_none() {
             measurement.rule.max_verb = measurement.rule.max_verb.min(Verb::Throttle);
         } else if !policy.lacks_scopes {
             measurement.ports_to_close = ports.filter(|ports| {
@@ -72,6 +71,15 @@ fn is_of_requests(measure: Measure) -> bool {
         ) => true,
         Measure::FactCount(Fact::ServiceProbe | Fact::FtpBounce) => false,
         _ => measure.family() == Family::Web,
+    }
+}
+
+/// Whether what a measure counts may have happened at a website, which can have any port but that of another login.
+fn may_be_at_website(measure: Measure, ports: Option<Ports>, state: &SubjectState) -> bool {
+    match ports {
+        _ if is_of_requests(measure) => true,
+        Some(Ports::One(port)) => port != state.rare().login_port,
+        ports => ports == Some(Ports::Web),
     }
 }
 

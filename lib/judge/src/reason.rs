@@ -164,7 +164,6 @@ fn describe_proof(measurement: &Measurement) -> String {
         Measure::FactCount(Fact::Guess) | Measure::DailyLogins(_) if measurement.is_proven => {
             ", proven by handshakes or nonces".to_owned()
         }
-        _ if measurement.is_spared => ", only reported: the address belongs to a CDN or a crawler".to_owned(),
         Measure::FactCount(_) | Measure::Balance(_) | Measure::Strict(_) if measurement.is_proven => {
             ", proven by completed handshakes".to_owned()
         }

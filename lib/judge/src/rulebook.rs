@@ -6,10 +6,10 @@
 //! evidence is copied to it.
 
 use super::{rings::Retention, subject::SubjectKey, support::Supporters};
-use crate::standing::Users;
+use crate::{exemption::Intermediaries, standing::Users};
 use foldhash::quality::FixedState;
 use netguard_core::{
-    evidence::EvidenceRecord,
+    evidence::{EvidenceRecord, Fact},
     kind::{KindSet, RuleId},
     net::{Prefix, Protocol},
     policy::{Mode, Policy, Rule, SubjectType},
@@ -38,16 +38,23 @@ struct RulesBySubject {
     settings: ScopeSettings,
 }
 
-/// The settings that identify a scope: the name of a host group, and the kinds suppressed for its hosts.
-type ScopeSettings = (Option<String>, KindSet);
+/// The settings that identify a scope.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct ScopeSettings {
+    /// The name of a host group.
+    group: Option<String>,
+    /// The kinds that are suppressed for its hosts.
+    suppressed: KindSet,
+    /// Whether the evidence has [`Fact::Gateway`]. It must not add to what the source does elsewhere.
+    is_of_gateway: bool,
+}
 
 impl PolicyScope {
     fn of(settings: &ScopeSettings) -> Self {
-        let (group, suppressed) = settings;
-        if group.is_none() && suppressed.is_empty() {
+        if *settings == ScopeSettings::default() {
             return Self::default();
         }
-        Self(FixedState::with_seed(0).hash_one((group, suppressed)).max(1))
+        Self(FixedState::with_seed(0).hash_one(settings).max(1))
     }
 }
 
@@ -63,6 +70,7 @@ pub(super) struct Rulebook {
     packs: RuleSet,
     pub(super) supporters: Supporters,
     pub(super) users: Users,
+    pub(super) intermediaries: Intermediaries,
 }
 
 impl Rulebook {
@@ -74,7 +82,7 @@ impl Rulebook {
         // Evidence in the scopes of the old policy still exists and must be explained.
         let suppressed = policy.suppressions.iter().map(netguard_core::policy::Suppression::kinds);
         let suppressed = suppressed.fold(KindSet::EMPTY, KindSet::union);
-        self.scopes_by_settings.retain(|(group, kinds), _| {
+        self.scopes_by_settings.retain(|ScopeSettings { group, suppressed: kinds, .. }, _| {
             kinds.is_subset(&suppressed) && group.as_ref().is_none_or(|name| policy.groups.contains_key(name))
         });
         self.scopes = self
@@ -82,7 +90,7 @@ impl Rulebook {
             .iter()
             .map(|(settings, scope)| (*scope, RulesBySubject::new(policy, settings)))
             .collect();
-        self.scopes.insert(PolicyScope::default(), RulesBySubject::new(policy, &(None, KindSet::EMPTY)));
+        self.scopes.insert(PolicyScope::default(), RulesBySubject::new(policy, &ScopeSettings::default()));
         self.retention = retention(policy, &self.packs);
         self.previous = self.policy.replace(policy.clone()).map(|previous| (previous, now));
     }
@@ -116,7 +124,7 @@ impl Rulebook {
     /// subjects, or if the policy switches it off.
     pub(super) fn pack_rule(&self, scope: PolicyScope, subject: RuleSubject, rule: RuleKey) -> Option<Rule> {
         let (policy, row) = (self.policy.as_ref()?, self.packs.row(rule, subject)?);
-        let (group, suppressed) = &self.scopes.get(&scope)?.settings;
+        let ScopeSettings { group, suppressed, .. } = &self.scopes.get(&scope)?.settings;
         let group = group.as_ref().and_then(|name| policy.groups.get(name));
         let applied = policy.apply_settings(row, group).filter(|_| !suppressed.contains(row.kind))?;
         let bucket = self.packs.find(rule).and_then(|rule| rule.bucket);
@@ -132,6 +140,7 @@ impl Rulebook {
             packs: self.packs.clone(),
             supporters: self.supporters.clone(),
             users: self.users.clone(),
+            intermediaries: self.intermediaries.clone(),
             ..Self::default()
         };
         other.set_policy(policy, Timestamp::default());
@@ -182,6 +191,11 @@ impl Rulebook {
         self.scopes.get(&scope).and_then(|rules| rules.lists.get(place)).map_or(&[], Vec::as_slice)
     }
 
+    /// Whether the evidence in a scope came through a gateway.
+    pub(super) fn is_of_gateway(&self, scope: PolicyScope) -> bool {
+        self.scopes.get(&scope).is_some_and(|rules| rules.settings.is_of_gateway)
+    }
+
     /// Returns all scopes that were used so far.
     pub(super) fn scopes(&self) -> impl Iterator<Item = PolicyScope> + '_ {
         self.scopes.keys().copied()
@@ -226,8 +240,9 @@ fn retention(policy: &Policy, packs: &RuleSet) -> Retention {
 
 /// Returns the settings that identify the scope of a record.
 fn scope_settings(policy: &Policy, record: &EvidenceRecord) -> ScopeSettings {
+    let is_of_gateway = record.counters.get(Fact::Gateway) > 0;
     if policy.groups.is_empty() && policy.suppressions.is_empty() {
-        return ScopeSettings::default();
+        return ScopeSettings { is_of_gateway, ..ScopeSettings::default() };
     }
     let (source, hosts) = match &record.subject {
         Subject::Source(address) => (Some(*address), record.destinations.as_slice()),
@@ -247,12 +262,12 @@ fn scope_settings(policy: &Policy, record: &EvidenceRecord) -> ScopeSettings {
             source.map_or(suppression.sources.is_empty(), |source| suppression.matches_source(source))
         })
         .fold(KindSet::EMPTY, |set, suppression| set.union(suppression.kinds()));
-    (group, suppressed)
+    ScopeSettings { group, suppressed, is_of_gateway }
 }
 
 impl RulesBySubject {
     fn new(policy: &Policy, settings: &ScopeSettings) -> Self {
-        let (group, suppressed) = settings;
+        let ScopeSettings { group, suppressed, .. } = settings;
         let group = group.as_ref().and_then(|name| policy.groups.get(name));
         let mut rules = Self { settings: settings.clone(), ..Self::default() };
         for rule in policy.rules(group).filter(|rule| !suppressed.contains(rule.row.kind)) {
@@ -279,7 +294,7 @@ mod tests {
 
     #[test]
     fn every_kind_has_rules_for_one_type_of_subject() {
-        let rules = RulesBySubject::new(&Policy::default(), &(None, KindSet::EMPTY));
+        let rules = RulesBySubject::new(&Policy::default(), &ScopeSettings::default());
         for row in KINDS {
             let is_row = |rule: &Rule| rule.row.kind == row.kind && rule.row.measure == row.measure;
             assert_eq!(

@@ -2,11 +2,11 @@
 
 use super::subject_table::SHARDS;
 use crate::{
-    Judge, JudgeOutput, Proposal, RecordContext, Warning,
+    Judge, JudgeOutput, RecordContext, Warning,
     subject::{SubjectKey, SubjectState},
 };
 use netguard_core::{
-    decision::{Proof, Score},
+    decision::Score,
     evidence::{EvidenceRecord, Fact},
     kind::Kind,
     net::{Prefix, Publisher},
@@ -35,19 +35,14 @@ pub(super) struct Users {
 }
 
 impl Users {
-    /// Remembers the source of a record if it is a user. Returns whether the record says nothing else.
-    pub(super) fn add(&mut self, key: &SubjectKey, record: &EvidenceRecord, now: Timestamp) -> bool {
+    /// Remembers the source of a record if it is a user.
+    pub(super) fn add(&mut self, key: &SubjectKey, record: &EvidenceRecord, now: Timestamp) {
         let (Some(source), 1..) = (key.address().map(holder), record.counters.get(Fact::User)) else {
-            return false;
+            return;
         };
         if self.announced.len() < MAX_USERS || self.announced.contains_key(&source) {
             Arc::make_mut(&mut self.announced).insert(source, now);
         }
-        record.counters.iter().all(|(fact, _)| is_about_standing(fact))
-            && record.logs.is_empty()
-            && record.rules.is_empty()
-            && record.entries.is_empty()
-            && record.shapes.is_empty()
     }
 
     pub(super) fn age(&mut self, now: Timestamp) {
@@ -73,7 +68,27 @@ impl Users {
 
 /// Whether a fact describes a source, and not what it did.
 pub(super) const fn is_about_standing(fact: Fact) -> bool {
-    matches!(fact, Fact::Visitor | Fact::User | Fact::KnownNeighbours | Fact::Member)
+    matches!(
+        fact,
+        Fact::Visitor
+            | Fact::User
+            | Fact::KnownNeighbours
+            | Fact::Member
+            | Fact::DeclaredProxy
+            | Fact::Served
+            | Fact::Gateway
+    )
+}
+
+/// Whether a record only announces a user, or an inside source that a host serves.
+pub(super) fn is_announcement(record: &EvidenceRecord) -> bool {
+    (record.counters.get(Fact::User) > 0 || record.counters.get(Fact::Served) > 0)
+        && record.counters.iter().all(|(fact, _)| is_about_standing(fact))
+        && record.logs.is_empty()
+        && record.rules.is_empty()
+        && record.entries.is_empty()
+        && record.shapes.is_empty()
+        && record.contacts.is_empty()
 }
 
 /// Returns the path of [`Fact::UnknownLogin`], unless a shell would take a part of it for something else.
@@ -103,6 +118,7 @@ impl Judge {
 
     fn erase_standing(&mut self, address: IpAddr) {
         Arc::make_mut(&mut self.rulebook.users.announced).remove(&holder(address));
+        self.rulebook.intermediaries.erase(Prefix::containing(address, 64));
         let keys = (0..SHARDS).flat_map(|place| self.subjects.shard(place)).map(|entry| entry.key);
         let own: Vec<_> =
             keys.filter(|(_, key)| key.address().map(holder) == Some(holder(address))).collect();
@@ -114,13 +130,8 @@ impl Judge {
         }
     }
 
-    /// Reports a guessed password, an unknown login, and an attack by a host of the fleet. `proposal` is what the record has led to.
-    pub(super) fn report_intrusions(
-        &mut self,
-        key: &SubjectKey,
-        proposal: Option<&Proposal>,
-        case: &RecordContext<'_>,
-    ) {
+    /// Reports a guessed password, and an unknown login.
+    pub(super) fn report_intrusions(&mut self, key: &SubjectKey, case: &RecordContext<'_>) {
         let RecordContext { record, arrival, .. } = case;
         let has = |fact| record.counters.get(fact) > 0 && !case.policy.lacks_scopes;
         let guessed = has(Fact::GuessedLogin).then(|| {
@@ -130,9 +141,6 @@ impl Judge {
                     .to_owned(),
             )
         });
-        let attack = proposal.filter(|it| has(Fact::Member) && it.proof >= Proof::Handshake);
-        let attack = attack
-            .map(|it| (Kind::MemberAttack, format!("one of your hosts attacks another: {}", it.reason)));
         let unknown = has(Fact::UnknownLogin).then(|| posted_path(record)).flatten().map(|path| {
             (
                 Kind::UnknownLogin,
@@ -141,7 +149,7 @@ impl Judge {
                 ),
             )
         });
-        for (kind, reason) in guessed.into_iter().chain(attack).chain(unknown) {
+        for (kind, reason) in guessed.into_iter().chain(unknown) {
             let rule = self.rulebook.rules(case.scope, key).iter().find(|rule| rule.row.kind == kind);
             let Some(rule) = rule.filter(|_| !self.rulebook.ignored_kinds(key).contains(kind)) else {
                 continue;

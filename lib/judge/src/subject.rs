@@ -150,6 +150,8 @@ pub(super) struct RareState {
     pub(super) logs: LogNotes,
     /// Time of the last warning about the subject.
     pub(super) last_warning: CompactTime,
+    /// Time of the last alert about an attack for which the source was spared.
+    pub(super) last_spared: CompactTime,
     /// The port of the last login service, for the text of a reason.
     pub(super) login_port: u16,
     /// The best standing that a record has given the source.
@@ -176,6 +178,7 @@ static EMPTY_RARE_STATE: RareState = RareState {
     last_peers: LastPeers::NONE,
     logs: LogNotes::NONE,
     last_warning: CompactTime::NEVER,
+    last_spared: CompactTime::NEVER,
     login_port: 0,
     standing: Standing::Stranger,
     attacked: None,

@@ -17,6 +17,7 @@ mod buckets;
 mod clients;
 mod deception;
 mod distributed_scan;
+mod exemptions;
 mod explaining;
 mod floods;
 mod handovers;

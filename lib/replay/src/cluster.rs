@@ -11,11 +11,11 @@ use netguard_core::{
     time::Timestamp,
     trace::TraceParent,
 };
-use netguard_judge::{Arrival, Fleet, Judge};
+use netguard_judge::{Arrival, Exemption, Fleet, Judge};
 use netguard_ledger::{Actor, Command, Ledger, NEWEST_VERSION, Outcome, Refusal, Request};
 use netguard_proto::convert::as_received;
 use netguard_sensor::logs::Visit;
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, net::IpAddr, time::Duration};
 
 /// How often the judge forgets what has expired. That only frees memory.
 const TICK_EVERY: Duration = Duration::from_secs(3_600);
@@ -55,6 +55,10 @@ impl Cluster {
                 && it.target.ports().is_none_or(|ports| ports.contains(visit.port))
         };
         self.ledger.decisions_covering(visit.source, Verb::Block).find(stops)?.target.source()
+    }
+
+    pub(crate) fn exemption(&self, source: IpAddr) -> Option<Exemption> {
+        self.judge.exemption(source, self.ledger.policy())
     }
 
     /// Returns the enforced blocks that a record makes or extends.

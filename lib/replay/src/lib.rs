@@ -173,7 +173,9 @@ impl Replay {
                     summary.add_block(block, sensor.standing(visit.source, at));
                 }
             }
-            summary.add_passed(&visit, has_evidence, || sensor.standing(visit.source, at));
+            summary.add_passed(&visit, has_evidence, || {
+                (sensor.standing(visit.source, at), cluster.exemption(visit.source))
+            });
         }
         summary.alerts = cluster.alerts;
         Ok(summary)

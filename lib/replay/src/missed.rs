@@ -1,6 +1,7 @@
 //! The sources that failed and were never blocked.
 
-use netguard_core::{net::Publisher, standing::Standing};
+use netguard_core::standing::Standing;
+use netguard_judge::Exemption;
 use std::{cmp::Reverse, collections::BTreeMap, fmt, net::IpAddr};
 
 /// Most sources, at some 80 bytes each. At that number, the half with the fewest failures is forgotten.
@@ -22,21 +23,27 @@ struct Source {
     /// Those that were evidence.
     noticed: u64,
     standing: Standing,
+    exemption: Option<Exemption>,
 }
 
 impl Missed {
-    pub(crate) fn add(&mut self, address: IpAddr, has_evidence: bool, standing: Standing) {
+    pub(crate) fn add(
+        &mut self,
+        address: IpAddr,
+        has_evidence: bool,
+        (standing, exemption): (Standing, Option<Exemption>),
+    ) {
         if self.sources.len() >= MAX_SOURCES {
             let mut failures: Vec<u64> = self.sources.values().map(|source| source.failures).collect();
             let median = *failures.select_nth_unstable(MAX_SOURCES / 2).1;
             self.sources.retain(|_, source| source.failures > median);
         }
-        let standing = if Publisher::of(address).is_some() { Standing::Shared } else { standing };
-        self.shared += u64::from(standing == Standing::Shared);
+        self.shared += u64::from(exemption == Some(Exemption::Published));
         let source = self.sources.entry(address).or_default();
         source.failures += 1;
         source.noticed += u64::from(has_evidence);
         source.standing = standing;
+        source.exemption = exemption;
     }
 
     pub(crate) fn remove(&mut self, address: IpAddr) {
@@ -46,12 +53,20 @@ impl Missed {
 
 impl Source {
     fn reason(&self, address: IpAddr) -> &'static str {
+        if address.is_loopback() {
+            return "the host itself is never blocked; if it is a proxy, log the address of its client";
+        }
+        match self.exemption {
+            Some(Exemption::Published) => return "it belongs to a CDN or a search engine",
+            Some(Exemption::Inside) => return "it is an inside address that was served, and may be a proxy",
+            Some(Exemption::Gateway) => return "most visitors come through it, so it may be a proxy",
+            Some(Exemption::TrustedProxy | Exemption::DeclaredProxy) => return "it is a trusted proxy",
+            Some(Exemption::Host) | None => {}
+        }
         match self.standing {
-            _ if address.is_loopback() => {
-                "the host itself is never blocked; if it is a proxy, log the address of its client"
+            Standing::User | Standing::Shared => {
+                "it has logged in, so it has a higher limit, and its old passwords are free"
             }
-            Standing::Shared => "it belongs to a CDN or a search engine",
-            Standing::User => "it has logged in, so it has a higher limit, and its old passwords are free",
             _ if self.noticed * 2 < self.failures => {
                 "most were repeats or ordinary missing pages, which cost nothing"
             }

@@ -2,6 +2,7 @@
 
 use crate::{Block, missed::Missed};
 use netguard_core::{escape::one_line, net::Prefix, standing::Standing};
+use netguard_judge::Exemption;
 use netguard_sensor::logs::{Outcome, SavedLog, Visit};
 use std::{
     cmp::Reverse,
@@ -135,7 +136,7 @@ impl Summary {
         &mut self,
         visit: &Visit,
         has_evidence: bool,
-        standing: impl FnOnce() -> Standing,
+        known: impl FnOnce() -> (Standing, Option<Exemption>),
     ) {
         let is_failure = visit.is_new && (visit.outcome != Outcome::Request || has_evidence);
         match (self.sources.get_mut(&Prefix::host(visit.source)), visit.outcome) {
@@ -146,7 +147,7 @@ impl Summary {
                 self.missed.add(
                     visit.source,
                     has_evidence || visit.outcome == Outcome::RefusedLogin,
-                    standing(),
+                    known(),
                 );
             }
             (None, _) => {}

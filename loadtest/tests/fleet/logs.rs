@@ -93,7 +93,7 @@ async fn refused_logins_in_a_file_block_their_source_on_all_hosts_and_no_other_n
 }
 
 #[tokio::test]
-async fn a_host_that_guesses_a_password_of_another_loses_only_ssh_and_raises_two_alerts() {
+async fn a_host_that_guesses_a_password_of_another_is_not_blocked_and_raises_two_alerts() {
     if !has_root() {
         return;
     }
@@ -102,10 +102,8 @@ async fn a_host_that_guesses_a_password_of_another_loses_only_ssh_and_raises_two
         let mut fleet = lab::steady_fleet(world, &binaries, "info,openraft=error").await?;
         fleet.admin.change_policy(|policy| policy.mode = Mode::Enforce).await?;
         let [host, member, ..] = fleet.hosts.as_slice() else { anyhow::bail!("too few hosts") };
-        let [login, website] = [22, 80].map(|port| SocketAddr::from((host.namespace.address(), port)));
-        let _listeners = host
-            .namespace
-            .within(|| Ok::<_, io::Error>([TcpListener::bind(login)?, TcpListener::bind(website)?]))??;
+        let login = SocketAddr::from((host.namespace.address(), 22));
+        let _listener = host.namespace.within(|| TcpListener::bind(login))??;
         let (guesses, mut lines) = (connect(&member.namespace, login)?, String::new());
         for guess in &guesses {
             lines += &refused("root", guess.local_addr()?);
@@ -113,11 +111,11 @@ async fn a_host_that_guesses_a_password_of_another_loses_only_ssh_and_raises_two
         File::options().create(true).append(true).open(host.files.path(LOG))?.write_all(lines.as_bytes())?;
 
         let (admin, source) = (AdminProgram::new(world, &binaries)?, member.namespace.address().to_string());
-        // The member does not block its own address.
-        let (decision, _) =
-            fleet.admin.wait_until_effective(&source, fleet.hosts.len() - 1, DEADLINE).await?;
-        ensure!(decision.ports == "ssh", "{decision:?}");
-        connect(&member.namespace, website)?;
+        let wait = Wait::at_most(DEADLINE);
+        while !admin.run(&["status"])?.to_string().contains(&format!("({source}), which is never blocked")) {
+            ensure!(wait.pause().await, "{}", admin.run(&["explain", &source])?);
+        }
+        ensure!(fleet.admin.decisions().await?.is_empty());
         let hit = refused("root", guesses[0].local_addr()?).replace("Failed", "Accepted");
         File::options().append(true).open(host.files.path(LOG))?.write_all(hit.as_bytes())?;
         let wait = Wait::at_most(DEADLINE);

@@ -17,6 +17,7 @@ mod sockets;
 #[cfg(test)]
 mod tests;
 
+pub(super) use host::running_tunnels;
 pub use services_file::{ServicesFile, TestTarget};
 pub use sockets::ListeningSocket;
 

@@ -1,28 +1,34 @@
-//! Finds the client behind a reverse proxy that the operator listed, and recognises other proxies by their
-//! requests.
+//! Finds the client behind a reverse proxy that the operator listed, and reports other sources that hide clients.
 //!
 //! If a website is behind a proxy, packets and access log show the proxy's address. A header names the client, but
-//! any client can send such a header, so it counts only behind listed proxies. An address that has carried ordinary
-//! requests of many clients, but is not listed, is not blocked for what one of them does: that would lock out all.
+//! any client can send such a header, so it counts only behind listed proxies. Whether another source is spared for its
+//! clients is for the judge to decide.
 
 mod history;
 mod known;
 mod listed;
+mod mirrors;
+mod remedy;
 mod unconnected;
 
 pub(super) use history::sample_file;
 pub use known::KnownProxies;
 pub use listed::ListedProxy;
 pub(super) use listed::{add_file, read_listed};
+pub(super) use remedy::hidden_behind;
 
-use super::{Log, LogId, Witness, registry::HiddenClients};
+use super::{Log, LogId, Logs, Witness, registry::HiddenClients};
 use history::sample_requests;
+use mirrors::Mirrors;
 use netguard_core::{
     logs::LoggedRequest,
-    net::{Publisher, canonical},
+    net::{Publisher, canonical, is_public},
     time::Timestamp,
 };
-use netguard_detect::web::{AttackDetector, HttpRequest, NamedClient};
+use netguard_detect::{
+    standing::{OrdinaryRequest, Visitor, is_page_part},
+    web::{AttackDetector, HttpRequest, named_client},
+};
 use std::{collections::BTreeMap, net::IpAddr, path::Path, sync::Arc};
 use unconnected::UnconnectedSources;
 
@@ -48,12 +54,11 @@ pub(super) struct Proxies {
     witness: Arc<Witness>,
     logs: BTreeMap<LogId, AccessLog>,
     detector: AttackDetector,
+    mirrors: Mirrors,
 }
 
 #[derive(Debug, Default)]
 struct AccessLog {
-    /// Whether a line has shown a header that names a client, so that its format has one.
-    has_header: bool,
     /// Whether a line has shown a user agent. HAProxy and Traefik log none by default.
     has_agents: bool,
     unconnected: UnconnectedSources,
@@ -64,7 +69,7 @@ struct AccessLog {
 
 impl Proxies {
     pub(super) fn new(witness: Arc<Witness>) -> Self {
-        Self { witness, logs: BTreeMap::new(), detector: AttackDetector::new() }
+        Self { witness, logs: BTreeMap::new(), detector: AttackDetector::new(), mirrors: Mirrors::default() }
     }
 
     pub(super) fn is_listed(&self, address: IpAddr) -> bool {
@@ -74,6 +79,7 @@ impl Proxies {
     /// Forgets the logs of containers that have ended.
     pub(super) fn retain(&mut self, exists: impl Fn(LogId) -> bool) {
         self.logs.retain(|id, _| exists(*id));
+        self.mirrors.retain(exists);
     }
 
     /// Returns the client of a request.
@@ -100,8 +106,7 @@ impl Proxies {
         sample_requests(Path::new(&**log.name()), log, |request, at| {
             if at < first && matches!(self.client_of(request), Client::Direct(_)) && !self.has_attack(request)
             {
-                let client = self.named_client(log, request);
-                self.add_ordinary(log, request, client, at);
+                self.add_ordinary(log, request, at);
                 // A path is reported once, so earlier posts must not use that up.
                 if *request.method != *b"POST" {
                     self.witness.logins.lock().standings.on_request(request, log.id().0, None, at);
@@ -127,40 +132,61 @@ impl Proxies {
         !self.detector.inspect(&inspected).is_empty()
     }
 
-    /// Returns the client that a request names, from any source.
-    pub(super) fn named_client(&mut self, log: &Log, request: &LoggedRequest<'_>) -> NamedClient {
-        let Some(known) = self.logs.get_mut(&log.id()) else { return NamedClient::Unknown };
-        known.has_header |= !request.forwarded_for.is_empty();
-        known.has_agents |= !matches!(&*request.agent, b"" | b"-");
-        if !known.has_header {
-            return if known.has_agents {
-                NamedClient::of_agent(&request.agent)
-            } else {
-                NamedClient::Unknown
-            };
+    /// Compares a request with those of other logs, and ends the report of a log whose clients another one names.
+    pub(super) fn compare(&mut self, log: &Log, request: &LoggedRequest<'_>, logs: &Logs, at: Timestamp) {
+        if let Some(mirrored) = self.mirrors.add(log.id(), request, at).and_then(|id| logs.get(id)) {
+            mirrored.forget_proxy(|proxy| !is_public(proxy));
         }
-        NamedClient::of(request.source, &request.forwarded_for, |named| self.witness.is_own(named))
     }
 
     /// Counts a request without an attack for its source, if it was successful.
-    pub(super) fn add_ordinary(
-        &mut self,
-        log: &Log,
-        request: &LoggedRequest<'_>,
-        client: NamedClient,
-        at: Timestamp,
-    ) {
+    pub(super) fn add_ordinary(&mut self, log: &Log, request: &LoggedRequest<'_>, at: Timestamp) {
         // The status is 0 if the format has none.
         if !matches!(request.status, 0 | 200..=299 | 304) {
             return;
         }
-        self.count_edge(log, request.source);
-        if client == NamedClient::Unknown {
-            // Pages stand in for user agents. A regular visitor has many too, so only an attack gets the source named.
-            let page = request.target.split(|byte| *byte == b'?').next().unwrap_or_default();
-            self.witness.proxies().add_ordinary(request.source, client, page, at);
-        } else if self.witness.proxies().add_ordinary(request.source, client, &request.agent, at) {
-            log.set_proxy(HiddenClients::Behind(request.source));
+        let source = canonical(request.source);
+        self.count_edge(log, source);
+        let visitor = self.visitor(log, request);
+        let visit =
+            OrdinaryRequest { site: log.id().0, source, visitor, is_of_browser: is_page_part(request), at };
+        if self.witness.logins.lock().standings.crowds.add_ordinary(&visit) {
+            self.report(log, source);
+        }
+    }
+
+    /// Counts a successful request without an attack that a listed proxy has passed on for the source.
+    pub(super) fn add_passed_on(&self, log: &Log, request: &LoggedRequest<'_>, at: Timestamp) {
+        if matches!(request.status, 0 | 200..=299 | 304) {
+            // All its requests are those of one visitor, so that it counts like one that came directly.
+            let (source, visitor) = (request.source, Visitor::Agent(b""));
+            let visit = OrdinaryRequest {
+                site: log.id().0,
+                source,
+                visitor,
+                is_of_browser: is_page_part(request),
+                at,
+            };
+            self.witness.logins.lock().standings.crowds.add_ordinary(&visit);
+        }
+    }
+
+    fn visitor<'a>(&mut self, log: &Log, request: &'a LoggedRequest<'_>) -> Visitor<'a> {
+        let has_agents = self.logs.get_mut(&log.id()).is_some_and(|known| {
+            known.has_agents |= !matches!(&*request.agent, b"" | b"-");
+            known.has_agents
+        });
+        match named_client(request.source, &request.forwarded_for, |named| self.witness.is_own(named)) {
+            Some(client) => Visitor::Named(client),
+            None if has_agents => Visitor::Agent(&request.agent),
+            None => Visitor::Page(request.target.split(|byte| *byte == b'?').next().unwrap_or_default()),
+        }
+    }
+
+    fn report(&self, log: &Log, source: IpAddr) {
+        let is_mirrored = !is_public(source) && self.mirrors.is_mirrored(log.id());
+        if !is_mirrored && !self.witness.proxies().is_declared(source) {
+            log.set_proxy(HiddenClients::Behind(source));
         }
     }
 
@@ -184,15 +210,15 @@ impl Proxies {
         }
     }
 
-    /// Whether a finding is about one client among the many of a source. Such a source is reported.
-    pub(super) fn spares(
-        &self,
-        log: &Log,
-        (source, client): (IpAddr, NamedClient),
-        is_attack: bool,
-        at: Timestamp,
-    ) -> bool {
-        let is_spared = self.witness.proxies().spares(source, client, is_attack, at);
+    /// Whether most of the visitors in a log come through public addresses like this one.
+    pub(super) fn is_gateway(&self, log: &Log, source: IpAddr, at: Timestamp) -> bool {
+        is_public(source) && self.witness.logins.lock().standings.crowds.is_gateway_of(log.id().0, source, at)
+    }
+
+    /// Counts an attack, and reports its source if that may hide the attacker.
+    pub(super) fn add_attack(&self, log: &Log, source: IpAddr, at: Timestamp) {
+        let source = canonical(source);
+        let may_hide = self.witness.logins.lock().standings.crowds.add_attack(log.id().0, source, at);
         // Scanners also use the VPN of a CDN, so an edge is reported only if others do not reach the website directly.
         let is_edge = || {
             Publisher::of(source) == Some(Publisher::Cdn)
@@ -201,10 +227,9 @@ impl Proxies {
                     .get(&log.id())
                     .is_some_and(|it| it.edges.0 > 1 || it.direct_visitors < MANY_EDGES)
         };
-        if is_attack && (is_spared || is_edge()) {
-            log.set_proxy(HiddenClients::Behind(source));
+        if may_hide || is_edge() {
+            self.report(log, source);
         }
-        is_spared
     }
 
     /// Counts the source of a new request. Returns true if several in a row have not connected.

@@ -273,11 +273,11 @@ impl Log {
         }
     }
 
-    /// Ends the report of a proxy that has been listed since.
-    pub(super) fn forget_proxy(&self, is_listed: impl Fn(std::net::IpAddr) -> bool) {
+    /// Ends the report of a proxy that is no longer a problem.
+    pub(super) fn forget_proxy(&self, is_settled: impl Fn(std::net::IpAddr) -> bool) {
         self.lock()
             .proxy
-            .take_if(|(known, _)| matches!(*known, HiddenClients::Behind(proxy) if is_listed(proxy)));
+            .take_if(|(known, _)| matches!(*known, HiddenClients::Behind(proxy) if is_settled(proxy)));
     }
 
     /// Records that sources in the log connect to this host.

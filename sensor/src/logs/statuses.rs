@@ -1,13 +1,13 @@
 //! Describes the states of all logs for the coordinators.
 
 use super::{
+    proxies::hidden_behind,
     registry::{HiddenClients, LogFault, LogReport},
     understanding::NotUnderstood,
 };
 use netguard_core::{
     escape::beginning,
     logs::{LogState, LogStatus, MAX_LOG_STATUSES},
-    net::Publisher,
 };
 use std::{collections::BTreeMap, path::Path};
 
@@ -68,23 +68,10 @@ pub(super) fn status(report: LogReport) -> LogStatus {
             )),
             remedy: report.format_remedy.map_or_else(|| NAME_FORMAT.to_owned(), shortened),
         },
-        (None, Some(HiddenClients::Behind(proxy))) if report.is_of_pod => LogStatus {
-            state: LogState::HidesClients,
-            log,
-            why: format!("many clients come from {proxy}, so it is not blocked for the attacks of one of them"),
-            remedy: "if that is a node, set `externalTrafficPolicy: Local` in the Service; else use the PROXY protocol or `X-Forwarded-For`, and list the proxy under `logs.proxies` and the workload under `logs.trusted_workloads`"
-                .to_owned(),
-        },
-        (None, Some(HiddenClients::Behind(proxy))) => LogStatus {
-            state: LogState::HidesClients,
-            log,
-            why: format!(
-                "many clients come from {proxy}, {}so it is not blocked for the attacks of one of them",
-                if Publisher::of(proxy) == Some(Publisher::Cdn) { "an edge of a CDN such as Cloudflare, " } else { "" }
-            ),
-            remedy: format!("run `netguard-admin policy set 'trusted.fronts=[{}]'` or list it under `logs.proxies`, and let the web server log the client: see `netguard-admin proxy-config`, or Apache's `RemoteIPInternalProxy`",
-                netguard_core::net::PublishedList::with(proxy).map_or_else(|| proxy.to_string(), |list| list.name.to_owned())),
-        },
+        (None, Some(HiddenClients::Behind(proxy))) => {
+            let LogFault { why, remedy } = hidden_behind(proxy, report.is_of_pod);
+            LogStatus { state: LogState::HidesClients, log, why, remedy }
+        }
         (None, Some(HiddenClients::Unconnected)) => LogStatus {
             state: LogState::HidesClients,
             log,

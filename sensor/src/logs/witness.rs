@@ -23,8 +23,9 @@ use crate::{capture::PacketSockets, standing::BlockedSources};
 use container_clients::ContainerClients;
 use foldhash::quality::RandomState;
 use netguard_core::{
-    evidence::EvidenceRecord,
+    evidence::{EvidenceRecord, Fact},
     net::{Protocol, canonical},
+    subject::Subject,
     time::Timestamp,
 };
 use netguard_detect::{
@@ -185,7 +186,7 @@ impl Witness {
     /// Creates a witness that takes one of these sockets if the host has containers.
     #[must_use]
     pub fn with_sockets(sockets: PacketSockets) -> Self {
-        let proxies = Arc::new(KnownProxies::new(rand::random()));
+        let proxies = Arc::new(KnownProxies::default());
         Self {
             containers: ContainerClients::new(sockets, proxies.clone()),
             logins: SharedLogins::new(rand::random()),
@@ -297,11 +298,16 @@ impl Witness {
         Some(self.describe(Entry::unpack(word), now))
     }
 
-    /// Adds to records the standing of their sources.
+    /// Adds to records the standing of their sources, and which of them are listed proxies.
     pub(crate) fn stamp(&self, records: &mut [EvidenceRecord]) {
         if !records.is_empty() {
             let mut history = self.logins.lock();
-            records.iter_mut().for_each(|record| history.standings.stamp(record));
+            for record in records {
+                history.standings.stamp(record);
+                if matches!(record.subject, Subject::Source(source) if self.proxies.is_listed(source)) {
+                    record.counters.add(Fact::DeclaredProxy, 1);
+                }
+            }
         }
     }
 

@@ -55,7 +55,7 @@ pub(super) struct AttackDetectors {
 impl AttackDetectors {
     pub(super) fn new(witness: Option<Arc<Witness>>, logins: SharedLogins, seed: u64) -> Self {
         Self {
-            proxied: ProxiedRequests::new(witness.clone(), seed),
+            proxied: ProxiedRequests::new(witness.clone(), logins.clone(), seed),
             witness,
 
             web: AttackDetector::new(),
@@ -141,7 +141,7 @@ impl AttackDetectors {
         }
     }
 
-    /// Adds what a request attempts to the evidence about its sender, unless that is a proxy.
+    /// Adds what a request attempts to the evidence about its sender, or about the client of a listed proxy.
     fn on_request(
         &mut self,
         flow: &FiveTuple,
@@ -180,14 +180,12 @@ impl AttackDetectors {
             }
             return;
         }
-        let is_spared = is_proven && self.proxied.spares(flow, http, at, evidence);
-        if is_spared || !is_proven {
+        if is_proven {
+            self.proxied.add_attack(flow, at, evidence);
+        } else {
             for sign in unproven_facts(attacks, http) {
                 add_sign(evidence, flow, sign, at);
             }
-        }
-        if is_spared {
-            return;
         }
         if !matches.is_empty()
             && !self.is_logged(http, |witness, request| {

@@ -93,6 +93,7 @@ impl Collector {
     }
 
     pub(super) fn with_standing(&self, mut records: Vec<EvidenceRecord>) -> Vec<EvidenceRecord> {
+        self.evidence.mark_intermediaries(&mut records);
         self.witness.iter().for_each(|witness| witness.stamp(&mut records));
         records
     }
@@ -131,10 +132,10 @@ impl Sink for Collector {
         {
             witness.services.add_served(&observation.flow, session, observation.at);
         }
-        // A proxy passes on the slow requests of its clients.
+        // The slow requests that a proxy passes on must raise no shield, which would limit its connections.
         if let (Some(witness), FlowEvent::Ongoing(pattern, _)) = (&self.witness, &observation.event)
             && !matches!(pattern, TrafficPattern::Busy { .. })
-            && witness.proxies().is_known(observation.flow.source, observation.at)
+            && witness.proxies().is_known(observation.flow.source)
         {
             return;
         }

@@ -36,8 +36,7 @@ impl HoneytokenDetector {
             Fields::Http(http) if http.is_forwarded => Some(http),
             _ => None,
         };
-        // One request is enough for a block, so a sender that claims to be a proxy is believed.
-        if found.is_deliberate && is_proven && forwarded.is_none() && !proxies.is_known(flow.source, *at) {
+        if found.is_deliberate && is_proven {
             evidence.add_fact(flow, Fact::Honeytoken, *at);
         }
         let client = forwarded.and_then(|http| {

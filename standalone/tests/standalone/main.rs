@@ -20,6 +20,7 @@ mod one_host;
 mod outcomes;
 mod services;
 mod sizes;
+mod spared;
 mod standing;
 mod stopping;
 mod trace;

@@ -11,7 +11,9 @@ use crate::{
     pipeline_metrics::PipelineMetrics,
 };
 use netguard_cluster::{raft::Consensus, wall_clock::now};
-use netguard_core::{decision::Proof, kind::Kind, rules::RuleSet, time::Timestamp, trace::TraceParent};
+use netguard_core::{
+    decision::Proof, kind::Kind, net::Prefix, rules::RuleSet, time::Timestamp, trace::TraceParent,
+};
 use netguard_daemon::telemetry::LateSpan;
 use netguard_intel::Sets;
 use netguard_judge::{self as judge, Judge, Proposal};
@@ -76,6 +78,22 @@ enum JudgeTask {
     Query(JudgeQuery),
 }
 
+/// The hosts in the current ledger.
+#[derive(Debug)]
+struct EnrolledHosts(Consensus);
+
+impl judge::FleetHosts for EnrolledHosts {
+    fn has_host_within(&self, prefix: Prefix) -> bool {
+        self.0.ledger().hosts_within(prefix).next().is_some()
+    }
+}
+
+fn new_judge(consensus: &Consensus, max_bytes: usize) -> Judge {
+    let mut judge = Judge::new(rand::random()).with_max_bytes(max_bytes);
+    judge.set_hosts(Arc::new(EnrolledHosts(consensus.clone())));
+    judge
+}
+
 impl JudgeThread {
     pub(super) fn new(
         (consensus, sensor_count, rules): (Consensus, SensorCount, watch::Receiver<RuleSet>),
@@ -88,7 +106,7 @@ impl JudgeThread {
     ) -> Self {
         feeds.mark_changed();
         Self {
-            judge: Judge::new(rand::random()).with_max_bytes(max_bytes),
+            judge: new_judge(&consensus, max_bytes),
             max_bytes,
             held: Vec::new(),
             held_until: Instant::now() + MAX_HOLD,
@@ -183,7 +201,7 @@ impl JudgeThread {
     /// Replaces the judge by an empty one.
     pub(super) fn start_again(&mut self) {
         self.metrics.count_dropped("judging", "panic", 1);
-        self.judge = Judge::new(rand::random()).with_max_bytes(self.max_bytes);
+        self.judge = new_judge(&self.consensus, self.max_bytes);
         self.followed = None;
         self.rules.mark_changed();
         self.feeds.mark_changed();

@@ -1,5 +1,6 @@
 //! Names the hosts that are missing, and the open alerts that are critical or about a compromised host.
 
+use super::spared::spared_attackers;
 use crate::{conditions::HostCondition, enforcement::agents::Fleet};
 use netguard_core::{
     alert::{AGENT_GONE, Alert},
@@ -52,5 +53,6 @@ pub(super) fn critical_alerts(ledger: &Ledger, now: Timestamp) -> Vec<String> {
             let critical = if *severity == Severity::Critical { "critical " } else { "" };
             format!("the {critical}alert {id} ({kind}) is open: see `netguard-admin alerts show {id}`")
         })
+        .chain(spared_attackers(ledger, now).into_iter().take(MAX_NAMED))
         .collect()
 }

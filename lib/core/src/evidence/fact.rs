@@ -187,6 +187,13 @@ Answered = "answered",
     Sign = "sign",
     /// Logins that followed a refusal.
     AcceptedLogin = "accepted_login",
+    /// The host lists the source as a proxy.
+    DeclaredProxy = "declared_proxy",
+    /// The source is not public, and the host has served it, or it checks a port on a timer. A record with nothing else
+    /// announces that.
+    Served = "served",
+    /// The record is about a website whose ordinary visitors mostly come through such sources.
+    Gateway = "gateway",
 }
 
 impl Fact {

@@ -144,7 +144,9 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
         Kind::Compromised => {
             "A scan, a load test or a miner that you started. Mark its owner or peer as expected."
         }
-        Kind::MemberAttack => "A job with an outdated password, or a scan that you started there.",
+        Kind::MemberAttack => {
+            "A job with an outdated password, a scan that you started there, or a proxy that you have not declared."
+        }
         Kind::DecoyContact => {
             "A mistyped address, a browser, a search engine and monitoring. Contacts only throttle, and \
              `trusted.crawlers` and `trusted.monitoring` are exempt."

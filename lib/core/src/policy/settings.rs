@@ -376,6 +376,12 @@ impl Policy {
         if self.lacks_scopes { Mode::Off } else { self.strict_thresholds.unwrap_or(default) }
     }
 
+    /// Whether an address is not public, and the operator wants it to be blocked like a public one.
+    #[must_use]
+    pub fn blocks_inside(&self, address: std::net::IpAddr) -> bool {
+        !crate::net::is_public(address) && self.block_inside.iter().any(|network| network.contains(address))
+    }
+
     /// Returns the most new automatic decisions a minute in a fleet with this number of sensors.
     #[must_use]
     pub fn decision_limit(&self, sensors: usize) -> u32 {

@@ -24,6 +24,7 @@ mod flush;
 mod fragments;
 mod high_ports;
 mod hosts;
+mod inside_clients;
 mod link;
 mod load;
 mod logins;
@@ -44,6 +45,7 @@ mod web_load;
 use arp_searches::ArpSearches;
 use directions::SeenDirections;
 use hosts::{Hosts, PacketKind};
+use inside_clients::InsideClients;
 use load::HostLoads;
 use lone_acks::LoneAcks;
 use multicast_queries::MulticastQueries;
@@ -93,6 +95,7 @@ pub struct Accumulator {
     sources: LaneTable<u128, SourceState, 2>,
     /// Working clients that are not among the sources.
     known_clients: KnownClients,
+    inside_clients: InsideClients,
     health_checks: HealthChecks,
     spare_connections: SpareConnections,
     used_services: UsedServices,
@@ -130,6 +133,7 @@ impl Accumulator {
             limits,
             sources: LaneTable::new(seed),
             known_clients: KnownClients::new(seed),
+            inside_clients: InsideClients::new(seed),
             health_checks: HealthChecks::new(seed),
             spare_connections: SpareConnections::new(seed),
             used_services: UsedServices::new(seed),
@@ -266,7 +270,10 @@ impl Accumulator {
             // Regular connections of monitored hosts are handled in `outbound`.
             FlowEvent::Resumed(_) | FlowEvent::InUse => {}
             FlowEvent::StraySegment => self.observe_host_packet(observation, PacketKind::StraySegment),
-            FlowEvent::HalfOpen => self.record_failure(observation, Fact::HalfOpen),
+            FlowEvent::HalfOpen => {
+                self.note_possible_check(flow, observation.since);
+                self.record_failure(observation, Fact::HalfOpen);
+            }
             FlowEvent::Refused => {
                 // If a service is down, its clients' attempts are no flood.
                 match observation.flow.protocol {
@@ -382,6 +389,7 @@ impl Accumulator {
     pub fn observe_ongoing(&mut self, flow: &FiveTuple, at: Timestamp) {
         if self.is_evidence(flow) {
             self.known_clients.add(flow.source, 1, at);
+            self.note_working_session(flow, at, at);
         }
     }
 

@@ -128,6 +128,11 @@ impl MonitoredIndex {
         self.external_address
     }
 
+    /// Whether it monitors every address, as for a capture file.
+    pub(super) const fn is_any(&self) -> bool {
+        self.any
+    }
+
     /// Whether attempts to reach this address are evidence.
     pub(super) fn is_target(&self, address: IpAddr) -> bool {
         self.any

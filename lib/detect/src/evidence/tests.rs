@@ -409,3 +409,36 @@ fn the_control_ports_of_answered_calls_and_high_ports_are_no_scan() {
         [0, 20, 1]
     );
 }
+
+/// Returns whether the records about a source say that it is served, after these events and a refused login.
+fn is_served(source: [u8; 4], port: u16, events: impl IntoIterator<Item = (u64, FlowEvent)>) -> bool {
+    let own = MonitoredAddresses { addresses: [address(1)].into(), networks: Vec::new() };
+    let mut accumulator = accumulator(MonitoredNetworks::Known(own));
+    for (at, event) in events {
+        accumulator.observe(&observation(at, source.into(), 1, port, event));
+    }
+    accumulator.observe(&observation(20_000, source.into(), 1, 22, FlowEvent::Ended(refused_login(1))));
+    let mut records = accumulator.flush(ms(20_000));
+    accumulator.mark_intermediaries(&mut records);
+    sources(&records)[0].counters.get(Fact::Served) > 0
+}
+
+#[test]
+fn an_inside_source_is_served_by_working_connections_and_by_checks_but_not_by_attacks() {
+    let (inside, public) = ([10, 0, 8, 5], [203, 0, 113, 7]);
+    let every =
+        |millis: u64, count: u64, event: FlowEvent| (0..count).map(move |number| (number * millis, event));
+    let working = FlowEvent::Ended(session(500, 3_000, 0));
+    assert!(is_served(inside, 443, [(0, working)]));
+    assert!(is_served(inside, 443, every(2_000, 3, FlowEvent::Ended(empty()))));
+    assert!(is_served(inside, 443, every(2_000, 3, FlowEvent::HalfOpen)));
+
+    assert!(!is_served(public, 443, [(0, working)]));
+    assert!(!is_served(inside, 443, [(19_000, working)]), "it is part of the attack");
+    assert!(!is_served(inside, 443, every(10, 400, FlowEvent::Ended(empty()))), "a flood has no pauses");
+    assert!(
+        !is_served(inside, 22, [(0, FlowEvent::Ended(session(40, 40, 0)))]),
+        "it has only read the banner"
+    );
+    assert!(!is_served(inside, 22, every(2_000, 3, FlowEvent::Ended(refused_login(1)))));
+}

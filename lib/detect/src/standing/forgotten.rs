@@ -2,7 +2,7 @@
 
 use super::{Standings, successes::REALMS};
 use crate::{lanes::LaneTable, logins::stored_digest};
-use netguard_core::{standing::holder, time::Timestamp};
+use netguard_core::{net::Prefix, standing::holder, time::Timestamp};
 use std::{hash::Hash, net::IpAddr};
 
 /// Digests of the erased addresses, each with the time up to which old lines must not bring it back.
@@ -12,7 +12,7 @@ fn digest(source: IpAddr) -> u32 {
     stored_digest(holder(source).to_string().as_bytes())
 }
 
-fn erase<K: Copy + Eq + Hash, V>(table: &mut LaneTable<K, V, 1>, key: K) {
+pub(super) fn erase<K: Copy + Eq + Hash, V>(table: &mut LaneTable<K, V, 1>, key: K) {
     if let Some(slot) = table.find(&key) {
         table.discard(slot);
     }
@@ -29,6 +29,7 @@ impl Standings {
             REALMS.into_iter().for_each(|realm| erase(&mut self.logins, (source, realm)));
             erase(&mut self.visitors, source);
             erase(&mut self.strangers, source);
+            self.inside.erase(Prefix::containing(source, 64));
         }
     }
 

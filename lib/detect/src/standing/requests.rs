@@ -13,7 +13,7 @@ use crate::{
 use netguard_core::{
     balance::Class,
     logs::LoggedRequest,
-    net::Publisher,
+    net::{Publisher, is_public},
     standing::{Standing, holder},
     time::Timestamp,
     web::Attack,
@@ -85,8 +85,24 @@ impl Standings {
         if self.posts_to_unknown_login(&visit, before.is_some()) {
             return Some(LogFinding::UnknownLogin);
         }
-        let (class, object) = self.classify(&visit, before)?;
+        let entry = self.classify(&visit, before);
+        self.note_inside_source(&visit, before.is_some() || entry.is_some());
+        let (class, object) = entry?;
         Some(LogFinding::Entry { class, object: (object & 0xffff_ffff) as u32 })
+    }
+
+    /// Counts a request as served if the website has answered it, also with a redirect.
+    fn note_inside_source(&mut self, visit: &Visit<'_>, has_evidence: bool) {
+        let Visit { request, path, at, .. } = *visit;
+        if is_public(request.source) {
+            return;
+        }
+        let is_answered = is_success(request) || request.status < 400 && path.is_ordinary();
+        if has_evidence || !is_answered {
+            self.inside.add_failure(request.source, at);
+        } else if !self.is_forgotten(request.source, at) {
+            self.inside.add_success(request.source, at);
+        }
     }
 
     fn client(&mut self, visit: &Visit<'_>) -> Option<&mut Stranger> {

@@ -53,10 +53,14 @@ impl Standings {
         observer: Observer,
         at: Timestamp,
     ) {
-        let source = holder(source);
+        let (address, source) = (source, holder(source));
         let was_user = self.is_user(source, at);
         if !was_user && (self.guesser(source, at).is_some() || self.is_forgotten(source, at)) {
             return;
+        }
+        // Sizes can mistake a refusal for a success.
+        if observer != Observer::Sizes {
+            self.inside.add_success(address, at);
         }
         let new = Success {
             user: account.map(|name| name.stored),

@@ -67,6 +67,11 @@ impl SubjectKey {
         }
     }
 
+    /// Returns the source or the network that a decision would hit.
+    pub(crate) fn source(&self) -> Option<Prefix> {
+        self.target()?.source()
+    }
+
     /// Returns which rules of packs apply. `None` for hosts with the failures of all sources, which only built-in
     /// kinds use.
     pub(crate) const fn rule_subject(&self) -> Option<RuleSubject> {

@@ -53,7 +53,7 @@ fn check_each_kind(results: &GeneratedResults) {
             Kind::Honeytoken => "a_planted_login_names_its_place_and_blocks_and_a_link_only_alerts",
             Kind::Compromised => "eight_behaviours_of_a_compromised_host_are_one_alert_with_default_settings",
             Kind::GuessedLogin | Kind::MemberAttack => {
-                "a_host_that_guesses_a_password_of_another_loses_only_ssh_and_raises_two_alerts"
+                "a_host_that_guesses_a_password_of_another_is_not_blocked_and_raises_two_alerts"
             }
             Kind::UnknownLogin => "an_unknown_login_is_reported_with_the_command_that_protects_it",
             Kind::Model => "a_first_week_ends_with_an_explained_alert_and_no_block",

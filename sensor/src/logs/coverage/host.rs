@@ -124,6 +124,15 @@ fn units() -> BTreeMap<u64, String> {
         .collect()
 }
 
+/// Returns the running programs that usually pass connections on to a web server over loopback.
+pub(in crate::logs) fn running_tunnels() -> Vec<&'static str> {
+    const TUNNELS: [&str; 9] =
+        ["cloudflared", "varnish", "sslh", "frpc", "ngrok", "rathole", "stunnel", "haproxy", "rootlesskit"];
+    let processes = entries(Path::new("/proc")).filter_map(|it| fs::read_to_string(it.join("comm")).ok());
+    let names: Vec<String> = units().into_values().chain(processes).collect();
+    TUNNELS.into_iter().filter(|tunnel| names.iter().any(|name| name.starts_with(tunnel))).collect()
+}
+
 fn running_services() -> Option<Vec<&'static Service>> {
     let name_of = |process: &Path| fs::read_to_string(process.join("comm")).ok();
     // `ProtectProc` hides the first process. In a pod it is the sensor itself, or the pod's placeholder.

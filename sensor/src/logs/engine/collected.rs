@@ -1,6 +1,10 @@
 //! Evidence that was not sent yet, added up by source and time.
 
-use netguard_core::{evidence::EvidenceRecord, subject::Subject, time::Timestamp};
+use netguard_core::{
+    evidence::{EvidenceRecord, Fact},
+    subject::Subject,
+    time::Timestamp,
+};
 use std::{collections::BTreeMap, time::Duration};
 
 /// Length of the period that one record covers. Judges store the evidence about a source in steps of ten seconds,
@@ -13,17 +17,31 @@ const MAX_RECORDS: usize = 1_024;
 /// groups need less memory at a time.
 const GROUP_RECORDS: usize = 256;
 
-/// The records by period and subject.
+/// A period, and whether the evidence came through a gateway, which judges keep apart from other evidence.
+type Group = (u64, bool);
+
+/// The records by group and subject.
 #[derive(Debug, Default)]
-pub(super) struct CollectedEvidence(BTreeMap<(u64, Subject), EvidenceRecord>);
+pub(super) struct CollectedEvidence(BTreeMap<(Group, Subject), EvidenceRecord>);
 
 impl CollectedEvidence {
     /// Returns the record for an event at this time.
     pub(super) fn record(&mut self, subject: &Subject, at: Timestamp) -> &mut EvidenceRecord {
-        let span = at.as_secs() / SPAN.as_secs();
+        self.entry(false, subject, at)
+    }
+
+    /// Returns the record for a request to a website of which the subject is a gateway.
+    pub(super) fn record_of_gateway(&mut self, subject: &Subject, at: Timestamp) -> &mut EvidenceRecord {
+        let record = self.entry(true, subject, at);
+        record.counters.add(Fact::Gateway, 1);
+        record
+    }
+
+    fn entry(&mut self, is_of_gateway: bool, subject: &Subject, at: Timestamp) -> &mut EvidenceRecord {
+        let group = (at.as_secs() / SPAN.as_secs(), is_of_gateway);
         let record = self
             .0
-            .entry((span, subject.clone()))
+            .entry((group, subject.clone()))
             .or_insert_with(|| EvidenceRecord::new(subject.clone(), at, at));
         (record.start, record.end) = (record.start.min(at), record.end.max(at));
         (record.first_packet, record.last_packet) = (record.first_packet.min(at), record.last_packet.max(at));
@@ -41,13 +59,13 @@ impl CollectedEvidence {
     /// Returns the records in groups. A group has at most one record for each subject, since judges count a subject
     /// once in each batch.
     pub(super) fn take(&mut self) -> Vec<Vec<EvidenceRecord>> {
-        let mut groups: Vec<(u64, Vec<EvidenceRecord>)> = Vec::new();
-        for ((span, _), record) in std::mem::take(&mut self.0) {
+        let mut groups: Vec<(Group, Vec<EvidenceRecord>)> = Vec::new();
+        for ((group, _), record) in std::mem::take(&mut self.0) {
             match groups.last_mut() {
-                Some((last, records)) if *last == span && records.len() < GROUP_RECORDS => {
+                Some((last, records)) if *last == group && records.len() < GROUP_RECORDS => {
                     records.push(record)
                 }
-                _ => groups.push((span, vec![record])),
+                _ => groups.push((group, vec![record])),
             }
         }
         groups.into_iter().map(|(_, records)| records).collect()
@@ -57,7 +75,6 @@ impl CollectedEvidence {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_core::evidence::Fact;
 
     #[test]
     fn lines_of_different_times_are_in_different_groups() {

@@ -30,8 +30,8 @@ pub(super) struct Finding {
     pub(super) origin: Origin,
     /// Whether a web server wrote the line.
     pub(super) is_web: bool,
-    /// Whether the source is a proxy, and the finding is about one of its many clients.
-    pub(super) is_spared: bool,
+    /// Whether most visitors of the website come through addresses like the source.
+    pub(super) is_of_gateway: bool,
     /// Whether the line is already listed for another finding.
     pub(super) is_listed: bool,
 }

@@ -30,7 +30,6 @@ use crate::{
         proxies::Proxies, readers::LogReaders,
     },
 };
-use accounts::Exemption;
 use netguard_core::{
     evidence::EvidenceRecord,
     honeytoken::Honeytokens,
@@ -41,7 +40,7 @@ use netguard_core::{
 };
 use netguard_daemon::metrics::DropCounters;
 use netguard_detect::honeytokens::HoneytokenUses;
-use netguard_detect::logs::{LineContext, LogFact, LogFacts};
+use netguard_detect::logs::{LineContext, LogFact, LogFacts, LogFinding};
 use netguard_evidence::{MAX_LOG_HOSTS, WatchedInterfaces, now};
 use netguard_rules::logs::{LineInput, LogMatch, LogRuleEngine};
 use netguard_zeek::RowReader;
@@ -282,18 +281,14 @@ impl LineJudge {
             self.add_accepted(login, line, at.timestamp());
         }
         let (mut facts, mut matches) = std::mem::take(&mut self.found);
-        let exemption = known.as_ref().and_then(|known| self.note_account(line, known, at));
-        if let Some(known) = known.as_ref().filter(|_| exemption != Some(Exemption::OldPassword)) {
+        let has_old_password = known.as_ref().is_some_and(|known| self.note_account(line, known, at));
+        if let Some(known) = known.as_ref().filter(|_| !has_old_password) {
             self.facts.on_line(known, context(at.timestamp()), &mut facts);
         }
-        if let Some(KnownLine::Request(request)) = &known
-            && named.origin == Origin::Named
-            && (line.author.is_known() || first_requests::applies_to(log, &line.author))
+        if let Some(KnownLine::RefusedLogin(login)) = &known
+            && line.author.is_known()
         {
-            if facts.is_empty() {
-                self.proxies.add_ordinary(log, request, named.client, at.timestamp());
-            }
-            self.check_connected(line, request, log, at);
+            self.witness.logins.lock().standings.inside.add_failure(login.source, at.timestamp());
         }
         if let Some(rules) = &mut self.rules {
             let (text, program, log_path) = (&*line.text, &*line.program, &**log.name());
@@ -308,7 +303,7 @@ impl LineJudge {
             text: line.text.clone(),
             origin: named.origin,
             is_web: named.is_web,
-            is_spared: exemption == Some(Exemption::Proxy),
+            is_of_gateway: false,
             is_listed: false,
         };
         if let Some(KnownLine::Request(request)) = &known {
@@ -318,13 +313,20 @@ impl LineJudge {
             Some(KnownLine::Request(request)) => self.note_request(request, (line, log), &mut facts, at),
             _ => [None, None],
         };
+        if let Some(KnownLine::Request(request)) = &known
+            && (line.author.is_known() || first_requests::applies_to(log, &line.author))
+        {
+            let is_probe =
+                entries[0].as_ref().is_some_and(|it| matches!(it.finding, LogFinding::Entry { .. }));
+            self.note_source(request, (line, log), named.origin, is_probe || !facts.is_empty(), at);
+        }
         for fact in entries.into_iter().flatten() {
             let entry = Finding { is_listed: !facts.is_empty(), ..finding(Found::Fact(fact), at) };
-            self.attribute(self.with_sparing(entry, named), Some(batch));
+            self.attribute(self.with_gateway(entry, named), Some(batch));
         }
-        let used = known.as_ref().and_then(|known| self.find_honeytoken(line, known, named));
+        let used = known.as_ref().and_then(|known| self.find_honeytoken(line, known));
         for found in facts.drain(..).map(Found::Fact).chain(used) {
-            self.attribute(self.with_sparing(finding(found, at), named), Some(batch));
+            self.attribute(self.with_gateway(finding(found, at), named), Some(batch));
         }
         let mut listed: Vec<(Option<IpAddr>, RuleId)> = Vec::new();
         for LogMatch { source, rule, value, sample, at: matched_at, is_shared, .. } in matches.drain(..) {
@@ -342,7 +344,7 @@ impl LineJudge {
                 *known_source == source && *known != rule && known.name_in_pack() == rule.name_in_pack()
             });
             listed.push((source, rule));
-            self.attribute(self.with_sparing(by_rule, named), Some(batch));
+            self.attribute(self.with_gateway(by_rule, named), Some(batch));
         }
         self.found = (facts, matches);
     }
@@ -374,16 +376,33 @@ impl LineJudge {
         }
     }
 
-    /// Notes whether a finding is about one of the many clients of a proxy. Only earlier lines decide that.
-    fn with_sparing(&self, finding: Finding, named: NamedSource) -> Finding {
-        // Scenarios count ordinary requests too.
-        let is_attack =
-            matches!(finding.found, Found::Fact(_)) && !finding.needs_proof() && finding.author.is_known();
-        let sender = (finding.source(), named.client);
-        let is_spared = named.is_web
+    /// Measures what a request shows about its source: whether that hides clients, and whether it has connected.
+    fn note_source(
+        &mut self,
+        request: &LoggedRequest<'_>,
+        (line, log): (&Line, &Arc<Log>),
+        origin: Origin,
+        is_attack: bool,
+        at: LineTime,
+    ) {
+        self.proxies.compare(log, request, &self.logs, at.timestamp());
+        match (origin, is_attack) {
+            (Origin::Named, true) => self.proxies.add_attack(log, request.source, at.timestamp()),
+            (Origin::Named, false) => self.proxies.add_ordinary(log, request, at.timestamp()),
+            (Origin::Proxy, false) => self.proxies.add_passed_on(log, request, at.timestamp()),
+            _ => {}
+        }
+        if origin == Origin::Named {
+            self.check_connected(line, request, log, at);
+        }
+    }
+
+    /// Notes whether the source of a finding is a gateway of its website.
+    fn with_gateway(&self, finding: Finding, named: NamedSource) -> Finding {
+        let is_of_gateway = named.is_web
             && named.origin != Origin::Proxy
-            && self.proxies.spares(&finding.log, sender, is_attack, finding.at.timestamp());
-        Finding { is_spared: is_spared || finding.is_spared, ..finding }
+            && self.proxies.is_gateway(&finding.log, finding.source(), finding.at.timestamp());
+        Finding { is_of_gateway, ..finding }
     }
 
     /// Judges findings again that waited for packets: those that are due at `now`, or all of them without a time.

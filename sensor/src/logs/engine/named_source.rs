@@ -9,7 +9,6 @@ use netguard_core::{
     logs::{KnownLine, Login, LoginMethod, Program},
     time::Timestamp,
 };
-use netguard_detect::web::NamedClient;
 
 /// What a line says about its source.
 #[derive(Debug, Clone, Copy)]
@@ -18,8 +17,6 @@ pub(super) struct NamedSource {
     /// The port of the client.
     pub(super) port: Option<u16>,
     pub(super) origin: Origin,
-    /// The client that a source names which is no listed proxy.
-    pub(super) client: NamedClient,
     /// Whether a web server wrote the line.
     pub(super) is_web: bool,
 }
@@ -36,8 +33,7 @@ impl NamedSource {
     ) -> Option<Self> {
         let program = Program::from_name(line.program.as_bytes());
         let is_web = program.is_some_and(Program::is_web);
-        let mut named =
-            Self { at: line.at, port: None, origin: Origin::Pattern, client: NamedClient::Unknown, is_web };
+        let mut named = Self { at: line.at, port: None, origin: Origin::Pattern, is_web };
         match known {
             Some(
                 KnownLine::AcceptedLogin(Login { method: LoginMethod::Account(service), .. })
@@ -77,7 +73,7 @@ impl NamedSource {
                 if line.author.is_known() {
                     proxies.read_history(log, named.at);
                 }
-                log.forget_proxy(|proxy| proxies.is_listed(proxy));
+                log.forget_proxy(|proxy| witness.proxies().is_declared(proxy));
                 match proxies.client_of(request) {
                     Client::Direct(_) if log.format().is_proxied() => {
                         if witness.proxies().has_listed_connected(line.read_at) {
@@ -88,7 +84,7 @@ impl NamedSource {
                             log.set_proxy(HiddenClients::Unconnected);
                         }
                     }
-                    Client::Direct(_) => named.client = proxies.named_client(log, request),
+                    Client::Direct(_) => {}
                     Client::Behind(client) => (request.source, named.origin) = (client, Origin::Proxy),
                     Client::Hidden => {
                         if line.author.is_known() {

@@ -3,6 +3,7 @@
 mod accounts;
 mod containers;
 mod honeytokens;
+mod intermediaries;
 mod logins;
 mod packs;
 mod requests;

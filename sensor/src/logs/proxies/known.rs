@@ -1,16 +1,15 @@
-//! What capture threads and the log engine both know about proxies: the listed ones, and those that behave like one.
+//! What capture threads and the log engine both know about the listed proxies.
 
 use crate::logs::{Log, registry::HiddenClients};
 use netguard_core::{
-    net::{AddressSet, Prefix, Publisher, canonical, parse_address},
+    net::{AddressSet, Prefix, Publisher, canonical, is_public, parse_address},
     time::Timestamp,
 };
-use netguard_detect::web::{Crowds, NamedClient};
 use netguard_proto::v1::GroupSettings;
 use std::{
-    net::IpAddr,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr},
     sync::{
-        Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock,
+        Arc, OnceLock, PoisonError, RwLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
     time::Duration,
@@ -21,7 +20,7 @@ use tokio::sync::watch;
 const CONNECTED_FOR: Duration = Duration::from_secs(86_400);
 
 /// The proxies in front of this host's websites.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct KnownProxies {
     /// Those of this host's settings, and the fronts of the policy.
     listed: OnceLock<AddressSet>,
@@ -30,7 +29,8 @@ pub struct KnownProxies {
     has_challenges: AtomicBool,
     /// The second in which a listed proxy last connected.
     listed_connected_at: AtomicU64,
-    crowds: Mutex<Crowds>,
+    /// The networks in which the policy blocks inside sources, so that none of them is reported as a proxy.
+    block_inside: RwLock<AddressSet>,
     /// Stands for unencrypted requests among the states of the logs.
     packets: OnceLock<Arc<Log>>,
     has_access_log: AtomicBool,
@@ -39,21 +39,6 @@ pub struct KnownProxies {
 }
 
 impl KnownProxies {
-    #[must_use]
-    pub fn new(seed: u64) -> Self {
-        Self {
-            listed: OnceLock::new(),
-            fronts: RwLock::default(),
-            has_fronts: AtomicBool::new(false),
-            has_challenges: AtomicBool::new(false),
-            listed_connected_at: AtomicU64::new(0),
-            crowds: Mutex::new(Crowds::new(seed)),
-            packets: OnceLock::new(),
-            has_access_log: AtomicBool::new(false),
-            is_accepted: AtomicBool::new(false),
-        }
-    }
-
     /// Sets the proxies that the operator listed. Only the first call has an effect.
     pub fn set_listed(&self, prefixes: &[Prefix]) {
         self.listed.get_or_init(|| prefixes.iter().copied().collect());
@@ -67,7 +52,9 @@ impl KnownProxies {
             self.has_fronts.store(!fronts.is_empty(), Ordering::Relaxed);
             self.has_challenges.store(settings.has_challenges, Ordering::Relaxed);
             *self.fronts.write().unwrap_or_else(PoisonError::into_inner) = fronts;
-            self.packets.get().into_iter().for_each(|log| log.forget_proxy(|proxy| self.is_listed(proxy)));
+            *self.block_inside.write().unwrap_or_else(PoisonError::into_inner) =
+                AddressSet::from_bytes(&settings.block_inside).unwrap_or_default();
+            self.packets.get().into_iter().for_each(|log| log.forget_proxy(|proxy| self.is_declared(proxy)));
         }
     }
 
@@ -105,24 +92,22 @@ impl KnownProxies {
     #[must_use]
     pub fn has_listed_connected(&self, now: Timestamp) -> bool {
         now.since(Timestamp::from_secs(self.listed_connected_at.load(Ordering::Relaxed))) < CONNECTED_FOR
+            // The connections of a tunnel on this host are not captured.
+            || self.is_listed(Ipv4Addr::LOCALHOST.into())
+            || self.is_listed(Ipv6Addr::LOCALHOST.into())
     }
 
-    /// See [`Crowds::add_ordinary`].
-    pub fn add_ordinary(&self, source: IpAddr, client: NamedClient, agent: &[u8], at: Timestamp) -> bool {
-        self.crowds().add_ordinary(source, client, agent, at)
-    }
-
-    /// See [`Crowds::spares`].
-    pub fn spares(&self, source: IpAddr, client: NamedClient, is_attack: bool, at: Timestamp) -> bool {
-        self.crowds().spares(source, client, is_attack, at)
-    }
-
-    /// Whether a source is listed, belongs to a CDN, or has carried the requests of many clients.
+    /// Whether a source is listed, or belongs to a CDN.
     #[must_use]
-    pub fn is_known(&self, source: IpAddr, at: Timestamp) -> bool {
-        self.is_listed(source)
-            || Publisher::of(source) == Some(Publisher::Cdn)
-            || self.spares(source, NamedClient::Unknown, false, at)
+    pub fn is_known(&self, source: IpAddr) -> bool {
+        self.is_listed(source) || Publisher::of(source) == Some(Publisher::Cdn)
+    }
+
+    /// Whether the operator has said what an address is: a proxy, or an inside source that may be blocked.
+    pub(crate) fn is_declared(&self, address: IpAddr) -> bool {
+        self.is_listed(address)
+            || !is_public(address)
+                && self.block_inside.read().unwrap_or_else(PoisonError::into_inner).contains(address)
     }
 
     /// Sets the log under which proxies are reported that only packets show.
@@ -141,7 +126,9 @@ impl KnownProxies {
 
     /// Reports a proxy that packets show, unless an access log shows the requests too.
     pub fn report_in_packets(&self, proxy: IpAddr) {
-        if let Some(log) = self.open_packets() {
+        if !self.is_declared(proxy)
+            && let Some(log) = self.open_packets()
+        {
             log.set_proxy(HiddenClients::Behind(proxy));
         }
     }
@@ -170,10 +157,6 @@ impl KnownProxies {
         log.set_open();
         Some(log)
     }
-
-    fn crowds(&self) -> MutexGuard<'_, Crowds> {
-        self.crowds.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 #[cfg(test)]
@@ -182,7 +165,7 @@ mod tests {
 
     #[test]
     fn an_address_is_listed_in_any_of_the_ranges() {
-        let proxies = KnownProxies::new(7);
+        let proxies = KnownProxies::default();
         let listed = ["198.51.100.8/29", "2001:db8::/32", "198.51.100.0/24", "192.0.2.10"];
         proxies.set_listed(&listed.map(|prefix| prefix.parse::<Prefix>().unwrap()));
         let addresses = ["198.51.100.255", "::ffff:192.0.2.10", "2001:db8::7", "192.0.2.11", "198.51.101.0"];

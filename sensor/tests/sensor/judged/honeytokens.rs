@@ -55,7 +55,8 @@ fn request(target: &str, headers: &str) -> String {
 
 #[test]
 fn a_login_or_key_in_clear_text_blocks_its_proven_source() {
-    for header in [BASIC, &format!("authorization: Bearer {KEY}"), &format!("X-API-Key: {KEY}")] {
+    let as_proxy = format!("{BASIC}\r\nX-Forwarded-For: 203.0.113.9\r\nVia: 1.1 squid");
+    for header in [BASIC, &format!("authorization: Bearer {KEY}"), &format!("X-API-Key: {KEY}"), &as_proxy] {
         assert_eq!(request("/", header), "198.51.100.7 a web login sent to 192.0.2.2:80; blocked");
     }
     let lines = ["220 FTP", &format!("USER CORP\\svc_{USER}"), "331 Password", "PASS x", "530 No"];
@@ -74,8 +75,6 @@ fn a_honeytoken_that_a_page_or_a_client_of_a_proxy_chose_blocks_nobody() {
     for headers in [
         format!("{BASIC}\r\nUser-Agent: Mozilla/5.0"),
         format!("Authorization: Bearer {KEY}\r\nOrigin: http://other.example"),
-        format!("{BASIC}\r\nX-Forwarded-For: 203.0.113.9"),
-        format!("{BASIC}\r\nVia: 1.1 squid"),
     ] {
         assert_eq!(request("/", &headers), "198.51.100.7 a web login sent to 192.0.2.2:80");
     }

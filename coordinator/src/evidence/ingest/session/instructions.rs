@@ -3,6 +3,7 @@
 use super::{IngestState, Outbound};
 use crate::evidence::decoys::{DecoyHub, REFRESH_INTERVAL};
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use netguard_core::net::AddressSet;
 use netguard_daemon::BoxFuture;
 use netguard_proto::v1::{self, sensor_instruction::Of};
 use std::{future::pending, sync::Arc, time::Duration};
@@ -88,6 +89,7 @@ pub(super) async fn send_settings(
                 application,
                 fronts: policy.ranges.union(&policy.trusted.fronts).to_bytes(),
                 has_challenges: policy.has_challenges,
+                block_inside: AddressSet::from_iter(policy.block_inside.iter().copied()).to_bytes(),
             }
         };
         if sent.replace(settings.clone()).as_ref() != Some(&settings) {

@@ -34,6 +34,13 @@ impl Accumulator {
         let empty = session.source_closed_first
             && session.source_bytes == 0
             && session.service_bytes <= MAX_BANNER_BYTES;
+        // A scanner that only reads the banner of SSH has payload in both directions too.
+        let has_worked = login.is_none() || account.is_some() || session.service_bytes > WORKING_BYTES;
+        if empty {
+            self.note_possible_check(&flow, observation.since);
+        } else if !short && has_worked && session.source_bytes > 0 && session.service_bytes > 0 {
+            self.note_working_session(&flow, observation.since, observation.at);
+        }
         let known = self.sources.find(&address_to_number(flow.source)).is_some();
         // Only suspicious sessions make a source known. For known sources everything is counted.
         if !known && !short && !empty {

@@ -251,7 +251,10 @@ impl Accumulator {
             TrafficPattern::SlowRead => true,
         };
         if is_slow {
-            self.web_load.record_slow_connection(&flow, observation.since, observation.at);
+            // A shield limits the connections of each source, and would turn away the other clients of a balancer.
+            if !self.is_intermediary(flow.source, observation.at) {
+                self.web_load.record_slow_connection(&flow, observation.since, observation.at);
+            }
             self.add_fact(&flow, Fact::SlowConnection, observation.at);
             // The attack began with the connection, long before it could be recognised.
             self.add_to_record(&flow, observation.at, |record| {

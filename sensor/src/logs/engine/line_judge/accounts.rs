@@ -18,26 +18,13 @@ const LOGIN_TIME: Duration = Duration::from_secs(330);
 /// Ports from this one are taken for data connections of FTP.
 const FIRST_PASSIVE_PORT: u16 = 10_000;
 
-/// Why a refusal does not count against its source.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Exemption {
-    OldPassword,
-    /// The admin has listed it as one that passes on the logins of others.
-    Proxy,
-}
-
 impl LineJudge {
-    /// Claims the connection of a success, or returns why a refusal does not count.
-    pub(super) fn note_account(
-        &mut self,
-        line: &Line,
-        known: &KnownLine<'_>,
-        at: LineTime,
-    ) -> Option<Exemption> {
-        let (KnownLine::AcceptedLogin(login) | KnownLine::RefusedLogin(login)) = known else { return None };
-        let Login { source, user, method: LoginMethod::Account(service), .. } = *login else { return None };
+    /// Claims the connection of a success. Returns whether the line is the refusal of an old password, which does not count.
+    pub(super) fn note_account(&mut self, line: &Line, known: &KnownLine<'_>, at: LineTime) -> bool {
+        let (KnownLine::AcceptedLogin(login) | KnownLine::RefusedLogin(login)) = known else { return false };
+        let Login { source, user, method: LoginMethod::Account(service), .. } = *login else { return false };
         if line.author == Author::Datagram {
-            return None;
+            return false;
         }
 
         let (account, now) = (AccountName::of(user), line.read_at);
@@ -46,12 +33,11 @@ impl LineJudge {
             if is_current {
                 self.claim(source, service, &line.author, now);
             }
-            return None;
+            return false;
         }
         let mut history = self.witness.logins.lock();
         if service.is_database() {
-            return (is_current && history.expect_session(source, service, account, now))
-                .then_some(Exemption::OldPassword);
+            return is_current && history.expect_session(source, service, account, now);
         }
         // The next module of PAM may accept the password without a line. Files are transferred then.
         let is_transfer = |known: Connection| known.port >= FIRST_PASSIVE_PORT && known.age <= LOGIN_TIME;
@@ -59,10 +45,7 @@ impl LineJudge {
         {
             history.standings.add_login((source, service.into()), None, Observer::Sizes, now);
         }
-        history
-            .has_old_password(source, service, account, now)
-            .then_some(Exemption::OldPassword)
-            .or(self.proxies.is_listed(source).then_some(Exemption::Proxy))
+        history.has_old_password(source, service, account, now)
     }
 
     /// Adds a refusal to the evidence, after the packets of its connection have been processed.
@@ -104,7 +87,6 @@ impl LineJudge {
             _ if service.is_database() || matches!(finding.at, LineTime::Old(_)) => {
                 return with(Trust::Shown, 0);
             }
-            _ if finding.is_spared => return with(Trust::Shown, logins),
             Author::OtherHost { .. } => return with(Trust::Limited, logins),
             Author::Service | Author::Anybody if is_connected => {}
             _ => return with(Trust::Shown, logins),

@@ -1,27 +1,19 @@
 //! Reports the honeytokens in lines, and decides whether they are evidence against the source of the line.
 
-use super::{Found, LineJudge, NamedSource, Origin};
+use super::{Found, LineJudge};
 use crate::logs::{Author, Line, Log};
 use netguard_core::{escape::beginning, honeytoken::HoneytokenUse, logs::KnownLine, time::Timestamp};
-use netguard_detect::{honeytokens::Sighting, web::NamedClient};
+use netguard_detect::honeytokens::Sighting;
 use std::net::IpAddr;
 
 /// With the field and an IPv6 address, the description of a use stays within its 255 bytes.
 const MAX_LOG_NAME: usize = 180;
 
 impl LineJudge {
-    pub(super) fn find_honeytoken(
-        &self,
-        line: &Line,
-        known: &KnownLine<'_>,
-        named: NamedSource,
-    ) -> Option<Found> {
+    pub(super) fn find_honeytoken(&self, line: &Line, known: &KnownLine<'_>) -> Option<Found> {
         let (sighting, source, port) = Sighting::in_line(self.honeytokens.as_ref()?, known)?;
-        // One line is enough for a block. So a sender that claims to be a proxy is believed, and a line that any user
-        // can have written is not: it could name an admin who is logging in.
-        let is_proxy = matches!(named.client, NamedClient::Address(_))
-            || named.origin != Origin::Proxy && self.witness.proxies().is_known(source, line.read_at);
-        let may_block = sighting.is_deliberate && line.author == Author::Service && !is_proxy;
+        // One line is enough for a block, and one that any user can have written could name an admin who is logging in.
+        let may_block = sighting.is_deliberate && line.author == Author::Service;
         Some(Found::Honeytoken { sighting, source, port, may_block })
     }
 

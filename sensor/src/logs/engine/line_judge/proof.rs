@@ -86,11 +86,11 @@ impl LineJudge {
         finding.author == Author::Service && (finding.origin == Origin::Proxy || is_replaced())
     }
 
-    /// Whether the real source may be another one, although this address was connected: it may be a proxy that
-    /// hides its clients, the line contains several addresses, or other sources contributed to the finding.
+    /// Whether the real source may be another one, although this address was connected: the line contains several
+    /// addresses, or other sources contributed to the finding.
     fn is_doubtful(&self, finding: &Finding, now: Timestamp) -> bool {
         let source = finding.source();
-        if finding.is_spared || matches!(finding.origin, Origin::Unreliable | Origin::Shared) {
+        if matches!(finding.origin, Origin::Unreliable | Origin::Shared) {
             return true;
         }
         let was_there = |address: IpAddr| address != source && self.witness.has_connected(address, now);
@@ -144,7 +144,11 @@ impl LineJudge {
             self.check_interfaces(finding, now);
             self.add_refused(finding, attribution.trust, target, judged_at);
         }
-        let record = self.collected.record(&subject, judged_at);
+        let record = if finding.is_of_gateway {
+            self.collected.record_of_gateway(&subject, judged_at)
+        } else {
+            self.collected.record(&subject, judged_at)
+        };
         record.add_destination(target.0);
         if !finding.is_listed {
             if let Some(kept) = &self.kept {

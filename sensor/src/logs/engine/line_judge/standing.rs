@@ -57,13 +57,14 @@ impl LineJudge {
         [probe, login].map(|finding| Some(LogFact::of_request(request, at.timestamp(), finding?)))
     }
 
-    /// Makes an empty record for each user that is due. It gets its standing as all records do.
+    /// Makes an empty record for each user and each served inside source that is due. It gets its standing as all records do.
     pub(super) fn announce_users(&mut self, now: Instant) {
         let mut users = self.witness.logins.lock().standings.take_new_users();
+        users.extend(self.witness.logins.lock().standings.take_new_inside());
         let (at, round) = (self.now(), &mut self.announcements);
         if round.next_round <= now {
             (round.remaining, round.next_round) =
-                (self.witness.logins.lock().standings.users(at), now + ANNOUNCE_EVERY);
+                (self.witness.logins.lock().standings.to_announce(at), now + ANNOUNCE_EVERY);
         }
         if round.due <= now {
             round.due = now + STEP_EVERY;

@@ -63,7 +63,7 @@ fn a_honeytoken_in_an_access_log_blocks_no_browser_no_proxy_and_no_reader_of_a_l
         (ATTACKER, SECRET, "", "curl/8", "-", (true, ATTACKER, true)),
         (LISTED_PROXY, SECRET, "", "curl/8", ATTACKER, (true, ATTACKER, true)),
         (LISTED_PROXY, SECRET, "", "curl/8", "-", (false, LISTED_PROXY, false)),
-        (CUSTOMER, SECRET, "", "curl/8", ATTACKER, (false, CUSTOMER, true)),
+        (ATTACKER, SECRET, "", "curl/8", CUSTOMER, (true, ATTACKER, true)),
         (CUSTOMER, SECRET, "", "Mozilla/5.0", "-", (false, CUSTOMER, true)),
         (CUSTOMER, SECRET, "", "-", "-", (false, CUSTOMER, true)),
         (CUSTOMER, "-", SECRET, "curl/8", "-", (false, CUSTOMER, true)),

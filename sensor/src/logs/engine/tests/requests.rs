@@ -138,35 +138,6 @@ fn an_unlisted_proxy_is_reported_but_not_blocked() {
 
 const INJECTION: &str = "id=1'+union+select+null,null--+";
 
-/// Requests for the home page, each in the name of another client.
-fn visits(source: &str, clients: u8, status: u16) -> Vec<(u32, String)> {
-    let line = |last| (0, format!(r#"{source} "GET / HTTP/1.1" {status} "-" "curl" "198.18.0.{last}""#));
-    (0..clients).map(line).collect()
-}
-
-#[test]
-fn only_earlier_successful_requests_of_many_clients_spare_a_source() {
-    for (clients, status, header, is_spared) in [
-        (12, 200, CUSTOMER, true),
-        (5, 200, CUSTOMER, false),
-        (40, 404, CUSTOMER, false),
-        (40, 200, "-", false),
-        (40, 200, "10.0.0.7", true),
-        (40, 200, "192.0.2.1", false),
-    ] {
-        let mut scene = Scene::new();
-        let log = scene.log("/missing/access.log", "nginx");
-        log.set_open();
-        scene.connect(ATTACKER, 40_000, 443);
-        scene.judge(&log, &Author::Service, &visits(ATTACKER, clients, status));
-        if is_spared {
-            assert_eq!(scene.logs.reports()[0].proxy, Some(HiddenClients::Behind(ATTACKER.parse().unwrap())));
-        }
-        scene.judge(&log, &Author::Service, &requests(ATTACKER, INJECTION, header));
-        assert_eq!(scene.decisions().is_empty(), is_spared, "{clients} with {status}, then {header}");
-    }
-}
-
 #[test]
 fn a_client_that_the_web_server_names_is_blocked_behind_a_listed_range_and_reported_otherwise() {
     for (proxy, is_listed) in [("192.0.2.200", true), ("192.0.2.20", false)] {
