@@ -77,8 +77,7 @@ pub(super) fn evaluate(
         (oldest_match, now),
     ));
     let standing = rulebook.users.standing(key, state, case.policy);
-    let source = key.source().filter(|_| !measurements.is_empty());
-    let exemption = source.and_then(|source| rulebook.exemption(source, Some(case.scope), case.policy));
+    let exemption = if measurements.is_empty() { None } else { rulebook.exemption_of(key, case) };
     reach::narrow(&mut measurements, state, standing, exemption, case.policy);
     // A balance outlasts its block. Only the next failure leads to another one.
     measurements.retain(|it| {
@@ -185,7 +184,7 @@ pub(super) fn by_effect(measurements: &[Measurement]) -> [Vec<&Measurement>; 3] 
     [actions, strict, alerts]
 }
 
-/// Returns the detection about an inside source that would have a decision without its exemption.
+/// Returns the detection about a source that would have a decision without its exemption.
 fn report_spared(
     key: &SubjectKey,
     state: &mut SubjectState,

@@ -3,13 +3,14 @@
 //! Invariant: every proposal about an address or a network has passed [`Rulebook::exemption`].
 
 use crate::{
-    Judge,
+    Judge, RecordContext,
     rulebook::{PolicyScope, Rulebook},
+    subject::SubjectKey,
 };
 use netguard_core::{
     evidence::{EvidenceRecord, Fact},
     net::{Prefix, Publisher, is_public},
-    policy::{Family, Measure, Policy},
+    policy::{Family, Measure, Policy, SubjectType},
     time::Timestamp,
 };
 use std::{collections::BTreeMap, fmt::Debug, net::IpAddr, sync::Arc, time::Duration};
@@ -52,6 +53,10 @@ impl Exemption {
         match self {
             // These detections are about a host of ours by design, and are only reported unless they are enforced by name.
             _ if matches!(measure, Measure::FactCount(fact) if fact.is_outbound()) => false,
+            // The other shields admit every client that completes a handshake.
+            _ if measure.subject_type() != SubjectType::Source => {
+                matches!(measure, Measure::FactCount(Fact::ServiceSlowConnection | Fact::ServiceExchange))
+            }
             Self::TrustedProxy | Self::Host => true,
             Self::DeclaredProxy | Self::Inside => !is_scan,
             Self::Gateway | Self::Published => is_at_website,
@@ -63,7 +68,10 @@ impl Exemption {
         match self {
             Self::Host => Some("one of your hosts attacks, and is not blocked"),
             Self::Inside => Some("an inside address attacks, and is not blocked since it may be a proxy"),
-            Self::TrustedProxy | Self::DeclaredProxy | Self::Gateway | Self::Published => None,
+            Self::Gateway => {
+                Some("an address with many visitors attacks, and is not blocked since it may be a proxy")
+            }
+            Self::TrustedProxy | Self::DeclaredProxy | Self::Published => None,
         }
     }
 
@@ -137,6 +145,19 @@ impl Intermediaries {
 }
 
 impl Rulebook {
+    /// Returns the exemption of those that a decision about a subject would hit. The shield of a web service limits the
+    /// connections of each source, so it hits the busy clients that its record names.
+    pub(super) fn exemption_of(&self, key: &SubjectKey, case: &RecordContext<'_>) -> Option<Exemption> {
+        let of = |source| self.exemption(source, Some(case.scope), case.policy);
+        let SubjectKey::Service(_) = key else { return of(key.source()?) };
+        if case.record.counters.get(Fact::DeclaredProxy) > 0 {
+            return Some(Exemption::DeclaredProxy);
+        }
+        // A stranger can come through a CDN or pose as a gateway, and must not keep the shield away by that.
+        let of_clients = case.record.seen_from.iter().filter_map(|client| of(Prefix::host(*client)));
+        of_clients.min().filter(|exemption| *exemption < Exemption::Gateway)
+    }
+
     /// Returns the widest exemption of an address, or of any address in a network. `scope` is that of the evidence, or
     /// `None` to ask about any evidence.
     pub(super) fn exemption(

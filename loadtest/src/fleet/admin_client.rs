@@ -218,11 +218,21 @@ impl AdminClient {
         .await
     }
 
+    /// Enforces decisions, and lets the private addresses of the lab stand for clients in the Internet.
+    pub async fn enforce_as_public(&self) -> anyhow::Result<()> {
+        let lab = "10.0.0.0/8".parse()?;
+        self.change_policy(|policy| {
+            policy.mode = Mode::Enforce;
+            policy.block_inside = vec![lab];
+        })
+        .await
+    }
+
     /// Enforces all decisions at once, however many there are. What the policy does about many decisions protects against mistakes, and
     /// would only distort a measurement.
     pub async fn enforce_without_limits(&self) -> anyhow::Result<()> {
+        self.enforce_as_public().await?;
         self.change_policy(|policy| {
-            policy.mode = Mode::Enforce;
             policy.max_new_decisions_per_minute = 1_000_000;
             policy.canary.enabled = false;
         })

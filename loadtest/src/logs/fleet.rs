@@ -14,7 +14,6 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use netguard_core::{
     net::Prefix,
-    policy::{Mode, Policy},
     shard::{self, NodeId},
     subject::Subject,
     time::Timestamp,
@@ -116,7 +115,7 @@ async fn attack(
 ) -> anyhow::Result<(FleetFigures, Vec<String>)> {
     println!("starting {} hosts, each with a website over HTTPS", args.hosts);
     let mut fleet = Fleet::start(world, binaries, &args.common.log).await?;
-    fleet.admin.change_policy(|policy: &mut Policy| policy.mode = Mode::Enforce).await?;
+    fleet.admin.enforce_as_public().await?;
     let mut websites = Vec::new();
     for host in &fleet.hosts {
         websites.push(nginx::start(&host.files, WEBSITE).await?);

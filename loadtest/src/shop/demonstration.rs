@@ -11,7 +11,6 @@ use crate::{
     world::{World, namespace::Namespace, tap},
 };
 use anyhow::Context;
-use netguard_core::policy::{Mode, Policy};
 use std::{
     fs,
     path::Path,
@@ -35,7 +34,7 @@ pub(super) async fn demonstrate(
     let say = |text: &str| println!("{:7.1} s  {text}", start.elapsed().as_secs_f64());
     say("Starting three coordinators and three hosts, each in a network namespace of its own.");
     let mut fleet = Fleet::start(world, binaries, &args.common.log).await?;
-    fleet.admin.change_policy(|policy: &mut Policy| policy.mode = Mode::Enforce).await?;
+    fleet.admin.enforce_as_public().await?;
     for host in &mut fleet.hosts {
         host.start_ssh_with_journal(world.scratch()).await?;
         host.restart_responder_with(world.scratch(), binaries, serde_json::json!({ "forward_auth": {} }))

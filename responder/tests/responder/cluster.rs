@@ -122,14 +122,17 @@ impl Coordinator {
     }
 }
 
+static TOMORROW: std::sync::LazyLock<Timestamp> = std::sync::LazyLock::new(|| {
+    Timestamp::from_secs(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() + 86_400)
+});
+
 pub fn block(source: &str) -> Entry {
     let element = Element::block(source.parse().unwrap());
     Entry {
         decision: DecisionId(1),
         verb: element.verb,
         target: element.target,
-        // The year 2100, so that the wall clock of the test machine does not matter.
-        expires_at: Timestamp::from_secs(4_102_444_800),
+        expires_at: *TOMORROW,
         trace: TraceParent::default(),
         revision: 1,
         rollout: None,

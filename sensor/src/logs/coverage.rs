@@ -145,6 +145,8 @@ impl Coverage {
             let shortest = if began < self.settled_at { CHECK_EVERY } else { MAX_PAUSE };
             self.check_at = began + (began.elapsed() * PAUSE_FACTOR).clamp(shortest, MAX_PAUSE);
         }
+        // A source that is blocked now causes no further line.
+        self.logs.forget_proxies(|proxy| self.sensing.witness.proxies().blocks_inside(proxy));
         let logs = with_gaps(describe(self.logs.reports()), &self.confirmed);
         LogReport { logs, services: self.ports.file.services() }
     }

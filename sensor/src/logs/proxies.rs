@@ -212,7 +212,7 @@ impl Proxies {
 
     /// Whether most of the visitors in a log come through public addresses like this one.
     pub(super) fn is_gateway(&self, log: &Log, source: IpAddr, at: Timestamp) -> bool {
-        is_public(source) && self.witness.logins.lock().standings.crowds.is_gateway_of(log.id().0, source, at)
+        is_public(source) && self.witness.logins.lock().standings.crowds.is_gateway_at(log.id().0, source, at)
     }
 
     /// Counts an attack, and reports its source if that may hide the attacker.
@@ -240,6 +240,14 @@ impl Proxies {
             log.set_connected();
         }
         !is_connected && known.unconnected.add_unconnected()
+    }
+
+    /// Whether the web server may have written this source in the place of a listed proxy.
+    pub(super) fn is_replaced(&self, source: IpAddr, now: Timestamp) -> bool {
+        self.witness.proxies().has_listed_connected(now)
+            && !self.witness.has_connected(source, now)
+            && !source.is_loopback()
+            && !self.witness.is_own(source)
     }
 
     /// Whether packets account for a source of requests.

@@ -153,6 +153,12 @@ impl Logs {
         }
     }
 
+    /// Calls [`Log::forget_proxy`] for all logs.
+    pub(super) fn forget_proxies(&self, is_settled: impl Fn(IpAddr) -> bool) {
+        let logs = self.all.read().unwrap_or_else(PoisonError::into_inner);
+        logs.values().for_each(|log| log.forget_proxy(&is_settled));
+    }
+
     /// Adds a log. If there is one with this name, returns it.
     pub(super) fn register(&self, new: NewLog<'_>, metrics: &LogMetrics) -> Arc<Log> {
         self.add(new, None, metrics)
@@ -278,6 +284,23 @@ impl Log {
         self.lock()
             .proxy
             .take_if(|(known, _)| matches!(*known, HiddenClients::Behind(proxy) if is_settled(proxy)));
+    }
+
+    /// Goes on reporting a proxy that has been listed since, because the log still does not name its clients.
+    pub(super) fn keep_unnamed(&self, listed: IpAddr) {
+        if let Some((known, _)) = &mut self.lock().proxy
+            && *known == HiddenClients::Behind(listed)
+        {
+            *known = HiddenClients::Unnamed;
+        }
+    }
+
+    /// Records that the log names a client of a listed proxy.
+    pub(super) fn set_named(&self, is_listed: impl Fn(IpAddr) -> bool) {
+        self.lock().proxy.take_if(|(known, _)| match *known {
+            HiddenClients::Behind(proxy) => is_listed(proxy),
+            known => known == HiddenClients::Unnamed,
+        });
     }
 
     /// Records that sources in the log connect to this host.

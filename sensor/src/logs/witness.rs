@@ -304,7 +304,14 @@ impl Witness {
             let mut history = self.logins.lock();
             for record in records {
                 history.standings.stamp(record);
-                if matches!(record.subject, Subject::Source(source) if self.proxies.is_listed(source)) {
+                let is_listed = match record.subject {
+                    Subject::Source(source) => self.proxies.is_listed(source),
+                    Subject::Service(_) => {
+                        record.seen_from.iter().any(|client| self.proxies.is_listed(*client))
+                    }
+                    _ => false,
+                };
+                if is_listed {
                     record.counters.add(Fact::DeclaredProxy, 1);
                 }
             }

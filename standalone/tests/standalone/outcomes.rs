@@ -87,6 +87,7 @@ async fn an_unknown_login_is_reported_with_the_command_that_protects_it() -> any
     in_world(async |world| {
         let host = Host::start(world, "{}").await?;
         let _nginx = website(&host, "location /portal { return 200; }").await?;
+        host.block_inside()?;
         let post = |client, target| request(client, host.namespace.address(), target, &["-d", "secret=1"]);
         post(&world.innocent, "/portal/webhook?[1-30]");
         post(&world.attackers[0], "/portal/enter?[1-15]");

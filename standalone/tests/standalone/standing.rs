@@ -34,6 +34,7 @@ async fn a_user_from_an_old_log_keeps_the_host_after_a_scan_and_a_decoy_until_it
         let host = Host::start(world, "decoys: [ftp]").await?;
         host.wait_for(&["status"], "/var/log/auth.log", true).await?;
         host.wait_for(&["decoys"], "ftp", true).await?;
+        host.block_inside()?;
         let line = |when, source| format!("cd {}; echo $(date -Is -d {when}) web 'sshd[7]: Accepted password for ann from {source} port 4000 ssh2'", logs.display());
         // With the time of today, the sensor could take the file for a rotation that has just happened.
         host.shell(&format!("{} | gzip >old; touch -d -15days old; mv old auth.log.2.gz; {} >>auth.log", line("-15days", user.as_str()), line("now", "203.0.113.9")))?;

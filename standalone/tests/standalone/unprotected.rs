@@ -79,6 +79,13 @@ impl<'a> Host<'a> {
         Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     }
 
+    /// Lets the private addresses of the test's clients be blocked like public ones, also after they were served.
+    pub(crate) fn block_inside(&self) -> anyhow::Result<()> {
+        let shown = self.admin(&["policy", "set", &format!("block_inside=[{}]", netguard_world::NETWORK)])?;
+        anyhow::ensure!(shown.contains("policy version"), "{shown}");
+        Ok(())
+    }
+
     /// Waits until the output of a command has a text, or does not have it. Returns that output.
     pub(crate) async fn wait_for(
         &self,
@@ -149,6 +156,7 @@ async fn services_and_packs_are_named_while_their_logs_are_not_read() -> anyhow:
         host.wait_for(&["status"], "the log for haproxy", false).await?;
 
         let _caddy = host.serve("caddy", &["run", "--adapter", "caddyfile", "--config"], CADDY)?;
+        host.block_inside()?;
         host.add_pack("caddy")?;
         fs::create_dir_all(host.scratch.join("log/caddy"))?;
         fs::File::options().create(true).append(true).open(host.scratch.join("log/caddy/access.log"))?;

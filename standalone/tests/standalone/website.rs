@@ -2,8 +2,14 @@
 
 use crate::one_host::{data_dir, eventually, netguard, run_admin, wait_for_output};
 use netguard_testkit::requirements::has_root;
-use netguard_world::{World, in_world, namespace::Namespace, process::Process};
+use netguard_world::{
+    World, in_world,
+    namespace::{INTERFACE, Namespace},
+    process::Process,
+};
 use std::{fs, io::Write as _};
+
+const IMITATOR: &str = "198.51.100.66";
 
 /// nginx's usual format, and a site that answers with the status in the header `X-Status`.
 const NGINX: &str = r#"
@@ -56,6 +62,10 @@ async fn visit_and_attack(world: &World, scheme: &str) -> anyhow::Result<()> {
     let process = netguard(world, host, "site", &["--enforce", "--config", &config])?;
     wait_for_output(&process, "enforces its decisions").await?;
     let site = format!("{scheme}://{}", host.address());
+    // With a private address, the imitator would be spared after its first ordinary request.
+    imitator.run("ip", &["address", "add", IMITATOR, "dev", INTERFACE])?;
+    imitator.run("ip", &["route", "add", &host.address().to_string(), "dev", INTERFACE, "src", IMITATOR])?;
+    host.run("ip", &["route", "add", IMITATOR, "dev", INTERFACE])?;
     let forward = |sender: &Namespace, status: u16, target: &str, client: u8| {
         let header = format!("X-Forwarded-For: 203.0.113.{client}");
         send(sender, status, &format!("{site}{target}"), &["-H", &header]);
@@ -91,10 +101,7 @@ async fn visit_and_attack(world: &World, scheme: &str) -> anyhow::Result<()> {
 
     let rules = eventually("the attackers are blocked", &process, || {
         let rules = crate::outcomes::blocking_sets(host)?;
-        [imitator, guesser]
-            .iter()
-            .all(|attacker| rules.contains(&attacker.address().to_string()))
-            .then_some(rules)
+        (rules.contains(IMITATOR) && rules.contains(&guesser.address().to_string())).then_some(rules)
     })
     .await?;
     anyhow::ensure!(!rules.contains(&proxy.address().to_string()), "{rules}");

@@ -1,9 +1,9 @@
-//! Names the inside addresses that attack and are not blocked, each with its remedy.
+//! Names the addresses that attack and are not blocked, each with its remedy.
 
 use netguard_core::{
     alert::{Alert, AlertId},
     kind::Kind,
-    net::Prefix,
+    net::{Prefix, is_public},
     policy::Policy,
     time::Timestamp,
 };
@@ -37,10 +37,18 @@ fn describe(source: Prefix, host: Option<&str>, alert: AlertId, policy: &Policy)
              Service. Then run `netguard-admin alerts resolve {alert}`"
         ));
     }
+    // A stranger can pose as a proxy in order to be trusted.
+    if is_public(source.address()) {
+        return Some(format!(
+            "attacks come from {source}, which is not blocked since many visitors of a website come from it. If the site has a load \
+             balancer or a CDN, list the addresses that its provider gives you under the policy's `trusted.fronts`. Otherwise run \
+             `netguard-admin block {source}` and `netguard-admin alerts resolve {alert}`"
+        ));
+    }
     (!policy.blocks_inside(source.address())).then(|| {
         format!(
-            "attacks come from {source}, which is not blocked since it may be a load balancer or a tunnel. If it is one, run \
-             `{}`, and let the server log its clients: see `netguard-admin proxy-config`. Otherwise run `{}`",
+            "attacks come from {source}, which is not blocked since it may be a load balancer or a tunnel. If it is one, let \
+             it name its clients as docs/reverse-proxies.md says, and run `{}`. Otherwise run `{}`",
             command_to_add("trusted.fronts", &trusted.fronts, source),
             command_to_add("block_inside", &policy.block_inside, source),
         )
@@ -76,5 +84,11 @@ mod tests {
         assert!(problem(&blocking, Some("node-1")).unwrap().contains("your host node-1 (10.0.8.5)"));
         policy.trusted.fronts.push("10.0.8.5".parse().unwrap());
         assert_eq!(problem(&policy, None), None);
+    }
+
+    #[test]
+    fn no_remedy_trusts_a_public_address() {
+        let text = describe("203.0.113.7".parse().unwrap(), None, AlertId(3), &Policy::default()).unwrap();
+        assert!(text.contains("block 203.0.113.7") && !text.contains("policy set"), "{text}");
     }
 }

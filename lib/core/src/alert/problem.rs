@@ -357,7 +357,7 @@ impl Problem {
         },
         Self {
             kind: "proxy.unsafe",
-            meaning: "NetGuard's lines conflict with the directives of a site in nginx, so visitors pass who should not",
+            meaning: "NetGuard's lines in a web server are outdated, cannot work, or conflict with a site, so visitors may pass who should not",
             remedy: "`netguard-admin status` names the file, the line and what to change",
         },
         Self {

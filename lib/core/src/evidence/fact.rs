@@ -187,7 +187,7 @@ Answered = "answered",
     Sign = "sign",
     /// Logins that followed a refusal.
     AcceptedLogin = "accepted_login",
-    /// The host lists the source as a proxy.
+    /// The host lists the source as a proxy, or for a service one of its busy clients.
     DeclaredProxy = "declared_proxy",
     /// The source is not public, and the host has served it, or it checks a port on a timer. A record with nothing else
     /// announces that.

@@ -102,7 +102,7 @@ impl Kind {
             Self::Honeytoken => (Other, "Honeytoken used"),
             Self::GuessedLogin => (Other, "Password guessed"),
             Self::Compromised => (Other, "Host may be compromised"),
-            Self::MemberAttack => (Other, "Attack from inside"),
+            Self::MemberAttack => (Other, "Attack from a spared address"),
             Self::UnknownLogin => (Other, "Possible login page"),
             Self::Model => (Other, "Unusual for this fleet"),
             Self::Rule(rule) => (Other, rule.name()),

@@ -96,8 +96,8 @@ pub(super) const fn look_alike(kind: Kind) -> Option<&'static str> {
         }
         Kind::WebAttack => {
             "A proxy that forwards the attacks of one visitor among the requests of all others, and \
-             somebody who pages through a search for the text of an attack. An address that has carried \
-             ordinary requests of many clients is not blocked for one of them, and requests that differ \
+             somebody who pages through a search for the text of an attack. An address that may carry \
+             the requests of others is [spared](standing.md#sources-that-are-spared), and requests that differ \
              only in their numbers count once."
         }
         Kind::WebScan => {

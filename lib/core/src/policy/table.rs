@@ -131,7 +131,7 @@ impl Measure {
                 Fact::GuessedLogin => "accepted logins after guesses",
                 Fact::Sign => "signs of a compromise",
                 Fact::UnknownLogin => "runs of posts to one path",
-                Fact::Member => "attacks of a host of the fleet, or of a spared inside address",
+                Fact::Member => "attacks of a host of the fleet, or of a possible proxy",
                 Fact::Guess => "guesses of credentials",
                 Fact::UnprovenGuess => "guesses of credentials from an address that is not verified",
                 Fact::FirstRefusal => "endpoints that refused all logins",

@@ -152,7 +152,7 @@ impl Crowds {
     /// Counts an attack. Returns whether it may be that of a client that its source hides.
     pub fn add_attack(&mut self, site: usize, source: IpAddr, at: Timestamp) -> bool {
         if is_public(source) {
-            return self.is_gateway_of(site, source, at);
+            return self.is_gateway_at(site, source, at);
         }
         let key = key_of(site, source);
         // A tunnel on this host may have had no ordinary visitor yet.
@@ -168,35 +168,49 @@ impl Crowds {
         known.attacks >= INSIDE_ATTACKS && (source.is_loopback() || is_alone || known.visitors.len() > 1)
     }
 
-    /// Whether a source is a crowd, and most of a website's visitors come through crowds. One that is not public needs
-    /// no majority.
+    /// Whether a source is the gateway of a website. That of another one counts too if it outweighs the visitors of this
+    /// one: a default server and an error log have none, and a block would close all websites.
     #[must_use]
-    pub fn is_gateway_of(&self, site: usize, source: IpAddr, at: Timestamp) -> bool {
-        let own = self.source(key_of(site, source)).map_or(0, |known| known.weight(at));
-        if own == 0 || !is_public(source) {
-            return own > 0;
-        }
-        let (mut through_crowds, mut others) = (0, self.site(site).map_or(0, |totals| totals.direct(at)));
+    pub fn is_gateway_at(&self, site: usize, source: IpAddr, at: Timestamp) -> bool {
+        self.is_gateway_of(site, source, at)
+            || self
+                .own_site(source, at)
+                .is_some_and(|own| self.weight(own, source, at) > self.others(site, at))
+    }
+
+    /// Whether a source is a crowd that outweighs the other visitors of a website. One that is not public needs no majority.
+    /// Public crowds do not add up, since one stranger can have many addresses.
+    fn is_gateway_of(&self, site: usize, source: IpAddr, at: Timestamp) -> bool {
+        let weight = self.weight(site, source, at);
+        weight > 0 && (!is_public(source) || weight > self.others(site, at))
+    }
+
+    fn weight(&self, site: usize, source: IpAddr, at: Timestamp) -> usize {
+        self.source(key_of(site, source)).map_or(0, |known| known.weight(at))
+    }
+
+    /// Returns the weight of the visitors that come directly, through a private balancer, or through a known CDN.
+    fn others(&self, site: usize, at: Timestamp) -> usize {
         let slots =
             std::iter::successors(self.sources.oldest(CROWDS), |slot| self.sources.next_in_lane(*slot));
-        for slot in slots {
-            let Some((_, address)) = self.sources.key(slot).filter(|(of, _)| *of == site) else { continue };
-            let weight = self.sources.get(slot).map_or(0, |crowd| crowd.weight(at));
-            // The visitors of a private balancer or a known CDN must not lend their majority to a stranger.
-            if is_public(*address) && Publisher::of(*address).is_none() {
-                through_crowds += weight;
-            } else {
-                others += weight;
-            }
-        }
-        through_crowds > others
+        let crowds = slots.filter_map(|slot| Some((self.sources.key(slot)?, self.sources.get(slot)?)));
+        let known = crowds.filter(|((of, address), _)| {
+            *of == site && (!is_public(*address) || Publisher::of(*address).is_some())
+        });
+        let direct = self.site(site).map_or(0, |totals| totals.direct(at));
+        known.map(|(_, crowd)| crowd.weight(at)).fold(direct, usize::saturating_add)
+    }
+
+    /// Returns the website at which a source was last a gateway, if it still is.
+    fn own_site(&self, source: IpAddr, at: Timestamp) -> Option<usize> {
+        let site = *self.gateways.get(self.gateways.find(&key_of(0, source).1)?)?;
+        self.is_gateway_of(site, source, at).then_some(site)
     }
 
     /// Whether a source is the gateway of any website.
     #[must_use]
     pub fn is_gateway(&self, source: IpAddr, at: Timestamp) -> bool {
-        let site = self.gateways.find(&key_of(0, source).1).and_then(|slot| self.gateways.get(slot));
-        site.is_some_and(|site| self.is_gateway_of(*site, source, at))
+        self.own_site(source, at).is_some()
     }
 
     fn keep_limits(&mut self) {

@@ -144,8 +144,22 @@ fn a_gateway_is_spared_only_at_its_website_and_its_clients_count_nowhere_else() 
     let mut test = TestJudge::with_sensors(1);
     assert!(!test.decides(SCANNER, Some(Fact::Gateway), injections));
     assert!(!test.decides(SCANNER, None, |record| touched(record, 2, 443)));
-    assert_eq!(test.alerts(), []);
+    assert_eq!(test.alerts(), [(Kind::MemberAttack, vec![SCANNER.parse().unwrap()])]);
     assert!(test.decides(SCANNER, None, injections));
+}
+
+#[test]
+fn no_shield_limits_the_connections_of_a_busy_balancer() {
+    for (busy, is_shielded) in [(BALANCER, false), (NODE, false), ("10.0.8.6", true), ("104.16.0.1", true)] {
+        let mut test = with_host(NODE);
+        test.decides(BALANCER, Some(Fact::Served), |_| {});
+        let service = Service { address: host(1), protocol: Protocol::TCP, port: 443 };
+        let mut record = about(Subject::Service(service), test.now);
+        record.counters.add(Fact::ServiceSlowConnection, 200);
+        record.proof = Proof::Handshake;
+        record.add_seen_from(busy.parse().unwrap());
+        assert_eq!(test.observe_record("web-1", &record).len(), usize::from(is_shielded), "{busy}");
+    }
 }
 
 #[test]

@@ -386,6 +386,9 @@ impl LineJudge {
         at: LineTime,
     ) {
         self.proxies.compare(log, request, &self.logs, at.timestamp());
+        if origin == Origin::Proxy || self.proxies.is_replaced(request.source, line.read_at) {
+            log.set_named(|proxy| self.proxies.is_listed(proxy));
+        }
         match (origin, is_attack) {
             (Origin::Named, true) => self.proxies.add_attack(log, request.source, at.timestamp()),
             (Origin::Named, false) => self.proxies.add_ordinary(log, request, at.timestamp()),

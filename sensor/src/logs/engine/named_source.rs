@@ -7,6 +7,7 @@ use crate::logs::{
 };
 use netguard_core::{
     logs::{KnownLine, Login, LoginMethod, Program},
+    net::canonical,
     time::Timestamp,
 };
 
@@ -73,7 +74,6 @@ impl NamedSource {
                 if line.author.is_known() {
                     proxies.read_history(log, named.at);
                 }
-                log.forget_proxy(|proxy| witness.proxies().is_declared(proxy));
                 match proxies.client_of(request) {
                     Client::Direct(_) if log.format().is_proxied() => {
                         if witness.proxies().has_listed_connected(line.read_at) {
@@ -88,6 +88,7 @@ impl NamedSource {
                     Client::Behind(client) => (request.source, named.origin) = (client, Origin::Proxy),
                     Client::Hidden => {
                         if line.author.is_known() {
+                            log.keep_unnamed(canonical(request.source));
                             proxies.on_hidden_client(log, request);
                         }
                         return None;

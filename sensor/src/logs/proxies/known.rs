@@ -105,9 +105,12 @@ impl KnownProxies {
 
     /// Whether the operator has said what an address is: a proxy, or an inside source that may be blocked.
     pub(crate) fn is_declared(&self, address: IpAddr) -> bool {
-        self.is_listed(address)
-            || !is_public(address)
-                && self.block_inside.read().unwrap_or_else(PoisonError::into_inner).contains(address)
+        self.is_listed(address) || self.blocks_inside(address)
+    }
+
+    pub(crate) fn blocks_inside(&self, address: IpAddr) -> bool {
+        !is_public(address)
+            && self.block_inside.read().unwrap_or_else(PoisonError::into_inner).contains(address)
     }
 
     /// Sets the log under which proxies are reported that only packets show.

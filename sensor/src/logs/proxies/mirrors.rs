@@ -27,7 +27,15 @@ pub(super) struct Mirrors {
 struct Recent {
     digest: u64,
     log: LogId,
-    is_inside: bool,
+    distance: Distance,
+}
+
+/// Where a source is. Of two lines about one request, the nearer source is the proxy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Distance {
+    Loopback,
+    Inside,
+    Public,
 }
 
 /// The requests of inside sources in a log.
@@ -42,8 +50,15 @@ struct Counts {
 impl Mirrors {
     /// Adds a request. Returns the log that it shows to be mirrored.
     pub(super) fn add(&mut self, log: LogId, request: &LoggedRequest<'_>, at: Timestamp) -> Option<LogId> {
-        let (target, is_inside) = (self.hasher.hash_one(&*request.target), !is_public(request.source));
-        if is_inside {
+        // A proxy may take directories off the path.
+        let target =
+            self.hasher.hash_one((request.target.rsplit(|byte| *byte == b'/').next(), request.status));
+        let distance = match request.source {
+            source if source.is_loopback() => Distance::Loopback,
+            source if is_public(source) => Distance::Public,
+            _ => Distance::Inside,
+        };
+        if distance < Distance::Public {
             let counts = self.logs.entry(log).or_default();
             counts.requests += u16::from(std::mem::replace(&mut counts.last_target, target) != target);
             if counts.requests >= HALVED_AT {
@@ -53,11 +68,11 @@ impl Mirrors {
         self.recent.resize(RECENT, None);
         let digest = self.hasher.hash_one((target, at.as_secs()));
         let place = self.recent.get_mut(usize::try_from(digest % RECENT as u64).ok()?)?;
-        let other = place.replace(Recent { digest, log, is_inside })?;
-        if other.digest != digest || other.log == log || other.is_inside == is_inside {
+        let other = place.replace(Recent { digest, log, distance })?;
+        if other.digest != digest || other.log == log || other.distance == distance {
             return None;
         }
-        let behind = if is_inside { log } else { other.log };
+        let behind = if distance < other.distance { log } else { other.log };
         let counts = self.logs.get_mut(&behind)?;
         counts.mirrored = (counts.mirrored + 1).min(counts.requests);
         self.is_mirrored(behind).then_some(behind)

@@ -6,17 +6,18 @@ use crate::logs::{LogFault, coverage::running_tunnels};
 use netguard_core::net::{PublishedList, Publisher, is_public};
 use std::net::IpAddr;
 
-const LOG_CLIENTS: &str = "let the web server log the client: see `netguard-admin proxy-config`, or Apache's `RemoteIPInternalProxy`";
+const LOG_CLIENTS: &str = "let the web server log its clients: see docs/reverse-proxies.md";
 
 pub(in crate::logs) fn hidden_behind(proxy: IpAddr, is_of_pod: bool) -> LogFault {
     let cdn = PublishedList::with(proxy).filter(|list| list.publisher == Publisher::Cdn);
     let what = match cdn {
         Some(_) => "an edge of a CDN such as Cloudflare, ".to_owned(),
-        None if proxy.is_loopback() => format!("through {} on this host, ", name_tunnels(&running_tunnels())),
+        None if proxy.is_loopback() => {
+            format!("through a tunnel or a proxy on this host{}, ", name_tunnels(&running_tunnels()))
+        }
         None => String::new(),
     };
-    let why =
-        format!("many clients come from {proxy}, {what}so it is not blocked for the attacks of one of them");
+    let why = format!("many clients come from {proxy}, {what}so nobody is blocked for their attacks");
     let trust = |front: &str| format!("run `netguard-admin policy set 'trusted.fronts=[{front}]'`");
     let own = if proxy.is_ipv6() { format!("\"{proxy}\"") } else { proxy.to_string() };
     let remedy = match cdn {
@@ -29,17 +30,18 @@ pub(in crate::logs) fn hidden_behind(proxy: IpAddr, is_of_pod: bool) -> LogFault
             "if your site has a load balancer or a CDN, list the addresses that its provider gives you under the policy's \
              `trusted.fronts` or under `logs.proxies`, and {LOG_CLIENTS}. Otherwise a stranger poses as one: block it"
         ),
-        None if proxy.is_loopback() => format!("{} or list it under `logs.proxies`, and {LOG_CLIENTS}", trust(&own)),
         None => format!(
-            "{} or list it under `logs.proxies`, and {LOG_CLIENTS}. If it is no proxy, add it to the policy's `block_inside`",
-            trust(&own)
+            "make it name them by the PROXY protocol, or by an `X-Forwarded-For` that it sets itself. Then {} or list it under \
+             `logs.proxies`, and {LOG_CLIENTS}{}",
+            trust(&own),
+            if proxy.is_loopback() { "" } else { ". If it is no proxy, add it to the policy's `block_inside`" }
         ),
     };
     LogFault { why, remedy }
 }
 
 fn name_tunnels(running: &[&str]) -> String {
-    if running.is_empty() { "a tunnel or a proxy".to_owned() } else { running.join(" or ") }
+    if running.is_empty() { String::new() } else { format!(" (running here: {})", running.join(", ")) }
 }
 
 #[cfg(test)]

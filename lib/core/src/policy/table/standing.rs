@@ -70,7 +70,7 @@ pub(super) const ROWS: &[KindRow] = &[
         kind: Kind::MemberAttack,
         measure: Measure::FactCount(Fact::Member),
         technique: "T1210",
-        description: "Evidence against a host of the fleet, or against an inside address that may be a proxy, has reached the \
+        description: "Evidence against a host of the fleet, or against an address that may be a proxy, has reached the \
                 threshold of another kind, and the source is [spared](standing.md#sources-that-are-spared). This raises an alert \
                 in every mode but `off`. It makes no decision, and `threshold` has no effect.",
         ..GUESSED_LOGIN

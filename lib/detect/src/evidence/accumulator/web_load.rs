@@ -46,6 +46,12 @@ const CLIENTS: u32 = 10;
 const GROWS_BY: u32 = 64;
 const FADES_BY: u64 = 4_096;
 
+/// Exchanges in a span from which a shield could turn away connections of a client: a quarter of what it admits.
+const BUSY_FROM: u32 = 50;
+/// Most busy clients of a service that are remembered, and for how many spans. Later ones displace none.
+const MAX_BUSY: usize = 8;
+const BUSY_SPANS: u64 = 360;
+
 #[derive(Debug, Default)]
 struct WebService {
     first_span: u64,
@@ -56,6 +62,8 @@ struct WebService {
     /// Exchanges and slow connections for the next report, and the first and last time that one was counted.
     unreported: WebCounts,
     seen: Option<(Timestamp, Timestamp)>,
+    /// The busy clients, each with its last busy span. Judges raise no shield that would limit a proxy among them.
+    busy: Vec<(IpAddr, u64)>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -99,6 +107,9 @@ impl WebLoad {
         let of_client = self.client_exchanges((flow.source, service), span, exchanges);
         let Some(visited) = self.service_mut(service, span) else { return 0 };
         visited.begin_span(span);
+        if of_client >= BUSY_FROM {
+            visited.add_busy(flow.source, span);
+        }
         let (busiest, all) = &mut visited.current;
         *busiest = (*busiest).max(of_client);
         *all = all.saturating_add(exchanges);
@@ -177,6 +188,7 @@ impl WebLoad {
             (record.first_packet, record.last_packet) = (first, last);
             record.counters.add(Fact::ServiceExchange, unreported.exchanges.into());
             record.counters.add(Fact::ServiceSlowConnection, unreported.slow_connections.into());
+            visited.busy.iter().for_each(|(client, _)| record.add_seen_from(*client));
             // Only connections with a complete handshake are counted at all.
             record.proof = Proof::Handshake;
             records.push(record);
@@ -186,6 +198,13 @@ impl WebLoad {
 }
 
 impl WebService {
+    fn add_busy(&mut self, client: IpAddr, span: u64) {
+        self.busy.retain(|(known, last)| *known != client && span.saturating_sub(*last) < BUSY_SPANS);
+        if self.busy.len() < MAX_BUSY {
+            self.busy.push((client, span));
+        }
+    }
+
     /// Begins a new span, and updates the usual numbers from the previous one within the allowed growth.
     fn begin_span(&mut self, span: u64) {
         if span <= self.span {
@@ -288,6 +307,18 @@ mod tests {
     use super::*;
 
     const START: u64 = 1_700_000_000;
+
+    #[test]
+    fn the_record_of_a_service_names_its_busy_clients_and_later_ones_displace_none() {
+        let (mut load, at) = (WebLoad::new(7), Timestamp::from_secs(START));
+        load.record_exchanges(&flow(1), BUSY_FROM - 1, at);
+        (2..100).for_each(|client| _ = load.record_exchanges(&flow(client), BUSY_FROM, at));
+        load.record_slow_connection(&flow(200), at, at);
+        assert_eq!(
+            load.flush(at)[0].seen_from,
+            (2..10).map(|client| flow(client).source).collect::<Vec<_>>()
+        );
+    }
 
     fn flow(client: u8) -> FiveTuple {
         FiveTuple {

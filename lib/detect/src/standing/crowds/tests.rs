@@ -41,7 +41,7 @@ fn a_public_balancer_is_a_gateway_although_bots_find_the_server() {
     let evening = minute(96 * 15);
     visit_directly(&mut crowds, 200, false, evening);
     assert!(crowds.is_gateway(PUBLIC.into(), evening) && crowds.add_attack(SITE, PUBLIC.into(), evening));
-    assert!(!crowds.is_gateway_of(SITE + 1, PUBLIC.into(), evening), "it says nothing about other websites");
+    assert!(crowds.is_gateway_at(SITE + 1, PUBLIC.into(), evening), "the default server has no visitors");
     assert!(!crowds.is_gateway(PUBLIC.into(), evening.saturating_add(VISITOR_LASTS)));
 }
 
@@ -65,6 +65,13 @@ fn patience_does_not_help_at_a_website_with_32_browsers_a_day() {
         }
         assert!(!name_clients(&mut crowds, PUBLIC, 0..300, at), "period {period}");
     }
+}
+
+#[test]
+fn the_addresses_of_one_stranger_do_not_add_up() {
+    let mut crowds = Crowds::new(7);
+    visit_directly(&mut crowds, 4, false, minute(0));
+    assert!((0..=255).all(|host| !name_clients(&mut crowds, [203, 0, 113, host], 0..10, minute(0))));
 }
 
 #[test]

@@ -56,6 +56,23 @@ fn a_private_source_is_spared_once_it_was_served_and_named_once_it_has_several_v
 }
 
 #[test]
+fn a_proxy_that_is_listed_later_stays_a_problem_until_the_log_names_a_client() {
+    let mut scene = Scene::new();
+    let log = website(&scene, "/missing/access.log");
+    scene.connect(LISTED_PROXY, 40_000, 443);
+    log.set_proxy(HiddenClients::Behind(LISTED_PROXY.parse().unwrap()));
+    for (source, expected) in [
+        (LISTED_PROXY, Some(HiddenClients::Unnamed)),
+        (CUSTOMER, Some(HiddenClients::Unnamed)),
+        ("127.0.0.1", Some(HiddenClients::Unnamed)),
+        ("198.18.0.1", None),
+    ] {
+        scene.judge(&log, &Author::Service, &[visit(source, 200, "Firefox", "-")]);
+        assert_eq!(scene.logs.reports()[0].proxy, expected, "{source}");
+    }
+}
+
+#[test]
 fn a_public_source_is_spared_only_if_most_visitors_come_through_it() {
     let direct: Vec<_> = (1..=5).map(|last| visit(&format!("198.51.100.{last}"), 200, "curl", "-")).collect();
     for (others, own, is_spared) in [
@@ -82,6 +99,9 @@ fn posing_as_the_gateway_of_a_deserted_website_does_not_help_at_another() {
     let mut scene = Scene::new();
     let [deserted, shop] = ["/missing/old.log", "/missing/shop.log"].map(|name| website(&scene, name));
     scene.connect(ATTACKER, 40_000, 443);
+    let customers: Vec<_> =
+        (1..=5).map(|last| visit(&format!("198.51.100.{last}"), 200, "curl", "-")).collect();
+    scene.judge(&shop, &Author::Service, &customers);
     scene.judge(&deserted, &Author::Service, &name_clients(ATTACKER, 12, 200));
     scene.judge(&deserted, &Author::Service, &requests(ATTACKER, INJECTION, "-"));
     scene.judge(&shop, &Author::Service, &requests(ATTACKER, INJECTION, "-"));
@@ -90,22 +110,28 @@ fn posing_as_the_gateway_of_a_deserted_website_does_not_help_at_another() {
 
 #[test]
 fn a_tunnel_on_this_host_is_named_unless_another_log_has_the_same_requests() {
-    for (front, is_named) in [(None, true), (Some("id=2"), true), (Some(INJECTION), false)] {
+    let with_prefix = |source| {
+        let lines = requests(source, INJECTION, "-").into_iter();
+        lines.map(|(process, line)| (process, line.replace("GET /", "GET /app/"))).collect()
+    };
+    for (front, is_named) in [
+        (Vec::new(), true),
+        (requests(ATTACKER, "id=2", "-"), true),
+        (with_prefix(ATTACKER), false),
+        (with_prefix("192.168.1.20"), false),
+    ] {
         for is_front_first in [false, true] {
             let mut scene = Scene::new();
             let [application, proxy] =
                 ["/missing/app.log", "/missing/front.log"].map(|name| website(&scene, name));
             scene.judge(&application, &Author::Service, &[visit(CUSTOMER, 200, "Firefox", "-")]);
-            let mut lines = [
-                (&application, requests("127.0.0.1", INJECTION, "-")),
-                (&proxy, front.map(|query| requests(ATTACKER, query, "-")).unwrap_or_default()),
-            ];
+            let mut lines = [(&application, requests("127.0.0.1", INJECTION, "-")), (&proxy, front.clone())];
             if is_front_first {
                 lines.reverse();
             }
             let at = netguard_evidence::now();
             lines.iter().for_each(|(log, lines)| scene.judge_at(log, &Author::Service, lines, at));
-            assert_eq!(hidden_behind(&scene) == ["127.0.0.1"], is_named, "{front:?}");
+            assert_eq!(hidden_behind(&scene).contains(&"127.0.0.1".to_owned()), is_named, "{front:?}");
         }
     }
 }

@@ -81,7 +81,9 @@ fn compare_rows(place: &str, expected: &[Value], now: &Value) {
 fn compare_row(place: &str, expected: &Value, now: &Value) {
     for (name, value) in now.as_object().unwrap() {
         if name == "policy" {
-            for (setting, then) in expected[name].as_object().unwrap() {
+            // This one is still stored, but no longer shown.
+            let is_shown = |(setting, _): &(&String, &Value)| *setting != "breaker_responders";
+            for (setting, then) in expected[name].as_object().unwrap().iter().filter(is_shown) {
                 assert_eq!(&value[setting], then, "{place}: {setting} of policy {}", expected["version"]);
             }
         } else if let Some(rows) = expected[name].as_array().filter(|_| value[0].is_object()) {
