@@ -495,7 +495,12 @@ impl Judge {
             if let Some(exemption) = exemption.filter(|it| *it != Exemption::TrustedProxy) {
                 explanations.insert(0, Explanation::Exempt { address: host, exemption });
             }
-            let standing = standing.filter(|_| exemption != Some(Exemption::Host));
+            // Its standing would say that it has had no success, or that it can be blocked.
+            let standing = standing.filter(|it| match exemption {
+                Some(Exemption::Host) => false,
+                Some(Exemption::Inside) => *it > Standing::Stranger,
+                _ => true,
+            });
             explanations.extend(standing.map(|standing| Explanation::Standing { address: host, standing }));
             explanations.extend(self.explain_botnet(host, policy, now));
             let supporters = &self.rulebook.supporters;
