@@ -18,7 +18,8 @@ use netguard_daemon::{
     server::{
         Limits,
         http::{
-            Body, HttpListener, Peer, read_counted_body, streamed_body, text_response, with_connection_close,
+            Body, HttpListener, Peer, discard_body, read_counted_body, streamed_body, text_response,
+            with_connection_close,
         },
     },
 };
@@ -52,10 +53,11 @@ pub(crate) async fn serve(
     drain: Drain,
 ) {
     let proxies = console.config.trusted_proxies.clone();
-    let mut listener = listener.with_http2();
+    // A program with many calls at a time needs as many connections as a proxy.
+    let mut listener = listener.with_http2().with_limits(Limits::for_proxies());
     if !proxies.is_empty() {
         let is_trusted = move |address| forward_auth::is_trusted(address, &proxies);
-        listener = listener.with_limits(Limits::for_proxies()).for_proxies(is_trusted);
+        listener = listener.for_proxies(is_trusted);
     }
     let space = RequestSpace::default();
     let handler = move |request: Request<Incoming>, peer: Peer| {
@@ -112,9 +114,11 @@ async fn prepare(
     let limit = max_body_bytes(request.uri().path());
     let (mut parts, body) = request.into_parts();
     let address = client_address(console, peer, &parts);
-    let Some(mut used) = space.take(address) else {
+    let Some(mut used) = space.wait_for(address).await else {
         dropped.count(STAGE, "too_many_requests");
-        let why = "too many requests arrive at a time: try again soon";
+        let why = "too many requests arrive at a time, and nothing was changed: try again soon";
+        // A connection that is closed with unread bytes is reset, and its client may never see the answer.
+        discard_body(Request::from_parts(parts, body)).await;
         return Err(with_connection_close(text_response(StatusCode::SERVICE_UNAVAILABLE, why)));
     };
     let body = Request::from_parts(parts.clone(), body);

@@ -8,6 +8,7 @@ use std::{
     collections::HashMap,
     net::IpAddr,
     sync::{Arc, Mutex, PoisonError, Weak},
+    time::Duration,
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -16,6 +17,11 @@ const MAX_BYTES: usize = 32 << 20;
 const MAX_BYTES_OF_ADDRESS: usize = 4 << 20;
 /// Bytes that count for a request without a body, so that an address has up to 256 of them in progress.
 const REQUEST_BYTES: usize = 16 << 10;
+/// Bytes of a body that are part of that, so that a small request which has got its space is not refused halfway.
+const INCLUDED_BODY_BYTES: usize = 4 << 10;
+/// Requests that wait for space, each with up to 16 KiB of headers, and their longest wait.
+const MAX_WAITING: usize = 2_048;
+const MAX_WAIT: Duration = Duration::from_secs(20);
 /// From this number of addresses on, those without a request are removed.
 const CLEAN_UP_AT: usize = 1_000;
 
@@ -23,12 +29,17 @@ const CLEAN_UP_AT: usize = 1_000;
 #[derive(Debug, Clone)]
 pub(super) struct RequestSpace {
     all: Arc<Semaphore>,
+    waiting: Arc<Semaphore>,
     addresses: Arc<Mutex<HashMap<Prefix, Weak<Semaphore>>>>,
 }
 
 impl Default for RequestSpace {
     fn default() -> Self {
-        Self { all: Arc::new(Semaphore::new(MAX_BYTES)), addresses: Arc::default() }
+        Self {
+            all: Arc::new(Semaphore::new(MAX_BYTES)),
+            waiting: Arc::new(Semaphore::new(MAX_WAITING)),
+            addresses: Arc::default(),
+        }
     }
 }
 
@@ -38,14 +49,33 @@ pub(super) struct UsedSpace {
     /// The space for all, and that of the address.
     free: [Arc<Semaphore>; 2],
     used: [Option<OwnedSemaphorePermit>; 2],
+    /// The bytes of the body that need no further space.
+    included: usize,
 }
 
 impl RequestSpace {
+    /// Waits for space for a request from this address. Returns `None` if too many others wait, or after [`MAX_WAIT`].
+    pub(super) async fn wait_for(&self, address: IpAddr) -> Option<UsedSpace> {
+        if let Some(space) = self.take(address) {
+            return Some(space);
+        }
+        let _waiting = self.waiting.try_acquire().ok()?;
+        let (all, share) = (Arc::clone(&self.all), self.share_of(address));
+        let bytes = u32::try_from(REQUEST_BYTES).ok()?;
+        let wait = async {
+            // The share comes first, so that a request which waits for it holds no space of other addresses.
+            let of_share = Arc::clone(&share).acquire_many_owned(bytes).await.ok();
+            [Arc::clone(&all).acquire_many_owned(bytes).await.ok(), of_share]
+        };
+        let used = tokio::time::timeout(MAX_WAIT, wait).await.ok()?;
+        Some(UsedSpace { free: [all, share], used, included: INCLUDED_BODY_BYTES })
+    }
+
     /// Takes space for a request from this address. All of an IPv6 /64 count together. Returns `None` if there is not enough.
-    pub(super) fn take(&self, address: IpAddr) -> Option<UsedSpace> {
-        let mut space =
-            UsedSpace { free: [Arc::clone(&self.all), self.share_of(address)], used: [None, None] };
-        space.take(REQUEST_BYTES).then_some(space)
+    fn take(&self, address: IpAddr) -> Option<UsedSpace> {
+        let free = [Arc::clone(&self.all), self.share_of(address)];
+        let mut space = UsedSpace { free, used: [None, None], included: 0 };
+        space.take(REQUEST_BYTES).then_some(UsedSpace { included: INCLUDED_BODY_BYTES, ..space })
     }
 
     fn share_of(&self, address: IpAddr) -> Arc<Semaphore> {
@@ -67,7 +97,9 @@ impl RequestSpace {
 impl UsedSpace {
     /// Takes space for a further part of the body. Returns whether there was enough.
     pub(super) fn take(&mut self, bytes: usize) -> bool {
-        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
+        let included = bytes.min(self.included);
+        self.included -= included;
+        let bytes = u32::try_from(bytes - included).unwrap_or(u32::MAX);
         self.free.iter().zip(&mut self.used).all(|(free, used)| {
             let Ok(taken) = Arc::clone(free).try_acquire_many_owned(bytes) else { return false };
             match used {
@@ -89,7 +121,7 @@ mod tests {
         let [one, same_network, other] =
             ["2001:db8::1", "2001:db8::2", "192.0.2.7"].map(|address| address.parse::<IpAddr>().unwrap());
         let mut large = space.take(one).unwrap();
-        assert!(large.take(MAX_BYTES_OF_ADDRESS - REQUEST_BYTES) && !large.take(1));
+        assert!(large.take(MAX_BYTES_OF_ADDRESS - REQUEST_BYTES + INCLUDED_BODY_BYTES) && !large.take(1));
         assert!(space.take(same_network).is_none());
         assert!(space.take(other).unwrap().take(1));
         drop(large);
@@ -99,9 +131,19 @@ mod tests {
         assert_eq!(space.all.available_permits(), MAX_BYTES);
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn a_request_beyond_the_share_waits_for_its_turn_and_its_small_body_fits() {
+        let (space, address) = (RequestSpace::default(), IpAddr::from([192, 0, 2, 1]));
+        let mut in_progress: Vec<UsedSpace> = (0..1_000).map_while(|_| space.take(address)).collect();
+        assert!(space.wait_for(address).await.is_none());
+        let (next, ()) = tokio::join!(space.wait_for(address), async { drop(in_progress.pop()) });
+        assert!(next.unwrap().take(INCLUDED_BODY_BYTES));
+    }
+
     #[test]
     fn all_requests_together_are_limited() {
-        let (space, body) = (RequestSpace::default(), MAX_BYTES_OF_ADDRESS - REQUEST_BYTES);
+        let (space, body) =
+            (RequestSpace::default(), MAX_BYTES_OF_ADDRESS - REQUEST_BYTES + INCLUDED_BODY_BYTES);
         let mut senders = Vec::new();
         let mut accepted = 0;
         for n in 0..20 {
