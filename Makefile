@@ -11,6 +11,9 @@ SCREENSHOTS_ARGS ?=
 SEEDS ?= 2000
 # Simulated hosts of `make fleet-test`.
 HOSTS ?= 10000
+# The seeds of `make bad-days-test`.
+BAD_DAYS ?= 50
+FIRST_SEED ?= 1
 # How long each fuzz target runs.
 FUZZ_SECONDS ?= 60
 # Samples of logs, rules and captures.
@@ -25,7 +28,7 @@ BUILD_LAB = $(BUILD) --release --workspace --bins
 MEASUREMENTS := access logs relay console intel decoys learn simulate fleet host
 TIMED := scripts/gate/timed.sh
 
-.PHONY: help run demo shop check test test-system test-full lint-release test-long load-test peers-test access-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test servers-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
+.PHONY: help run demo shop check test test-system test-full lint-release test-long load-test peers-test access-test logs-test relay-test intel-test decoys-test learn-test simulate-test fleet-test host-test upgrade-test console-test screenshots verify fix package package-test bad-days-test servers-test image kube-test monitoring-test fuzz release release-test setup-test setup-long go-tools measure docs rustdoc
 
 help:
 	@echo "To use NetGuard (most need root or sudo):"
@@ -48,6 +51,7 @@ help:
 	@echo "  make load-test     runs the tests with large lists and fleets, and shortened measurements"
 	@echo "  make peers-test    runs the tests with Traefik"
 	@echo "  make package-test  installs the package in a Debian of its own, and tries it there"
+	@echo "  make bad-days-test  clones, moves, resets and damages hosts in seeded orders, and runs the remedies"
 	@echo "  make servers-test  attacks servers that have their own firewall, containers and logins"
 	@echo "  make kube-test     installs the chart on two Kubernetes nodes in namespaces"
 	@echo "  make monitoring-test  runs Prometheus and Jaeger as compose.yaml describes them"
@@ -183,6 +187,7 @@ host-test:
 	$(BUILD_LAB)
 	scripts/setup/install-tools.sh
 	scripts/setup/unpack.sh crowdsec
+	target/release/netguard-lab bench coordinator --json
 	scripts/as-root.sh target/release/netguard-lab bench drop --json
 	scripts/as-root.sh target/release/netguard-lab bench host --json | tee target/host.txt
 	scripts/docs/host_chart.py target/host.txt >target/host.svg
@@ -203,6 +208,10 @@ package-test:
 		scripts/as-root.sh apt-get install -y -qq debootstrap systemd-container iproute2 ansible-core
 	scripts/setup/released.sh 0.5.0
 	scripts/as-root.sh scripts/package-test/run.sh debug
+
+bad-days-test:
+	scripts/setup/install-tools.sh
+	scripts/tests/bad-days-test.sh $(FIRST_SEED) $(BAD_DAYS)
 
 # SERVERS selects some directories of scripts/servers-test.
 servers-test:

@@ -26,6 +26,7 @@ jobs:
           - make demo shop screenshots
           - make upgrade-test
           - make package-test
+          - make bad-days-test FIRST_SEED=$RANDOM
           - make servers-test
           - make kube-test
           - make monitoring-test

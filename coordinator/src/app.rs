@@ -26,7 +26,8 @@ use netguard_cluster::{
     key_ring::KeyRing,
     node::Node,
     raft::{Consensus, MachineClock, RaftSettings, Timing},
-    store::{StoreError, StoreKind},
+    store::StoreKind,
+    unfit::Unfit,
 };
 use netguard_core::identity::Role;
 use netguard_daemon::{
@@ -38,7 +39,7 @@ use netguard_daemon::{
     server,
 };
 use raft_threads::RaftThreads;
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{net::SocketAddr, path::Path, sync::Arc, time::Duration};
 use tokio::{runtime::Handle, time::timeout};
 
 /// How long a stopping leader waits for another one to be elected, which usually takes a second.
@@ -230,7 +231,7 @@ async fn start_consensus(
         timing,
         clock: MachineClock::default(),
     });
-    let consensus = raft.spawn(start).await?.map_err(with_advice_for_single_node)?;
+    let consensus = raft.spawn(start).await?.map_err(|error| with_advice(error, &config.data_dir))?;
     let timekeeper = consensus.clone();
     drain.spawn_until_drain(async move { timekeeper.monitor_clocks(clock::follow).await });
     Ok(consensus)
@@ -338,13 +339,13 @@ async fn initialise_cluster(consensus: &Consensus, node: &Node) -> anyhow::Resul
     consensus.initialise(peers, agents, Vec::new()).await.context("the new cluster could not be initialised")
 }
 
-/// Adds to an error of the store what to do if this is the cluster's only coordinator, which cannot join again.
-fn with_advice_for_single_node(error: anyhow::Error) -> anyhow::Error {
-    if !error.chain().any(|cause| cause.is::<StoreError>()) {
+/// Adds what to do to an error that the data directory has caused.
+fn with_advice(error: anyhow::Error, data_dir: &Path) -> anyhow::Error {
+    if Unfit::find(data_dir).is_none() {
         return error;
     }
     anyhow::anyhow!(
-        "{error:#}. If it is the cluster's only coordinator, there is no other copy of its data: restore a backup of its whole directory, \
-         or move the directory away, make a new cluster (`netguard-coordinator init`) and enrol the agents again"
+        "{error:#}. `netguard status` on this host prints the remedy. For a pod, delete its volume, or see docs/recovery.md if no other \
+         coordinator has the data"
     )
 }

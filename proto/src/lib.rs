@@ -86,6 +86,11 @@ pub const STALE_METADATA: &str = "netguard-stale";
 /// Metadata of a refusal: the coordinators can do this as soon as the cluster has enabled what their version adds.
 pub const NEEDS_UPGRADE_METADATA: &str = "netguard-needs-upgrade";
 
+/// Marks the refusal of an agent whose name is revoked.
+pub const REVOKED_METADATA: &str = "netguard-revoked";
+/// Marks the refusal of an agent whose name another machine has now.
+pub const REPLACED_METADATA: &str = "netguard-replaced";
+
 /// Metadata of a request to `AdminService` that changes something: 16 random bytes, so that it takes effect once, even
 /// if it is repeated.
 pub const REQUEST_ID_METADATA: &str = "netguard-request-id-bin";

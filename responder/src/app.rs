@@ -10,6 +10,7 @@ use crate::{
     clock::now,
     config::{BackendKind, ResponderConfig},
     connections::{self, KnownPeersFile},
+    credentials::Credentials,
     decoys::DecoySockets,
     emergency_stop::{EmergencyStop, Guarded},
     enforcer::Enforcer,
@@ -32,7 +33,7 @@ use netguard_daemon::{
     BoxFuture,
     drain::Drain,
     host::Files,
-    identity::Identity,
+    identity::IdentityDir,
     metrics::{self, CertificateTimeLeft, DataDirectory},
     readiness::Readiness,
 };
@@ -57,7 +58,7 @@ pub struct Running {
 pub fn run(mut config: ResponderConfig, drain: Drain) -> BoxFuture<'static, anyhow::Result<Running>> {
     Box::pin(async move {
         // Values of the configuration become part of rules, so they are checked first.
-        config.check()?;
+        config.check_rules()?;
         config.backend = select_backend(config.backend).await;
         // In `netguard run`, the decoy has the same user as the responder.
         if !config.beside_coordinator {
@@ -118,11 +119,9 @@ pub async fn run_with<B: Backend + 'static>(
     config: ResponderConfig,
     drain: Drain,
 ) -> anyhow::Result<Running> {
-    config.check()?;
+    config.check_rules()?;
     let directory = config.data_dir.join("identity");
-    let endpoints = Endpoints::new(config.coordinators.clone())?.remembering(&directory);
-    let identity = Identity::load(&directory)
-        .context("this host is not enrolled: run `netguard-responder enroll --server HOST:7443`")?;
+    let credentials = Credentials::read(&config)?;
 
     let mut shown = metrics::Metrics::new("netguard-responder", env!("CARGO_PKG_VERSION"));
     let responder_metrics = ResponderMetrics::default();
@@ -132,8 +131,7 @@ pub async fn run_with<B: Backend + 'static>(
     // in its answers.
     let (forward_auth, proxy_listener) = match config.forward_auth.clone() {
         Some(settings) => {
-            let (answers, address) =
-                start_forward_auth(settings, &config, &identity, &mut shown, &drain).await?;
+            let (answers, address) = start_forward_auth(settings, &config, &mut shown, &drain).await?;
             (Some(answers), Some(address))
         }
         None => (None, None),
@@ -143,35 +141,55 @@ pub async fn run_with<B: Backend + 'static>(
     let known_peers_file = KnownPeersFile::in_directory(&config.data_dir);
     let backend = Ebpf::new(backend, config.ebpf, treatment(&config), config.accept_bypass.clone());
     let mut enforcer = create_enforcer(backend, &config, &known_peers_file, &responder_metrics);
-    enforcer.mirror.set_own_name(&identity.spiffe.id);
+    if let Some(holder) = IdentityDir::at(&directory).holder() {
+        enforcer.mirror.set_own_name(&holder.id);
+    }
     let access = start_access(&config, backend_name, forward_auth.clone(), &drain);
     if let Some(forward_auth) = forward_auth.clone() {
         enforcer = enforcer.with_forward_auth(forward_auth);
     }
     repair_firewall(&mut enforcer).await?;
 
-    let identity = keep_renewed(identity, &directory, endpoints.clone(), drain.token());
-    drain.spawn(leave_on_stop(&endpoints, drain.token()));
-    shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
     shown.registry.register_collector(DataDirectory::at(&config.data_dir));
 
     let ready = Readiness::new();
     let (to_enforcer, from_cluster) = mpsc::channel(PUSH_QUEUE);
     let (resume_sender, resume) = watch::channel(ResumePoint::default());
-    let known_coordinators = endpoints.known().clone();
+    let subscription = match credentials {
+        Credentials::Usable { identity, endpoints } => {
+            let identity = keep_renewed(*identity, &directory, Endpoints::clone(&endpoints), drain.token());
+            drain.spawn(leave_on_stop(&endpoints, drain.token()));
+            shown.registry.register_collector(CertificateTimeLeft::of([identity.clone()]));
+            Some(Subscription {
+                callers: Some(crate::callers::Link::start(&config, &drain)),
+                challenge: config.forward_auth.as_ref().map(|it| it.challenge),
+                endpoints: *endpoints,
+                identity,
+                backend: backend_name,
+                resume,
+                to_enforcer,
+            })
+        }
+        Credentials::Unusable(why) => {
+            tracing::error!("{why}");
+            // The service ends when nothing can send to it any more.
+            drain.spawn_until_drain(async move { to_enforcer.closed().await });
+            None
+        }
+    };
+    let known_coordinators = match &subscription {
+        Some(subscription) => subscription.endpoints.known().clone(),
+        None => KnownCoordinators::beside_identity(&directory),
+    };
     let (to_service, calls) = mpsc::channel(1);
     drain.spawn_until_drain(local::serve(config.data_dir.clone(), to_service));
     let local = Local {
         calls: Some(calls),
         file: Some(config.data_dir.join(local::NOTES_FILE)),
         emergency_stop: Some(EmergencyStop::new(config.run_dir.clone(), config.data_dir.clone())),
-        identity: Some(identity.clone()),
+        identity: subscription.as_ref().map(|subscription| subscription.identity.clone()),
         is_copy: !config.beside_coordinator && netguard_client::machine::is_copy(&directory),
     };
-    let challenge = config.forward_auth.as_ref().map(|it| it.challenge);
-    let callers = Some(crate::callers::Link::start(&config, &drain));
-    let subscription =
-        Subscription { callers, challenge, endpoints, identity, backend: backend_name, resume, to_enforcer };
     let settings = CommitConfirm::from_config(&config).with_known_coordinators(known_coordinators.clone());
     let inputs = read_host(&config, known_coordinators, forward_auth, from_cluster, &drain).await;
     let management = inputs.host.borrow().management_peers.clone();
@@ -189,7 +207,9 @@ pub async fn run_with<B: Backend + 'static>(
         .with_stored_decisions(&config.data_dir)
         .with_known_peers_file(known_peers_file);
     let status = service.status.subscribe();
-    drain.spawn_until_drain(subscription.run());
+    if let Some(subscription) = subscription {
+        drain.spawn_until_drain(subscription.run());
+    }
     drain.spawn(service.run(drain.clone()));
     let metrics = metrics::serve_until(config.metrics, shown.into_shared(), ready.clone(), drain.signal())
         .await
@@ -284,14 +304,16 @@ async fn read_host(
 async fn start_forward_auth(
     config: ForwardAuthConfig,
     responder: &ResponderConfig,
-    identity: &Identity,
     shown: &mut metrics::Metrics,
     drain: &Drain,
 ) -> anyhow::Result<(ForwardAuth, SocketAddr)> {
     let (answers, counted) = (ForwardAuth::new(), ForwardAuthMetrics::default());
     counted.register(&answers, &mut shown.registry);
     let switch = EmergencyStop::new(responder.run_dir.clone(), responder.data_dir.clone());
-    let (ca, dropped) = (&identity.ca_pem, shown.dropped());
+    // Only TLS needs the authority, and reports it if that is missing.
+    let ca = &std::fs::read_to_string(IdentityDir::at(responder.data_dir.join("identity")).ca())
+        .unwrap_or_default();
+    let dropped = shown.dropped();
     let address =
         forward_auth::listen(answers.clone(), config, ca, switch, counted, dropped, drain.clone()).await?;
     Ok((answers, address))

@@ -3,7 +3,7 @@
 use crate::host::SessionsSeen;
 use netguard_access::apache;
 use netguard_core::{
-    alert::{DECISIONS_WITHHELD, ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_COPIED, Problem},
+    alert::{DECISIONS_WITHHELD, ENFORCEMENT_STOPPED, FIREWALL_BYPASSED, IDENTITY_MOVED, Problem},
     escape::{beginning, one_line},
     known_peers::{GRACE, PeerGuard},
 };
@@ -33,7 +33,7 @@ const MAX_QUOTED: usize = 700;
 pub(crate) const CONDITIONS: [&str; 11] = [
     DECISIONS_WITHHELD,
     ENFORCEMENT_STOPPED,
-    IDENTITY_COPIED,
+    IDENTITY_MOVED,
     SESSIONS_NOT_RECOGNISED,
     CLOCK_OFF,
     VERSION_OLD,
@@ -111,7 +111,7 @@ pub(crate) fn firewall_bypassed(why: String) -> Condition {
 
 /// Returns the conditions that `panic` has stopped enforcement, and that the identity is from another machine.
 pub(crate) fn of_host(is_stopped: bool, is_copy: bool) -> impl Iterator<Item = Condition> {
-    [is_stopped.then_some(ENFORCEMENT_STOPPED), is_copy.then_some(IDENTITY_COPIED)]
+    [is_stopped.then_some(ENFORCEMENT_STOPPED), is_copy.then_some(IDENTITY_MOVED)]
         .into_iter()
         .flatten()
         .map(|name| condition(name, Problem::describe(name)))

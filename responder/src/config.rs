@@ -189,6 +189,11 @@ impl ResponderConfig {
             !self.coordinators.is_empty(),
             "no coordinator: give --coordinator HOST:7443 or `coordinators:` in the configuration"
         );
+        self.check_rules()
+    }
+
+    /// Checks what a responder needs to enforce its stored decisions, which needs no coordinator.
+    pub(crate) fn check_rules(&self) -> anyhow::Result<()> {
         self.blocked.check().context("`blocked` in the configuration")?;
         self.decoys.check()?;
         anyhow::ensure!(

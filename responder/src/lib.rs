@@ -23,6 +23,7 @@ pub mod config;
 #[cfg(feature = "conformance")]
 pub mod conformance;
 mod connections;
+mod credentials;
 pub mod decoys;
 pub mod emergency_stop;
 pub mod enforcer;

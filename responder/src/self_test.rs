@@ -1,17 +1,19 @@
 //! Implements `netguard-responder run --test`, which checks whether the responder can run. Changes nothing.
 
+use crate::credentials::Credentials;
 use crate::{
     config::{BackendKind, ResponderConfig},
     preflight::{self, Severity},
 };
-use anyhow::Context as _;
-use netguard_daemon::{config::RenamedSetting, identity::Identity, ownership, self_test::SelfTestReport};
+use netguard_daemon::{config::RenamedSetting, ownership, self_test::SelfTestReport};
 use std::time::SystemTime;
 
 /// Checks everything that `run` needs.
 pub async fn run(config: &ResponderConfig) -> SelfTestReport {
     let mut findings = SelfTestReport::default();
-    let settings = config.check().map(|()| format!("{} coordinators", config.coordinators.len()));
+    let credentials = Credentials::read(config);
+    let settings = if credentials.is_ok() { config.check_rules() } else { config.check() };
+    let settings = settings.map(|()| format!("{} coordinators", config.coordinators.len()));
     findings.add("configuration", settings);
     for RenamedSetting { former, current } in &config.renamed {
         findings.warn("configuration", &format!("`{former}` is called `{current}` now; both names work"));
@@ -21,9 +23,13 @@ pub async fn run(config: &ResponderConfig) -> SelfTestReport {
             "`remove_after_disconnect` has no effect any more, since blocks last to their end: delete it";
         findings.warn("configuration", warning);
     }
-    let identity = Identity::load(&config.data_dir.join("identity"))
-        .context("this host is not enrolled: run `netguard-responder enroll --server HOST:7443`");
-    findings.add_identity("identity", identity, SystemTime::now());
+    match credentials {
+        Ok(Credentials::Usable { identity, .. }) => {
+            findings.add_identity("identity", Ok(*identity), SystemTime::now())
+        }
+        Ok(Credentials::Unusable(why)) => findings.warn("identity", &why),
+        Err(error) => findings.add("identity", Err(error)),
+    }
     findings.add(
         "data directory",
         ownership::check_access(&config.data_dir).map(|()| config.data_dir.display().to_string()),

@@ -86,9 +86,9 @@ boot_copy() {
     systemd-id128 new >/run/other-id
     mount --bind /run/other-id /etc/machine-id
     systemctl start netguard-sensor netguard-responder
-    shows 'identity of another'
+    shows 'netguard join*--new-host'
 }
-join_as_clone() { with_token 'join --name web-2'; }
+join_as_clone() { with_token 'join --new-host --name web-2'; }
 leave() {
     run_documented 'netguard leave$'
     if prints netguard nft list tables; then fail "rules are left"; fi
@@ -106,8 +106,7 @@ move() {
 recover() {
     shows 'no leader in contact*unknown'
     if prints 'no relay' netguard status; then fail "a running relay is called missing"; fi
-    run_documented 'coordinator recover$'
-    run_documented 'netguard init --tokens$' >/dev/null
+    run_documented 'netguard recover$' >/dev/null
     shows 'second, third: sensor and responder not connected'
 }
 rejoin() { run_documented 'join --coordinator -$' 's|$| </shared/token|'; }

@@ -45,7 +45,7 @@ first_month() {
     echo "== a host is cloned, and the clone leaves"
     step "$web" copy_disk
     step "$clone" boot_copy
-    step "$first" shows 'web-1*a copy of this host'
+    step "$first" shows 'web-1*copy'
     step "$first" token host
     step "$clone" join_as_clone
     all_protected "${fleet[@]}" "$clone"
@@ -60,7 +60,7 @@ first_month() {
     for host in "$second" "$third"; do step "$host" link down; done
     step "$first" recover
     for host in "$second" "$third"; do step "$host" link up; done
-    for host in "$first" "$second"; do step "$host" shows 'a recovery has replaced'; done
+    for host in "$second" "$third"; do step "$host" shows 'a recovery has replaced'; done
     for host in "$second" "$third"; do
         step "$first" token coordinator
         step "$host" rejoin

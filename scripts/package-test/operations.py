@@ -1,10 +1,12 @@
-"""Runs all operations on hosts in a seeded order, and probes each host after each: operations.py SEED PID….
+"""Runs each operation on hosts with systemd, and probes each host after each: operations.py PID….
 
-Every protection has to hold, unless the command has said that it would end.
+Every protection has to hold, unless the command has said that it would end. `make bad-days-test` tries other orders.
 """
 
+import json
 import random
 import re
+import shlex
 import sys
 
 from protected_hosts import CHANNEL, OUTSIDE, SECRET, SETTINGS, Host, eventually, prepare, step
@@ -21,8 +23,8 @@ def expect(text: str, message: str) -> None:
 
 
 class Fleet:
-    def __init__(self, seed: int, hosts: list[Host]) -> None:
-        self.random = random.Random(seed)
+    def __init__(self, hosts: list[Host]) -> None:
+        self.random = random.Random(1)
         self.hosts = hosts
         self.coordinators: list[Host] = []
         self.members: list[Host] = []
@@ -166,6 +168,21 @@ class Fleet:
             if re.search("openraft|tonic", status):
                 raise SystemExit(f"FAILED: a message has an error of a library: {status}")
 
+    def damage_files(self) -> None:
+        """Empties a file of each role that protects, on a host that began alone, and runs the remedy."""
+        first, host = self.coordinators[0], self.coordinators[1]
+        for file in ["responder/identity/key.pem", "sensor/identity/cert.pem", "coordinator/raft/log.redb"]:
+            host.power_off()
+            host.run(f"truncate --size 0 /var/lib/netguard/standalone/{file}")
+            host.boot()
+            host.check_protections()
+            host.run(f"eventually sh -c 'netguard status 2>&1 | grep \"{file}\"'")
+            token = ""
+            for command in json.loads(host.attempt("netguard status -o json").stdout)["remedy"]:
+                place = first if command["on"] == "coordinator" else host
+                token = place.run(f"{command['command']} <<<{shlex.quote(token)}")
+            host.check()
+
     def restore(self) -> None:
         host = self.pick(self.coordinators)
         others = [other for other in self.coordinators if other != host]
@@ -191,24 +208,24 @@ class Fleet:
 
 
 def main() -> None:
-    seed, *pids = sys.argv[1:]
-    print(f"SEED={seed} repeats this order")
-    fleet = Fleet(int(seed), prepare(pids))
+    fleet = Fleet(prepare(sys.argv[1:]))
     operations = [
-        fleet.join,
+        fleet.begin,
         fleet.join_as_coordinator,
         fleet.promote,
-        fleet.leave,
-        fleet.replace_first_coordinator,
-        fleet.stop,
+        fleet.damage_files,
+        fleet.restore,
         fleet.change_settings,
         fleet.mistype_settings,
         fleet.use_taken_ports,
+        fleet.stop,
         fleet.boot_without_leader,
-        fleet.restore,
+        fleet.leave,
+        fleet.join,
+        fleet.replace_first_coordinator,
+        fleet.promote_with_a_secret_of_root,
     ]
-    fleet.random.shuffle(operations)
-    for operation in [fleet.begin, *operations, fleet.promote_with_a_secret_of_root]:
+    for operation in operations:
         with step(operation.__name__.replace("_", " "), fleet.hosts):
             operation()
             fleet.check()

@@ -6,8 +6,7 @@
 # is not modified. The network and the firewall of this machine are not changed.
 # Five more hosts form the fleet of the README, and go through its first month.
 # NETGUARD_LAB_BIN names a directory with programs that are built already, and further
-# arguments select some of the stages first_day, role_by_role, single_host, operations and upgrade. SEED selects
-# the order of the operations.
+# arguments select some of the stages first_day, role_by_role, single_host, operations and upgrade.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 profile=${1:-debug}
@@ -110,7 +109,7 @@ single_host() {
 
 operations() {
     start_network a b c d
-    nsenter --target "$outside" --net python3 -B scripts/package-test/operations.py "${SEED:-$RANDOM}" "${hosts[@]}"
+    nsenter --target "$outside" --net python3 -B scripts/package-test/operations.py "${hosts[@]}"
 }
 
 upgrade() {
@@ -128,7 +127,7 @@ for stage in "${stages[@]}"; do
 done
 [ $# -le 1 ] || exit 0
 # loadtest/tests/fleet runs the commands that `netguard` passes on to a coordinator.
-if sort -u "$shared/commands" | grep -vP '^sudo netguard (?!init|join|leave|restore)' | grep -vxFf "$shared/executed"; then
+if sort -u "$shared/commands" | grep -vP '^sudo netguard (?!init|join|leave|restore|recover)' | grep -vxFf "$shared/executed"; then
     echo "FAILED: these commands of the documentation were not run" >&2
     exit 1
 fi

@@ -2,7 +2,7 @@
 
 use crate::{
     cleanup::Cleanup,
-    fleet::{InFleet, Init, Join, Leave, Migrate, Place, Restore, Services, Status, UnitStep},
+    fleet::{InFleet, Init, Join, Leave, Migrate, Place, Recover, Restore, Services, Status, UnitStep},
     forwarding,
     pages::{self, PagesArgs},
     run::Run,
@@ -44,7 +44,7 @@ enum Command {
     Init(Box<Init>),
     /// Protect this host as a member of the fleet that created the token; it keeps its settings
     #[command(
-        after_help = "Examples:\n  netguard join                  # prompts for the token\n  netguard join --token-file token.txt --name web-3\n  netguard join --coordinator"
+        after_help = "Examples:\n  netguard join                  # prompts for the token\n  netguard join --token-file token.txt --name web-3\n  netguard join --coordinator\n  netguard join --same-host      # after the machine has got a new id"
     )]
     Join(Box<Join>),
     /// Show whether this host is protected, and on a coordinator the state of the fleet
@@ -63,12 +63,15 @@ enum Command {
     /// Start NetGuard on this host again, after `stop`
     #[command(after_help = "Example:\n  netguard start")]
     Start(Place),
-    /// Remove this host from its fleet, with its firewall rules and its data
+    /// Remove this host from its fleet, with its firewall rules; its data is moved aside
     #[command(after_help = "Example:\n  netguard leave")]
     Leave(Leave),
     /// Go back to a backup, on this host or on a new machine; present data is moved aside
     #[command(after_help = "Example:\n  netguard restore netguard.backup")]
     Restore(Box<Restore>),
+    /// Rebuild the fleet from the data of this coordinator, after most others were lost
+    #[command(after_help = "Example:\n  netguard recover")]
+    Recover(Box<Recover>),
     /// Remove every block from this host at once, and block nothing until `resume`; needs no network
     #[command(after_help = "Examples:\n  netguard panic\n  netguard resume")]
     Panic(Place),
@@ -134,6 +137,7 @@ pub(crate) fn main(mut arguments: Vec<OsString>) -> ExitCode {
         Command::Stop(place) => on_one_thread(place.stop()),
         Command::Leave(leave) => on_one_thread(leave.run()),
         Command::Restore(restore) => on_one_thread(restore.run()),
+        Command::Recover(recover) => on_one_thread(recover.run()),
         Command::Panic(_) | Command::Resume(_) if !rustix::process::geteuid().is_root() => {
             program::report("netguard", Err(anyhow::anyhow!("this command needs root: run it with sudo")))
         }

@@ -1,10 +1,13 @@
-//! `netguard init`, `join`, `restore`, `status`, `stop` and `leave`: sets a host up as a member of a fleet, and starts its roles.
+//! `netguard init`, `join`, `restore`, `recover`, `status`, `stop` and `leave`: sets a host up as a member of a fleet, and starts its roles.
 //!
 //! Invariant: each step looks at what exists and adds only what is missing, so that a command can be repeated, also after an
 //! interruption.
 
 mod address;
 mod applied;
+mod aside;
+mod claim;
+mod diagnosis;
 mod entering;
 mod fallback;
 mod finding;
@@ -15,6 +18,7 @@ pub(crate) mod hook;
 mod host;
 mod init;
 mod join;
+mod known_addresses;
 mod leave;
 mod mail;
 pub(crate) mod member;
@@ -22,6 +26,8 @@ mod migrate;
 mod processes;
 mod question;
 mod record;
+mod recover;
+mod remedy;
 mod restore;
 mod rights;
 mod service;
@@ -29,6 +35,7 @@ mod services;
 mod settings_file;
 mod setup;
 mod starting;
+mod state;
 mod status;
 
 pub(crate) use address::of_this_host as own_address;
@@ -37,7 +44,9 @@ pub(crate) use init::Init;
 pub(crate) use join::Join;
 pub(crate) use leave::Leave;
 pub(crate) use migrate::Migrate;
+pub(crate) use recover::Recover;
 pub(crate) use restore::Restore;
 pub(crate) use services::Services;
 pub(crate) use starting::{InFleet, UnitStep};
+pub use state::StateName;
 pub(crate) use status::Status;

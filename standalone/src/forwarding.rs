@@ -28,7 +28,7 @@ const TASKS: [(&str, &str); 6] = [
     ("Protect more", "policy proxy-config access feeds import packs decoys honeytoken suspects models"),
     ("Several hosts and people", "init join token coordinators config people admins api-tokens outputs"),
     ("What happened", "events audit rollouts"),
-    ("When something is wrong", "doctor panic resume backup restore support stop start leave"),
+    ("When something is wrong", "doctor panic resume backup restore recover support stop start leave"),
 ];
 /// What only the help with all commands lists.
 const FURTHER: [(&str, &str); 3] = [
@@ -147,9 +147,10 @@ pub(crate) async fn run(arguments: Vec<OsString>) -> ExitCode {
             Err(Failure::Usage(_)) if place.has_responder() && !has_identity(&arguments) => {
                 remark!("This host is no coordinator: run commands for the whole fleet on one.");
             }
-            Err(Failure::Unreachable(_) | Failure::NeedsAttention(_)) => {
-                place.mistake().map_or_else(|| place.remark_if_stopped(), |mistake| remark!("{mistake:#}"));
-            }
+            Err(failure @ (Failure::Unreachable(_) | Failure::NeedsAttention(_))) => match place.mistake() {
+                Some(mistake) => remark!("{mistake:#}"),
+                None => place.remark_state(matches!(failure, Failure::NeedsAttention(_))).await,
+            },
             _ => {}
         }
         return netguard_admin::report(result, &mut stderr()).into();
@@ -158,7 +159,7 @@ pub(crate) async fn run(arguments: Vec<OsString>) -> ExitCode {
         match netguard_admin::execute(cli, &mut stdout(), &mut stderr()).await {
             Err(Failure::Unreachable(_)) if may_be_local => {
                 remark!("No coordinator answers, so the command turns to this host alone.");
-                place.remark_if_stopped();
+                place.remark_state(false).await;
             }
             result => return netguard_admin::report(result, &mut stderr()).into(),
         }

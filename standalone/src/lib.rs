@@ -24,4 +24,7 @@ mod run;
 mod self_test;
 mod shares;
 mod sources;
+mod stored_decisions;
 mod trace;
+
+pub use fleet::StateName;

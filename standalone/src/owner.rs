@@ -2,7 +2,10 @@
 
 use netguard_cluster::setup::{self, SetupError};
 use netguard_core::identity::Role;
-use netguard_daemon::{identity::Identity, renewal};
+use netguard_daemon::{
+    identity::{Identity, IdentityDir},
+    renewal,
+};
 use std::{
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
@@ -19,6 +22,11 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 ///
 /// Errors: the directory cannot be written, or contains another identity.
 pub(crate) fn issue(coordinator_dir: &Path, admin_dir: &Path) -> Result<(), SetupError> {
+    // Nothing depends on a former certificate, so a damaged one must not keep the host from starting.
+    let stored = IdentityDir::at(admin_dir);
+    if stored.exists() && stored.damage().is_some() {
+        stored.remove()?;
+    }
     let issue = || setup::issue_admin(coordinator_dir, Role::AdminOwner, NAME, admin_dir).map(drop);
     issue().or_else(|_| netguard_daemon::ownership::with_spare_space(admin_dir, issue))
 }

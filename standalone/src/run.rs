@@ -6,6 +6,7 @@ use crate::{
     options::Options,
     privileges, self_test,
     sources::{Sources, insert},
+    stored_decisions::StoredDecisions,
 };
 use anyhow::Context as _;
 use clap::Args;
@@ -126,8 +127,11 @@ impl Run {
         };
         let interfaces = options.sensor.interfaces.iter().flat_map(names).collect::<Vec<_>>().join(", ");
         metrics::wait_for_ports();
-        let Some(running) = drain.unless_draining(app::run(options, drain.clone())).await.transpose()? else {
-            return Ok(());
+        let stored = StoredDecisions::of(&options);
+        let running = match drain.unless_draining(app::run(options, drain.clone())).await {
+            Some(Ok(running)) => running,
+            Some(Err(error)) => return stored.enforce_after(error, drain).await,
+            None => return Ok(()),
         };
         // Now all roles run, and the coordinator has a leader.
         service_manager::report_state(&running.coordinator.readiness, &drain);

@@ -309,7 +309,7 @@ impl admin_service_server::AdminService for Admin {
             ttl_seconds,
             uses,
             ephemeral,
-            replaces: false,
+            replaces: None,
         };
         written(self.service.create_token(by, order).await)
     }

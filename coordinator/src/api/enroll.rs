@@ -30,6 +30,7 @@ use netguard_cluster::{
     raft::{Consensus, ProposeError},
 };
 use netguard_core::{
+    alert::IDENTITY_COPIED,
     identity::{Role, SpiffeId, is_name},
     time::Timestamp,
     trace::TraceParent,
@@ -144,26 +145,7 @@ impl EnrolmentService {
         {
             return self.check_pod(reviewer, request).await;
         }
-        let token = self.parse_token(&request.token)?;
-        let id = TokenId(token.id);
-        let mut known = self.find_token(id);
-        if known.is_none() {
-            // The token may have just been created at another coordinator.
-            let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, self.consensus.ensure_linearizable()).await;
-            known = self.find_token(id);
-        }
-        let known = known.ok_or(EnrolmentError::Token(EnrolmentRefusal::Unknown))?;
-        if !token.matches(&known.secret_sha256) {
-            return Err(EnrolmentError::Token(EnrolmentRefusal::WrongSecret));
-        }
-        match known.state {
-            TokenState::Open => {}
-            // A host that has joined may repeat its request, or enrol its second agent.
-            TokenState::Used { .. } if known.uses.is_some() => {}
-            TokenState::Used { .. } => return Err(EnrolmentError::Token(EnrolmentRefusal::Used)),
-            TokenState::Expired => return Err(EnrolmentError::Token(EnrolmentRefusal::Expired)),
-            TokenState::Revoked { .. } => return Err(EnrolmentError::Token(EnrolmentRefusal::Revoked)),
-        }
+        let known = self.check_token(&request.token).await?;
         // The caller knows the secret, so the errors below may be specific.
         let role = if request.role.is_empty() { Ok(known.role) } else { request.role.parse() };
         let role = role
@@ -180,10 +162,9 @@ impl EnrolmentService {
             machine_sha256: Sha256::digest(&request.machine).into(),
         });
         let (agent, spare_name) = naming::choose(&known, request)?;
-        let secret_sha256 = token.secret_hash();
         Ok(AcceptedRequest {
-            id,
-            secret_sha256,
+            id: known.id,
+            secret_sha256: known.secret_sha256,
             role,
             agent,
             spare_name,
@@ -192,6 +173,30 @@ impl EnrolmentService {
             peer_key,
             needs_no_token: false,
         })
+    }
+
+    /// Returns the token of a caller that knows its secret, if it can still enrol something.
+    async fn check_token(&self, text: &str) -> Result<Token, EnrolmentError> {
+        let token = self.parse_token(text)?;
+        let id = TokenId(token.id);
+        let mut known = self.find_token(id);
+        if known.is_none() {
+            // The token may have just been created at another coordinator.
+            let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, self.consensus.ensure_linearizable()).await;
+            known = self.find_token(id);
+        }
+        let known = known.ok_or(EnrolmentError::Token(EnrolmentRefusal::Unknown))?;
+        if !token.matches(&known.secret_sha256) {
+            return Err(EnrolmentError::Token(EnrolmentRefusal::WrongSecret));
+        }
+        match known.state {
+            TokenState::Open => Ok(known),
+            // A host that has joined may repeat its request, or enrol its second agent.
+            TokenState::Used { .. } if known.uses.is_some() => Ok(known),
+            TokenState::Used { .. } => Err(EnrolmentError::Token(EnrolmentRefusal::Used)),
+            TokenState::Expired => Err(EnrolmentError::Token(EnrolmentRefusal::Expired)),
+            TokenState::Revoked { .. } => Err(EnrolmentError::Token(EnrolmentRefusal::Revoked)),
+        }
     }
 
     /// Refuses requests while this coordinator is cut off from the others, so that the caller tries another one
@@ -450,6 +455,24 @@ impl EnrollService for EnrolmentService {
         }
     }
 
+    async fn describe_token(
+        &self,
+        request: Request<v1::DescribeTokenRequest>,
+    ) -> Result<Response<v1::TokenPurpose>, Status> {
+        let peer = request.extensions().get::<PeerInfo>();
+        let remote = peer.ok_or_else(|| Status::internal("the request has no connection"))?.remote.ip();
+        if !self.limit.allow(remote, Instant::now()) {
+            return Err(EnrolmentError::Limit.status());
+        }
+        let token = self.check_token(&request.get_ref().token).await.map_err(|error| error.status())?;
+        self.limit.refund(remote);
+        Ok(Response::new(v1::TokenPurpose {
+            is_for_coordinator: token.role == Role::Coordinator,
+            replaces: self.consensus.ledger().host_replaced_with(token.id).unwrap_or_default().to_owned(),
+            is_open: token.state == TokenState::Open,
+        }))
+    }
+
     async fn await_rotation(
         &self,
         request: Request<v1::AwaitRotationRequest>,
@@ -491,10 +514,18 @@ impl EnrollService for EnrolmentService {
         let found = agents
             .query_named(&self.consensus, &[Role::Sensor, Role::Responder, Role::Decoy], vec![host.clone()])
             .await;
-        let own = found.agents.into_values().filter(|agent| agent.id == host && agent.connected);
+        let own: Vec<_> =
+            found.agents.into_values().filter(|agent| agent.id == host && agent.connected).collect();
+        let responder = own.iter().find(|agent| agent.role == Role::Responder.name());
         let ledger = self.consensus.ledger();
         Ok(Response::new(v1::OwnProblems {
-            problems: own.flat_map(|agent| crate::conditions::describe_own(agent, &ledger)).collect(),
+            is_connected: responder.is_some(),
+            is_shared: responder
+                .is_some_and(|agent| agent.conditions.iter().any(|name| name == IDENTITY_COPIED)),
+            problems: own
+                .into_iter()
+                .flat_map(|agent| crate::conditions::describe_own(agent, &ledger))
+                .collect(),
         }))
     }
 

@@ -1,4 +1,5 @@
-//! Looks for coordinators that a recovery has replaced, so that both sides report the split when they return.
+//! Looks for coordinators that a recovery has replaced, so that they stop when they return. Those of an earlier release
+//! go on, and are reported.
 
 use crate::enforcement::agents::Components;
 use netguard_cluster::{raft::Consensus, recover::REPLACED_FILE};

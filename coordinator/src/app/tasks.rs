@@ -26,7 +26,9 @@ impl Components<'_> {
         ));
         let [_, for_peers] = own.current.clone();
         if config.advertise.agents.is_some() && config.advertise.peers.is_some() {
-            drain.spawn_until_drain(admission::announce(consensus.clone(), node.clone(), for_peers.clone()));
+            let announce =
+                admission::announce(consensus.clone(), node.clone(), for_peers.clone(), &config.data_dir);
+            drain.spawn_until_drain(announce);
         }
         let backups = self.backups();
         drain.spawn_until_drain(super::replaced::watch(

@@ -143,13 +143,6 @@ impl Registry for LedgerRegistry {
                 EnrolmentStatus::Unknown
             };
         }
-        if role == Role::Coordinator && id.parse().is_ok_and(|node| ledger.is_replaced_by(node)) {
-            self.problems.show(
-                format!("this side, which coordinator {id} has replaced"),
-                "cluster.split",
-                NOTED_FOR,
-            );
-        }
         match ledger.agent(role, id) {
             None => EnrolmentStatus::Unknown,
             Some(row) if row.revoked.is_some() => EnrolmentStatus::Revoked,

@@ -8,6 +8,7 @@ mod access;
 mod callers;
 mod deltas;
 mod feed;
+mod lost_revisions;
 mod reasons;
 mod snapshot_messages;
 mod subscriber;
@@ -72,6 +73,7 @@ pub struct PushService {
     enforced: EnforcedEvents,
     ticks: watch::Receiver<Arc<Tick>>,
     turns: Arc<Turns>,
+    lost: lost_revisions::LostRevisions,
     access: Arc<access::Publisher>,
     watches: Arc<callers::WatchChanges>,
     metrics: PipelineMetrics,
@@ -92,6 +94,7 @@ impl PushService {
         let ticks = Tick::start(consensus.clone(), metrics.clone(), stop.clone());
         let access = access::Publisher::start(consensus.clone(), stop.clone());
         Self {
+            lost: lost_revisions::LostRevisions::new(agents.components().clone()),
             watches: callers::WatchChanges::start(consensus.clone(), stop.clone()),
             consensus,
             agents,
@@ -257,6 +260,7 @@ pub(crate) async fn push_to_simulated_responder(
         ticks: Tick::start(consensus.clone(), metrics.clone(), stop.clone()),
         turns: Arc::default(),
         restarted: false,
+        lost: lost_revisions::LostRevisions::new(agents.components().clone()),
         watches_changed: Arc::default(),
         access: access::Publisher::default().subscribe(false, false),
         connection: agents.connect(Role::Responder, agent),
@@ -320,6 +324,7 @@ impl ResponderService for PushService {
             ticks: self.ticks.clone(),
             watches_changed: self.watches.subscribe(&caller.spiffe.id),
             turns: self.turns.clone(),
+            lost: self.lost.clone(),
             access: self.access.subscribe(answers_proxies, challenges_blocked),
         };
         let (events, connection) = (self.events.clone(), Self::connection(&caller, String::new()));

@@ -106,29 +106,28 @@ impl Service {
         request: v1::ReplaceHostRequest,
     ) -> Result<NewToken, ServiceError> {
         let v1::ReplaceHostRequest { name, ttl_seconds, agents_only } = request;
-        self.check_exists(&name)?;
+        // A host that was removed can come back under its name.
+        if self.ledger().generation(&name) == 0 && self.coordinators_on(&name).is_empty() {
+            self.check_exists(&name)?;
+        }
         self.refuse_single_host(&name)?;
+        let had_coordinator =
+            !self.coordinators_on(&name).is_empty() || self.ledger().has_lost_coordinator(&name);
+        // A coordinator replaces the agents of its host by itself.
+        let is_for_coordinator = had_coordinator && !agents_only;
         let order = TokenOrder {
-            role: TokenRole::Host,
-            name: Some(name.clone()),
+            role: if is_for_coordinator { TokenRole::Only(Role::Coordinator) } else { TokenRole::Host },
+            name: (!is_for_coordinator).then(|| name.clone()),
             ttl_seconds,
             uses: 1,
             ephemeral: false,
-            replaces: true,
+            replaces: Some(name.clone()),
         };
-        let had_coordinator =
-            !self.coordinators_on(&name).is_empty() || self.ledger().has_lost_coordinator(&name);
-        if agents_only || !had_coordinator {
-            return self.create_token(by, order).await;
+        let new = self.create_token(by, order).await?;
+        if is_for_coordinator {
+            return Ok(NewToken { command: format!("{} --name {name}", new.command), ..new });
         }
-        // A coordinator replaces the agents of its host by itself.
-        let new = self
-            .create_token(
-                by,
-                TokenOrder { role: TokenRole::Only(Role::Coordinator), name: None, replaces: false, ..order },
-            )
-            .await?;
-        Ok(NewToken { command: format!("{} --name {name}", new.command), ..new })
+        Ok(new)
     }
 
     pub(crate) async fn label_host(

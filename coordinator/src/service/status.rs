@@ -47,6 +47,8 @@ pub(crate) struct ClusterStatus {
     pub(crate) decoys: AgentCounts,
     /// Connected responders whose kernels enforce everything up to `revision`.
     pub(crate) responders_effective: usize,
+    /// Those that lack only changes of the last seconds.
+    pub(crate) responders_catching_up: usize,
     pub(crate) leader: Option<NodeId>,
     pub(crate) term: u64,
     pub(crate) coordinators: Vec<CoordinatorStatus>,
@@ -133,7 +135,12 @@ impl Service {
 
         let clocks = shared.consensus.clock_differences();
         let simulated = ledger.simulated_count();
-        let counts = Counts::of(&ledger, &fleet, wall_clock::now());
+        let counts = Counts::of(
+            &ledger,
+            &fleet,
+            |revision| shared.consensus.committed_at(revision),
+            wall_clock::now(),
+        );
         let [sensors, responders, decoys] = counts.by_role;
         ClusterStatus {
             cluster: shared.node.cluster.clone(),
@@ -146,6 +153,7 @@ impl Service {
             responders,
             decoys,
             responders_effective: counts.effective,
+            responders_catching_up: counts.catching_up,
             leader: view.leader,
             term: view.term,
             coordinators: coordinators(&ledger, &view, &clocks, &counts, &fleet.silent),
@@ -219,14 +227,23 @@ struct Counts {
     by_role: [AgentCounts; 3],
     by_coordinator: BTreeMap<NodeId, usize>,
     effective: usize,
+    catching_up: usize,
     /// The connected agents that may have conditions, with these explained.
     exceptions: Vec<AgentStatus>,
 }
 
+/// The time after which a change that a responder does not enforce yet is a problem. It covers the reports of a large fleet.
+const TIME_TO_ENFORCE: std::time::Duration = std::time::Duration::from_secs(5);
+
 const ROLES: [Role; 3] = [Role::Sensor, Role::Responder, Role::Decoy];
 
 impl Counts {
-    fn of(ledger: &Ledger, fleet: &Fleet, now: Timestamp) -> Self {
+    fn of(
+        ledger: &Ledger,
+        fleet: &Fleet,
+        committed_at: impl Fn(u64) -> Option<Timestamp>,
+        now: Timestamp,
+    ) -> Self {
         let (mut counts, mut unconfirmed) = (Self::default(), HashSet::new());
         for row in ledger.agents().filter(|row| row.revoked.is_none()) {
             let Some(role) = counts.of_role(row.role.name()) else { continue };
@@ -247,10 +264,15 @@ impl Counts {
                 role.connected += 1;
                 *counts.by_coordinator.entry(agent.coordinator).or_default() += 1;
             }
-            let enforces_all = member.revision >= ledger.revision()
+            let works = agent.role == Role::Responder.name()
                 && agent.not_effective.is_empty()
                 && !agent.conditions.iter().any(|name| name == netguard_core::alert::ENFORCEMENT_STOPPED);
-            counts.effective += usize::from(enforces_all && agent.role == Role::Responder.name());
+            if works && member.revision >= ledger.revision() {
+                counts.effective += 1;
+            } else if works {
+                let due_since = committed_at(member.revision + 1).unwrap_or_default().max(agent.connected_at);
+                counts.catching_up += usize::from(now.since(due_since) < TIME_TO_ENFORCE);
+            }
             let is_plain =
                 agent.conditions.is_empty() && agent.quarantined_for.is_empty() && agent.decoy.is_none();
             if !is_plain || unconfirmed.contains(&agent.id) {

@@ -46,8 +46,8 @@ pub(crate) struct TokenOrder {
     pub(crate) ttl_seconds: u64,
     pub(crate) uses: u32,
     pub(crate) ephemeral: bool,
-    /// Whether its use removes the machine that has the name.
-    pub(crate) replaces: bool,
+    /// The host whose place the machine takes that uses it.
+    pub(crate) replaces: Option<String>,
 }
 
 impl Service {
@@ -72,9 +72,8 @@ impl Service {
             || (role == Role::Coordinator && self.ledger().version() >= 5);
         let uses = TokenUses { limit: uses.max(1), spent: 0, with_responder, ephemeral };
         let create = if counts_hosts {
-            let new =
-                Box::new(CountedToken { id, secret_sha256, role, name: name.clone(), ttl_seconds, uses });
-            match name.filter(|_| replaces) {
+            let new = Box::new(CountedToken { id, secret_sha256, role, name, ttl_seconds, uses });
+            match replaces {
                 Some(name) => Command::Host { name, command: netguard_ledger::HostCommand::Replace(new) },
                 None => Command::CountedTokenCreate(new),
             }

@@ -16,7 +16,7 @@ use netguard_core::identity::Role;
 use netguard_proto::{
     NEEDS_UPGRADE_METADATA,
     v1::{
-        EnrollRequest, EnrollResponse, GetOwnProblemsRequest, RenewRequest, SetDecoyRequest,
+        EnrollRequest, EnrollResponse, RenewRequest, SetDecoyRequest,
         enroll_service_client::EnrollServiceClient,
     },
 };
@@ -32,7 +32,7 @@ use tonic::transport::Channel;
 pub const BUSY_METADATA: &str = "netguard-busy";
 /// Longest wait for the coordinator's answer. It needs a commit on a majority, possibly after the election of a new
 /// leader.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
+pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Longest wait for a busy coordinator. One of 0.2.0 takes 7 minutes for 10,000 hosts.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 /// Longest wait while connections are closed at once. A load balancer without coordinators does that too.
@@ -42,7 +42,7 @@ const BUSY_PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::fro
 /// The refusal of a coordinator to issue a certificate. Its text says what the operator has to check.
 #[derive(Debug, thiserror::Error)]
 #[error("{}", .0.message())]
-pub struct EnrollError(tonic::Status);
+pub struct EnrollError(pub(crate) tonic::Status);
 
 impl From<tonic::Status> for EnrollError {
     fn from(status: tonic::Status) -> Self {
@@ -172,37 +172,6 @@ pub fn set_decoy(
             answer => Ok((server, answer.map_err(EnrollError)?.into_inner().token)),
         }
     })
-}
-
-/// Returns the problems that the agents on the host of a responder have reported.
-///
-/// Errors: no coordinator answers, or it is older than 0.5.0.
-pub fn own_problems(
-    responder: Identity,
-    endpoints: Endpoints,
-) -> BoxFuture<'static, anyhow::Result<Vec<String>>> {
-    Box::pin(async move {
-        let (_, channel) = endpoints.connect(&responder).await?;
-        let answer = timeout(
-            ANSWER_TIMEOUT,
-            EnrollServiceClient::new(channel).get_own_problems(GetOwnProblemsRequest {}),
-        )
-        .await?;
-        Ok(answer.map_err(EnrollError)?.into_inner().problems)
-    })
-}
-
-/// Returns whether the coordinator at `server` still accepts an identity.
-///
-/// Errors: it cannot be reached, or belongs to another fleet.
-pub async fn is_accepted(identity: &Identity, server: &str) -> anyhow::Result<bool> {
-    if identity.not_after + renewal::RENEWAL_GRACE < crate::clock::now() {
-        return Ok(false);
-    }
-    let (_, channel) = Endpoints::new(vec![server.to_owned()])?.connect(identity).await?;
-    // An expired certificate may only renew. Without a key the call changes nothing.
-    let answer = timeout(ANSWER_TIMEOUT, Box::pin(request_renewal(channel, Vec::new()))).await?;
-    Ok(!answer.is_err_and(|refusal| refusal.0.code() == tonic::Code::Unauthenticated))
 }
 
 /// Keeps the identity in `directory` renewed until `stop`, at any coordinator that can be reached. The returned

@@ -39,13 +39,15 @@ pub enum IdentityError {
     Exposed { path: PathBuf, mode: u32 },
     #[error("{what} cannot be read: {why}")]
     Malformed { what: &'static str, why: String },
+    #[error("{} is damaged: {why}", path.display())]
+    Damaged { path: PathBuf, why: Box<Self> },
     #[error(transparent)]
     Encryption(#[from] EncryptionError),
-    #[error("the private key does not belong to the certificate; enrol this host again")]
+    #[error("the private key does not belong to the certificate")]
     KeyMismatch,
     #[error("the certificate is not acceptable: {0}")]
     Certificate(#[from] PeerCertError),
-    #[error("the certificate was not issued by the CA stored with it; enrol this host again")]
+    #[error("the certificate was not issued by the CA stored with it")]
     NotIssuedByCa,
     #[error("the renewed certificate is for {got}, not for {expected}")]
     ChangedIdentity { expected: String, got: String },

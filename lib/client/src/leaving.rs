@@ -30,7 +30,7 @@ pub fn remove_host(
 ) -> BoxFuture<'static, anyhow::Result<()>> {
     Box::pin(async move {
         let (server, channel) = endpoints.connect(&identity).await?;
-        if crate::enrolment::is_accepted(&identity, &server).await? {
+        if crate::membership::refusal(&identity, &server).await?.is_none() {
             let answer = EnrollServiceClient::new(channel).leave(LeaveRequest { removes_host: true }).await;
             let answer = answer.map_err(crate::enrolment::EnrollError::from)?;
             anyhow::ensure!(answer.get_ref().is_removed, "{server} needs an upgrade for this");

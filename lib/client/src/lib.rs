@@ -19,6 +19,7 @@ pub mod identity;
 pub mod known_coordinators;
 pub mod leaving;
 pub mod machine;
+pub mod membership;
 pub mod operator;
 pub mod ownership;
 pub mod pacing;

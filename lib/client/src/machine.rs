@@ -55,7 +55,7 @@ fn recorded_form(id: &str) -> String {
 }
 
 /// Records that the identity in `directory` belongs to this machine.
-pub(crate) fn claim(directory: &Path) {
+pub fn claim(directory: &Path) {
     // Without the file, a copy is still noticed while both machines run.
     let _ = crate::replace::file(&directory.join(MACHINE_FILE), ids().join("\n").as_bytes(), 0o644);
 }

@@ -4,7 +4,7 @@
 
 use crate::{
     authority::{AuthorityError, read_public, write_public},
-    node::Node,
+    node::{HostPort, Node},
     raft::Consensus,
 };
 use netguard_core::identity::{Role, SpiffeId};
@@ -23,9 +23,13 @@ use tokio::sync::watch;
 use tonic::Status;
 
 /// The file with the members' addresses, one a line. It exists until this coordinator is a voter.
-const FILE: &str = "joining";
+pub(crate) const FILE: &str = "joining";
+/// The file with the address at which some other member is now. It exists until the cluster has recorded the address of this one.
+const SEED_FILE: &str = "seed";
 /// Shortest and longest pause between attempts.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(10));
+/// Longest pause between two requests for a new address, for which an admin waits.
+const ANNOUNCE_PAUSE: Duration = Duration::from_secs(2);
 
 /// Stores the addresses at which the coordinator will request its membership.
 pub(crate) fn prepare(data_dir: &Path, peers: &[String]) -> Result<(), AuthorityError> {
@@ -58,38 +62,55 @@ pub fn request(
     })
 }
 
+/// Stores the address of another member that has moved, for the next start of the coordinator in `data_dir`.
+///
+/// Errors: those of the file system.
+pub fn store_seed(data_dir: &Path, peer: &HostPort) -> Result<(), AuthorityError> {
+    Ok(write_public(&data_dir.join(SEED_FILE), peer.to_string().as_bytes())?)
+}
+
 /// Requests that the cluster uses the addresses of `node`, until it does. A member can dial the others before they can dial it.
 pub fn announce(
     consensus: Consensus,
     node: Node,
     identity: watch::Receiver<Arc<Identity>>,
+    data_dir: &Path,
 ) -> BoxFuture<'static, ()> {
+    let seed_file = data_dir.join(SEED_FILE);
     Box::pin(async move {
         let wanted = (node.advertise_peers.to_string(), node.advertise_agents.to_string());
-        let mut backoff = Backoff::between(PAUSES.0, PAUSES.1);
+        let search = consensus.address_search();
+        search.begin(wanted.0.clone(), read_public(&seed_file).ok());
+        let mut backoff = Backoff::between(PAUSES.0, ANNOUNCE_PAUSE);
         for attempt in 0_usize.. {
             backoff.wait().await;
             let view = consensus.cluster().borrow().clone();
             match view.addresses.get(&node.node_id) {
-                Some(known) if *known == wanted => return,
-                Some(_) => {}
-                None => continue,
+                Some(known) if *known != wanted => {}
+                Some(_) if view.leader.is_some() => break,
+                _ => continue,
             }
-            let peers: Vec<_> = view
-                .addresses
-                .iter()
-                .map(|(id, (peer, _))| if *id == node.node_id { &wanted.0 } else { peer })
+            // The request goes to members that answer, of which each passes it on to the leader.
+            let live = view.addresses.iter().filter(|(id, _)| view.live.contains(id));
+            let peers: Vec<_> = live
+                .map(
+                    |(id, (peer, _))| {
+                        if *id == node.node_id { wanted.0.clone() } else { search.resolve(*id, peer) }
+                    },
+                )
                 .collect();
-            let (Some(peer), identity) = (peers.get(attempt % peers.len()), identity.borrow().clone()) else {
-                continue;
-            };
-            if view.leader.is_none() && **peer == wanted.0 {
+            let Some(peer) = peers.get(attempt % peers.len().max(1)) else { continue };
+            let identity = identity.borrow().clone();
+            if view.leader.is_none() && *peer == wanted.0 {
                 continue;
             }
             if let Err(error) = request_at(peer, &identity, &node).await {
                 tracing::warn!(peer, "the cluster does not use the new address yet: {error:#}");
             }
         }
+        search.forget_seed();
+        // There is usually none.
+        let _ = fs::remove_file(seed_file);
     })
 }
 

@@ -2,7 +2,7 @@
 //!
 //! * [`node`] identifies this coordinator, and [`members`] the hosts of all; [`setup`] creates a cluster, a node or an admin
 //! * [`raft`] replicates the ledger; [`store`] writes its log to disk
-//! * [`recover`] rebuilds a cluster from one disk or a backup
+//! * [`recover`] rebuilds a cluster from one disk or a backup; [`unfit`] says why a data directory cannot be used
 //! * [`authority`] has the two certificate authorities; [`peer_client`] calls the other coordinators
 //! * [`simulation`] has simulated disks and networks, for the lab
 //! * [`kubernetes`] forms a cluster of pods, and enrols pods by their service account tokens
@@ -24,4 +24,5 @@ pub mod rotation;
 pub mod setup;
 pub mod simulation;
 pub mod store;
+pub mod unfit;
 pub mod wall_clock;

@@ -74,6 +74,12 @@ impl DataDir {
         self.0.join("node.json")
     }
 
+    /// Returns whether there is a coordinator, also one that has lost its `node.json`.
+    #[must_use]
+    pub fn has_node(&self) -> bool {
+        self.node_file().exists() || self.0.join("raft").exists()
+    }
+
     /// Returns the directory of the identity that the agents' listener presents.
     #[must_use]
     pub fn agents_identity(&self) -> PathBuf {

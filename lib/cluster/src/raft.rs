@@ -11,6 +11,7 @@
 
 #![allow(clippy::result_large_err, reason = "openraft defines the size of its errors")]
 
+mod address_search;
 mod agent_counts;
 mod applied_ledger;
 mod changes;

@@ -12,13 +12,13 @@ mod install;
 mod source;
 
 pub use at_start::{RecoveryRequest, recover_at_start};
-pub use install::{NODE_FILES, finish};
+pub use install::{finish, is_unfinished};
 use netguard_daemon::BoxFuture;
 
 use crate::{
     node::{Advertise, DataDir, HostPort, Node},
     raft::ClusterState,
-    setup,
+    setup::{self, JoinSettings},
     store::StoreKind,
 };
 use anyhow::Context as _;
@@ -38,6 +38,24 @@ pub const REPLACED_FILE: &str = "replaced.json";
 
 /// The alert channels of the source, until `netguard init` has given them to the relay.
 pub const RESTORED_CHANNELS_FILE: &str = "channels.restored";
+
+/// Enrols a coordinator that adds itself to the cluster when it runs, in place of the one that the data directory may have. Returns
+/// the directory to which the files of that one have moved.
+///
+/// Errors: the cluster has refused it, and nothing has changed. The call can be repeated.
+pub fn join_in_place(settings: JoinSettings) -> BoxFuture<'static, anyhow::Result<Option<PathBuf>>> {
+    Box::pin(async move {
+        install::check_not_running(&settings.data_dir)?;
+        let place = install::StagedNode::for_joining(&settings.data_dir)?;
+        let node = match Node::load(place.path()) {
+            Ok(earlier) => earlier,
+            Err(_) => {
+                setup::join_as_member(&JoinSettings { data_dir: place.path().to_owned(), ..settings }).await?
+            }
+        };
+        place.commit(node.node_id)
+    })
+}
 
 /// The source and the destination of a recovery.
 #[derive(Debug, Clone)]
@@ -82,7 +100,12 @@ impl Recovery {
     pub fn plan(self) -> BoxFuture<'static, anyhow::Result<RecoveryPlan>> {
         Box::pin(async move {
             install::check_not_running(&self.data_dir)?;
-            let source = Source::read(&self.from, &self.data_dir).await?;
+            finish(&self.data_dir)?;
+            let mut source = Source::read(&self.from, &self.data_dir).await?;
+            let answering = answering_voters(&source).await?;
+            if source.node_id.is_none() {
+                source.keep_revocations(&self.data_dir).await;
+            }
             let (known_agents, known_peers) = source.addresses().unzip();
             let missing = |flag| {
                 format!(
@@ -97,7 +120,6 @@ impl Recovery {
                 .with_context(|| missing("--advertise-agents"))?;
             let peers =
                 self.advertise_peers.clone().or(known_peers).with_context(|| missing("--advertise-peers"))?;
-            let answering = answering_voters(&source).await?;
             Ok(RecoveryPlan { recover: self, source, agents, peers, answering })
         })
     }
@@ -109,7 +131,7 @@ impl RecoveryPlan {
     #[must_use]
     pub fn why_unnecessary(&self) -> Option<String> {
         let ClusterState { voters, .. } = &self.source.cluster_state;
-        let own = self.source.node.as_ref().map(|node| node.node_id).filter(|id| voters.contains(id));
+        let own = self.source.node_id.filter(|id| voters.contains(id));
         let up = voters.iter().filter(|id| self.answering.contains_key(id) || own == Some(**id)).count();
         if up * 2 <= voters.len() {
             return None;

@@ -97,10 +97,7 @@ pub struct UnknownStore;
 /// Why the store cannot be used, or cannot be used any longer.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    #[error(
-        "cannot open the log in {path}: {why}. Is another coordinator running on this directory? If the disk lost data, do \
-         not restart this node with an empty directory: remove it from the cluster and join again under a new id"
-    )]
+    #[error("cannot open the log in {path}: {why}")]
     Open { path: PathBuf, why: String },
     #[error(
         "the log in {path} was written by {found}: set `store: {found}`, or join again under a new node id"
@@ -108,12 +105,9 @@ pub enum StoreError {
     OtherKind { path: PathBuf, found: StoreKind },
     #[error("the log in {path} belongs to {found}, not to {wanted}: is this the right data directory?")]
     OtherNode { path: PathBuf, found: String, wanted: String },
-    #[error(
-        "the log of this node is missing from {path}, and its vote is lost with it: remove the node from the cluster and \
-         join again under a new id. If there is no other node, use `netguard-coordinator recover` with a backup"
-    )]
+    #[error("the log of this node is missing from {path}, and its vote is lost with it")]
     Lost { path: PathBuf },
-    #[error("{what} is damaged on the disk: remove this node from the cluster and join again under a new id")]
+    #[error("{what} is damaged on the disk")]
     Damaged { what: String },
     #[error("an entry of {bytes} bytes does not fit into the log: the limit is {MAX_VALUE_BYTES}")]
     TooLarge { bytes: usize },

@@ -131,6 +131,12 @@ impl Ledger {
         }
     }
 
+    /// Returns the host that this token was created to replace.
+    #[must_use]
+    pub fn host_replaced_with(&self, token: TokenId) -> Option<&str> {
+        self.hosts.replacements.iter().find(|(_, id)| **id == token).map(|(name, _)| name.as_str())
+    }
+
     /// Returns the generation that a certificate for this name must have. It is 0 unless a machine has lost the name.
     #[must_use]
     pub fn generation(&self, name: &str) -> u64 {

@@ -54,6 +54,7 @@ mod refused_enrolments;
 mod relay;
 mod removals;
 mod request_cache;
+mod revocations;
 mod rollouts;
 mod room;
 mod share;

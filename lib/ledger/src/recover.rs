@@ -14,12 +14,6 @@ impl Ledger {
         self.backup_fetched_at
     }
 
-    /// Returns whether a coordinator got its id from a recovery of this cluster that this ledger does not know.
-    #[must_use]
-    pub fn is_replaced_by(&self, node: NodeId) -> bool {
-        !self.id.is_empty() && node % IDS_PER_INCARNATION == 1 && node > self.registry.next_node_id
-    }
-
     /// Starts a new incarnation of the cluster with a single coordinator, and returns the id of that. All
     /// previous coordinators are revoked. Everything else in the ledger stays as it is.
     ///

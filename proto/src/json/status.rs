@@ -247,9 +247,9 @@ fn find_coordinator_problems(status: &v1::Status) -> Vec<String> {
     if status.leader == 0 {
         let (own, live) = (status.answered_by, status.coordinators.iter().filter(|it| it.live).count());
         let cause = if live * 2 > status.coordinators.len() {
-            "The others do not reach it, or an election is under way. If its address has changed, run `netguard join --address NEW` on it"
+            "The others do not reach it, or an election is under way. If this stays so, run `netguard status` on its host"
         } else {
-            "If the others are down, no new decisions are made: start them, since a majority has to run. If they are lost, `netguard-coordinator recover` rebuilds the cluster: see docs/recovery.md"
+            "If the others are down, no new decisions are made: start them, since a majority has to run. `netguard status` on its host says what else can have happened: see docs/recovery.md"
         };
         found.push(format!("there is no leader in contact with coordinator {own}, so the state of hosts and relays is unknown. {cause}"));
     }
@@ -308,8 +308,9 @@ fn find_agent_problems(status: &v1::Status) -> Vec<String> {
             ));
         }
     }
-    if status.responders_effective < status.responders_connected {
-        let behind = status.responders_connected - status.responders_effective;
+    let in_time = status.responders_effective.saturating_add(status.responders_catching_up);
+    if in_time < status.responders_connected {
+        let behind = status.responders_connected - in_time;
         let connected = status.responders_connected;
         found.push(format!(
             "{behind} of {connected} responders do not enforce all decisions (`netguard-admin responders`)"
@@ -393,6 +394,24 @@ impl From<Status> for Coordinators {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_responder_that_lacks_only_the_latest_changes_is_no_problem() {
+        let problems = |responders_catching_up| {
+            find_agent_problems(&v1::Status {
+                leader: 1,
+                sensors: 3,
+                sensors_connected: 3,
+                responders: 3,
+                responders_connected: 3,
+                responders_effective: 1,
+                responders_catching_up,
+                ..v1::Status::default()
+            })
+        };
+        assert_eq!(problems(2), [""; 0]);
+        assert!(problems(1)[0].starts_with("1 of 3 responders do not enforce"));
+    }
 
     #[test]
     fn a_missing_channel_is_a_notice_and_no_problem() {

@@ -68,6 +68,12 @@ pub(super) fn is_own(address: &HostPort) -> bool {
     std::net::UdpSocket::bind((address.host(), 0)).is_ok()
 }
 
+/// Returns whether a name or an address is one of another machine. A name that cannot be resolved is neither own nor foreign.
+pub(super) fn is_foreign(address: &HostPort) -> bool {
+    std::net::UdpSocket::bind((address.host(), 0))
+        .is_err_and(|error| error.kind() == std::io::ErrorKind::AddrNotAvailable)
+}
+
 /// Returns the first coordinator that accepts a connection, and the address from which this host reaches it.
 pub(super) async fn reach(servers: &[String]) -> anyhow::Result<(&str, IpAddr)> {
     anyhow::ensure!(
@@ -83,7 +89,7 @@ pub(super) async fn reach(servers: &[String]) -> anyhow::Result<(&str, IpAddr)> 
         }
     }
     anyhow::bail!(
-        "no coordinator can be reached ({}): check `netguard status` there, open that TCP port in the firewalls, or name another address with --server. The token was not used",
+        "no coordinator can be reached ({}): check `netguard status` there, open that TCP port in the firewalls, or name another address with --server. No token was used",
         failures.join("; ")
     )
 }

@@ -13,7 +13,7 @@ use super::{
 use crate::{console::check_port, options::from_this_host};
 use anyhow::Context as _;
 use netguard_client::known_coordinators::remember_enrolment;
-use netguard_cluster::node::HostPort;
+use netguard_cluster::{node::HostPort, recover};
 use netguard_core::identity::Role;
 use netguard_daemon::{config::layers::applied_file, ownership::create_private_dir, remark};
 use serde_json::json;
@@ -45,9 +45,13 @@ impl Host {
             return Ok(true);
         }
         let _lock = self.lock()?;
-        if let (false, Some(first)) = (self.load_record()?, first) {
+        if let (false, Some(first)) = (self.load_record(), first) {
             self.set_addresses(&[first.agents, first.peers])?;
             self.record.pending = Some(Pending::Separate);
+        }
+        let coordinator = self.directory(Role::Coordinator)?;
+        if recover::is_unfinished(&coordinator) && self.service(Role::Coordinator).pid().is_none() {
+            recover::finish(&coordinator)?;
         }
         if self.record.pending.is_some() {
             self.enter(caller).await?;
@@ -150,7 +154,7 @@ impl Host {
             rights::unite(self)?;
         }
         let applied = ROLES.map(|role| applied_file(&self.role_file(role)));
-        let others = [self.record.data_dir.join(first_host::FILE), self.refusal_file()];
+        let others = [self.record.data_dir.join(first_host::FILE), self.refusal_file(), self.address_note()];
         for file in applied.iter().chain(&others).filter(|file| file.exists()) {
             fs::remove_file(file).with_context(|| format!("cannot delete {}", file.display()))?;
         }

@@ -26,7 +26,7 @@ impl Host {
         place.data_dir.as_deref().map(check_only_root_writes).transpose()?;
         let named = place.data_dir.as_deref().map(resolved).transpose()?;
         let mut host = Self::at(named.clone().filter(|named| named != Path::new(DATA_DIR)));
-        if host.load_record()? {
+        if host.load_record() {
             return Ok(host);
         }
         if let Some((pid, invocation)) = foreground::find(named.as_deref()) {
@@ -64,6 +64,7 @@ impl Host {
         let settings_dir = named.clone().unwrap_or_else(|| SETTINGS_DIR.into());
         Self {
             record: Record::new(home.clone(), Sources::of_file(settings_dir.join(FILE))),
+            has_lost_record: false,
             has_units: named.is_none() && has_units(),
             alone: None,
             environment: BTreeMap::new(),
@@ -86,7 +87,7 @@ impl Host {
 
     fn started_by(invocation: Invocation, is_unit: bool) -> anyhow::Result<Self> {
         let mut host = Self::with_sources(foreground::sources_of(&invocation)?)?;
-        if !host.load_record()? {
+        if !host.load_record() {
             host.environment.clone_from(&invocation.environment);
             let log = host.record.data_dir.join("netguard.log");
             host.alone = Some(if is_unit {
@@ -99,11 +100,28 @@ impl Host {
     }
 
     /// Returns whether the host has the record of a fleet.
-    pub(super) fn load_record(&mut self) -> anyhow::Result<bool> {
-        let Some(record) = Record::load(&self.home)? else { return Ok(false) };
-        self.record = record;
+    pub(super) fn load_record(&mut self) -> bool {
+        if !Record::exists(&self.home) {
+            return false;
+        }
         self.alone = None;
-        Ok(true)
+        let stored = Record::load(&self.home);
+        self.has_lost_record = stored.is_none();
+        self.record = stored.unwrap_or_else(|| self.rebuild_record());
+        true
+    }
+
+    /// Takes the data directory and the addresses from the shares with which the roles run.
+    fn rebuild_record(&self) -> Record {
+        let share = self.applied(Role::Responder).unwrap_or_default();
+        let data_dir = share.get("data_dir").and_then(|path| Path::new(path.as_str()?).parent());
+        let mut record = Record::new(data_dir.unwrap_or(&self.home).to_owned(), self.record.sources.clone());
+        for (name, value) in self.applied(Role::Coordinator).unwrap_or_default() {
+            if matches!(name.as_str(), "listen" | "advertise") {
+                record.set_address(Role::Coordinator, &name, value);
+            }
+        }
+        record
     }
 
     /// Returns whether roles were enrolled one by one or by 0.4.0, and not given up for a life alone.
@@ -119,7 +137,7 @@ impl Host {
 }
 
 fn has_node(data_dir: &Path) -> bool {
-    DataDir::at(&data_dir.join("coordinator")).node_file().exists()
+    DataDir::at(&data_dir.join("coordinator")).has_node()
 }
 
 /// Processes are found by the paths in their arguments, so a directory needs one spelling.

@@ -1,21 +1,19 @@
 //! Where the roles of this host have their settings and data, and what runs them.
 
 use super::{
+    diagnosis::{Diagnosis, Scope},
     foreground, health,
     processes::Invocation,
     record::Record,
     service::{PLACE_VARIABLES, Service, UNIT},
     settings_file,
+    state::State,
 };
 use crate::{admin::Admin, options::Options};
 use anyhow::Context as _;
 use clap::Args;
-use netguard_client::{endpoints::Endpoints, known_coordinators, machine};
-use netguard_cluster::{
-    backup,
-    node::{DataDir, HostPort, Node},
-    root_admin,
-};
+use netguard_client::machine;
+use netguard_cluster::{node::DataDir, root_admin};
 use netguard_console::config::ConsoleConfig;
 use netguard_coordinator::config::Config;
 use netguard_core::{
@@ -41,11 +39,11 @@ use std::{
 pub(super) const ROLES: [Role; 6] =
     [Role::Coordinator, Role::Responder, Role::Sensor, Role::Relay, Role::Console, Role::Decoy];
 
-/// A file beside an identity from the time in which the host was alone.
-pub(super) const FORMER_MARK: &str = "former";
+/// The roles that enrol with the coordinators.
+pub(super) const AGENTS: [Role; 5] = [Role::Sensor, Role::Responder, Role::Relay, Role::Console, Role::Decoy];
 
-pub(super) const IS_COPY: &str = "this machine has the identity of another one: run `netguard join --name NAME`, and paste a token from \
-    `netguard-admin token create`, or from `netguard-admin hosts replace` if the other one is gone";
+/// A file beside an identity that is used only until the host's new coordinator has replaced it.
+pub(super) const FORMER_MARK: &str = "former";
 
 #[derive(Debug, Args)]
 pub(crate) struct Place {
@@ -69,12 +67,15 @@ impl Place {
         Host::find(self, None)?.roles()
     }
 
-    /// Says so if NetGuard is set up on this host, and none of its roles runs.
-    pub(crate) fn remark_if_stopped(&self) {
+    /// Prints the diagnosis and its remedy, if NetGuard is set up on this host and something is wrong with it.
+    pub(crate) async fn remark_state(&self, queries_fleet: bool) {
         let Ok(host) = Host::find(self, None) else { return };
-        let roles = host.roles().unwrap_or_default();
-        if !roles.is_empty() && roles.iter().all(|role| host.service(*role).pid().is_none()) {
-            netguard_daemon::remark!("NetGuard is stopped on this host: run `netguard start`.");
+        let scope = if queries_fleet { Scope::Fleet(&[]) } else { Scope::Local };
+        if let Ok(Diagnosis { state, .. }) = host.diagnose(scope).await
+            && !state.is_healthy()
+            && state != State::New
+        {
+            remark!("{}", host.advice(&state));
         }
     }
 
@@ -128,6 +129,8 @@ pub(super) struct Host {
     /// The directory of the files for single roles.
     pub(super) settings_dir: PathBuf,
     pub(super) record: Record,
+    /// Whether the record was rebuilt from the shares of the roles, which do not say where the settings are.
+    pub(super) has_lost_record: bool,
     pub(super) has_units: bool,
     /// The one program of all roles, while the host is in no fleet (ADR 39).
     pub(super) alone: Option<Service>,
@@ -153,6 +156,8 @@ impl Host {
     pub(super) fn lock(&self) -> anyhow::Result<File> {
         let file = self.home.join("setup.lock");
         let lock = File::options().append(true).create(true).mode(0o600).open(&file);
+        // The roles can start on a disk that has become read-only.
+        let lock = lock.or_else(|error| File::open(&file).map_err(|_| error));
         let lock = lock.with_context(|| format!("cannot write {}", file.display()))?;
         lock.lock()?;
         Ok(lock)
@@ -193,14 +198,34 @@ impl Host {
         Ok(self.identity_dir(role)?.map(|stored| stored.load()).transpose()?)
     }
 
-    fn identity_dir(&self, role: Role) -> anyhow::Result<Option<IdentityDir>> {
+    pub(super) fn identity_dir(&self, role: Role) -> anyhow::Result<Option<IdentityDir>> {
         let directory = self.directory(role)?;
-        let stored = match (role, DataDir::at(&directory)) {
-            (Role::Coordinator, node) if !node.node_file().exists() => return Ok(None),
-            (Role::Coordinator, node) => IdentityDir::at(node.agents_identity()),
-            _ => IdentityDir::at(directory.join("identity")),
-        };
-        Ok(Some(stored).filter(IdentityDir::exists))
+        if role == Role::Coordinator {
+            let node = DataDir::at(&directory);
+            return Ok(node.has_node().then(|| IdentityDir::at(node.agents_identity())));
+        }
+        Ok(Some(IdentityDir::at(directory.join("identity"))).filter(IdentityDir::exists))
+    }
+
+    /// Returns whether a role is enrolled, whatever the state of its files.
+    pub(super) fn has(&self, role: Role) -> anyhow::Result<bool> {
+        Ok(self.identity_dir(role)?.is_some())
+    }
+
+    /// Returns whether this is a coordinator of a fleet.
+    pub(super) fn is_coordinator(&self) -> bool {
+        !self.is_alone() && self.has(Role::Coordinator).unwrap_or_default()
+    }
+
+    /// Returns the name in the certificates of this host.
+    pub(super) fn name(&self) -> Option<String> {
+        AGENTS.into_iter().find_map(|role| Some(self.identity_dir(role).ok()??.holder()?.id))
+    }
+
+    /// Returns any identity of this host's fleet that can be read.
+    pub(super) fn fleet_identity(&self) -> Option<Identity> {
+        let mut roles = ROLES.into_iter().filter(|role| !self.has_former_identity(*role));
+        roles.find_map(|role| self.identity(role).ok()?)
     }
 
     /// Returns the roles that are set up.
@@ -249,11 +274,7 @@ impl Host {
 
     pub(super) fn require_roles(&self) -> anyhow::Result<Vec<Role>> {
         let roles = self.roles()?;
-        anyhow::ensure!(
-            !roles.is_empty(),
-            "NetGuard is not set up in {}: run `netguard init` or `netguard join`, or name its directory with --data-dir. A single host starts with `systemctl enable --now netguard`",
-            self.home.display()
-        );
+        anyhow::ensure!(!roles.is_empty(), self.advice(&State::New));
         Ok(roles)
     }
 
@@ -334,85 +355,27 @@ impl Host {
         self.config(Role::Sensor, |all| all.sensor)
     }
 
-    /// Returns the address at which hosts reach this coordinator.
-    pub(super) fn own_address(&self) -> anyhow::Result<HostPort> {
-        Ok(self
-            .coordinator()?
-            .advertise
-            .agents
-            .unwrap_or(Node::load(&self.directory(Role::Coordinator)?)?.advertise_agents))
-    }
-
-    pub(super) fn other_coordinators(&self) -> anyhow::Result<Vec<String>> {
-        let own = self.own_address()?.to_string();
-        let mut others =
-            known_coordinators::KnownCoordinators::beside_identity(&self.directory(Role::Coordinator)?)
-                .addresses();
-        others.retain(|address| *address != own && !self.is_alone());
-        Ok(others)
-    }
-
     pub(super) fn emergency_stop(&self) -> anyhow::Result<EmergencyStop> {
         Ok(EmergencyStop::new(self.responder()?.run_dir, self.directory(Role::Responder)?))
     }
 
-    /// Returns the coordinators that the responder tries.
-    pub(super) fn endpoints(&self) -> anyhow::Result<Endpoints> {
-        let (mut configured, identity) =
-            (self.responder()?.coordinators, self.directory(Role::Responder)?.join("identity"));
-        known_coordinators::fill_in(&mut configured, &identity);
-        Ok(Endpoints::new(Endpoints::new(configured)?.remembering(&identity).addresses())?)
-    }
-
     /// Returns whether the identities were enrolled on another machine.
-    pub(super) fn is_copy(&self) -> anyhow::Result<bool> {
-        Ok(!self.is_alone()
-            && self.identity_dir(Role::Responder)?.is_some()
-            && machine::is_copy(&self.directory(Role::Responder)?.join("identity")))
+    pub(super) fn is_other_machine(&self) -> anyhow::Result<bool> {
+        let stored =
+            self.identity_dir(Role::Responder)?.filter(|_| !self.has_former_identity(Role::Responder));
+        Ok(!self.is_alone() && stored.is_some_and(|stored| machine::is_copy(stored.path())))
     }
 
-    /// Errors: a person has to act before this host is protected, although its programs run.
+    /// Errors: `netguard panic` keeps this host from blocking.
     pub(super) fn check_enforcement(&self) -> anyhow::Result<()> {
         anyhow::ensure!(!self.emergency_stop()?.is_stopped(), Problem::describe(ENFORCEMENT_STOPPED));
-        anyhow::ensure!(!self.is_copy()?, IS_COPY);
-        Ok(())
-    }
-
-    /// Stops a role for good, and deletes its data except for backups. Its directory stays, since that has the right owner.
-    pub(super) async fn remove(&self, role: Role) -> anyhow::Result<()> {
-        self.service(role).disable().await?;
-        let directory = self.directory(role)?;
-        // A directory with another name was chosen by a person, and may have other files.
-        let is_ours = |name: &std::ffi::OsStr| {
-            directory.ends_with(role.name())
-                || ["identity", "node.json", "ca", "raft", "raft.begun", "history", "channels"]
-                    .iter()
-                    .any(|own| name == *own)
-        };
-        for entry in std::fs::read_dir(&directory)
-            .into_iter()
-            .flatten()
-            .flatten()
-            .filter(|entry| is_ours(&entry.file_name()))
-        {
-            if backup::is_backup(&entry.path()) {
-                remark!(
-                    "The backups in {} are kept, and contain the keys of the fleet and the secrets of its alert channels. Copy those that you need: new daily backups replace old ones.",
-                    entry.path().display()
-                );
-                continue;
-            }
-            let remove =
-                if entry.file_type()?.is_dir() { std::fs::remove_dir_all } else { std::fs::remove_file };
-            remove(entry.path()).with_context(|| format!("cannot delete {}", entry.path().display()))?;
-        }
         Ok(())
     }
 
     /// Returns root as an owner, on a coordinator.
     pub(super) async fn admin(&self) -> anyhow::Result<Admin> {
-        let config = self.coordinator()?;
-        Ok(Admin::new(config.listen.agents, root_admin::identity(&config.data_dir).await?))
+        let identity = root_admin::identity(&self.directory(Role::Coordinator)?).await?;
+        Ok(Admin::new(self.coordinator()?.listen.agents, identity))
     }
 
     /// Returns the listener of a role for health and metrics.

@@ -2,6 +2,7 @@
 
 use super::{
     address,
+    diagnosis::Scope,
     entering::Caller,
     host::Host,
     setup::{Setup, SetupOptions},
@@ -51,11 +52,13 @@ impl Init {
             Host::settled(&self.options.place, self.config.as_deref(), Caller::Command).await?,
             &self.options,
         )?;
-        self.check(&setup.host)?;
-        let addresses = setup.choose_addresses(address::guess()).await?;
+        self.check(&setup.host).await?;
+        // Only --address moves a coordinator.
+        let guess = address::guess().filter(|_| !setup.host.is_coordinator());
+        let addresses = setup.choose_addresses(guess).await?;
         setup.prepare(Role::Sensor).await?;
         let data_dir = setup.host.directory(Role::Coordinator)?;
-        if setup.host.identity(Role::Coordinator)?.is_none() {
+        if !setup.host.has(Role::Coordinator)? {
             set_unfinished_aside(&data_dir)?;
             create_cluster(self.cluster.as_deref().unwrap_or("netguard"), &data_dir, addresses.clone())?;
         }
@@ -152,8 +155,9 @@ impl Init {
     }
 
     /// Errors: the options contradict what this host is already.
-    fn check(&self, host: &Host) -> anyhow::Result<()> {
-        anyhow::ensure!(!host.is_copy()?, super::host::IS_COPY);
+    async fn check(&self, host: &Host) -> anyhow::Result<()> {
+        let state = host.diagnose(Scope::Local).await?.state;
+        anyhow::ensure!(!state.may_be_copy() && !state.has_unfit_coordinator(), host.advice(&state));
         anyhow::ensure!(
             self.config.is_none() || !host.roles()?.is_empty(),
             "--config is for a single host that has run before, but its data was not found: name it with --data-dir"
@@ -164,7 +168,7 @@ impl Init {
                 self.cluster.as_ref().is_none_or(|named| *named == present),
                 "this host has the cluster {present}, whose name is in all its certificates: leave out --cluster"
             );
-        } else if let Some(agent) = host.identity(Role::Sensor)?.or(host.identity(Role::Responder)?) {
+        } else if let Some(agent) = host.fleet_identity() {
             return Err(host.belongs_to(&agent.spiffe.cluster));
         } else {
             anyhow::ensure!(

@@ -1,9 +1,12 @@
-//! `netguard leave`: removes this host from its fleet first, and then its rules and data.
+//! `netguard leave`: removes this host from its fleet first. Then it removes its rules, and moves its data aside.
 
 use super::{
+    claim::{Claim, ClaimOptions},
+    diagnosis::{Diagnosis, Scope},
     entering::Caller,
     host::{Host, Place, ROLES},
     service::{Service, UNIT},
+    state::{Replaced, State},
 };
 use anyhow::Context as _;
 use clap::Args;
@@ -19,13 +22,16 @@ pub(crate) struct Leave {
     #[arg(long)]
     force: bool,
     #[command(flatten)]
+    claim: ClaimOptions,
+    #[command(flatten)]
     place: Place,
 }
 
 impl Leave {
     pub(crate) async fn run(self) -> anyhow::Result<()> {
         let host = Host::settled(&self.place, None, Caller::Command).await?;
-        if host.roles()?.is_empty() {
+        let diagnosis = host.diagnose(Scope::Fleet(&[])).await?;
+        if diagnosis.state == State::New {
             say!("This host is in no fleet.");
             return Ok(());
         }
@@ -46,10 +52,11 @@ impl Leave {
         }) {
             remark!("The other coordinators do not take over its `bouncer_listen`, `sign_in` and `events`.");
         }
-        // A copy would remove its original.
-        if !host.is_copy()?
-            && let Err(error) = deregister(&host).await
-        {
+        let was_running = host.service(Role::Responder).pid().is_some();
+        if let Err(error) = self.leave_fleet(&host, &diagnosis).await {
+            if was_running && !self.force {
+                host.service(Role::Responder).launch().await?;
+            }
             anyhow::ensure!(self.force, "{error:#}. Nothing was changed; --force leaves all the same");
             remark!(
                 "Warning: {error:#}. If a fleet still lists this host, run `netguard-admin hosts remove` there."
@@ -72,25 +79,47 @@ impl Leave {
         host.forget_fleet()?;
         let start = if host.has_units { "systemctl enable --now netguard" } else { "netguard run" };
         say!(
-            "This host has left its fleet. Its programs are stopped, and its rules and data are removed; its settings stay. `{start}` starts NetGuard for this host alone, which at first only simulates its decisions."
+            "This host has left its fleet. Its programs are stopped, its rules are removed, and its data has moved aside; its settings stay. `{start}` starts NetGuard for this host alone, which at first only simulates its decisions."
         );
         Ok(())
+    }
+
+    /// Removes this host from its fleet, unless its name belongs to another machine.
+    ///
+    /// Errors: the fleet has not confirmed that, would end with this host, or it is unknown whose name it is.
+    async fn leave_fleet(&self, host: &Host, diagnosis: &Diagnosis) -> anyhow::Result<()> {
+        let state = &diagnosis.state;
+        if matches!(state, State::Copied { is_the_copy: true } | State::Replaced(Replaced::ByMachine)) {
+            return Ok(());
+        }
+        anyhow::ensure!(
+            !host.has(Role::Coordinator)? || !host.other_coordinators().is_empty(),
+            "this is the only coordinator, and has all decisions and keys of the fleet"
+        );
+        // The original of a copy may be switched off, and then looks like a former address.
+        let is_unsure = state.may_be_copy() || host.lost_address().is_some();
+        let claim = match self.claim.given() {
+            None if is_unsure || host.is_used_elsewhere(&diagnosis.answers).await? => host.ask_for_claim()?,
+            given => given.or(Some(Claim::SameHost)),
+        };
+        match claim.context(
+            "another machine may have the identity of this one, and would be removed too: --new-host leaves that in the fleet, and --same-host removes it",
+        )? {
+            Claim::SameHost => deregister(host).await,
+            Claim::NewHost => Ok(()),
+        }
     }
 }
 
 async fn deregister(host: &Host) -> anyhow::Result<()> {
     let identity =
         host.identity(Role::Responder)?.context("only a host with a responder can remove itself")?;
-    if host.identity(Role::Coordinator)?.is_none() || host.is_joining() {
-        return leaving::remove_host(identity, host.endpoints()?).await;
+    if !host.has(Role::Coordinator)? || host.is_joining() {
+        return leaving::remove_host(identity, Endpoints::new(host.coordinators())?).await;
     }
     let mut admin = host.admin().await?;
     let node = Node::load(&host.directory(Role::Coordinator)?)?;
-    let others = host.other_coordinators()?;
-    anyhow::ensure!(
-        !others.is_empty(),
-        "this is the only coordinator, and has all decisions and keys of the fleet"
-    );
+    let others = host.other_coordinators();
     admin.server = others.join(",");
     let status = admin.json(&["status"]).await?;
     // Another machine may have the name of a coordinator that was replaced.

@@ -1,15 +1,19 @@
-//! Gets the consent of the person at the terminal.
+//! Gets an answer from the person at the terminal.
 
 use netguard_daemon::remark;
 use std::io::{self, IsTerminal as _};
 
-/// Returns whether the answer is yes. Without a terminal it is no.
-pub(super) fn is_agreed(question: &str) -> io::Result<bool> {
-    if !io::stdin().is_terminal() {
-        return Ok(false);
-    }
-    remark!("{question} [y/N]");
+/// Returns the answer in lower case. Without a terminal it is empty.
+pub(super) fn answer(question: &str) -> io::Result<String> {
     let mut answer = String::new();
-    io::stdin().read_line(&mut answer)?;
-    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+    if io::stdin().is_terminal() {
+        remark!("{question}");
+        io::stdin().read_line(&mut answer)?;
+    }
+    Ok(answer.trim().to_lowercase())
+}
+
+/// Returns whether the answer is yes.
+pub(super) fn is_agreed(question: &str) -> io::Result<bool> {
+    Ok(matches!(answer(&format!("{question} [y/N]"))?.as_str(), "y" | "yes"))
 }

@@ -13,7 +13,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// A host cannot start without its record, so there are two copies.
+/// Only the record says where the settings are, so there are two copies.
 const FILES: [&str; 2] = ["host.json", "applied/host.json"];
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,14 +56,9 @@ impl Record {
         FILES.iter().any(|name| home.join(name).exists())
     }
 
-    pub(super) fn load(home: &Path) -> anyhow::Result<Option<Self>> {
-        let found = FILES.iter().find_map(|name| Self::read(&home.join(name)));
-        anyhow::ensure!(
-            found.is_some() || !Self::exists(home),
-            "host.json and its copy in {} are damaged: purge NetGuard, install it again, and join with a token of `netguard hosts replace`",
-            home.display()
-        );
-        Ok(found)
+    /// Returns `None` if there is no record, or both copies are damaged.
+    pub(super) fn load(home: &Path) -> Option<Self> {
+        FILES.iter().find_map(|name| Self::read(&home.join(name)))
     }
 
     fn read(file: &Path) -> Option<Self> {
@@ -103,7 +98,7 @@ mod tests {
     #[test]
     fn the_record_of_0_5_0_is_read_and_written_alike() {
         let released = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/0.5.0"));
-        let written = serde_json::to_string_pretty(&Record::load(released).unwrap().unwrap()).unwrap();
+        let written = serde_json::to_string_pretty(&Record::load(released).unwrap()).unwrap();
         for name in FILES {
             assert_eq!(written, fs::read_to_string(released.join(name)).unwrap());
         }

@@ -2,7 +2,17 @@
 
 mod summary;
 
-use super::{Init, address, entering::Caller, host::Host, question::is_agreed, settings_file, setup::Setup};
+use super::{
+    Init, address,
+    diagnosis::Scope,
+    entering::Caller,
+    host::Host,
+    question::is_agreed,
+    recover::{address_options, replace_coordinator, run_recovery},
+    settings_file,
+    setup::Setup,
+    state::State,
+};
 use crate::sources::DATA_DIR;
 use anyhow::Context as _;
 use clap::Args;
@@ -15,10 +25,10 @@ use netguard_coordinator::{backups::read_channels, single_host};
 use netguard_core::{identity::Role, policy::Mode};
 use netguard_daemon::{config::layers::entries, ownership, remark, replace, say};
 use std::{
+    ffi::OsString,
     fs,
     os::unix::fs::{MetadataExt as _, chown},
     path::{Path, PathBuf},
-    process::Command,
 };
 
 #[derive(Debug, Args)]
@@ -51,15 +61,21 @@ Nothing was changed."
         remark!("{summary}");
         let host = Host::settled(&self.init.options.place, None, Caller::Command).await?;
         let former = content.addresses;
-        let present = host.identity(Role::Coordinator)?;
+        let has_data = host.has(Role::Coordinator)?;
         let was_single = content.ledger.cluster() == single_host::CLUSTER
             && former.iter().all(|address| address.starts_with("127."));
-        let is_single = was_single && (present.is_none() || host.is_alone());
+        let is_single = was_single && (!has_data || host.is_alone());
         self.check_address(&former)?;
-        if let Some(present) = present {
+        let diagnosis = host.diagnose(Scope::Local).await?;
+        anyhow::ensure!(!matches!(diagnosis.state, State::Copied { .. }), host.advice(&diagnosis.state));
+        if let Some(member) = host.fleet_identity().filter(|_| is_single && !host.is_alone()) {
+            return Err(host.belongs_to(&member.spiffe.cluster));
+        }
+        if diagnosis.state != State::New {
             anyhow::ensure!(
-                is_single || present.ca_pem.contains(content.ca_pem.trim()),
-                "the backup is of another fleet, or from before a `ca rotate`, and nothing was changed: `netguard leave --force` gives up the present data, except for the backups"
+                is_single
+                    || host.fleet_identity().is_none_or(|own| own.ca_pem.contains(content.ca_pem.trim())),
+                "the backup is of another fleet, or from before a `ca rotate`, and nothing was changed: `netguard leave --force` moves the present data aside"
             );
             check_others_are_stopped(&host).await?;
             anyhow::ensure!(
@@ -68,15 +84,22 @@ Nothing was changed."
             );
         }
         if is_single {
-            if let Some(member) = host.identity(Role::Responder)?.filter(|_| !host.is_alone()) {
-                return Err(host.belongs_to(&member.spiffe.cluster));
-            }
             return self.restore_single_host(host, content.ledger.policy().mode).await;
         }
         let mut setup = Setup::begin(host, &self.init.options)?;
         let own = former.iter().filter_map(|address| address.parse().ok()).find(address::is_own);
-        let addresses = setup.choose_addresses(own.or_else(address::guess)).await?;
-        self.replace_coordinator(&setup.host, &addresses).await?;
+        let guess = own.or_else(address::guess);
+        let addresses = if setup.host.is_coordinator() {
+            setup.next_addresses(guess)?
+        } else {
+            setup.choose_addresses(guess).await?
+        };
+        replace_coordinator(&setup.host, &self.arguments(&addresses)).await?;
+        setup.host.accept_as_same(&diagnosis).await?;
+        setup.adopt_addresses(&addresses).await?;
+        if !has_data {
+            setup.point_to(&setup.host.admin().await?.server).await?;
+        }
         drop(setup);
         let [agents, _] = addresses;
         if !former.contains(&agents.to_string()) && !was_single {
@@ -112,41 +135,23 @@ Nothing was changed."
         Ok(())
     }
 
-    /// Recovers the coordinator of a host. One that ran is started again after a failure.
-    async fn replace_coordinator(&self, host: &Host, addresses: &[HostPort; 2]) -> anyhow::Result<()> {
-        let service = host.service(Role::Coordinator);
-        let directory = host.directory(Role::Coordinator)?;
-        let had_data = host.identity(Role::Coordinator)?.is_some();
-        let was_running = service.pid().is_some();
-        service.stop().await?;
-        let recovered = self.recover(&directory, addresses);
-        match recovered {
-            Ok(()) if had_data => {
-                remark!("The former data is kept in {}.", newest_aside(&directory).display())
-            }
-            Err(_) if was_running => service.start().await?,
-            _ => {}
-        }
-        recovered
-    }
-
     async fn restore_single_host(self, mut host: Host, mode: Mode) -> anyhow::Result<()> {
         let place = &self.init.options.place;
         let addresses = ["127.0.0.1:7443".parse()?, "127.0.0.1:7444".parse()?];
         if host.is_alone() {
             let own = Node::load(&host.directory(Role::Coordinator)?)
                 .map(|node| [node.advertise_agents, node.advertise_peers]);
-            self.replace_coordinator(&host, &own.unwrap_or(addresses)).await?;
+            replace_coordinator(&host, &self.arguments(&own.unwrap_or(addresses))).await?;
             host.forget_owner();
         } else {
-            self.recover(
+            run_recovery(
                 &place
                     .data_dir
                     .clone()
                     .or(host.record.sources.load()?.data_dir)
                     .unwrap_or_else(|| DATA_DIR.into())
                     .join("coordinator"),
-                &addresses,
+                &self.arguments(&addresses),
             )?;
             host = Host::find(place, None)?;
         }
@@ -164,29 +169,15 @@ Nothing was changed."
         Ok(())
     }
 
-    /// Runs the coordinator's own command, which gives up the rights that it does not need.
-    fn recover(&self, data_dir: &Path, [agents, peers]: &[HostPort; 2]) -> anyhow::Result<()> {
-        let mut command = Command::new(std::env::current_exe()?);
-        command.args(["coordinator", "recover", "--from"]).arg(&self.backup).arg("--data-dir").arg(data_dir);
-        let output = command
-            .arg(format!("--advertise-agents={agents}"))
-            .arg(format!("--advertise-peers={peers}"))
-            .output()?;
-        anyhow::ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
-        Ok(())
+    /// Returns the options of `netguard coordinator recover`.
+    fn arguments(&self, addresses: &[HostPort; 2]) -> Vec<OsString> {
+        [vec!["--from".into(), self.backup.clone().into()], address_options(addresses)].concat()
     }
-}
-
-fn newest_aside(data_dir: &Path) -> PathBuf {
-    let entries = fs::read_dir(data_dir).into_iter().flatten().flatten();
-    let aside = entries.filter(|entry| entry.file_name().as_encoded_bytes().starts_with(b"before-"));
-    let newest = aside.max_by_key(|entry| entry.metadata().and_then(|found| found.modified()).ok());
-    newest.map_or_else(|| data_dir.to_owned(), |entry| entry.path())
 }
 
 /// Errors: another coordinator runs, and would go on beside the restored one.
 async fn check_others_are_stopped(host: &Host) -> anyhow::Result<()> {
-    let others = host.other_coordinators()?;
+    let others = if host.has(Role::Coordinator)? { host.other_coordinators() } else { host.coordinators() };
     if let Ok((other, _)) = address::reach(&others).await {
         anyhow::bail!(
             "the coordinator at {other} still runs, and nothing was changed: run `netguard stop` on the other coordinators first"

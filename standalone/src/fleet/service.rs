@@ -109,8 +109,16 @@ impl Service {
         };
         // There is no earlier log at the first start.
         let _ = fs::rename(log, log.with_extension("log.1"));
-        netguard_daemon::ownership::create_anew(log, 0o600).with_context(|| log.display().to_string())?;
-        let output = File::options().append(true).open(log)?;
+        let output = match netguard_daemon::ownership::create_anew(log, 0o600) {
+            Ok(_) => File::options().append(true).open(log)?,
+            Err(error) => {
+                netguard_daemon::remark!(
+                    "Warning: there is no log, since {} cannot be written: {error}",
+                    log.display()
+                );
+                File::options().append(true).open("/dev/null")?
+            }
+        };
         let mut command = Command::new(env::current_exe()?);
         for variable in PLACE_VARIABLES {
             command.env_remove(variable);

@@ -56,7 +56,7 @@ impl Services {
         host.service(Role::Sensor)
             .pid()
             .context("the sensor of this host does not run, so nothing is protected")?;
-        let name = host.identity(Role::Sensor)?.map(|identity| identity.spiffe.id).unwrap_or_default();
+        let name = host.name().unwrap_or_default();
         let on_host = |service| ServiceOnHost { host: name.clone(), connected: true, service };
         let services = load(&host)?.services().into_iter().map(ListeningService::from).map(on_host).collect();
         let mut list = json::Services { services };

@@ -6,15 +6,17 @@ mod membership;
 mod moving;
 mod options;
 
-pub(super) use membership::member;
+pub(super) use membership::{Intent, member};
 pub(super) use options::SetupOptions;
 
 use super::{
+    diagnosis::Scope,
     entering::Caller,
     host::Host,
     record::Record,
     service::{POLL_EVERY, Service, UNIT, systemctl},
     settings_file,
+    state::State,
     status::Format,
 };
 use crate::console::check_port;
@@ -42,6 +44,7 @@ const REPORT_EVERY: Duration = Duration::from_secs(10);
 pub(super) struct Setup<'a> {
     pub(super) host: Host,
     pub(super) name: String,
+    pub(super) intent: Intent,
     pub(super) has_changed: bool,
     options: &'a SetupOptions,
     /// Failures of what the host is protected without.
@@ -70,17 +73,32 @@ impl<'a> Setup<'a> {
             }
         }
         let lock = host.lock()?;
-        host.load_record()?;
+        host.load_record();
         let name = options.name_of(&host)?;
         let mut roles = host.roles()?;
         roles.retain(|role| !host.is_alone() && applied_file(&host.role_file(*role)).exists());
         let former = roles.into_iter().filter_map(|role| Some((role, host.applied(role)?))).collect();
-        Ok(Self { former, host, name, has_changed: false, options, warnings: Vec::new(), lock })
+        Ok(Self {
+            former,
+            host,
+            name,
+            intent: Intent::Keep,
+            has_changed: false,
+            options,
+            warnings: Vec::new(),
+            lock,
+        })
     }
 
     /// Makes this a host of a fleet, and applies its settings.
     pub(super) async fn enter(&mut self) -> anyhow::Result<()> {
         self.host.forget_refusal();
+        if std::mem::take(&mut self.host.has_lost_record) {
+            remark!(
+                "host.json is written anew, with the settings in {}.",
+                self.host.record.sources.file.display()
+            );
+        }
         if self.host.has_units {
             super::rights::inherit()?;
         }
@@ -157,7 +175,7 @@ impl<'a> Setup<'a> {
             }
             self.set(role, "interfaces", json!(self.options.interfaces)).await?;
         }
-        if self.host.is_alone() || self.host.identity(role)?.is_some() {
+        if self.host.is_alone() || self.host.has(role)? {
             return Ok(());
         }
         let directory = self.host.directory(role)?;
@@ -196,15 +214,20 @@ impl<'a> Setup<'a> {
         Ok(())
     }
 
-    /// Starts all roles before any is awaited, since the stored decisions need no coordinator.
-    pub(super) async fn launch_all(&mut self) -> anyhow::Result<()> {
+    /// Starts all roles that may run before any is awaited. The responder comes first, since its stored decisions need no other role.
+    pub(super) async fn launch_all(&mut self) -> anyhow::Result<State> {
         let mut roles = self.host.roles()?;
         roles.retain(|role| self.host.service(*role).pid().is_none());
-        for role in roles {
-            self.has_changed = true;
+        self.has_changed |= !roles.is_empty();
+        if roles.contains(&Role::Responder) {
+            self.host.service(Role::Responder).launch().await?;
+        }
+        let state = self.host.diagnose(Scope::Local).await?.state;
+        for role in roles.into_iter().filter(|role| *role != Role::Responder && state.lets_run(*role)) {
             self.host.service(role).launch().await?;
         }
-        Ok(())
+        self.host.note_address();
+        Ok(state)
     }
 
     /// Starts a role unless it runs, and waits until it works.
@@ -277,7 +300,7 @@ impl<'a> Setup<'a> {
         {
             let directory = log.parent().unwrap_or(&log).display();
             remark!(
-                "NetGuard runs in the background without systemd, with logs in {directory}. Repeat this command after a boot or a crash; `netguard stop` ends it."
+                "NetGuard runs in the background without systemd, with logs in {directory}. `netguard join` starts it after a boot or a crash, and `netguard stop` ends it."
             );
             if host.home == host.settings_dir {
                 remark!("Other commands find it with --data-dir, or with NETGUARD_DATA_DIR={directory}");
@@ -311,13 +334,14 @@ pub(super) async fn supervise(host: &Host, drain: &Drain) -> anyhow::Result<()> 
         while let Ok(Some(_)) = rustix::process::wait(rustix::process::WaitOptions::NOHANG) {}
         // A command that changes the host stops roles on purpose.
         let lock = File::open(host.home.join("setup.lock"))?;
-        let Some(record) = lock.try_lock().ok().and(Record::load(&host.home).unwrap_or_default()) else {
+        let Some(record) = lock.try_lock().ok().and(Record::load(&host.home)) else {
             continue;
         };
         let current = Host { record, ..host.clone() };
+        let Ok(diagnosis) = current.diagnose(Scope::Local).await else { continue };
         for role in current.roles().unwrap_or_default() {
             let service = host.service(role);
-            if service.pid().is_none() {
+            if service.pid().is_none() && diagnosis.state.lets_run(role) {
                 remark!("The {role} has stopped, and is started again. {}", service.end_of_log());
                 service.start().await.unwrap_or_else(|error| remark!("{error:#}"));
             }

@@ -106,8 +106,7 @@ impl InFleet {
         } else {
             Host::with_sources(sources).ok()?
         };
-        let is_in_fleet =
-            host.load_record().unwrap_or(true) || host.record.data_dir.join(first_host::FILE).exists();
+        let is_in_fleet = host.load_record() || host.record.data_dir.join(first_host::FILE).exists();
         // A refused `join` leaves a record, which the unit has deleted by now.
         let was_refused = is_in_fleet
             && !is_in_unit(&host)
@@ -151,7 +150,9 @@ impl InFleet {
         }
         host.settle(Caller::Service).await?;
         take_options(&mut host, run)?;
-        host.record.store(&host.home)?;
+        if !host.has_lost_record {
+            host.record.store(&host.home)?;
+        }
         let host = start(host).await?;
         service_manager::report_state(&Readiness::new(), &drain);
         say!("NetGuard watches this host as a member of its fleet. `netguard status` shows its roles.");

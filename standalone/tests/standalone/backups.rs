@@ -42,30 +42,61 @@ async fn a_single_host_is_restored_in_place_and_after_leaving() -> anyhow::Resul
 }
 
 #[tokio::test]
-async fn a_restore_of_a_fleet_names_whom_it_trusts_again() -> anyhow::Result<()> {
+async fn a_restore_gives_back_no_access_that_was_taken_away() -> anyhow::Result<()> {
     if !has_root() {
         return Ok(());
     }
     in_world(async |world| {
         let first = Machine::new(world, &world.coordinators[0], "c1");
         let web = Machine::new(world, &world.hosts[0], "web-1");
-        web.set_up(&format!("join {}", first.set_up("init")?["host_token"]))?;
+        let join = format!("join {}", first.set_up("init")?["host_token"]);
+        web.set_up(&join)?;
         first.run("people add bob --role viewer")?;
+        first.run("people add dana --role owner")?;
+        let token = |name: &str| first.run(&format!("api-tokens create {name} --person dana"));
+        let (kept, revoked) = (token("kept")?, token("revoked")?);
+        let works = |token: &str| {
+            let header = format!("Authorization: Bearer {}", token.trim());
+            first
+                .network
+                .run("curl", &["--fail", "--header", &header, "http://127.0.0.1:7445/api/v1/status"])
+                .is_ok()
+        };
         let backup = world.scratch().join("fleet.backup");
         first.run(&format!("snapshot save {backup:?}"))?;
-        for later in ["hosts remove web-1", "people disable bob", "people add eve --role viewer"] {
+        let join_id = join.split('.').nth(1).unwrap_or_default();
+        for later in [
+            "hosts remove web-1",
+            "people disable bob",
+            "people add eve --role viewer",
+            "api-tokens revoke revoked --person dana",
+            &format!("token revoke {join_id}"),
+        ] {
             first.run(later)?;
         }
 
         let summary = first.run(&format!("restore {backup:?} --dry-run"))?;
         assert!(
-            summary.contains("trusted again  the host web-1, bob (viewer)\n  forgotten      eve (viewer)\n"),
+            summary.contains("gone since     the host web-1, bob (viewer)\n  forgotten      eve (viewer)\n"),
             "{summary}"
         );
         first.refuses(&format!("restore {backup:?} --address 198.51.100.77"), "no address of this machine");
         first.set_up(&format!("restore {backup:?} --yes"))?;
-        first.run(&format!("block {ATTACKER}"))?;
-        first.blocks().await
+        first.wait_until("the API token", || works(&kept)).await?;
+        assert!(!works(&revoked));
+        let people: serde_json::Value = serde_json::from_str(&first.run("people list -o json")?)?;
+        let bob = people["people"].as_array().into_iter().flatten().find(|person| person["name"] == "bob");
+        assert!(bob.is_some_and(|bob| bob["disabled"] == true), "{people}");
+        web.shows("status", "no longer knows this host").await?;
+        web.refuses(&join, "token");
+
+        first.run("stop")?;
+        std::fs::remove_dir_all(&first.directory)?;
+        first.set_up(&format!("restore {backup:?}"))?;
+        let new = token("new")?;
+        first.wait_until("the new API token", || works(&new)).await?;
+        assert!(!works(&kept) && !works(&revoked));
+        Ok(())
     })
     .await
 }

@@ -4,7 +4,11 @@ use anyhow::Context as _;
 use netguard_testkit::waiting;
 use netguard_world::{World, namespace::Namespace};
 use serde_json::Value;
-use std::{path::PathBuf, time::Duration};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 pub(crate) const NETGUARD: &str = env!("CARGO_BIN_EXE_netguard");
 pub(crate) const ATTACKER: &str = "203.0.113.7";
@@ -14,18 +18,64 @@ pub(crate) struct Machine<'a> {
     pub(crate) network: &'a Namespace,
     name: &'a str,
     pub(crate) directory: PathBuf,
+    /// Where the programs see the directory.
+    place: PathBuf,
 }
 
 impl<'a> Machine<'a> {
     pub(crate) fn new(world: &World, network: &'a Namespace, name: &'a str) -> Self {
-        Self { network, name, directory: world.scratch().join(network.name()) }
+        let directory = world.scratch().join(network.name());
+        Self { network, name, place: directory.clone(), directory }
+    }
+
+    /// Returns a machine with an id of its own, whose directory has the same path as that of every other such machine. So its disk can
+    /// be copied.
+    pub(crate) fn with_own_disk(
+        world: &World,
+        network: &'a Namespace,
+        name: &'a str,
+    ) -> anyhow::Result<Self> {
+        let machine = Self { place: world.scratch().join("disk"), ..Self::new(world, network, name) };
+        for directory in [&machine.directory, &machine.place, &machine.own_etc()] {
+            fs::create_dir_all(directory)?;
+        }
+        fs::write(machine.id_file(), network.name())?;
+        Ok(machine)
+    }
+
+    fn own_etc(&self) -> PathBuf {
+        self.directory.with_extension("etc")
+    }
+
+    pub(crate) fn id_file(&self) -> PathBuf {
+        self.own_etc().join("machine-id")
+    }
+
+    /// Runs a line of the shell, in which `netguard` is a command.
+    pub(crate) fn shell(&self, line: &str) -> anyhow::Result<String> {
+        let programs = Path::new(NETGUARD).parent().context("no directory")?;
+        let mut script = format!("set -e; hostname {}; PATH={programs:?}:$PATH", self.name);
+        if self.place == self.directory {
+            return self.network.run("unshare", &["--uts", "sh", "-c", &format!("{script}; {line}")]);
+        }
+        let (directory, place, etc) = (&self.directory, &self.place, self.own_etc());
+        script += &format!("; mount --bind {directory:?} {place:?}");
+        // A container may have no such file to mount over.
+        script += &if Path::new("/etc/machine-id").exists() {
+            format!("; mount --bind {:?} /etc/machine-id", self.id_file())
+        } else {
+            format!("; mount -t overlay -o lowerdir={etc:?}:/etc overlay /etc")
+        };
+        self.network.run("unshare", &["--uts", "--mount", "sh", "-c", &format!("{script}; {line}")])
+    }
+
+    /// Runs a line in which `netguard` finds its directory by itself.
+    pub(crate) fn shell_in_place(&self, line: &str) -> anyhow::Result<String> {
+        self.shell(&format!("export NETGUARD_DATA_DIR={:?}; {line}", self.place))
     }
 
     pub(crate) fn run(&self, arguments: &str) -> anyhow::Result<String> {
-        let (name, directory) = (self.name, self.directory.display());
-        let script =
-            format!("hostname {name} && NETGUARD_DATA_DIR='{directory}' exec '{NETGUARD}' {arguments}");
-        self.network.run("unshare", &["--uts", "sh", "-c", &script])
+        self.shell_in_place(&format!("exec netguard {arguments}"))
     }
 
     pub(crate) fn set_up(&self, arguments: &str) -> anyhow::Result<Value> {

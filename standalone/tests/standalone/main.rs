@@ -2,6 +2,7 @@
 
 mod access;
 mod backups;
+mod bad_days;
 mod capture;
 mod compromised;
 mod conditions;
@@ -14,6 +15,7 @@ mod first_month;
 mod fleet_file;
 mod guest;
 mod machine;
+mod many_calls;
 mod migration;
 mod nginx_logins;
 mod one_host;

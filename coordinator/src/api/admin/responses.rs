@@ -465,6 +465,7 @@ impl From<ClusterStatus> for v1::Status {
             decoys: to_u32(status.decoys.enrolled),
             decoys_connected: to_u32(status.decoys.connected),
             responders_effective: to_u32(status.responders_effective),
+            responders_catching_up: to_u32(status.responders_catching_up),
             leader: status.leader.unwrap_or_default(),
             term: status.term,
             coordinators: status.coordinators.into_iter().map(Into::into).collect(),

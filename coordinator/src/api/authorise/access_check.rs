@@ -9,6 +9,7 @@ use netguard_core::{
 use netguard_daemon::renewal::RENEWAL_GRACE;
 use netguard_ledger::people::{SecretHash, SignedIn};
 use netguard_proto::error::ErrorKind;
+use netguard_proto::{REPLACED_METADATA, REVOKED_METADATA};
 use tonic::Status;
 
 /// The client certificate of a TLS handshake.
@@ -202,7 +203,15 @@ Self::UnknownMethod => "not allowed".to_owned(),
                     .to_owned()
             }
         };
-        Status::new(self.kind().grpc_code(), text)
+        let mut status = Status::new(self.kind().grpc_code(), text);
+        // The host of an agent needs the reason to choose its remedy.
+        let mark = match self {
+            Self::Revoked { identity } if identity.role.is_agent() => REVOKED_METADATA,
+            Self::RefusedCertificate { identity } if identity.role.is_agent() => REPLACED_METADATA,
+            _ => return status,
+        };
+        status.metadata_mut().insert(mark, 1.into());
+        status
     }
 }
 
@@ -279,7 +288,9 @@ mod tests {
             "netguard.v1.RelayService" | "netguard.v1.AlertService" => role == Relay,
             "netguard.v1.SessionService" => role == Console && !PERSONAL.contains(&name),
             "netguard.v1.EnrollService" if matches!(name, "SetDecoy" | "GetOwnProblems") => role == Responder,
-            "netguard.v1.EnrollService" => name == "Enroll" || !matches!(role, Coordinator | Bouncer),
+            "netguard.v1.EnrollService" => {
+                matches!(name, "Enroll" | "DescribeToken") || !matches!(role, Coordinator | Bouncer)
+            }
             "netguard.v1.AdminService" => match name {
                 "Block" | "Unblock" | "AddAllowlist" | "RemoveAllowlist" | "Import" | "ImportAllowlist"
                 | "AcknowledgeAlert" | "ResolveAlert" | "SilenceAlerts" | "EndSilence" | "TestChannel"

@@ -1,7 +1,10 @@
 //! Requests to all live coordinators at the same time, each with a timeout of a second.
 
+use super::processes;
 use super::{Agents, stopped};
 use crate::enforcement::last_requests;
+use netguard_client::pacing::SMALL_FLEET;
+use netguard_cluster::wall_clock;
 use netguard_cluster::{
     peer_client::{PeerClient, peer_client},
     raft::Consensus,
@@ -107,17 +110,23 @@ pub struct ClusterAgents {
     pub agents: BTreeMap<(String, String), AgentStatus>,
     /// Coordinators that did not respond in time. What only they know is missing.
     pub silent: Vec<NodeId>,
+    /// Whether the fleet is so large that a dead connection lasts for minutes.
+    is_large: bool,
 }
 
 impl ClusterAgents {
     fn add(&mut self, agents: impl IntoIterator<Item = AgentStatus>) {
         for agent in agents {
             let key = (agent.role.clone(), agent.id.clone());
-            let newer =
-                |known: &AgentStatus| (agent.connected, agent.last_seen) > (known.connected, known.last_seen);
-            if self.agents.get(&key).is_none_or(newer) {
+            let Some(known) = self.agents.remove(&key) else {
                 self.agents.insert(key, agent);
-            }
+                continue;
+            };
+            let is_newer = (agent.connected, agent.last_seen) > (known.connected, known.last_seen);
+            let (newer, older) = if is_newer { (agent, known) } else { (known, agent) };
+            let marked =
+                older.connected.then(|| processes::beside(&newer, &older, self.is_large, wall_clock::now()));
+            self.agents.insert(key, marked.flatten().unwrap_or(newer));
         }
     }
 
@@ -191,7 +200,8 @@ impl Agents {
     }
 
     async fn query(&self, consensus: &Consensus, request: peer::GetLocalStateRequest) -> ClusterAgents {
-        let mut cluster = ClusterAgents::default();
+        let is_large = consensus.ledger().agent_count() > SMALL_FLEET as usize;
+        let mut cluster = ClusterAgents { is_large, ..ClusterAgents::default() };
         cluster.add(self.describe(&request));
         let responses = query_peers(consensus, |mut client| {
             let request = request.clone();

@@ -96,10 +96,15 @@ impl Feed {
         (self.revision, self.at_least) = (None, 0);
     }
 
+    /// Whether the subscriber's revision is one of this ledger, and not of one that a recovery has replaced.
+    pub(super) fn continues(&self, ledger: &Ledger) -> bool {
+        self.ledger_id == ledger.id()
+    }
+
     /// Whether the subscriber can continue from its revision, without a snapshot.
     pub(super) fn can_resume(&self, source: &impl RevisionSource) -> bool {
         let ledger = source.ledger();
-        self.ledger_id == ledger.id()
+        self.continues(&ledger)
             && self.revision.is_some_and(|at| at > ledger.revision() || source.changes_after(at).is_some())
     }
 

@@ -55,6 +55,7 @@ pub(super) struct Subscriber {
     pub(super) restarted: bool,
     pub(super) ticks: watch::Receiver<Arc<Tick>>,
     pub(super) turns: Arc<Turns>,
+    pub(super) lost: super::lost_revisions::LostRevisions,
     pub(super) access: super::access::AccessFeed,
     pub(super) watches_changed: Arc<tokio::sync::Notify>,
 }
@@ -147,16 +148,14 @@ impl Subscriber {
                 }
                 NextPush::Behind { at, here } => {
                     let deadline = *behind_until.get_or_insert_with(|| Instant::now() + CATCH_UP_TIMEOUT);
-                    if let Ok(change) = timeout_at(deadline, ticks.changed()).await {
-                        change.map_err(|_| stopping())?;
-                    } else if Box::pin(self.is_lost(at)).await {
-                        tracing::warn!(
-                            responder = self.connection.id(),
-                            at,
-                            here,
-                            "a responder has a revision that the cluster has lost; sending a snapshot"
-                        );
+                    // This comes first, since new changes would get the numbers of the lost ones meanwhile.
+                    if let Ok(Some(ledger)) = timeout_at(deadline, Box::pin(self.latest_before(at))).await {
+                        if feed.continues(&ledger) {
+                            self.lost.report(self.connection.id(), at, ledger.revision());
+                        }
                         feed.request_any_snapshot();
+                    } else if let Ok(change) = timeout_at(deadline, ticks.changed()).await {
+                        change.map_err(|_| stopping())?;
                     } else {
                         self.metrics.count_subscription("refused_behind");
                         let why = format!(
@@ -189,10 +188,11 @@ impl Subscriber {
         let _ = timeout(CATCH_UP_TIMEOUT, ticks.wait_for(|tick| tick.ledger.revision() >= revision)).await;
     }
 
-    /// Whether no coordinator has revision `at`. This happens when the only coordinator was restored from an older copy
-    /// of its disk.
-    async fn is_lost(&self, at: u64) -> bool {
-        self.consensus.ensure_linearizable().await.is_ok() && self.consensus.ledger().revision() < at
+    /// Returns the latest ledger of the cluster if that lacks revision `at`, as after all coordinators were reset to older copies of
+    /// their disks.
+    async fn latest_before(&self, at: u64) -> Option<Arc<Ledger>> {
+        self.consensus.ensure_linearizable().await.ok()?;
+        Some(self.consensus.ledger()).filter(|ledger| ledger.revision() < at)
     }
 
     async fn wait_for_end(&self) -> Option<Status> {

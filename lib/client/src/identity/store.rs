@@ -5,7 +5,7 @@
 //! between leaves old and new files. [`IdentityDir::load`] completes the replacement if the newest files form an
 //! identity, and ignores them otherwise. Programs lock the directory meanwhile, so that none sees half of a replacement.
 
-use super::{Identity, IdentityError};
+use super::{Identity, IdentityError, ca_spki_sha256, peer_identity_from_pem};
 use crate::{encryption, ownership};
 use std::{
     fs::{self, File, TryLockError},
@@ -136,6 +136,19 @@ impl IdentityDir {
         Ok(identity)
     }
 
+    /// Returns what is wrong with the files of an identity. An encrypted key counts as intact, since only its program may be able to
+    /// read it.
+    #[must_use]
+    pub fn damage(&self) -> Option<IdentityError> {
+        self.load().err().filter(|error| !matches!(error, IdentityError::Encryption(_)))
+    }
+
+    /// Returns the holder that the certificate names, whatever the state of the other files.
+    #[must_use]
+    pub fn holder(&self) -> Option<super::SpiffeParts> {
+        Some(peer_identity_from_pem(&read_file(&self.cert()).ok()?).ok()?.spiffe)
+    }
+
     fn read(&self, files: &[PathBuf; 3]) -> Result<Identity, IdentityError> {
         let [ca, cert, key] = files;
         let metadata = fs::metadata(key).map_err(io_error(key))?;
@@ -143,7 +156,16 @@ impl IdentityDir {
             return Err(IdentityError::Exposed { path: key.clone(), mode: metadata.mode() & 0o7777 });
         }
         let key_pem = encryption::decrypt_key(key, read_file(key)?, self.key_file.as_deref())?;
-        Identity::from_pem(&read_file(cert)?, &key_pem, &read_file(ca)?)
+        let (cert_pem, ca_pem) = (read_file(cert)?, read_file(ca)?);
+        Identity::from_pem(&cert_pem, &key_pem, &ca_pem).map_err(|why| {
+            let path = match why {
+                _ if peer_identity_from_pem(&cert_pem).is_err() => cert,
+                _ if ca_spki_sha256(&ca_pem).is_err() => ca,
+                IdentityError::NotIssuedByCa => ca,
+                _ => key,
+            };
+            IdentityError::Damaged { path: path.clone(), why: Box::new(why) }
+        })
     }
 
     /// Replaces the identity. After it returns, the new one survives a power failure. If it fails, the directory still

@@ -248,6 +248,11 @@ impl Consensus {
         self.inner.peers.channel(id, &address, purpose).ok()
     }
 
+    /// Returns the search for members that have moved.
+    pub(crate) fn address_search(&self) -> &super::address_search::AddressSearch {
+        &self.inner.peers.search
+    }
+
     /// Returns the gRPC service for the peers' listener.
     #[must_use]
     pub fn raft_service(&self) -> RaftServiceServer<RaftRpc> {
@@ -262,6 +267,7 @@ impl Consensus {
             agent_counts: self.inner.agent_counts.clone(),
             contact: Arc::clone(&self.inner.contact),
             clock: Arc::clone(&self.inner.clock),
+            peers: Arc::clone(&self.inner.peers),
         };
         RaftServiceServer::new(service)
             .max_decoding_message_size(MAX_RAFT_MESSAGE_BYTES)
@@ -348,6 +354,8 @@ impl Consensus {
     }
 
     pub(super) fn stop_reason(&self) -> Option<String> {
-        self.inner.raft.metrics().borrow().running_state.as_ref().err().map(ToString::to_string)
+        let failure =
+            self.inner.raft.metrics().borrow().running_state.as_ref().err().map(ToString::to_string);
+        failure.or_else(|| Some(self.inner.rollback_detector.found()?.to_string()))
     }
 }

@@ -111,6 +111,7 @@ impl ClusterMonitor {
                         let silent_since = last_answers.get(&node).or(redialled.get(&node)).copied();
                         if silent_since.is_none_or(|since| since.elapsed() > RECONNECT_AFTER) {
                             if silent_since.is_some() {
+                                self.network.peers.search.try_next(node, &address);
                                 self.network.peers.drop_channels(node);
                                 last_answers.remove(&node);
                             }
@@ -337,7 +338,7 @@ pub(super) async fn check_for_rollback(
             network.rollback_detector.check(node, answer.remembered)?;
         }
     }
-    Ok(())
+    network.rollback_detector.found().map_or(Ok(()), Err)
 }
 
 async fn ping(
@@ -352,6 +353,7 @@ async fn ping(
             cluster: network.cluster.clone(),
             from: network.node_id,
             to: node,
+            address: network.peers.search.own(),
             ..PingRequest::default()
         };
         let request = network.rollback_detector.fill_ping(request, node);
@@ -359,5 +361,8 @@ async fn ping(
     };
     let began = Instant::now();
     let answer = timeout(patience, answered).await.ok().flatten();
+    if let Some(successor) = answer.as_ref().filter(|answer| !answer.replaced_at.is_empty()) {
+        network.rollback_detector.record_replacement(successor.node, &successor.replaced_at);
+    }
     (node, answer, began.elapsed())
 }

@@ -217,7 +217,8 @@ impl Consensus {
         matches!(answer, Ok(Ok(state)) if state.get_ref().node == id)
     }
 
-    /// Returns whether a coordinator that a recovery has replaced runs at its address. The attempt reports the recovery to it.
+    /// Returns whether a coordinator that a recovery has replaced runs at its address. The attempt reports the recovery to it,
+    /// which stops it.
     pub fn finds_replaced<'a>(
         &'a self,
         id: NodeId,
@@ -225,10 +226,12 @@ impl Consensus {
     ) -> netguard_daemon::BoxFuture<'a, bool> {
         Box::pin(async move {
             let Ok(channel) = self.inner.peers.dial(id, address) else { return false };
+            let own = self.cluster().borrow().addresses.get(&self.inner.node_id).cloned();
             let request = peer::PingRequest {
                 cluster: self.ledger().cluster().to_owned(),
                 from: self.inner.node_id,
                 to: id,
+                replaced_at: own.map(|(_, agents)| agents).unwrap_or_default(),
                 ..Default::default()
             };
             let answer = timeout(

@@ -1,6 +1,6 @@
 //! Keeps connections to other members open.
 
-use super::types::PeerDialer;
+use super::{address_search::AddressSearch, types::PeerDialer};
 use netguard_core::shard::NodeId;
 use std::{
     collections::HashMap,
@@ -21,16 +21,18 @@ pub(super) enum ChannelUse {
 #[derive(Debug)]
 pub(super) struct PeerChannels {
     dialer: Arc<dyn PeerDialer>,
+    pub(super) search: AddressSearch,
     /// Bounded by the number of members.
     channels: Mutex<HashMap<(NodeId, ChannelUse), (String, Channel)>>,
 }
 
 impl PeerChannels {
     pub(super) fn new(dialer: Arc<dyn PeerDialer>) -> Self {
-        Self { dialer, channels: Mutex::default() }
+        Self { dialer, search: AddressSearch::default(), channels: Mutex::default() }
     }
 
-    pub(super) fn channel(&self, node: NodeId, address: &str, lane: ChannelUse) -> anyhow::Result<Channel> {
+    pub(super) fn channel(&self, node: NodeId, recorded: &str, lane: ChannelUse) -> anyhow::Result<Channel> {
+        let address = &self.search.resolve(node, recorded);
         let mut channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((known, channel)) = channels.get(&(node, lane))
             && known == address

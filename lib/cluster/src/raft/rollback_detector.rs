@@ -8,7 +8,7 @@
 
 use super::{applied_ledger::AppliedLedger, log::last_index, types::Rollback};
 use crate::store::{Batch, Log, StoreError, run_blocking};
-use netguard_core::shard::NodeId;
+use netguard_core::{escape::one_line, shard::NodeId};
 use netguard_proto::peer::{PingRequest, Remembered, RememberedMembers};
 use prost::Message as _;
 use std::{
@@ -142,6 +142,16 @@ impl RollbackDetector {
         };
         self.rollback.send_replace(Some(found.clone()));
         Err(found)
+    }
+
+    /// Records that a recovery has replaced the cluster of this node. From then on it exchanges no Raft messages with any member.
+    pub(super) fn record_replacement(&self, by: NodeId, address: &str) {
+        self.rollback.send_replace(Some(Rollback::Replaced { by, address: one_line(address).to_string() }));
+    }
+
+    /// Returns why this node must not take part any more.
+    pub(super) fn found(&self) -> Option<Rollback> {
+        self.rollback.borrow().clone()
     }
 
     /// Returns this node's last entry if it is before `log_index`.

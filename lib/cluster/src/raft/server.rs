@@ -6,13 +6,14 @@ use super::{
     clock::ClusterClock,
     configuration::TypeConfig,
     leader_contact::LeaderContact,
+    peer_channels::PeerChannels,
     peer_guard::PeerGuard,
     rollback_detector::RollbackDetector,
     stored::{self, PeerFailure, Versioned},
 };
 use crate::simulation::{PlantedFault, is_planted};
 use netguard_core::shard::NodeId;
-use netguard_ledger::stored::EncodingError;
+use netguard_ledger::{IDS_PER_INCARNATION, stored::EncodingError};
 use netguard_proto::peer::{PingRequest, PingResponse, RaftMessage, raft_service_server::RaftService};
 use openraft::{Raft, error::RaftError};
 use std::{
@@ -37,6 +38,7 @@ pub struct RaftRpc {
     pub(super) agent_counts: AgentCounts,
     pub(super) contact: Arc<LeaderContact>,
     pub(super) clock: Arc<ClusterClock>,
+    pub(super) peers: Arc<PeerChannels>,
 }
 
 impl fmt::Debug for RaftRpc {
@@ -69,6 +71,17 @@ impl RaftRpc {
             "node {} does not know yet what node {node} remembers of it",
             self.node_id
         )))
+    }
+
+    /// Returns the address of this member for agents, if `node` is of the cluster that a recovery has replaced by this one.
+    fn address_as_successor_of(&self, node: NodeId) -> Option<String> {
+        let is_earlier = node / IDS_PER_INCARNATION < self.node_id / IDS_PER_INCARNATION;
+        if !is_earlier || self.peer_guard.check_member(node).is_ok() {
+            return None;
+        }
+        let metrics = self.raft.metrics();
+        let own = metrics.borrow().membership_config.membership().get_node(&self.node_id)?.agent.clone();
+        Some(own)
     }
 
     /// Refuses a message for another node, such as a dead one that had this address before.
@@ -149,10 +162,21 @@ impl RaftService for RaftRpc {
     async fn ping(&self, request: Request<PingRequest>) -> Result<Response<PingResponse>, Status> {
         let message = request.get_ref();
         let node = self.peer_guard.verify_sender(request.extensions(), &message.cluster, message.from)?;
+        if let Some(replaced_at) = self.address_as_successor_of(node) {
+            return Ok(Response::new(PingResponse {
+                node: self.node_id,
+                replaced_at,
+                ..PingResponse::default()
+            }));
+        }
         self.check_receiver(message.to)?;
+        if !message.replaced_at.is_empty() && node > self.node_id {
+            self.rollback_detector.record_replacement(node, &message.replaced_at);
+        }
         if !self.peer_guard.has_no_cluster() {
             self.peer_guard.check_member(node)?;
         }
+        self.peers.search.note(node, &message.address);
         let remembered = self.rollback_detector.remembered(node);
         self.rollback_detector.record_start(node, message.start, message.run);
         // The result is not needed here: `Consensus::wait_for_failure` reports it.
@@ -190,6 +214,7 @@ impl RaftService for RaftRpc {
             agents: self.agent_counts.get(self.node_id),
             steps_aside: self.contact.is_handing_over.load(Ordering::Relaxed),
             remembered,
+            replaced_at: String::new(),
         }))
     }
 }

@@ -17,10 +17,13 @@ use super::{
     peer_guard::PeerGuard,
     rollback_detector::RollbackDetector,
     runtime::CLUSTER,
-    types::{ClusterView, ProposeError, RaftSettings},
+    types::{ClusterView, ProposeError, RaftSettings, Rollback},
     writer::CommandWriter,
 };
-use crate::store::{Log, Snapshots};
+use crate::{
+    store::{self, Log, Snapshots, StoreError},
+    unfit::{Cause, Unfit},
+};
 use anyhow::Context as _;
 use netguard_core::{net::NeverBlockEntry, trace::TraceParent};
 use netguard_daemon::{
@@ -35,16 +38,43 @@ use openraft::{
 use std::{
     collections::BTreeMap,
     fmt::Display,
+    path::Path,
     sync::{Arc, atomic::AtomicBool},
 };
-use tokio::sync::{Mutex, watch};
+use tokio::{
+    sync::{Mutex, watch},
+    task::JoinError,
+};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 impl Consensus {
     /// Opens the store and starts the node. Must be called in a tokio runtime.
     ///
-    /// Errors: the store cannot be opened, or the settings are not valid. The text says what to check.
+    /// Errors: the store cannot be opened, or the settings are not valid. What makes the data directory [`Unfit`] is recorded there.
     pub async fn start(settings: RaftSettings) -> anyhow::Result<Self> {
+        let data_dir = settings.data_dir.clone();
+        // Its successor may be down, and the other replaced coordinators may still be a majority.
+        if let Some(replaced) = Unfit::recorded(&data_dir).filter(|unfit| unfit.cause == Cause::Replaced) {
+            return Err(replaced.into());
+        }
+        let consensus = Self::open_and_start(settings).await.inspect_err(|error| {
+            if let Some(unfit) = find_unfit(error, &data_dir) {
+                unfit.record(&data_dir);
+            }
+        })?;
+        Unfit::forget(&data_dir);
+        let (detector, stop) = (Arc::clone(&consensus.inner.rollback_detector), consensus.inner.stop.clone());
+        consensus.inner.tasks.spawn(async move {
+            tokio::select! {
+                biased;
+                found = detector.wait_for_rollback() => Unfit::from(&found).record(&data_dir),
+                () = stop.cancelled() => {}
+            }
+        });
+        Ok(consensus)
+    }
+
+    async fn open_and_start(settings: RaftSettings) -> anyhow::Result<Self> {
         let (is_alone, kind, dir) = (settings.is_alone, settings.store, settings.data_dir.join("raft"));
         let owner = format!("{}/{}", settings.cluster, settings.node_id);
         let opened = tokio::task::spawn_blocking(move || -> anyhow::Result<_> {
@@ -197,6 +227,23 @@ impl Consensus {
             Ok(())
         })
     }
+}
+
+/// Returns what the error of a start says about the data directory.
+fn find_unfit(error: &anyhow::Error, data_dir: &Path) -> Option<Unfit> {
+    if let Some(found) = error.downcast_ref::<Rollback>() {
+        return Some(found.into());
+    }
+    let log = data_dir.join("raft");
+    let is_damaged = match error.downcast_ref::<StoreError>() {
+        Some(StoreError::Open { .. }) => !store::is_in_use(&log).unwrap_or(true),
+        Some(StoreError::Lost { .. } | StoreError::Damaged { .. } | StoreError::Read(_)) => true,
+        Some(_) => false,
+        // The libraries of the store panic at some damaged files.
+        None => error.downcast_ref::<JoinError>().is_some_and(JoinError::is_panic),
+    };
+    let why = format!("{} is damaged: {error:#}", log.display());
+    is_damaged.then_some(Unfit { cause: Cause::DamagedData, why })
 }
 
 /// Starts the tasks that a node runs until `stop`.

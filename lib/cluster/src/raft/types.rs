@@ -2,6 +2,7 @@
 
 use super::clock::MachineClock;
 use crate::store::StoreKind;
+use crate::unfit::{Cause, Unfit};
 use netguard_core::{shard::NodeId, time::Timestamp, trace::TraceParent};
 use netguard_ledger::{Applied, Change, NEWEST_VERSION, Request, stored::NeedsUpgrade};
 use std::{
@@ -257,21 +258,28 @@ pub enum MembershipError {
     TooOld { id: NodeId, newest: u16, spoken: u16 },
 }
 
-/// The evidence that a node's data directory was replaced by an older copy.
+/// The evidence that the cluster has a later state of a node than its data directory has.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Rollback {
     #[error(
         "this data directory has gone back in time: its log ends at entry {here}, but coordinator {by} knows that this node \
-         had all entries up to {known}. {ROLLBACK_ADVICE}"
+         had all entries up to {known}"
     )]
     MissingEntries { by: NodeId, known: u64, here: u64 },
     #[error(
-        "this data directory has gone back in time: it counts {here} starts of this node, but coordinator {by} knows of {known}. \
-         {ROLLBACK_ADVICE}"
+        "this data directory has gone back in time: it counts {here} starts of this node, but coordinator {by} knows of {known}"
     )]
     MissingStarts { by: NodeId, known: u64, here: u64 },
+    #[error("a recovery has replaced this coordinator by coordinator {by} at {address}")]
+    Replaced { by: NodeId, address: String },
 }
 
-const ROLLBACK_ADVICE: &str = "Is it an old copy, or was the machine reset to a snapshot? The cluster could lose \
-    acknowledged decisions if this node continued with it. Move the directory away and join this host again: \
-    `netguard-coordinator join`. If all coordinators were reset, start with `netguard-coordinator recover`";
+impl From<&Rollback> for Unfit {
+    fn from(found: &Rollback) -> Self {
+        let cause = match found {
+            Rollback::MissingEntries { .. } | Rollback::MissingStarts { .. } => Cause::Reverted,
+            Rollback::Replaced { .. } => Cause::Replaced,
+        };
+        Self { cause, why: found.to_string() }
+    }
+}

@@ -7,7 +7,9 @@
 use crate::{
     authority::{create_private_dir, make_durable},
     kubernetes::owner_dir,
+    node::DataDir,
     store,
+    unfit::Unfit,
 };
 use anyhow::Context as _;
 use netguard_core::shard::NodeId;
@@ -18,7 +20,7 @@ use std::{
 };
 
 /// The files of a node, in the order in which the old ones are moved away. The new ones are moved in the reverse order.
-pub const NODE_FILES: [&str; 10] = [
+const NODE_FILES: [&str; 11] = [
     "node.json",
     "raft.begun",
     "raft",
@@ -26,11 +28,16 @@ pub const NODE_FILES: [&str; 10] = [
     "ca",
     "content",
     "history",
+    crate::admission::FILE,
     crate::backup::CHANNELS_FILE,
     super::RESTORED_CHANNELS_FILE,
     super::REPLACED_FILE,
 ];
 const STAGING_DIR: &str = "recovery.new";
+/// The directory of a node that is joining. It stays after an interruption, since it has the key for which a token was spent.
+const JOINING_DIR: &str = "joining.new";
+/// The file that marks a new node which keeps nothing of the old one.
+const CLEAN_START: &str = "clean";
 const RECOVERY_DIR: &str = "recovery";
 /// The file that contains the name of the directory for the old files.
 const OLD_FILES_NAME: &str = "kept";
@@ -50,6 +57,17 @@ impl StagedNode {
         Ok(Self { data_dir: data_dir.to_owned(), path })
     }
 
+    /// Returns the place for a node that joins a cluster, and replaces all files of an old node.
+    pub(super) fn for_joining(data_dir: &Path) -> anyhow::Result<Self> {
+        let place = Self { data_dir: data_dir.to_owned(), path: data_dir.join(JOINING_DIR) };
+        if !DataDir::at(&place.path).node_file().exists() {
+            // An interrupted attempt may have written a part of the answer.
+            ["ca", "identity"].iter().try_for_each(|name| remove(&place.path.join(name)))?;
+        }
+        place.add(CLEAN_START, &[])?;
+        Ok(place)
+    }
+
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
@@ -60,14 +78,16 @@ impl StagedNode {
         Ok(io::Write::write_all(&mut ownership::create_anew(&path, 0o600)?, content)?)
     }
 
-    /// Moves the node into the data directory.
-    pub(super) fn commit(self, node_id: NodeId) -> anyhow::Result<()> {
-        fs::write(self.path.join(OLD_FILES_NAME), self.unused_name(node_id))?;
+    /// Moves the node into the data directory. Returns the directory of the old files, if there were any.
+    pub(super) fn commit(self, node_id: NodeId) -> anyhow::Result<Option<PathBuf>> {
+        let kept = self.unused_name(node_id);
+        self.add(OLD_FILES_NAME, kept.as_bytes())?;
         ownership::give_all_to_directory_owner(&self.path)?;
         sync_all(&self.path)?;
         fs::rename(&self.path, self.data_dir.join(RECOVERY_DIR))?;
         make_durable(&self.data_dir)?;
-        finish(&self.data_dir)
+        finish(&self.data_dir)?;
+        Ok(Some(self.data_dir.join(kept)).filter(|kept| kept.exists()))
     }
 
     /// Returns a name for the directory of the old files. Two recoveries from backups of the same cluster result in the same id.
@@ -91,13 +111,19 @@ pub fn finish(data_dir: &Path) -> anyhow::Result<()> {
     }
     let kept = fs::read_to_string(new.join(OLD_FILES_NAME))
         .with_context(|| format!("{} is incomplete", new.display()))?;
-    let kept = data_dir.join(kept);
+    let kept = data_dir.join(Path::new(&kept).file_name().context("the recovery names no directory")?);
     create_private_dir(&kept)?;
     // As long as a file is in `recovery`, the one in the data directory is the old one.
-    for file in NODE_FILES.iter().filter(|file| new.join(file).exists() && data_dir.join(file).exists()) {
+    let is_old = |file: &str| new.join(file).exists() || new.join(CLEAN_START).exists();
+    for file in NODE_FILES.iter().filter(|file| is_old(file) && data_dir.join(file).exists()) {
         fs::rename(data_dir.join(file), kept.join(file))?;
         make_durable(&kept)?;
         make_durable(data_dir)?;
+    }
+    Unfit::forget(data_dir);
+    if new.join(CLEAN_START).exists() {
+        fs::remove_file(new.join(CLEAN_START))?;
+        make_durable(&new)?;
     }
     for file in NODE_FILES.iter().rev().filter(|file| new.join(file).exists()) {
         fs::rename(new.join(file), data_dir.join(file))?;
@@ -112,6 +138,12 @@ pub fn finish(data_dir: &Path) -> anyhow::Result<()> {
     let _ = fs::remove_dir(kept);
     remove(&new)?;
     Ok(make_durable(data_dir)?)
+}
+
+/// Returns whether a recovery or a join has not moved all of its files yet.
+#[must_use]
+pub fn is_unfinished(data_dir: &Path) -> bool {
+    data_dir.join(RECOVERY_DIR).exists()
 }
 
 /// Checks that no coordinator is running on this directory.

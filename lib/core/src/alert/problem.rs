@@ -17,6 +17,8 @@ pub(super) const EVENTS_EXPIRING: &str = "events_expiring";
 pub const FIREWALL_BYPASSED: &str = "firewall.bypassed";
 pub const ENFORCEMENT_STOPPED: &str = "enforcement.stopped";
 pub const IDENTITY_COPIED: &str = "identity.copied";
+/// An identity is in use on another machine than the one that enrolled it.
+pub const IDENTITY_MOVED: &str = "identity.moved";
 pub const FIREWALL_CHANGED: &str = "firewall_changed";
 pub(super) const HOST_LEFT: &str = "host_left";
 pub(super) const MODEL_WITHDRAWN: &str = "model_withdrawn";
@@ -83,7 +85,12 @@ impl Problem {
         Self {
             kind: "cluster.split",
             meaning: "coordinators that a recovery has replaced are running, so hosts can miss decisions",
-            remedy: "on each of them, run `netguard join --coordinator -` with a token of the recovered fleet, or `netguard leave --force`",
+            remedy: "run `netguard status` on each of them, and the commands that it prints",
+        },
+        Self {
+            kind: "cluster.went_back",
+            meaning: "all coordinators were reset to an older state, so confirmed changes are gone",
+            remedy: "check `netguard-admin allowlist list`, `blocklist` and `people list`, and repeat the changes that are missing",
         },
         Self {
             kind: "connections.full",
@@ -248,7 +255,12 @@ impl Problem {
         Self {
             kind: IDENTITY_COPIED,
             meaning: "a copy of this host's disk runs on another machine, so the state of the original is unknown",
-            remedy: "run `netguard join --name NAME` on the copy, and paste a token; if the original is gone, take the token from `netguard-admin hosts replace HOST`",
+            remedy: "run `netguard status` on the copy, and the commands that it prints",
+        },
+        Self {
+            kind: IDENTITY_MOVED,
+            meaning: "the machine has other ids than when it joined, so it has moved or is a copy",
+            remedy: "run `netguard join` there, which asks which of the two is true",
         },
         Self {
             kind: "log.hides_clients",

@@ -174,3 +174,37 @@ fn a_lost_coordinator_is_remembered_until_its_host_has_another_or_is_removed() {
     let lost = ["c1", "c2", "c3", "c4"].map(|name| stored.has_lost_coordinator(name));
     assert_eq!(lost, [false, false, false, true]);
 }
+
+#[test]
+fn a_restore_keeps_hosts_removed_replaced_and_revoked_and_tokens_spent() {
+    let mut test = with_token(Sensor, 5);
+    for (number, name) in (1..).zip(["stays", "removed", "replaced", "revoked"]) {
+        test.accepted(join(1, Sensor, name, (number, number)));
+    }
+    test.accepted(Command::BouncerAdd { name: "edge".into(), key_sha256: [1; 32] });
+    let mut backup = test.ledger.clone();
+    test.accepted(join(1, Sensor, "later", (5, 5)));
+    test.accepted(host("removed", crate::HostCommand::Remove));
+    let Command::CountedTokenCreate(token) = create(2, Sensor, 1, Some("replaced")) else { panic!() };
+    test.accepted(host("replaced", crate::HostCommand::Replace(token)));
+    test.accepted(join(2, Sensor, "replaced", (6, 6)));
+    for (role, agent) in [(Sensor, "revoked"), (Role::AdminOwner, "mallory")] {
+        test.accepted(Command::AgentRevoke { role, agent: agent.into(), reason: String::new() });
+    }
+    test.accepted(Command::BouncerRemove { name: "edge".into() });
+
+    backup.keep_revocations(&test.ledger);
+    let restored = Ledger::from_bytes(&backup.to_bytes().unwrap()).unwrap();
+    let agents = restored.agents().filter(|agent| agent.role != Coordinator);
+    let agents: Vec<_> = agents.map(|agent| (agent.id.as_str(), agent.revoked.is_some())).collect();
+    assert_eq!(agents, [("replaced", false), ("revoked", true), ("stays", false), ("mallory", true)]);
+    assert!(restored.generation("replaced") > 0, "the certificate of the former machine stays refused");
+    assert_eq!(restored.token(TokenId(1)).unwrap().state.name(), "used");
+    assert!(restored.bouncer("edge").is_none());
+
+    test.ledger.keep_revocations(&restored);
+    assert!(
+        test.ledger.agent(Sensor, "later").is_some(),
+        "the way back returns a host that was only forgotten"
+    );
+}

@@ -303,3 +303,60 @@ fn neither_the_audit_trail_nor_a_log_contains_a_secret() {
     assert!(entries.last().unwrap().contains("alice by password"), "{entries:?}");
     assert!(!format!("{:?}", test.ledger.people()).contains("argon2id"));
 }
+
+#[test]
+fn a_restore_gives_people_no_more_than_they_had_then_and_have_now() {
+    let mut test = TestLedger::new();
+    for name in ["stays", "demoted", "promoted", "disabled", "removed", "signed-out"] {
+        test.people(add(name, Role::AdminOperator));
+        test.people(by_link(name, &format!("session of {name}")));
+    }
+    let backup = test.ledger.clone();
+    let changed = |name: &str, role, is_disabled| PeopleCommand::Change {
+        name: name.into(),
+        role,
+        is_disabled,
+        link: None,
+    };
+    test.people(changed("demoted", Some(Role::AdminViewer), None));
+    test.people(changed("promoted", Some(Role::AdminOwner), None));
+    test.people(changed("disabled", None, Some(true)));
+    test.people(PeopleCommand::Remove { name: "removed".into() });
+    test.people(PeopleCommand::EndSessions { name: "signed-out".into(), session: None });
+
+    let (mut in_place, mut elsewhere) = (backup.clone(), backup);
+    in_place.keep_revocations(&test.ledger);
+    elsewhere.end_credentials();
+    let people: Vec<_> =
+        in_place.people().iter().map(|it| (it.name.as_str(), it.role, it.is_disabled)).collect();
+    assert_eq!(
+        people,
+        [
+            ("demoted", Role::AdminViewer, false),
+            ("disabled", Role::AdminOperator, true),
+            ("promoted", Role::AdminOperator, false),
+            ("signed-out", Role::AdminOperator, false),
+            ("stays", Role::AdminOperator, false),
+        ]
+    );
+    let has_session = |name| in_place.people().sessions_of(name).next().is_some();
+    assert!(has_session("stays") && !has_session("signed-out") && !has_session("removed"));
+    assert_eq!((elsewhere.people().iter().count(), elsewhere.people().sessions().count()), (6, 0));
+}
+
+#[test]
+fn the_way_back_from_a_restore_brings_the_people_whom_it_forgot_back_disabled() {
+    let mut test = TestLedger::new();
+    test.people(add("bob", Role::AdminOwner));
+    let mut restored = test.ledger.clone();
+    test.now += 60;
+    test.people(add("eve", Role::AdminOwner));
+    let mut newer = test.ledger.clone();
+    test.people(PeopleCommand::Remove { name: "bob".into() });
+    restored.keep_revocations(&test.ledger);
+    restored.start_new_incarnation(RequestId(1), "restored");
+
+    newer.keep_revocations(&restored);
+    let people: Vec<_> = newer.people().iter().map(|it| (it.name.as_str(), it.is_disabled)).collect();
+    assert_eq!(people, [("eve", true)]);
+}

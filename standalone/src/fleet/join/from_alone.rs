@@ -1,6 +1,6 @@
 //! Enrols a host that is protected alone. It goes on working until the fleet has accepted it.
 
-use super::{Join, with_remedies};
+use super::{Coordinator, Join, NO_TOKEN, Plan, with_remedies};
 use crate::fleet::{address, host::Host, question::is_agreed, record::Pending, setup::Setup};
 use anyhow::Context as _;
 use netguard_client::enrolment::enrol_client;
@@ -11,11 +11,7 @@ use netguard_cluster::{
 };
 use netguard_coordinator::single_host::LOCAL;
 use netguard_core::{content::ContentDigest, identity::Role};
-use netguard_daemon::{
-    identity::{EnrolmentCredential, Identity},
-    ownership::create_private_dir,
-    remark,
-};
+use netguard_daemon::{identity::Identity, ownership::create_private_dir, remark};
 use std::{
     io::{IsTerminal as _, stdin},
     path::Path,
@@ -23,25 +19,20 @@ use std::{
 
 impl Join {
     /// Gets the identities for the fleet, and records that they are to replace the present ones.
-    pub(super) async fn enrol_beside(
-        &self,
-        setup: &mut Setup<'_>,
-        token: EnrolmentCredential,
-        servers: &[String],
-    ) -> anyhow::Result<()> {
+    pub(super) async fn enrol_beside(&self, setup: &mut Setup<'_>, plan: &Plan) -> anyhow::Result<()> {
+        let (token, servers) = (plan.token.clone().context(NO_TOKEN)?, &plan.servers);
         anyhow::ensure!(
             setup.name != LOCAL,
             "this machine has no name that distinguishes it from others: give it one with --name"
         );
-        let own_pin =
-            setup.host.identity(Role::Coordinator)?.map(|identity| identity.ca_spki_sha256()).transpose()?;
+        let own_pin = setup.host.fleet_identity().map(|identity| identity.ca_spki_sha256()).transpose()?;
         anyhow::ensure!(
             own_pin != Some(token.ca_spki_sha256()),
             "this host has created the token itself: `netguard init` lets others join it"
         );
         setup.host.service(Role::Sensor).check_stoppable()?;
         let (server, own) = address::reach(servers).await?;
-        remark!("{}", self.describe_changes(&setup.host)?);
+        remark!("{}", describe_changes(&setup.host, plan)?);
         anyhow::ensure!(
             self.yes || !stdin().is_terminal() || is_agreed("Join the fleet?")?,
             "nothing was changed"
@@ -50,7 +41,7 @@ impl Join {
         let data_dir = setup.host.record.data_dir.clone();
         let staged =
             data_dir.join(format!("joining-{:.16}", ContentDigest::of(&token.ca_spki_sha256()).to_string()));
-        if self.coordinator {
+        if plan.coordinator == Coordinator::New {
             let addresses = setup.new_addresses(Some(address::parse(&own.to_string())?))?;
             setup.host.set_addresses(&addresses)?;
             let [advertise_agents, advertise_peers] = addresses;
@@ -90,20 +81,20 @@ impl Join {
         setup.host.record.pending = Some(Pending::Join { staged, aside });
         Ok(())
     }
+}
 
-    fn describe_changes(&self, host: &Host) -> anyhow::Result<String> {
-        let mut text = format!(
-            "This host is protected alone, and keeps its settings in {}.\n\
+fn describe_changes(host: &Host, plan: &Plan) -> anyhow::Result<String> {
+    let mut text = format!(
+        "This host is protected alone, and keeps its settings in {}.\n\
              Its own blocks, allowlist, access rules, policy, feeds, packs and people end, and those of the fleet take their place. \
              If the fleet only simulates its decisions, so does this host.",
-            host.record.sources.file.display()
-        );
-        if !self.coordinator {
-            text += "\nIts web console ends, since the coordinators serve that of the fleet.";
-            text.extend(host.describe_coordinator_settings()?.map(|unused| format!("\n{unused}")));
-        }
-        Ok(text)
+        host.record.sources.file.display()
+    );
+    if plan.coordinator == Coordinator::None {
+        text += "\nIts web console ends, since the coordinators serve that of the fleet.";
+        text.extend(host.describe_coordinator_settings()?.map(|unused| format!("\n{unused}")));
     }
+    Ok(text)
 }
 
 async fn save(host: &Host, aside: &Path) -> anyhow::Result<()> {

@@ -1,4 +1,4 @@
-//! Describes a backup, with the hosts and people that the fleet would trust again.
+//! Describes a backup, with the hosts and people that it has and the present fleet has not.
 
 use crate::fleet::host::Host;
 use netguard_core::{escape::one_line, identity::Role, time::format_rounded};
@@ -74,12 +74,19 @@ pub(super) async fn describe(ledger: &Ledger, host: &Host) -> String {
         ("API tokens", list(tokens)),
     ];
     if let Some(present) = Trusted::at_present(host).await {
-        rows.extend([("trusted again", trusted.beyond(&present)), ("forgotten", present.beyond(&trusted))]);
+        rows.extend([("gone since", trusted.beyond(&present)), ("forgotten", present.beyond(&trusted))]);
     }
+    let access = if !host.has(Role::Coordinator).unwrap_or_default() {
+        "API tokens and sessions end. Hosts, people, passwords and keys that you have removed since then work again."
+    } else if host.is_only_coordinator() || host.service(Role::Coordinator).pid().is_some() {
+        "Hosts, people, passwords, keys and tokens that you have removed since then stay removed."
+    } else {
+        "Warning: this coordinator does not run. What you have removed since it stopped works again, unless you restore on one that has run meanwhile."
+    };
     let rows: String =
         rows.iter().map(|(title, text)| format!("  {title:14} {}\n", one_line(text))).collect();
     format!(
-        "The backup of {}:\n{rows}Later blocks, entries of the allowlist and changes of the policy end. An attack of the last five minutes is judged again. Hosts, passwords, keys and tokens that you have removed since then work again.",
+        "The backup of {}:\n{rows}Later blocks, entries of the allowlist and changes of the policy end. An attack of the last five minutes is judged again. {access}",
         one_line(ledger.cluster())
     )
 }

@@ -1,7 +1,7 @@
 //! The steps on a host that is a coordinator, which needs no token for its other roles.
 
-use super::Setup;
-use crate::fleet::{address, mail, settings_file};
+use super::{Intent, Setup};
+use crate::fleet::{address, host::AGENTS, mail, settings_file};
 use anyhow::Context as _;
 use netguard_cluster::node::{HostPort, Node};
 use netguard_core::identity::Role;
@@ -21,27 +21,44 @@ impl Setup<'_> {
         }
         self.enter().await?;
         self.prepare(ROLE).await?;
-        let config = self.host.coordinator()?;
-        let node = Node::load(&config.data_dir).ok();
-        let (agents, peers) = node.map(|node| (node.advertise_agents, node.advertise_peers)).unzip();
-        let present =
-            config.advertise.agents.or(agents).zip(config.advertise.peers.or(peers)).map(<[_; 2]>::from);
-        // The settings of a copy, or of a host that has left, can have addresses of another machine.
-        let exists = self.host.identity(ROLE)?.is_some();
-        let present =
-            present.filter(|[agents, _]| exists || agents.address().is_none() || address::is_own(agents));
-        let chosen = match present.clone().filter(|_| self.options.address.is_none()) {
-            Some(present) => present,
-            None => self.new_addresses(guess)?,
-        };
+        let (present, chosen) = (self.present_addresses()?, self.next_addresses(guess)?);
         if present.as_ref() == Some(&chosen) {
             return Ok(chosen);
         }
-        match present.filter(|_| exists) {
-            Some(present) => self.move_coordinator(&present, &chosen).await?,
-            None => self.use_addresses(&chosen, false).await?,
+        match present {
+            Some(present) if self.host.has(ROLE)? => self.move_coordinator(&present, &chosen).await?,
+            _ => self.use_addresses(&chosen, false).await?,
         }
         Ok(chosen)
+    }
+
+    fn present_addresses(&self) -> anyhow::Result<Option<[HostPort; 2]>> {
+        let advertise = self.host.coordinator()?.advertise;
+        let node = Node::load(&self.host.directory(ROLE)?).ok();
+        let (agents, peers) = node.map(|node| (node.advertise_agents, node.advertise_peers)).unzip();
+        Ok(advertise.agents.or(agents).zip(advertise.peers.or(peers)).map(<[_; 2]>::from))
+    }
+
+    /// Returns the addresses of `--address`, or the present ones if they are of use, or else those of `guess`. Nothing is changed.
+    pub(in crate::fleet) fn next_addresses(&self, guess: Option<HostPort>) -> anyhow::Result<[HostPort; 2]> {
+        let (exists, is_lost) = (self.host.has(ROLE)?, self.host.lost_address().is_some());
+        // The settings of a copy, or of a host that has left, can have addresses of another machine.
+        let is_usable = |[agents, _]: &[HostPort; 2]| match exists {
+            true => !is_lost || guess.is_none(),
+            false => agents.address().is_none() || address::is_own(agents),
+        };
+        match self.present_addresses()?.filter(is_usable) {
+            Some(present) if self.options.address.is_none() => Ok(present),
+            _ => self.new_addresses(guess),
+        }
+    }
+
+    /// Lets a coordinator that is new, or is about to be, listen at its addresses.
+    pub(in crate::fleet) async fn adopt_addresses(
+        &mut self,
+        addresses: &[HostPort; 2],
+    ) -> anyhow::Result<()> {
+        self.use_addresses(addresses, self.host.coordinator()?.advertise.agents.is_some()).await
     }
 
     /// Returns the addresses of `--address`, or else of `guess`.
@@ -57,7 +74,7 @@ impl Setup<'_> {
     async fn grow(&mut self, guess: Option<HostPort>) -> anyhow::Result<[HostPort; 2]> {
         let chosen = self.new_addresses(guess)?;
         self.host.set_addresses(&chosen)?;
-        if self.host.identity(Role::Sensor)?.is_some_and(|known| known.spiffe.id != self.name) {
+        if self.host.name().is_some_and(|known| known != self.name) {
             self.set(ROLE, "host_name", json!(self.name)).await?;
             self.start(Role::Sensor).await?;
         }
@@ -84,7 +101,7 @@ impl Setup<'_> {
             Ok(status)
         };
         let status = self.wait_for(ROLE, votes).await?;
-        self.take_typed_name(false);
+        self.remark_typed_name();
         self.take_over_name(&admin, &status).await?;
         self.add_role(Role::Sensor).await?;
         self.add_role(Role::Responder).await?;
@@ -101,20 +118,30 @@ impl Setup<'_> {
         Ok(())
     }
 
-    /// Replaces the agents of a machine that had the name of this one, and is away.
+    /// Takes the name of this host from the agents that have it in the fleet, if those are away, or are this host's own.
     async fn take_over_name(
         &mut self,
         admin: &crate::admin::Admin,
         status: &serde_json::Value,
     ) -> anyhow::Result<()> {
-        if !self.needs_identity(Role::Sensor, Some(&admin.server)).await? {
+        let lacks_sensor = self.needs_identity(Role::Sensor, Some(&admin.server)).await?;
+        let lacks_responder = self.needs_identity(Role::Responder, Some(&admin.server)).await?;
+        // The fleet gives an agent a new identity only together with the others of its host.
+        let is_damaged = |role| {
+            self.host.identity_dir(role).is_ok_and(|found| found.is_some_and(|it| it.damage().is_some()))
+        };
+        if !(lacks_sensor
+            || (lacks_responder && self.host.has(Role::Responder)?)
+            || AGENTS.into_iter().any(is_damaged))
+        {
             return Ok(());
         }
         let listed = admin.json(&["hosts", "--search", &self.name]).await?;
         let holder =
             listed["hosts"].as_array().into_iter().flatten().find(|host| host["name"] == self.name.as_str());
+        let is_own = self.intent == Intent::Replace || !lacks_sensor || !lacks_responder;
         if holder.is_some_and(|host| {
-            host["sensor"]["connected"] == false && host["responder"]["connected"] != true
+            is_own || host["sensor"]["connected"] == false && host["responder"]["connected"] != true
         }) {
             remark!("This machine takes the place of the former {}.", self.name);
             // Earlier versions cannot free a name. The only coordinator of a restored cluster runs this program.

@@ -1,9 +1,9 @@
 //! Gives a host the roles that follow from its settings and from being a coordinator, at each start.
 
 use super::Setup;
-use crate::fleet::{entering::Caller, host::Host, rights};
+use crate::fleet::{diagnosis::Scope, entering::Caller, host::Host, rights, state::State};
 use anyhow::Context as _;
-use netguard_client::enrolment::set_decoy;
+use netguard_client::{endpoints::Endpoints, enrolment::set_decoy};
 use netguard_cluster::node::Node;
 use netguard_core::identity::Role;
 use netguard_daemon::remark;
@@ -19,24 +19,27 @@ impl Setup<'_> {
             self.warnings.push(format!("the roles lack the additions to netguard.service: {error:#}"));
         }
         let applied = match self.host.check_refusal() {
+            // Default settings must not take the place of those that the record has named.
+            _ if self.host.has_lost_record => Ok(false),
             Ok(()) => self.host.enter(Caller::Service).await.inspect(|_| self.host.forget_refusal()),
             Err(refusal) => Err(refusal),
         };
-        let roles = self.host.roles()?;
-        for &role in &roles {
-            self.host.service(role).launch().await?;
-        }
+        let (roles, state) = (self.host.roles()?, self.launch_all().await?);
         applied.context("the settings were not applied, and the former ones stay in effect")?;
         let mut optional = self.host.optional_roles()?;
         for &role in
             roles.iter().filter(|role| !optional.contains(role) || self.former_share(**role).is_some())
         {
             let service = self.host.service(role);
-            if service.has_failed().await {
-                return Err(self
-                    .after_failure(anyhow::anyhow!("the {role} does not start. {}", service.end_of_log()))
-                    .await);
+            if state.lets_run(role) && service.has_failed().await && self.known_fault().await?.is_none() {
+                let error = anyhow::anyhow!("the {role} does not start. {}", service.end_of_log());
+                return Err(self.after_failure(error).await);
             }
+        }
+        if let Some(fault) = self.known_fault().await? {
+            // The other roles run, and another start would change nothing.
+            remark!("Warning: {}", self.host.advice(&fault));
+            return Ok(self.host);
         }
         // A host that was alone may have the expired identity of a relay that it no longer ran.
         let now = std::time::SystemTime::now();
@@ -53,6 +56,13 @@ impl Setup<'_> {
         }
         self.warnings.iter().for_each(|warning| remark!("Warning: {warning}"));
         Ok(self.host)
+    }
+
+    /// Returns the state of this host if a person has to act on it.
+    async fn known_fault(&self) -> anyhow::Result<Option<State>> {
+        let state = self.host.diagnose(Scope::Local).await?.state;
+        Ok(Some(state)
+            .filter(|state| !state.is_healthy() && !matches!(state, State::Stopped(_) | State::Joining)))
     }
 
     /// The setting of a host that has joined must not change the mode of its fleet.
@@ -86,25 +96,28 @@ impl Setup<'_> {
     }
 
     async fn add_to_member(&mut self, role: Role) -> anyhow::Result<()> {
-        if role == Role::Decoy && self.host.identity(role)?.is_none() {
+        if role == Role::Decoy && self.needs_identity(role, None).await? {
             self.prepare(role).await?;
-            let (server, token) = self.report_decoy().await?;
+            if self.host.has(role)? {
+                self.report_decoy(false).await?;
+            }
+            let (server, token) = self.report_decoy(true).await?;
             self.enrol(role, &server, token.parse()?).await?;
         }
         self.start(role).await
     }
 
-    async fn report_decoy(&self) -> anyhow::Result<(String, String)> {
+    async fn report_decoy(&self, is_wanted: bool) -> anyhow::Result<(String, String)> {
         let responder = self.host.identity(Role::Responder)?.context("this host has no responder")?;
-        set_decoy(responder, self.host.endpoints()?, !self.host.has_ended_decoy()).await
+        set_decoy(responder, Endpoints::new(self.host.coordinators())?, is_wanted).await
     }
 
     /// Its records stay.
     async fn remove_decoy(&mut self) -> anyhow::Result<()> {
         self.host.service(Role::Decoy).disable().await?;
-        if self.host.identity(Role::Decoy)?.is_some() {
-            self.report_decoy().await?;
-            std::fs::remove_dir_all(self.host.directory(Role::Decoy)?.join("identity"))?;
+        if self.host.has(Role::Decoy)? {
+            self.report_decoy(false).await?;
+            self.host.move_identity_aside(Role::Decoy)?;
         }
         self.host.record.has_declared_decoy = false;
         self.host.record.store(&self.host.home)

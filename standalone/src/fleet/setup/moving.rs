@@ -6,30 +6,36 @@ use crate::{
     fleet::address::{self, listener_for},
 };
 use anyhow::Context as _;
-use netguard_cluster::node::{HostPort, Node};
+use netguard_cluster::{
+    admission,
+    node::{HostPort, Node},
+};
 use netguard_core::identity::Role;
-use netguard_daemon::remark;
+use netguard_daemon::{remark, say};
 use serde_json::json;
 use std::net::SocketAddr;
 
 const ROLE: Role = Role::Coordinator;
 
 impl Setup<'_> {
-    /// Errors: the cluster has not accepted the addresses. The former ones are in use again.
+    /// Errors: the cluster has not accepted the addresses. The former ones are in use again, unless this machine has lost them.
     pub(super) async fn move_coordinator(
         &mut self,
         from: &[HostPort; 2],
         to: &[HostPort; 2],
     ) -> anyhow::Result<()> {
         self.check_reachable(&to[0]).await?;
-        if let Err(error) = self.try_move(to).await {
+        let can_return = self.host.lost_address().is_none();
+        let moved = self.try_move(to).await;
+        if moved.is_err() && can_return {
             self.use_addresses(from, true).await?;
             self.host.service(ROLE).start().await?;
             if address::is_own(&from[0]) {
                 self.start(ROLE).await.unwrap_or_else(|why| remark!("{why:#}"));
             }
-            return Err(error.context(format!("this coordinator keeps the address {}", from[0])));
+            return moved.with_context(|| format!("this coordinator keeps the address {}", from[0]));
         }
+        moved?;
         self.point_to(&self.host.admin().await?.server).await?;
         remark!(
             "This coordinator is now at {0}. Hosts that reach any coordinator follow; on others, run `netguard join --server {0}`.",
@@ -40,6 +46,26 @@ impl Setup<'_> {
                 .push(format!("{} is no address of this machine: check that it leads here", to[0].host()));
         }
         Ok(())
+    }
+
+    /// Starts the first of several coordinators that have moved at once, and says how the others find it.
+    pub(in crate::fleet) async fn move_first(mut self) -> anyhow::Result<()> {
+        let to = self.next_addresses(None)?;
+        self.check_reachable(&to[0]).await?;
+        self.use_addresses(&to, true).await?;
+        self.launch_all().await?;
+        say!(
+            "This coordinator is now at {0}, and waits for the others, which do not answer at their former addresses. If one of them has moved before this one, run `netguard join --server ITS-ADDRESS` here. Otherwise run this on each of them:\n  sudo netguard join --address ITS-ADDRESS --server {0}\nThen run this on all other hosts:\n  sudo netguard join --server {0}",
+            to[0]
+        );
+        Ok(())
+    }
+
+    /// Restarts the coordinator with the address of another one, for the case that most have moved.
+    pub(in crate::fleet) async fn seed(&mut self, other: &HostPort) -> anyhow::Result<()> {
+        let [_, peer] = address::pair(other, [7443, 7444])?;
+        self.host.service(ROLE).stop().await?;
+        Ok(admission::store_seed(&self.host.directory(ROLE)?, &peer)?)
     }
 
     /// Errors: other hosts would learn an address that does not lead here, and forget the one that does.
@@ -58,7 +84,7 @@ impl Setup<'_> {
 
     async fn try_move(&mut self, to: &[HostPort; 2]) -> anyhow::Result<()> {
         self.use_addresses(to, true).await?;
-        self.host.service(ROLE).start().await?;
+        self.launch_all().await?;
         let (id, admin) = (Node::load(&self.host.directory(ROLE)?)?.node_id, self.host.admin().await?);
         self.wait_for(ROLE, async || {
             let status = admin.json(&["status"]).await?;

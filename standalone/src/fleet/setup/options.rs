@@ -18,7 +18,7 @@ use std::{net::SocketAddr, time::Duration};
 pub(in crate::fleet) struct SetupOptions {
     /// Name of this host in the fleet [default: its host name, without the domain]
     #[arg(long, alias = "id", value_parser = parse_name)]
-    pub(super) name: Option<String>,
+    pub(in crate::fleet) name: Option<String>,
     /// Name or address at which other hosts reach this coordinator; coordinators use the next port [default: its own address, port 7443]
     #[arg(long, value_name = "HOST[:PORT]", value_parser = address::parse)]
     pub(in crate::fleet) address: Option<HostPort>,
@@ -55,22 +55,24 @@ impl SetupOptions {
 
     /// Returns the name that the host has in its fleet, or is to get.
     pub(super) fn name_of(&self, host: &Host) -> anyhow::Result<String> {
-        // Only the role's unit may have the key of an encrypted identity.
-        let known = [Role::Sensor, Role::Responder]
-            .into_iter()
-            .find_map(|role| host.identity(role).ok()?)
-            .map(|found| found.spiffe.id);
-        let known = match () {
-            () if host.is_copy()? => None,
-            () if host.is_alone() || host.has_former_identity(Role::Sensor) => self.name.clone().or(known),
-            () => known,
+        let known = match host.name() {
+            known if host.is_alone() || host.has_former_identity(Role::Sensor) => self.name.clone().or(known),
+            known => known,
         };
-        let setting = host.record.sources.load().ok().and_then(|settings| settings.host_name);
-        let new = self.name.clone().or(setting).or_else(netguard_client::machine::host_name);
         known
-            .or(new.filter(|name| name != LOCAL))
+            .or_else(|| self.new_name(host))
             .or_else(|| host.is_alone().then(|| LOCAL.to_owned()))
             .context("this machine has no name that distinguishes it from others: give it one with --name")
+    }
+
+    /// Returns the name that a host without an identity gets.
+    pub(in crate::fleet) fn new_name(&self, host: &Host) -> Option<String> {
+        let setting = host.record.sources.load().ok().and_then(|settings| settings.host_name);
+        self.name
+            .clone()
+            .or(setting)
+            .or_else(netguard_client::machine::host_name)
+            .filter(|name| name != LOCAL)
     }
 }
 

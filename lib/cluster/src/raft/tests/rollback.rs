@@ -1,7 +1,11 @@
 //! Replaces a node's data directory by an older copy. The node must refuse to take part.
 
 use super::cluster::{Cluster, PATIENCE, until, wait_for};
-use crate::{raft::Consensus, store::StoreKind};
+use crate::{
+    raft::Consensus,
+    store::StoreKind,
+    unfit::{Cause, Unfit},
+};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -53,7 +57,8 @@ async fn an_old_copy_of_a_directory_is_refused_for_its_missing_entries() {
         copy(&old_copy, &cluster.dir.join(follower.to_string()));
         let why = refusal(&cluster, follower).await;
         assert!(why.contains("gone back in time: its log ends at entry"), "{kind}: {why}");
-        assert!(why.contains("netguard-coordinator join"), "{why}");
+        let recorded = async || Unfit::recorded(&cluster.dir.join(follower.to_string()));
+        assert_eq!(until("the cause is recorded for `status`", recorded).await.cause, Cause::Reverted);
         cluster.block(cluster.leader(), 2).await;
     }
 }

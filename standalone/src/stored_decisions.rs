@@ -1,0 +1,44 @@
+//! Keeps a single host enforcing the decisions that it has stored while its coordinator is damaged.
+
+use crate::options::{Options, from_this_host};
+use netguard_cluster::unfit::Unfit;
+use netguard_daemon::{drain::Drain, readiness::Readiness, remark, service_manager};
+use netguard_responder::{app as responder, config::ResponderConfig};
+use std::{path::PathBuf, time::Duration};
+
+/// The time in which the responder writes its last files.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The responder of a single host, for a start without the other roles.
+#[derive(Debug)]
+pub(crate) struct StoredDecisions {
+    coordinator_dir: PathBuf,
+    responder: ResponderConfig,
+}
+
+impl StoredDecisions {
+    pub(crate) fn of(options: &Options) -> Self {
+        let coordinators = vec![from_this_host(options.coordinator.listen.agents).to_string()];
+        Self {
+            coordinator_dir: options.data_dir.join("coordinator"),
+            responder: ResponderConfig { coordinators, ..options.responder.clone() },
+        }
+    }
+
+    /// Runs the responder until `drain`, if a damaged file has caused the `error` of a start.
+    ///
+    /// Errors: that error if it has another cause, which a restart may remove.
+    pub(crate) async fn enforce_after(self, error: anyhow::Error, drain: Drain) -> anyhow::Result<()> {
+        let has_run = self.responder.data_dir.join("identity").exists();
+        let Some(unfit) = Unfit::find(&self.coordinator_dir).filter(|_| has_run) else { return Err(error) };
+        responder::run(self.responder, drain.clone()).await?;
+        remark!(
+            "netguard: {unfit}. This host enforces the decisions that it has stored, and makes no new ones: `netguard status` prints the remedy."
+        );
+        service_manager::report_state(&Readiness::new(), &drain);
+        drain.started().await;
+        // The kernel keeps the rules in any case.
+        let _ = drain.finish(STOP_TIMEOUT).await;
+        Ok(())
+    }
+}
