@@ -1,6 +1,7 @@
 //! `netguard-lab bench`: benchmarks of single components.
 
 pub mod capture;
+mod coordinator;
 pub mod drop;
 pub mod engine;
 pub mod forward_auth;
@@ -38,6 +39,8 @@ pub enum Benchmark {
     Drop(drop::DropArgs),
     /// Measure what a web server pays for NetGuard, fail2ban and CrowdSec, at rest and under load.
     Host(host::HostArgs),
+    /// Measure whether the memory of a coordinator levels off during days with short blocks.
+    Coordinator(coordinator::CoordinatorArgs),
     /// Measure how many records per second one judge processes on one core.
     Judge {
         /// Number of records in each workload.
@@ -88,6 +91,7 @@ pub fn run(args: &BenchArgs) -> anyhow::Result<ExitCode> {
     match &args.benchmark {
         Benchmark::Engine(args) => engine::run(args),
         Benchmark::Capture(args) => capture::run(args),
+        Benchmark::Coordinator(args) => Ok(coordinator::run(args)),
         Benchmark::Drop(args) => drop::run(args),
         Benchmark::Host(args) => {
             become_root()?;

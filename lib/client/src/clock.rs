@@ -14,12 +14,32 @@ const UNKNOWN: i64 = i64::MIN;
 /// Microseconds by which the time of day is ahead of [`steady`].
 static AHEAD: AtomicI64 = AtomicI64::new(UNKNOWN);
 
+/// Microseconds that [`skip`] has added to the clocks.
+#[cfg(feature = "testing")]
+static SKIPPED: AtomicI64 = AtomicI64::new(0);
+
+/// Advances the clocks of this process as a suspension of the machine does, so that a measurement covers days in minutes.
+#[cfg(feature = "testing")]
+pub fn skip(time: Duration) {
+    SKIPPED.fetch_add(i64::try_from(time.as_micros()).unwrap_or_default(), Ordering::Relaxed);
+}
+
+#[cfg(feature = "testing")]
+fn skipped() -> i64 {
+    SKIPPED.load(Ordering::Relaxed)
+}
+
+#[cfg(not(feature = "testing"))]
+const fn skipped() -> i64 {
+    0
+}
+
 /// Returns the microseconds since a moment before this machine's start, including suspended time. Nobody can set
 /// this clock.
 #[must_use]
 pub fn steady() -> i64 {
     let now = clock_gettime(ClockId::Boottime);
-    now.tv_sec.saturating_mul(1_000_000).saturating_add(now.tv_nsec / 1_000)
+    now.tv_sec.saturating_mul(1_000_000).saturating_add(now.tv_nsec / 1_000 + skipped())
 }
 
 /// Returns for how long this machine was suspended since its start. [`steady`] is ahead of its timers by this time.
@@ -35,7 +55,7 @@ pub fn suspended() -> Duration {
 pub fn wall() -> i64 {
     let micros = |duration: Duration| i64::try_from(duration.as_micros()).unwrap_or(i64::MAX);
     match SystemTime::now().duration_since(SystemTime::UNIX_EPOCH) {
-        Ok(since) => micros(since),
+        Ok(since) => micros(since).saturating_add(skipped()),
         Err(before) => micros(before.duration()).saturating_neg(),
     }
 }
