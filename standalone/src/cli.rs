@@ -103,6 +103,7 @@ pub(crate) fn main(mut arguments: Vec<OsString>) -> ExitCode {
         // A workstation has an identity, but no role whose state could be shown.
         Ok(Command::Status(status))
             if !status.place.has_responder()
+                && !status.place.is_joining()
                 && status.place.mistake().is_none()
                 && forwarding::has_identity(&arguments) =>
         {

@@ -172,8 +172,5 @@ async fn a_coordinator_that_lost_its_store_reports_what_to_do() {
     }
     let refused = app::run(local_config(&data_dir), Drain::new()).await.unwrap_err();
     let message = format!("{refused:#}");
-    assert!(
-        message.contains("join again under a new id") && message.contains("only coordinator"),
-        "{message}"
-    );
+    assert!(message.contains("log.redb") && message.contains("`netguard status`"), "{message}");
 }

@@ -35,11 +35,11 @@ const WEB_CLIENTS: &[&str] = &[
     "haproxy_http_check",
     "haproxy_ssl_hello_check",
     "haproxy_backend_down",
-    "haproxy_as_proxy",
-    "nginx_as_proxy",
     "wrk_with_many_connections",
     "wrk_with_a_connection_for_each_request",
 ];
+/// Their addresses are public and not declared, so they are spared only at a website without direct visitors.
+const PROXIES: &[&str] = &["haproxy_as_proxy", "nginx_as_proxy"];
 const ACCESS_LOG: Watch = Watch::Log("/var/log/nginx/access.log");
 
 #[tokio::test]
@@ -59,8 +59,13 @@ async fn a_bot_without_passwords_is_blocked_and_owners_of_wrong_keys_are_not() {
 }
 
 #[tokio::test]
-async fn web_clients_and_proxies_get_no_decision_from_the_access_log() {
+async fn web_clients_get_no_decision_from_the_access_log() {
     assert_no_decision(WEB, ACCESS_LOG, WEB_CLIENTS).await;
+}
+
+#[tokio::test]
+async fn proxies_that_carry_all_visitors_get_no_decision_from_the_access_log() {
+    assert_no_decision(WEB, ACCESS_LOG, PROXIES).await;
 }
 
 #[tokio::test]
@@ -71,7 +76,7 @@ async fn dnsperf_gets_no_decision() {
 }
 
 mod long {
-    use super::{ACCESS_LOG, Family, SSH, SSH_CLIENTS, WEB, WEB_CLIENTS, Watch, assert_no_decision};
+    use super::{ACCESS_LOG, Family, PROXIES, SSH, SSH_CLIENTS, WEB, WEB_CLIENTS, Watch, assert_no_decision};
     use netguard_testkit::requirements::has_programs;
 
     const ANSIBLE: &[&str] =
@@ -104,6 +109,11 @@ mod long {
         if has_programs(&["chromium"]) {
             assert_no_decision(WEB, Watch::Payloads, &[CHROMIUM, WEB_CLIENTS].concat()).await;
         }
+    }
+
+    #[tokio::test]
+    async fn proxies_that_carry_all_visitors_get_no_decision_from_payloads() {
+        assert_no_decision(WEB, Watch::Payloads, PROXIES).await;
     }
 
     #[tokio::test]

@@ -63,6 +63,11 @@ impl Place {
         self.roles().is_ok_and(|roles| roles.contains(&Role::Responder))
     }
 
+    /// Returns whether a coordinator waits here to be admitted. Its host may have no other role yet.
+    pub(crate) fn is_joining(&self) -> bool {
+        Host::find(self, None).is_ok_and(|host| host.is_joining())
+    }
+
     fn roles(&self) -> anyhow::Result<Vec<Role>> {
         Host::find(self, None)?.roles()
     }
