@@ -161,7 +161,7 @@ pub enum Command {
     },
     /// List, add, replace or remove the coordinators
     #[command(after_help = "Example:\n  netguard-admin coordinators status")]
-    #[command(name = "coordinators", alias = "cluster")]
+    #[command(name = "coordinators")]
     Cluster {
         #[command(subcommand)]
         command: Option<ClusterCommand>,
@@ -396,7 +396,6 @@ pub enum Command {
     },
     /// Create fake credentials that raise an alert when they are used
     #[command(after_help = "Example:\n  netguard-admin honeytoken")]
-    #[command(alias = "honeytokens")]
     Honeytoken {
         #[command(subcommand)]
         command: Option<HoneytokenCommand>,
@@ -457,7 +456,7 @@ pub enum Command {
         #[arg(long)]
         all_hosts: bool,
         /// Show everything: scores, evidence, times, each host, and ended decisions
-        #[arg(short, long, alias = "full")]
+        #[arg(short, long)]
         verbose: bool,
     },
     /// List what was found about accounts, hosts and networks, on which no firewall can act

@@ -87,9 +87,8 @@ impl Visitor {
 
     /// Returns the agents of a page of hosts, in its order, and the sums of all hosts.
     pub(crate) async fn hosts(&self, query: HostQuery) -> Result<(Vec<Agent>, HostPage), Problem> {
-        let request = ListAgentsRequest { role: String::new(), hosts: Some(query.clone()) };
+        let request = ListAgentsRequest { role: String::new(), hosts: Some(query) };
         let found = self.cluster().list_agents(request).await?.into_inner();
-        let found = found.paged(&query).map_err(tonic::Status::from)?;
         Ok((found.agents, found.page.unwrap_or_default()))
     }
 

@@ -13,7 +13,7 @@ mod widespread;
 use crate::{
     content::ContentHub,
     enforcement::agents::Agents,
-    events::{EventHub, EventStream, HISTORY_SINCE},
+    events::{EventHub, EventStream},
     history::Cursor,
 };
 use comparison::Comparison;
@@ -46,7 +46,7 @@ pub(crate) async fn record(consensus: Consensus, agents: Agents, events: EventHu
     loop {
         applied.mark_unchanged();
         cluster.mark_unchanged();
-        if is_leader(&consensus) && consensus.ledger().version() >= HISTORY_SINCE {
+        if is_leader(&consensus) {
             // The position has to include the events that an earlier leader recorded.
             if consensus.ensure_linearizable().await.is_ok() {
                 let (recorder, stream) = Recorder::start(&consensus, &agents, &events, &content);

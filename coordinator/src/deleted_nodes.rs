@@ -16,8 +16,6 @@ use tokio::time::sleep;
 const INTERVAL: Duration = Duration::from_secs(10);
 const INTERVAL_PER_NODE: Duration = Duration::from_millis(20);
 const AFTER_FAILURE: Duration = Duration::from_secs(60);
-/// The first version of the ledger that has deleted hosts.
-const FIRST_VERSION: u16 = 5;
 
 /// Runs in every coordinator, since a new leader has to know which hosts were nodes.
 pub(crate) async fn follow(api: ApiClient, consensus: Consensus, agents: Agents) {
@@ -35,7 +33,7 @@ pub(crate) async fn follow(api: ApiClient, consensus: Consensus, agents: Agents)
                 });
                 seen = of_nodes.map(|agent| agent.id.clone()).collect();
                 let is_leader = consensus.cluster().borrow().leader == Some(consensus.node_id());
-                if is_leader && ledger.version() >= FIRST_VERSION {
+                if is_leader {
                     record(&consensus, &agents, &seen, &nodes).await;
                 }
                 INTERVAL + INTERVAL_PER_NODE * u32::try_from(nodes.len()).unwrap_or_default()

@@ -46,10 +46,6 @@ use netguard_cluster::raft::Consensus;
 use netguard_intel::Locations;
 use tokio_util::sync::CancellationToken;
 
-/// The cluster's version from which on all coordinators have a history, and can read cursors with the positions of
-/// all of them.
-pub(crate) const HISTORY_SINCE: u16 = 4;
-
 /// Starts to observe the cluster, until `stop`.
 pub(crate) fn start(
     consensus: Consensus,

@@ -39,7 +39,6 @@ pub mod evidence;
 pub mod feeds;
 mod geoip;
 pub mod history;
-mod hosts;
 mod installation;
 mod local_agents;
 mod log_budget;

@@ -75,7 +75,7 @@ impl Job<'_> {
         let ledger = self.pipeline.consensus.ledger();
         let (models, settings) = (ledger.models(), ledger.policy().models);
         let Some(digests) = ledger.model_key().map(Digests::new) else {
-            let can_learn = ledger.version() >= 5 && !models.is_off && ledger.model_hosts() > 0;
+            let can_learn = !models.is_off && ledger.model_hosts() > 0;
             return Ok(can_learn.then(|| ModelCommand::SetKey { key: rand::random() }));
         };
         if let Some(version) = self.lost_version(models).await {

@@ -63,7 +63,7 @@ enum Command {
         #[arg(required = true, value_name = "FILE")]
         logs: Vec<PathBuf>,
         /// Directory of the decoy [default: that of `netguard run` if it exists, otherwise /var/lib/netguard/decoy]
-        #[arg(long, alias = "directory", env = "NETGUARD_DECOY_DATA_DIR")]
+        #[arg(long, env = "NETGUARD_DECOY_DATA_DIR")]
         data_dir: Option<PathBuf>,
     },
     /// Speak with clients for a supervisor
@@ -103,7 +103,7 @@ struct Try {
     #[arg(required = true, value_delimiter = ',', value_name = "SERVICE")]
     listen: Vec<Listener>,
     /// Directory for the persona and the records
-    #[arg(long, alias = "directory", default_value = "netguard-decoy-data")]
+    #[arg(long, default_value = "netguard-decoy-data")]
     data_dir: PathBuf,
     /// The host name that clients see [default: a random one]
     #[arg(long)]

@@ -1,4 +1,4 @@
-//! Selects pages of hosts. Coordinators do so; clients do the same with the whole list of a coordinator of NetGuard 0.2.0.
+//! Selects pages of hosts.
 
 mod filter;
 mod row;
@@ -7,10 +7,7 @@ pub(crate) mod service_counts;
 pub use filter::{InvalidQuery, STATES};
 pub use row::{Gap, Row};
 
-use crate::{
-    convert::AgentStatus,
-    v1::{Agent, HostPage, HostQuery, ListAgentsResponse},
-};
+use crate::v1::{HostPage, HostQuery};
 use filter::Filter;
 use std::collections::{BTreeSet, HashMap};
 
@@ -75,22 +72,6 @@ pub fn select<'a>(
         page.next_page = format!("{order}{key}{SEPARATOR}{name}");
     }
     Ok((following.iter().take(limit).flat_map(|(.., host)| *host).copied().collect(), page))
-}
-
-impl ListAgentsResponse {
-    /// Selects the page, unless the coordinator has done so.
-    pub fn paged(self, query: &HostQuery) -> Result<Self, InvalidQuery> {
-        if self.page.is_some() {
-            return Ok(self);
-        }
-        if query.state == "unrenewed" {
-            return Err(InvalidQuery::TooOld);
-        }
-        let all: Vec<AgentStatus> = self.agents.into_iter().map(Into::into).collect();
-        let (rows, page) = select(all.iter().map(|agent| Row::of(agent, self.revision)).collect(), query)?;
-        let agents = rows.iter().map(|row| Agent::from(row.live.clone())).collect();
-        Ok(Self { agents, revision: self.revision, page: Some(page) })
-    }
 }
 
 impl HostPage {

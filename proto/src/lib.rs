@@ -60,10 +60,7 @@ pub const MAX_MESSAGE_BYTES: usize = 4 << 20;
 /// The largest response that admins and consoles accept: a list of all agents of a large fleet.
 pub const MAX_LIST_BYTES: usize = 64 << 20;
 
-/// The format of pushes that a responder can read (`SubscribeRequest.reads`). 0, as in version 0.1.0, stands
-/// for whole never-block lists and one message for each revision. 1 adds single changes of the list, and
-/// revisions in several messages. 2 adds packed changes, and several revisions in one delta. 3 adds digests at
-/// [`SLOW_INTERVAL`].
+/// The format of pushes that a responder can read (`SubscribeRequest.reads`).
 pub const PUSH_FORMAT: u32 = 3;
 
 /// Interval of digests, counters and flow summaries while a coordinator has [`MANY_HOSTS`].

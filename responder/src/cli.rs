@@ -74,7 +74,6 @@ enum Command {
     /// Remove all rules, sets, marks and stored data of the responder from this host; stop the responder first
     Uninstall(Uninstall),
     /// Check whether this host can enforce decisions and which traffic would bypass the rules; changes nothing
-    #[command(alias = "check")]
     Preflight(PreflightArgs),
     /// Restore the unexpired decisions that were stored for ufw or firewalld, as ufw's `before.init` does at boot; works without network
     Restore(Restore),

@@ -60,32 +60,10 @@ agents.cleanup=yes
 bouncers.enabled=true,bouncers.certManager.enabled=true
 EOT
 
-# `helm upgrade --reuse-values` leaves out every value that the installed release did not have, here 0.1.0.
-render --set console=null,decoy=null,relay=null,geoip=null,feeds=null,coordinator.history=null,coordinator.secret=null >"$work/reused.yaml"
-# With the values of 0.2.0, all that is newer has today's defaults. Only the memory limits were others then.
-cp -r "$chart" "$work/upgraded"
-cp "$chart/ci/released/0.2.0.yaml" "$work/upgraded/values.yaml"
-for added in policy.mode=enforce agents.cleanup=now \
-    'decoy.enabled=true,console.autoscaling.maxReplicas=4,responder.ebpf=on,openShift=true,feeds.sources[0].name=feodo'; do
-    render --set "$added,sensor.resources.limits.memory=384Mi,responder.resources.limits.memory=256Mi" >"$work/new.yaml"
-    chart=$work/upgraded render --set "$added" | diff -u "$work/new.yaml" - ||
-        fail "an upgrade from 0.2.0 with --reuse-values --set $added differs from a new installation"
-done
-
-# Neither today's defaults nor those of 0.3.0 take a port of the nodes, or name an image that a stranger could publish.
-cp "$chart/ci/released/0.3.0.yaml" "$work/upgraded/values.yaml"
-render --is-upgrade --set decoy.enabled=true >"$work/new.yaml"
-chart=$work/upgraded render --is-upgrade --set decoy.enabled=true | diff -u "$work/new.yaml" - ||
-    fail "an upgrade from 0.3.0 with --reuse-values differs from one with today's defaults"
+# No default takes a port of the nodes, or names an image that a stranger could publish.
+render --set decoy.enabled=true >"$work/new.yaml"
 if grep -E 'LoadBalancer|[pP]ort: 22$' "$work/new.yaml"; then fail "a default can take the SSH port of nodes"; fi
 if grep ' image: ' "$work/new.yaml" | grep -vF ' netguard.invalid/'; then fail "a default pulls an image"; fi
-if chart=$work/upgraded render --set image.tag=0.3.0 | grep imagePullPolicy | grep -v Never; then fail "reused values pull an image"; fi
-
-for release in 0.4.0 0.5.0; do
-    cp "$chart/ci/released/$release.yaml" "$work/upgraded/values.yaml"
-    chart=$work/upgraded render --is-upgrade --set decoy.enabled=true | diff -u "$work/new.yaml" - ||
-        fail "an upgrade from $release with --reuse-values differs from one with today's defaults"
-done
 
 render --values "$chart/ci/openshift.yaml" --set openShift=null --api-versions security.openshift.io/v1 >"$work/openshift.yaml"
 if grep 65532 "$work/openshift.yaml"; then fail "OpenShift refuses pods with these ids"; fi

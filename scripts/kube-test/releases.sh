@@ -38,7 +38,7 @@ console() {
     on_node 1 curl --silent --insecure "https://$address:7445$1" "${@:2}"
 }
 enable_new_features() {
-    eventually "the cluster enables its new features" admin cluster upgrade
+    eventually "the cluster enables its new features" admin coordinators upgrade
     eventually "a console answers" console /ui/sign-in --fail
     eventually "status has no problem" admin status --check
     check_lasting_block

@@ -29,7 +29,7 @@ run_documented() {
     command=$(documented "$1" "$2")
     quietly bash -c "$command \"\$@\"" documented "${@:3}"
 }
-set_values() { quietly helm upgrade netguard helm/netguard --namespace $system --reuse-values "${until_ready[@]}" "$@"; }
+set_values() { quietly helm upgrade netguard helm/netguard --namespace $system --reset-then-reuse-values "${until_ready[@]}" "$@"; }
 # ensure ARGUMENT…: is `kubectl create` for an object that may exist already.
 ensure() { kubectl create "$@" --dry-run=client -o yaml | quietly kubectl apply -f -; }
 
@@ -41,7 +41,7 @@ query() {
     echo "$answer" >&2
     return 1
 }
-has_voters() { query "[.coordinators[] | select(.membership == \"voter\") | .live] | length == $1 and all" cluster status; }
+has_voters() { query "[.coordinators[] | select(.membership == \"voter\") | .live] | length == $1 and all" coordinators status; }
 has_mode() { query ".mode == \"$1\"" status; }
 are_connected() { query "[.$1[] | select(.connected) | .id] | sort == [\"node-1\", \"node-2\"]" "$1"; }
 # pods SELECTOR: prints the pods with these labels that are not stopping, as a JSON array.

@@ -44,7 +44,7 @@ def main() -> None:
             host.install(NEW)
             host.check()
     with step("the same file and the same service change each of them", hosts):
-        grown.run("eventually netguard cluster upgrade")
+        grown.run("eventually netguard coordinators upgrade")
         for host in hosts:
             if host is not grown:
                 host.append(SETTINGS, "never_block: [192.0.2.1]\ndecoys: [telnet]")

@@ -20,9 +20,7 @@ if [ -n "${NETGUARD_RELEASED:-}" ]; then
     echo "$NETGUARD_RELEASED"
     exit
 fi
-programs=(-p netguard-admin -p netguard-coordinator -p netguard-responder -p netguard-sensor)
-# The package and the image have only this program.
-[[ $version == 0.[123].0 ]] || programs+=(-p netguard)
+programs=(-p netguard-admin -p netguard-coordinator -p netguard-responder -p netguard-sensor -p netguard)
 if [ ! -e "$folder/ready" ] || [ ! -e "$folder/build/debug/${programs[-1]}" ]; then
     echo "building $version (commit $commit), only once" >&2
     # The Cargo.lock of that commit determines the dependencies.

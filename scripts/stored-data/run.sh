@@ -88,7 +88,7 @@ join() { # NUMBER
     # shellcheck disable=SC2046
     netguard-coordinator join --server 10.77.0.11:7443 --token "$token" $(places "$1") >/dev/null
     coordinator "$1"
-    admin cluster add "$1" "10.77.0.1$1:7444" "10.77.0.1$1:7443" >/dev/null
+    admin coordinators add "$1" "10.77.0.1$1:7444" "10.77.0.1$1:7443" >/dev/null
 }
 stop() { kill "${pids[$1]}"; wait "${pids[$1]}" || true; }
 

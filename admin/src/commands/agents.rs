@@ -226,12 +226,8 @@ pub(super) async fn fetch(
     query: HostQuery,
     cluster: &mut Cluster,
 ) -> Result<ListAgentsResponse, Failure> {
-    let request =
-        ListAgentsRequest { role: role.map_or("", Role::name).to_owned(), hosts: Some(query.clone()) };
-    let mut listed =
-        cluster.call(Retry::Safe, async |mut client| client.list_agents(request.clone()).await).await?;
-    listed.agents.retain(|agent| role.is_none_or(|role| agent.role == role.name()));
-    listed.paged(&query).map_err(|error| Failure::Refused(error.to_string()))
+    let request = ListAgentsRequest { role: role.map_or("", Role::name).to_owned(), hosts: Some(query) };
+    cluster.call(Retry::Safe, async |mut client| client.list_agents(request.clone()).await).await
 }
 
 /// A list, and where it continues.

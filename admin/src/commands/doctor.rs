@@ -186,7 +186,7 @@ async fn check_cluster(mut cluster: Cluster, found: &mut Findings) {
             .await;
         match listed {
             Ok(mut listed) => {
-                // Older coordinators leave some conditions out of the status. The others are named above.
+                // The conditions that the status has are named above.
                 for agent in &mut listed.agents {
                     agent.conditions.retain(|name| !status.alert_kinds.contains(name));
                     if status.alert_kinds.contains("evidence.ignored") {

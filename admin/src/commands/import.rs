@@ -12,7 +12,7 @@ use netguard_client::progress::Progress;
 use netguard_core::decision::Ports;
 use netguard_proto::{
     json::{ImportResult, RefusedEntry},
-    v1::{GetStatusRequest, ImportEntry, ImportRequest, Verb},
+    v1::{ImportEntry, ImportRequest, Verb},
 };
 use serde::Serialize;
 use std::{fmt::Write as _, io::Read, path::Path, time::Duration};
@@ -142,9 +142,6 @@ pub(super) async fn import(
     let list = lists::read_for(lists::Purpose::Block, options.format, options.column.clone(), &bytes, now)
         .map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
     drop(bytes);
-    if options.ports.is_some() {
-        require_ports(cluster).await?;
-    }
     if options.strict {
         let preview = import_all(&list, &options, true, cluster).await?;
         if preview.refused > 0 {
@@ -171,19 +168,6 @@ pub(super) async fn import(
     }
     if imported.refused > 0 && imported.made + imported.prolonged + imported.unchanged == 0 {
         return Err(Failure::Refused("no entry of the list could be imported".to_owned()));
-    }
-    Ok(())
-}
-
-/// Errors: a coordinator may be of an earlier release, which would close all ports.
-async fn require_ports(cluster: &mut Cluster) -> Result<(), Failure> {
-    let status = cluster
-        .call(Retry::Safe, async |mut client| client.get_status(GetStatusRequest::default()).await)
-        .await?;
-    if status.cluster_version < 7 {
-        return Err(Failure::Refused(
-            "--ports needs a completed upgrade: see `netguard-admin coordinators status`".to_owned(),
-        ));
     }
     Ok(())
 }

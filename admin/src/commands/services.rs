@@ -20,7 +20,7 @@ pub(super) struct WithWebsites {
 }
 
 pub(super) async fn with_websites(list: Services, cluster: &mut Cluster) -> WithWebsites {
-    // Coordinators before 0.4.0 lack this call.
+    // The services are shown also if their websites cannot be read.
     WithWebsites { list, websites: fetch(cluster).await.unwrap_or_default().websites }
 }
 

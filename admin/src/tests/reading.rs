@@ -212,8 +212,8 @@ async fn the_last_events_are_printed_oldest_first() {
 async fn people_get_a_page_of_ten_thousand_hosts_and_programs_get_all() {
     use netguard_proto::v1::{Agent, ListAgentsResponse};
     let fake = FakeCoordinator::start().await;
-    // Like NetGuard 0.2.0, it ignores the query. Its response has more than 4 MiB.
-    fake.server.answer("ListAgents", |(): ()| {
+    // The whole list has more than 4 MiB.
+    fake.server.answer_agents(|_| {
         let agent = |number| Agent {
             id: format!("web-{number:04}"),
             role: "sensor".into(),

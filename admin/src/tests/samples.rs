@@ -7,7 +7,7 @@ use std::fs;
 /// The name of each sample in `samples/`, with its command. `FILE` stands for a file with the text before it.
 const SAMPLES: [(&str, &str, &[&str]); 42] = [
     ("status", "", &["status"]),
-    ("cluster_status", "", &["cluster", "status"]),
+    ("cluster_status", "", &["coordinators", "status"]),
     ("blocklist", "", &["blocklist"]),
     ("block", "", &["block", "203.0.113.0/24"]),
     ("preview", "", &["block", "203.0.113.0/24", "--preview"]),

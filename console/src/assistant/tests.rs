@@ -80,7 +80,7 @@ fn attack(fake: &FakeCoordinator) {
         };
         Ok(v1::ListAlertsResponse { alerts: vec![alert], count: 1 })
     });
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+    fake.answer_agents(|_| {
         let agent = v1::Agent {
             id: "web-1".into(),
             role: "sensor".into(),
@@ -237,7 +237,7 @@ async fn a_hosted_model_gets_its_own_fields_of_requests_and_of_tool_calls() {
 async fn a_small_model_has_little_to_read_and_the_same_beginning_each_time() {
     let fake = FakeCoordinator::start().await;
     attack(&fake);
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+    fake.answer_agents(|_| {
         let agent = |number: usize| v1::Agent {
             id: format!("web-{number}"),
             role: "sensor".into(),

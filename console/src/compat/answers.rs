@@ -165,11 +165,7 @@ pub(super) fn stop_capture(context: Context, fields: Fields) -> Answering {
 /// Sensors capture by themselves, so that only the end of a pause is a change.
 pub(super) fn start_capture(context: Context, fields: Fields) -> Answering {
     Box::pin(async move {
-        let pauses = match context.cluster().list_pauses(v1::ListPausesRequest {}).await {
-            // Coordinators of NetGuard 0.2.0 have no pauses.
-            Err(status) if status.code() == tonic::Code::Unimplemented => Vec::new(),
-            listed => listed?.into_inner().pauses,
-        };
+        let pauses = context.cluster().list_pauses(v1::ListPausesRequest {}).await?.into_inner().pauses;
         if !pauses.is_empty() {
             let request = v1::SetCaptureRequest { sensor: named_sensor(&fields)?, ..Default::default() };
             context.cluster().set_capture(with_id(request, &context.request_id)).await?;

@@ -169,7 +169,7 @@ async fn starting_the_capture_needs_an_owner_only_to_end_a_pause() {
     assert_eq!(fake.requests::<v1::SetCaptureRequest>("SetCapture"), [pause]);
 
     fake.answer("SetCapture", |()| Err::<(), _>(tonic::Status::permission_denied("only owners")));
-    fake.answer("ListAgents", |()| {
+    fake.answer_agents(|_| {
         Ok(v1::ListAgentsResponse {
             agents: vec![v1::Agent { connected: true, ..Default::default() }],
             ..Default::default()
@@ -177,8 +177,6 @@ async fn starting_the_capture_needs_an_owner_only_to_end_a_pause() {
     });
     let answer: Value = post("/packet/start").await.body.parse().unwrap();
     assert_eq!(answer, json!({ "status": "capturing", "sensors": 1 }));
-    fake.answer("ListPauses", |()| Err::<(), _>(tonic::Status::unimplemented("an earlier release")));
-    assert_eq!(post("/packet/start").await.status, 200);
     fake.answer("ListPauses", |()| Ok(v1::ListPausesResponse { pauses: vec![v1::CapturePause::default()] }));
     assert_eq!(post("/packet/start").await.status, 403);
 }

@@ -97,9 +97,8 @@ async fn read_hosts(context: &Context, query: HostQuery) -> Result<Page<Hosts>, 
         InvalidQuery::Order => Failure::at("sort", error.to_string()),
         _ => tonic::Status::from(error).into(),
     })?;
-    let request = ListAgentsRequest { role: String::new(), hosts: Some(query.clone()) };
+    let request = ListAgentsRequest { role: String::new(), hosts: Some(query) };
     let found = context.cluster().list_agents(request).await?.into_inner();
-    let found = found.paged(&query).map_err(tonic::Status::from)?;
     let next = found.page.as_ref().map(|page| page.next_page.clone()).filter(|next| !next.is_empty());
     Ok(Page { list: found.into(), next })
 }

@@ -5,7 +5,11 @@ use super::{
     input::{Limit, page_of},
     policy, preview, read_object, texts,
 };
-use netguard_proto::v1::{Agent, HostQuery, ListAgentsResponse};
+use netguard_proto::{
+    convert::AgentStatus,
+    hosts::{Row, select},
+    v1::HostQuery,
+};
 
 /// Reads a body as the requests of several operations, each from JSON and from texts.
 ///
@@ -28,10 +32,10 @@ pub fn read_all(body: &[u8]) {
         if let Ok((page, _)) = page_of(vec![1, 2, 3], Limit(2), &next, u32::to_string) {
             assert!(page.len() <= 2);
         }
-        let agents = ["a", "b", "c"].map(|id| Agent { id: id.to_owned(), ..Agent::default() }).into();
+        let agents = ["a", "b", "c"].map(|id| AgentStatus { id: id.to_owned(), ..AgentStatus::default() });
         let query = HostQuery { page: next, limit: Some(2), ..HostQuery::default() };
-        if let Ok(page) = (ListAgentsResponse { agents, ..Default::default() }).paged(&query) {
-            assert!(page.agents.len() <= 2);
+        if let Ok((rows, _)) = select(agents.iter().map(|agent| Row::of(agent, 0)).collect(), &query) {
+            assert!(rows.len() <= 2);
         }
     }
 }

@@ -75,7 +75,7 @@ async fn every_operation_makes_its_call_and_answers_as_documented() {
         let decisions = vec![v1::ExplainedDecision::default()];
         Ok(v1::Explanation { decisions, ..v1::Explanation::default() })
     });
-    fake.answer("ListAgents", |(): ()| {
+    fake.answer_agents(|_| {
         let agents = vec![v1::Agent { id: ID.into(), ..Default::default() }];
         Ok(v1::ListAgentsResponse { agents, ..Default::default() })
     });

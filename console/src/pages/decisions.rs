@@ -21,7 +21,6 @@ use netguard_proto::{
     json::Blocklist,
     v1::{DecisionOrder, GetReportRequest, ListDecisionsRequest, Origin, Period, Selection, Verb},
 };
-use tonic::Status;
 
 /// Decisions on a page, and in a batch of a file.
 const PAGE: u32 = 50;
@@ -95,12 +94,7 @@ fn order(view: &View) -> (DecisionOrder, bool, &'static str) {
 
 /// Returns a page of decisions, and where the next one begins.
 async fn read(visitor: &Visitor, request: ListDecisionsRequest) -> Result<(Blocklist, String), Problem> {
-    let is_past = request.period.is_some();
     let found = visitor.cluster().list_decisions(request).await?.into_inner();
-    if is_past && found.period.is_none() {
-        // An older coordinator has listed what is in force instead.
-        return Err(Status::unimplemented("").into());
-    }
     let next = found.next_page.clone();
     Ok((found.into(), next))
 }

@@ -42,12 +42,7 @@ pub(super) async fn show(visitor: Visitor, view: View) -> Result<Response, Probl
     let address = source.or_else(|| target.parse::<Service>().ok().map(|it| Prefix::host(it.address)));
     let flows = async {
         let own = address?;
-        let mut flows = visitor.flows(ListFlowsRequest { either: Some(own.into()), ..recent_flows() }).await;
-        // Coordinators of NetGuard 0.2.0 ignore the filter.
-        let is_own = |end: &str| end.parse().is_ok_and(|end| own.contains(end));
-        if let Ok(flows) = &mut flows {
-            flows.conversations.retain(|row| is_own(&row.source) || is_own(&row.destination));
-        }
+        let flows = visitor.flows(ListFlowsRequest { either: Some(own.into()), ..recent_flows() }).await;
         Some((own, flows))
     };
     let past = async { Some(read_past(&visitor, source?, &range).await) };

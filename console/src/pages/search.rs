@@ -190,7 +190,7 @@ mod tests {
 
     async fn cluster() -> FakeCoordinator {
         let fake = FakeCoordinator::start().await;
-        fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+        fake.answer_agents(|_| {
             let agents = ["web-2", "db-1"].map(|id| v1::Agent { id: id.into(), ..v1::Agent::default() });
             Ok(v1::ListAgentsResponse { agents: agents.into(), revision: 1, page: None })
         });

@@ -115,7 +115,7 @@ pub(crate) fn counted(number: impl TryInto<u64>, noun: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use netguard_proto::v1::{Agent, HostQuery, ListAgentsResponse};
+    use netguard_proto::v1::{Agent, HostQuery};
 
     #[test]
     fn numbers_have_separators() {
@@ -145,8 +145,9 @@ mod tests {
             agent("sensor", 0, true),
             revoked,
         ];
-        let all = ListAgentsResponse { agents: agents.into(), ..Default::default() };
-        let enforcement = Enforcement(all.paged(&HostQuery::default()).unwrap().page.unwrap());
+        let agents = agents.map(netguard_proto::convert::AgentStatus::from);
+        let rows = agents.iter().map(|agent| netguard_proto::hosts::Row::of(agent, 0)).collect();
+        let enforcement = Enforcement(netguard_proto::hosts::select(rows, &HostQuery::default()).unwrap().1);
         assert_eq!([4, 6, 8].map(|revision| enforcement.at(revision)), [(2, 3), (1, 3), (0, 3)]);
     }
 }

@@ -69,7 +69,7 @@ async fn a_wrong_request_is_refused_with_its_place_before_the_cluster_gets_it() 
         ("POST", "/api/v1/preview", r#"{"operation":"list_hosts"}"#, 400, "operation"),
         ("POST", "/api/v1/preview", r#"{"operation":"block","request":{"x":1}}"#, 400, "request.x"),
     ] {
-        fake.answer("ListAgents", |_: v1::ListAgentsRequest| Ok(v1::ListAgentsResponse::default()));
+        fake.answer_agents(|_| Ok(v1::ListAgentsResponse::default()));
         let answer = program.send(method, path, body.to_owned()).await;
         assert_eq!(answer.status, status, "{method} {path}: {}", answer.body);
         assert_eq!(problem(&answer)["place"], place, "{method} {path}: {}", answer.body);
@@ -173,7 +173,7 @@ async fn a_policy_is_replaced_only_if_nobody_else_has_changed_it() {
 #[tokio::test]
 async fn lists_continue_at_next_until_it_is_null() {
     let (fake, program) = start().await;
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+    fake.answer_agents(|_| {
         let agent = |number: u32| v1::Agent {
             id: format!("web-{number}"),
             role: "sensor".into(),

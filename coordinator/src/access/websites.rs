@@ -97,10 +97,6 @@ impl Websites {
 /// Returns the state of a site on one host.
 pub(crate) fn connection(host: &AgentStatus, name: &str) -> Option<Connection> {
     let report = host.access.as_ref()?;
-    // Version 0.4.0 has one flag for all sites.
-    if report.connections.is_empty() {
-        return report.answers_sites.then_some(Connection::Connected);
-    }
     report.connections.get(&name.to_ascii_lowercase())?.parse().ok()
 }
 

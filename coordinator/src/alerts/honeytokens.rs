@@ -17,7 +17,7 @@ pub(super) fn sign(record: &EventRecord, ledger: &Ledger) -> Option<Command> {
     let text = format!("lost the honeytoken {}, which has been used", event.honeytoken);
     let is_known =
         ledger.suspects().hosts.get(&host).is_some_and(|it| it.signs.iter().any(|sign| sign.text == text));
-    if is_known || !event.credential || ledger.version() < 7 || !ledger.collects_signs() {
+    if is_known || !event.credential || !ledger.collects_signs() {
         return None;
     }
     let signs = vec![Sign::new(SignKind::Honeytoken, "", &text, record.at, record.at)];

@@ -22,7 +22,7 @@ use crate::{
     service::{
         Service,
         alerts::parse_verdict,
-        allowlist::AllowlistStart,
+        allowlist::EntryKey,
         blocking::Block,
         decisions::DecisionQuery,
         error::ServiceError,
@@ -200,10 +200,9 @@ impl admin_service_server::AdminService for Admin {
     async fn watch(&self, request: Request<WatchRequest>) -> RpcResult<Self::WatchStream> {
         let redaction = self.redaction(&request);
         let events = self.service.watch(requests::watch_query(request.into_inner())?)?;
-        let service = self.service.clone();
         let events = events.map(move |mut watched| {
             watched.event = redaction.event(watched.event);
-            Ok(watched.to_wire(service.node_of_mixed_cluster()))
+            Ok(watched.to_wire())
         });
         Ok(Response::new(Box::pin(events)))
     }
@@ -240,7 +239,7 @@ impl admin_service_server::AdminService for Admin {
     ) -> RpcResult<ListAllowlistResponse> {
         let freshness = self.freshness(&request).await;
         let ListAllowlistRequest { limit, page } = request.into_inner();
-        let start = (!page.is_empty()).then(|| page.parse::<AllowlistStart>()).transpose()?;
+        let start = (!page.is_empty()).then(|| page.parse::<EntryKey>()).transpose()?;
         read(freshness, self.service.allowlist(start.as_ref(), limit))
     }
 
@@ -735,7 +734,6 @@ impl admin_service_server::AdminService for Admin {
             .service
             .past_events(self.redaction(&request), requests::event_query(request.into_inner())?)
             .await?;
-        let mixed = self.service.node_of_mixed_cluster();
-        Ok(Response::new(responses::write_events(&found, mixed)))
+        Ok(Response::new(responses::write_events(&found)))
     }
 }

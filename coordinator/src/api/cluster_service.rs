@@ -173,7 +173,6 @@ async fn send_keepalives(acks: mpsc::Sender<Result<peer::ForwardAck, Status>>) {
 impl ClusterService for ClusterServer {
     type ForwardEvidenceStream = ReceiverStream<Result<peer::ForwardAck, Status>>;
     type ReadContentStream = Parts;
-    type WatchLocalEventsStream = Pin<Box<dyn Stream<Item = Result<v1::Event, Status>> + Send>>;
     type FetchPacketsStream = Packets;
     type ReadSamplesStream = Pin<Box<dyn Stream<Item = Result<v1::Samples, Status>> + Send>>;
     type ReadHistoryStream = Pin<Box<dyn Stream<Item = Result<peer::HistoryPart, Status>> + Send>>;
@@ -213,7 +212,7 @@ impl ClusterService for ClusterServer {
     ) -> Result<Response<Self::ForwardEvidenceStream>, Status> {
         self.consensus.check_peer(request.extensions())?;
         let (acks, responses) = mpsc::channel(MAX_PENDING_SUB_BATCHES);
-        // The channel is empty. NetGuard 0.2.0 takes this for a keepalive.
+        // The channel is empty. Coordinators of 0.5.0 send bundles only after this message.
         let _ = acks.try_send(Ok(peer::ForwardAck { takes_bundles: true, ..Default::default() }));
         let (server, stop) = (self.clone(), self.stop.clone());
         self.judge.trace_feedback().add_peer(&acks);
@@ -313,14 +312,6 @@ impl ClusterService for ClusterServer {
         self.consensus.check_peer(request.extensions())?;
         let query = FlowQuery::parse(request.get_ref(), now())?;
         Ok(Response::new(self.summaries.clone().run_query_in_background(query).await.into()))
-    }
-
-    async fn watch_local_events(
-        &self,
-        request: Request<peer::WatchLocalEventsRequest>,
-    ) -> Result<Response<Self::WatchLocalEventsStream>, Status> {
-        self.consensus.check_peer(request.extensions())?;
-        Ok(Response::new(Box::pin(self.events.subscribe_own().map(Ok))))
     }
 
     async fn read_history(

@@ -367,7 +367,7 @@ impl EnrolmentService {
         expires_at_us: u64,
         renewed: Option<[u8; 32]>,
     ) -> Result<Option<Command>, EnrolmentError> {
-        if !identity.role.is_admin() || self.consensus.ledger().version() < 4 {
+        if !identity.role.is_admin() {
             return Ok(None);
         }
         let certificate = peer_identity_from_pem(certificate_pem).map_err(|_| EnrolmentError::Unexpected)?;

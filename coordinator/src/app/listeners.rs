@@ -56,7 +56,7 @@ impl Components<'_> {
         Ok(Some(bound))
     }
 
-    /// Serves other coordinators. The connections of Raft stay on its threads, but for those of 0.2.0, which announce no lane.
+    /// Serves other coordinators. The connections of Raft stay on its threads.
     pub(super) fn serve_peers(&self, listener: TlsListener, raft: &Handle) {
         let on_raft_threads = raft.enter();
         let [of_raft, incoming] = server::incoming_apart(listener, self.own.peers_tls.clone(), Lane::Urgent);

@@ -65,10 +65,7 @@ impl Components<'_> {
         );
         drain.spawn(never_block.run(drain.token()));
         drain.spawn_until_drain(self.departures().follow());
-        drain.spawn_until_drain(super::upgrade::wait_for_responders(
-            consensus.clone(),
-            self.pipeline.agents().clone(),
-        ));
+        drain.spawn_until_drain(super::upgrade::raise_old_ledger(consensus.clone()));
     }
 
     pub(super) fn backups(&self) -> Backups {

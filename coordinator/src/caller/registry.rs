@@ -164,7 +164,6 @@ impl Registry for LedgerRegistry {
             self.renewed.note(identity, certificate);
         }
         if !identity.role.is_admin()
-            || ledger.version() < 4
             || ledger.admins().is_known(identity.role, &identity.id, &certificate.sha256)
         {
             return true;

@@ -56,6 +56,8 @@ use turns::Turns;
 /// The most messages between a subscription and the transport. For a slow subscriber, further revisions are read from
 /// the ring later.
 const MAX_QUEUED_MESSAGES: usize = 8;
+/// A responder with an earlier push format would take packed changes for none, and empty its firewall.
+const PACKED_FORMAT: u32 = 2;
 /// The most changes by other programs accepted in one report. Each is emitted as an event.
 const MAX_DRIFT: usize = 32;
 /// The most counters of stopped packets accepted in one report.
@@ -268,7 +270,6 @@ pub(crate) async fn push_to_simulated_responder(
         metrics,
         outbound,
         stop,
-        push_format: netguard_proto::PUSH_FORMAT,
     };
     subscriber.run(Feed::new(request.from_revision, request.ledger_id).not_before(request.at_least)).await;
 }
@@ -286,13 +287,16 @@ impl ResponderService for PushService {
             ledger_id,
             version,
             backend,
-            reads: push_format,
+            reads,
             at_least,
             restarted,
             process,
             answers_proxies,
             challenges_blocked,
         } = request.into_inner();
+        if reads < PACKED_FORMAT {
+            return Err(Status::failed_precondition("this responder is too old for the cluster: upgrade it"));
+        }
         let agent = ConnectingAgent {
             id: caller.spiffe.id.clone(),
             version: convert::text("subscribe.version", version)?,
@@ -319,7 +323,6 @@ impl ResponderService for PushService {
             metrics: self.metrics.clone(),
             outbound,
             stop: self.stop.clone(),
-            push_format,
             restarted,
             ticks: self.ticks.clone(),
             watches_changed: self.watches.subscribe(&caller.spiffe.id),

@@ -2,7 +2,6 @@
 //! part of a snapshot, and the local events that were emitted meanwhile.
 
 use super::{
-    HISTORY_SINCE,
     hub::EventHub,
     stream::{EventStream, StreamStart, WatchedEvent},
 };
@@ -17,7 +16,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 use tokio_stream::{Stream, wrappers::ReceiverStream};
-use tonic::{Code, Status};
+use tonic::Status;
 
 /// Time limit for reaching a coordinator that has the missing events.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(30);
@@ -26,7 +25,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
 const PART_TIMEOUT: Duration = Duration::from_secs(10);
 /// The largest event that another coordinator may have observed, with all its fields. Those of the ledger can be longer,
 /// since a command can concern a thousand entries.
-pub(super) const MAX_LOCAL_EVENT_BYTES: usize = 64 << 10;
+const MAX_LOCAL_EVENT_BYTES: usize = 64 << 10;
 /// The most events in a message, and the size of their JSON that ends it.
 const MAX_EVENTS_IN_PART: usize = 256;
 const PART_BYTES: usize = 256 << 10;
@@ -57,13 +56,6 @@ pub(super) async fn copy_missing(hub: &EventHub) {
 }
 
 impl EventHub {
-    /// Returns whether another coordinator answered like NetGuard 0.1.0, which has no history and refuses unknown
-    /// calls.
-    pub(super) fn is_without_history(&self, error: &Status) -> bool {
-        let is_mixed = self.shared.consensus.ledger().version() < HISTORY_SINCE;
-        is_mixed && matches!(error.code(), Code::Unimplemented | Code::PermissionDenied)
-    }
-
     /// Returns whether there are log entries whose events are missing in the history and cannot be created here.
     fn lacks_events(&self) -> bool {
         let log = self.shared.history.end().before.log;
@@ -83,18 +75,14 @@ impl EventHub {
         if others.is_empty() {
             return !is_only_member;
         }
-        let mut has_history = false;
         for node in others {
             match self.copy_from(node).await {
-                Ok(()) if !self.lacks_events() => return true,
-                Ok(()) => has_history = true,
-                Err(error) => {
-                    tracing::debug!(node, %error, "cannot copy events from another coordinator");
-                    has_history |= !self.is_without_history(&error);
-                }
+                Ok(()) if !self.lacks_events() => break,
+                Ok(()) => {}
+                Err(error) => tracing::debug!(node, %error, "cannot copy events from another coordinator"),
             }
         }
-        has_history
+        true
     }
 
     async fn copy_from(&self, node: NodeId) -> Result<(), Status> {
@@ -132,7 +120,7 @@ impl EventHub {
     }
 
     /// Counts and logs events of another coordinator that were too long.
-    pub(super) fn report_too_long(&self, node: NodeId, events: u64) {
+    fn report_too_long(&self, node: NodeId, events: u64) {
         if events > 0 {
             self.shared.metrics.count_dropped("events", "peer_event_too_long", events);
             tracing::warn!(

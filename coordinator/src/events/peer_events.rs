@@ -1,14 +1,12 @@
 //! Copies the local events of the other coordinators to the history of this one, while they happen.
 
-use super::{copy::MAX_LOCAL_EVENT_BYTES, hub::EventHub};
-use crate::history::{Cursor, EmittedEvent, LogPosition};
+use super::hub::EventHub;
+use crate::history::{Cursor, LogPosition};
 use netguard_cluster::peer_client::{PeerClient, peer_client};
 use netguard_core::{event::EventId, shard::NodeId};
 use netguard_daemon::backoff::Backoff;
-use netguard_proto::{peer, v1};
-use prost::Message as _;
+use netguard_proto::peer;
 use std::collections::{BTreeMap, HashMap};
-use tokio_stream::{Stream, StreamExt as _};
 use tokio_util::task::AbortOnDropHandle;
 use tonic::Status;
 
@@ -40,16 +38,11 @@ pub(super) async fn receive_from_peers(hub: EventHub) {
 async fn receive_from(hub: EventHub, node: NodeId) {
     let _connection = hub.shared.copying.connections.clone().read_owned().await;
     let mut backoff = Backoff::new();
-    let mut was_connected = false;
     loop {
-        if let Some(client) = peer_client(&hub.shared.consensus, node) {
-            match follow(&hub, node, client.clone()).await {
-                Err(error) if hub.is_without_history(&error) => {
-                    was_connected |= follow_version_0_1(&hub, node, client, was_connected).await.is_ok();
-                }
-                Ok(()) => backoff.reset(),
-                Err(_) => {}
-            }
+        if let Some(client) = peer_client(&hub.shared.consensus, node)
+            && follow(&hub, node, client).await.is_ok()
+        {
+            backoff.reset();
         }
         backoff.wait().await;
     }
@@ -73,44 +66,11 @@ async fn follow(hub: &EventHub, node: NodeId, mut client: PeerClient) -> Result<
     Ok(())
 }
 
-/// Copies the events of a coordinator that runs NetGuard 0.1.0. They have no ids, and none is sent that happened
-/// before.
-async fn follow_version_0_1(
-    hub: &EventHub,
-    node: NodeId,
-    mut client: PeerClient,
-    was_connected: bool,
-) -> Result<(), Status> {
-    let mut events = client.watch_local_events(peer::WatchLocalEventsRequest {}).await?.into_inner();
-    if was_connected {
-        let what = format!("events of coordinator {node} while there was no connection to it");
-        hub.record_copy(EmittedEvent::lost(&what, None));
-    }
-    while let Ok(Some(event)) = events.message().await {
-        if event.encoded_len() > MAX_LOCAL_EVENT_BYTES {
-            hub.report_too_long(node, 1);
-            hub.record_copy(EmittedEvent::too_long(node));
-            continue;
-        }
-        match EmittedEvent::try_from(event) {
-            Ok(event) => hub.record_copy(event),
-            Err(_) => hub.shared.metrics.count_dropped("events", "peer_event_malformed", 1),
-        }
-    }
-    Ok(())
-}
-
 impl EventHub {
     /// Returns the position of a reader who has all replicated events, and of the local ones those of `node` that
     /// are here. It gets the other ones of that coordinator only.
     pub(super) fn position_of(&self, node: NodeId) -> Cursor {
         let read = self.position().local.get(&node).copied().unwrap_or_default();
         Cursor { log: LogPosition::END, local: BTreeMap::from([(node, read)]) }
-    }
-
-    /// Returns the events of this coordinator from now on, for one that runs NetGuard 0.1.0.
-    pub(crate) fn subscribe_own(&self) -> impl Stream<Item = v1::Event> + Send + use<> {
-        let events = self.subscribe(Some(self.position_of(self.shared.node)));
-        events.map(|watched| watched.event.to_wire(String::new()))
     }
 }

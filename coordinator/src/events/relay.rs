@@ -164,8 +164,7 @@ impl Relay {
         if let Some(stored) = stored {
             self.position = stored;
         } else if !is_only_voter {
-            // Another leader has sent what happened until now. Clusters with coordinators of version 0.1.0 store no
-            // position.
+            // Another leader has sent what happened until now.
             self.position = events.position();
         }
         true

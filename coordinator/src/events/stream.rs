@@ -28,11 +28,9 @@ pub struct WatchedEvent {
 }
 
 impl WatchedEvent {
-    /// Returns the message for a client. `mixed` is this coordinator, if others may still run NetGuard 0.1.0, which
-    /// has to be able to read the cursor.
-    pub(crate) fn to_wire(&self, mixed: Option<NodeId>) -> v1::Event {
-        let cursor = mixed.map_or_else(|| self.cursor.to_string(), |node| self.cursor.to_text_for_0_1(node));
-        self.event.to_wire(cursor)
+    /// Returns the message for a client.
+    pub(crate) fn to_wire(&self) -> v1::Event {
+        self.event.to_wire(self.cursor.to_string())
     }
 }
 
@@ -234,7 +232,7 @@ impl EventHub {
             end.local.keys().copied().filter(|node| !cursor.local.contains_key(node)).collect();
         if !missing.is_empty() && cursor.log != LogPosition::END {
             let place = if cursor.local.is_empty() {
-                // NetGuard 0.1.0 made such cursors. Local events count as read up to the log entry.
+                // The cursor has only a position in the log. Local events count as read up to the log entry.
                 let log_index = cursor.log.log_index;
                 let place = history.find(move |before, _| before.log.log_index < log_index).await;
                 // If the history begins behind that entry, all of them are unread.

@@ -21,7 +21,7 @@ pub(super) struct Unread {
     held_back: Option<WatchedEvent>,
 }
 
-/// Coordinators that are missing in a cursor with a position in the log only, as NetGuard 0.1.0 made them. Their events
+/// Coordinators that are missing in a cursor with a position in the log only. Their events
 /// count as read up to that log entry. A reader that copies the events of one coordinator gets none of the others.
 #[derive(Debug)]
 struct Unknown {

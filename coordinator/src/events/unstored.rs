@@ -35,7 +35,7 @@ async fn fetch_from_all(hub: &EventHub) {
     for node in members.into_iter().filter(|node| *node != hub.shared.node) {
         let hub = hub.clone();
         fetching.spawn(async move {
-            while fetch(&hub, node).await.is_err_and(|error| !hub.is_without_history(&error)) {
+            while fetch(&hub, node).await.is_err() {
                 sleep(RETRY_INTERVAL).await;
             }
         });

@@ -257,12 +257,12 @@ impl EvidencePipeline {
         let (mut results, mut silent) = (vec![local], Vec::new());
         for (node, response) in responses {
             match response.map(FlowQueryResult::try_from) {
-                Some(Ok(response)) if query.is_answered_by(&response) => results.push(response),
+                Some(Ok(response)) => results.push(response),
                 Some(Err(error)) => {
                     tracing::warn!(node, %error, "cannot parse the flows of another coordinator");
                     silent.push(node);
                 }
-                Some(Ok(_)) | None => silent.push(node),
+                None => silent.push(node),
             }
         }
         silent.sort_unstable();

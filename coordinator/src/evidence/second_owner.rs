@@ -21,8 +21,6 @@ use tokio::{
 use tonic::{Code, Status};
 
 const RELEASE: &str = env!("CARGO_PKG_VERSION");
-/// Coordinators that do not support this version of the ledger would log the call as a refused one.
-const FIRST_VERSION: u16 = 5;
 /// It stands for a coordinator of another release, so that an upgrade or a downgrade is a restart too.
 const UNKNOWN_INCARNATION: u64 = 0;
 /// The pause after a round is this multiple of its duration, which limits the share of the judges' time for copies.
@@ -192,10 +190,6 @@ impl SecondOwner {
     }
 
     async fn read_peer(&self, node: NodeId, peer: &mut Peer, live: &[NodeId]) -> Result<(), Status> {
-        if self.consensus.cluster().borrow().newest_versions.get(&node).is_some_and(|it| *it < FIRST_VERSION)
-        {
-            return Err(Status::unimplemented("its release has no copies"));
-        }
         peer.position.suspicious = self.read_pages(node, peer, live, true).await?;
         if peer.position.all_read_at.is_none_or(|at| at.elapsed() >= HARMLESS_INTERVAL) {
             peer.position.all = self.read_pages(node, peer, live, false).await?;

@@ -95,13 +95,6 @@ impl Cursor {
         let has_no_local = self.local.values().all(|read| *read == LocalPosition::default());
         self.log.log_index == 0 || (self.log == LogPosition::END && has_no_local)
     }
-
-    /// Returns the text that NetGuard 0.1.0 can read, too. It has the position in the log, and the one of `node`, which
-    /// only that program's own process could use.
-    pub(crate) fn to_text_for_0_1(&self, node: NodeId) -> String {
-        let LocalPosition { epoch, sequence } = self.local.get(&node).copied().unwrap_or_default();
-        format!("{}-{node}.{epoch:x}.{sequence}", self.log)
-    }
 }
 
 impl fmt::Display for LogPosition {
@@ -125,14 +118,7 @@ impl FromStr for Cursor {
     type Err = InvalidCursor;
 
     fn from_str(text: &str) -> Result<Self, InvalidCursor> {
-        let (log, local) = match text.split_once('-') {
-            // Of the text for 0.1.0, only the position in the log is valid elsewhere.
-            Some((log, process)) => {
-                read_local(process)?;
-                (log, None)
-            }
-            None => text.split_once('_').map_or((text, None), |(log, local)| (log, Some(local))),
-        };
+        let (log, local) = text.split_once('_').map_or((text, None), |(log, local)| (log, Some(local)));
         let Ok(EventId::Replicated { log_index, number }) = log.parse() else { return Err(InvalidCursor) };
         let number = if number == 0 { WHOLE_ENTRY } else { number };
         let mut cursor = Self { log: LogPosition { log_index, number }, local: BTreeMap::new() };
@@ -192,13 +178,6 @@ mod tests {
         ] {
             assert_eq!(bad.parse::<Cursor>(), Err(InvalidCursor), "{bad}");
         }
-    }
-
-    #[test]
-    fn a_cursor_of_0_1_0_keeps_its_position_in_the_log() {
-        assert_eq!(cursor("41.2-3.f00d.7"), cursor("41.2"));
-        assert_eq!(cursor("41.2_1.5.8_3.2.7").to_text_for_0_1(3), "41.2-3.2.7");
-        assert_eq!(cursor("41.0").to_text_for_0_1(3), "41.0-3.0.0");
     }
 
     #[test]

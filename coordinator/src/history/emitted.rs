@@ -12,7 +12,7 @@ use std::{ops::Deref, sync::OnceLock};
 /// An event that was emitted here or at another coordinator.
 #[derive(Debug)]
 pub struct EmittedEvent {
-    /// Missing in `lost` events, which are about a single reader, and in those of NetGuard 0.1.0.
+    /// Missing in `lost` events, which are about a single reader.
     id: Option<EventId>,
     /// That of a stored event is parsed for the first reader that needs it.
     record: OnceLock<EventRecord>,

@@ -2,7 +2,7 @@
 
 mod page;
 
-pub(crate) use page::{AllowlistPage, AllowlistStart, ListedEntry};
+pub(crate) use page::{AllowlistPage, EntryKey, ListedEntry};
 
 use super::{
     Service,
@@ -92,7 +92,7 @@ impl Service {
         {
             reason.clone_from(&known.reason);
         }
-        if wide && self.ledger().version() >= 4 {
+        if wide {
             return self.allow_wide(by, AllowEntry { prefix, reason, expires_at }).await;
         }
         let mut written = self
@@ -113,11 +113,7 @@ impl Service {
             ledger.decisions_overlapping(prefix).filter(|it| it.verb == Verb::Block && !it.is_simulated());
         let around =
             around.filter(|it| it.target.source().is_some_and(|it| it.prefix_len() < prefix.prefix_len()));
-        written.notes.extend(
-            around
-                .filter(|_| ledger.version() >= 6)
-                .map(|it| format!("the rest of {} stays blocked", it.target)),
-        );
+        written.notes.extend(around.map(|it| format!("the rest of {} stays blocked", it.target)));
         Ok(written)
     }
 

@@ -67,14 +67,13 @@ impl Service {
         let mut result =
             AllowlistImportResult { revision: ledger.revision(), ..AllowlistImportResult::default() };
         let (readable, names) = parse_all(entries, &mut result.refused).await;
-        // A cluster that still runs version 3 accepts only one entry in a command.
-        let max_entries = if ledger.version() >= 4 { MAX_ALLOW } else { 1 };
-        let chunks = split_into_chunks(readable, max_entries, |entry| ENTRY_BYTES + entry.reason.len());
+        let chunks = split_into_chunks(readable, MAX_ALLOW, |entry| ENTRY_BYTES + entry.reason.len());
         let mut numbers = 0_u32..;
         for (mut chunk, number) in chunks.into_iter().zip(&mut numbers) {
             let entries = std::mem::take(&mut chunk.entries);
             let count = entries.len();
-            let applied = writer.commit_chunk(number, allow_command(entries, max_entries, wide)).await?;
+            let command = Command::Allow(Box::new(Allow { entries, wide }));
+            let applied = writer.commit_chunk(number, command).await?;
             result.add(applied, count, |entry| chunk.position_of(entry))?;
         }
         for ((place, command), number) in names.into_iter().zip(numbers) {
@@ -109,17 +108,7 @@ async fn parse_all(
     (readable, names)
 }
 
-fn allow_command(entries: Vec<AllowEntry>, max_entries: usize, wide: bool) -> Command {
-    match <[AllowEntry; 1]>::try_from(entries) {
-        Ok([AllowEntry { prefix, reason, expires_at }]) if max_entries == 1 => {
-            Command::AllowlistAdd { prefix, reason, expires_at }
-        }
-        Ok(one) => Command::Allow(Box::new(Allow { entries: one.into(), wide })),
-        Err(entries) => Command::Allow(Box::new(Allow { entries, wide })),
-    }
-}
-
-/// Returns the outcome of either command, in the form of the newer one. Errors: a refusal of the whole command.
+/// Returns the outcome of a command for prefixes or for a DNS name. Errors: a refusal of the whole command.
 fn import_outcome(applied: Applied) -> Result<Allowed, Refusal> {
     match applied.outcome {
         Ok(Outcome::Allowed(allowed)) => Ok(allowed),

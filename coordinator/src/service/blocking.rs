@@ -53,7 +53,7 @@ impl Service {
         let id = writer.decision_id();
         let reason = convert::text("reason", reason)?;
         let mut incoming = Vec::new();
-        if (verb, ports) == (Verb::Block, Some(Ports::Outgoing)) && self.ledger().version() >= 6 {
+        if (verb, ports) == (Verb::Block, Some(Ports::Outgoing)) {
             let (id, reason) = (DecisionId(!id.0), reason.clone());
             let command = Command::AdminBlock { id, verb, prefix, ttl_seconds, reason, canary };
             if let Ok(Outcome::Decisions(decisions)) = writer.commit_chunk(1, command).await?.outcome {
@@ -92,19 +92,14 @@ impl Service {
     ) -> Result<Written, ServiceError> {
         let writer = self.writer("unblock", by);
         let reason = convert::text("reason", reason)?;
-        let is_newest = self.ledger().version() >= 4;
         let command = match target.clone() {
             UnblockTarget::Sources(prefix) => Command::UnblockPrefix { prefix, reason },
-            UnblockTarget::ImportedClaim(id, imported_for) if is_newest => {
-                Command::Release { id, imported_for, reason }
-            }
-            UnblockTarget::Decisions(first, others) if is_newest => {
+            UnblockTarget::ImportedClaim(id, imported_for) => Command::Release { id, imported_for, reason },
+            UnblockTarget::Decisions(first, others) => {
                 let others = others.into_iter().filter(|id| *id != first);
                 Command::UnblockDecisions { ids: std::iter::once(first).chain(others).collect(), reason }
             }
-            UnblockTarget::Decision(id)
-            | UnblockTarget::Decisions(id, _)
-            | UnblockTarget::ImportedClaim(id, _) => Command::UnblockDecision { id, reason },
+            UnblockTarget::Decision(id) => Command::UnblockDecision { id, reason },
         };
         let lifted = writer.commit_and_describe(command, |outcome| match outcome {
             Outcome::Released(decision) => {
@@ -116,7 +111,6 @@ impl Service {
                 text::describe_lifted(outcome).unwrap_or_else(|| "there was nothing to lift".to_owned())
             }
         });
-        let is_partial = !is_newest && matches!(target, UnblockTarget::Decisions(..));
         let mut written = lifted.await.map_err(|error| match target {
             UnblockTarget::Decision(id)
             | UnblockTarget::Decisions(id, _)
@@ -141,7 +135,7 @@ impl Service {
         if !written.decisions.is_empty() {
             written.notes.extend(self.describe_unreached().await);
         }
-        Ok(if is_partial { Written { total: None, ..written } } else { written })
+        Ok(written)
     }
 
     /// Names the hosts that keep a lifted block, since their responders are away.

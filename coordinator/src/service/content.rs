@@ -8,21 +8,17 @@ use super::{
 };
 use crate::content::{MAX_PROBLEM, PackType, UnusablePack, check_pack, problems_beside_others, problems_of};
 use bytes::Bytes;
-use netguard_cluster::raft::ProposeError;
 use netguard_core::{
     content::{LOG_RULES, UsedContent, WEB_PATTERNS, WantedContent},
     identity::Role,
     logs::LogStatus,
 };
 use netguard_daemon::blobs::{BlobError, BlobId};
-use netguard_ledger::{Command, ContentCommand, ContentItem, Outcome, Refusal, stored::NeedsUpgrade};
+use netguard_ledger::{Command, ContentCommand, ContentItem, Outcome, Refusal};
 use netguard_proto::{convert::AgentStatus, error::ErrorKind};
 use netguard_rules::logs::Problem;
 use std::collections::BTreeMap;
 use tokio_stream::{Stream, StreamExt as _};
-
-/// The first version of the ledger that has content.
-const FIRST_VERSION: u16 = 4;
 
 /// Most problems of a pack that one answer names.
 const MAX_PROBLEMS: usize = 500;
@@ -74,10 +70,6 @@ impl Service {
         new: WantedContent,
         parts: impl Stream<Item = Result<Bytes, ServiceError>> + Send + Unpin,
     ) -> Result<Written, ServiceError> {
-        // The ledger refuses the command too, but only after the upload.
-        if self.ledger().version() < FIRST_VERSION {
-            return Err(ProposeError::NeedsUpgrade(NeedsUpgrade("Content for sensors")).into());
-        }
         let Some(pack_type) = PackType::from_name(&new.content_type) else {
             let unknown = &new.content_type;
             return Err(ServiceError::invalid(format!(

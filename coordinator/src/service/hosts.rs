@@ -8,7 +8,7 @@ use super::{
     tokens::{NewToken, TokenOrder, TokenRole},
     writer::{ChangeContext, Written},
 };
-use crate::{hosts, single_host};
+use crate::single_host;
 use netguard_cluster::{members, raft::Consensus};
 use netguard_core::{
     identity::{Role, SpiffeId},
@@ -81,7 +81,6 @@ impl Service {
                     "has the name of its Kubernetes node"
                 }
                 None => "has to be connected for this",
-                Some(live) if hosts::is_old_release(&live.version) => "needs an upgrade for this",
                 Some(_) => continue,
             };
             return Err(ServiceError::precondition(format!("the {} of {name} {why}", agent.role)));

@@ -27,8 +27,6 @@ use tokio::time::timeout;
 const DEFAULT_DAYS: u32 = 30;
 /// Figures reach the ledger before even a short history loses their events.
 const RECORD_INTERVAL: Duration = Duration::from_secs(3_600);
-/// The first version of the ledger that has figures.
-const FIRST_VERSION: u16 = 5;
 /// The longest imported time in seconds: a year.
 const MAX_SECONDS: f64 = 365.0 * 86_400.0;
 
@@ -83,7 +81,7 @@ impl Service {
             let known = ledger.quality().fleet.get(&day).cloned().unwrap_or_default();
             let mut merged = known.clone();
             figures.iter().for_each(|figure| figure.clone().add_to(&mut merged));
-            if merged != known && ledger.version() >= FIRST_VERSION {
+            if merged != known {
                 let (id, actor) = (RequestId(rand::random()), Actor::Leader(consensus.node_id()));
                 let command = Command::Quality(QualityCommand::Record { day, figures });
                 consensus.propose(id, actor, TraceParent::default(), command).await?.outcome?;
@@ -107,11 +105,7 @@ impl Service {
         let Some(alert) = ledger.alerts().get(id) else { return Ok(uncounted) };
         let is_attack = Kind::is_name(&alert.kind);
         if found.is_empty() {
-            return Ok(if is_attack && ledger.version() >= FIRST_VERSION {
-                counted(None)
-            } else {
-                uncounted
-            });
+            return Ok(if is_attack { counted(None) } else { uncounted });
         }
         if !is_attack || verdict != Verdict::Real {
             return Err(ServiceError::invalid("only an attack that is resolved as real has a technique"));

@@ -31,11 +31,6 @@ impl Service {
         dry_run: bool,
     ) -> Result<PrunedAgents, ServiceError> {
         let ledger = self.ledger();
-        if ledger.version() < 4 {
-            return Err(ServiceError::precondition(
-                "a coordinator of the cluster still runs version 0.1.0, which does not support this: upgrade it first",
-            ));
-        }
         let now = wall_clock::now().max(ledger.now());
         let count = ledger.unrenewable_agents(now).count();
         let agents = ledger

@@ -68,10 +68,6 @@ impl Service {
     }
 
     pub(crate) async fn fleet_channels(&self) -> Result<FleetChannels, ServiceError> {
-        // An earlier coordinator does not pass on which relays report to it.
-        if self.ledger().version() < 7 {
-            return Ok(FleetChannels::default());
-        }
         self.shared
             .backups
             .gather_channels()

@@ -44,11 +44,6 @@ impl Service {
                  All but first-day take one user, unit or container as their owner",
             ));
         }
-        if before.version() < 7 && Expected::normalise_in_version_6(&peer).is_err() {
-            return Err(ServiceError::invalid(
-                "this mark needs the cluster's upgrade: see `netguard-admin status`",
-            ));
-        }
         let matches = before.suspects().count_matches(&host, &mark.unwrap_or_default(), wall_clock::now());
         let words = format!(
             "{} is {}expected for {}",

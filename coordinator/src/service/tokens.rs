@@ -65,11 +65,7 @@ impl Service {
             TokenRole::Host => (Role::Sensor, true),
             TokenRole::Only(role) => (role, false),
         };
-        // Programs of 0.2.0 read no addresses in a token. Of those, only agents can join a cluster of version 5.
-        let counts_hosts = with_responder
-            || ephemeral
-            || uses > 0
-            || (role == Role::Coordinator && self.ledger().version() >= 5);
+        let counts_hosts = with_responder || ephemeral || uses > 0 || role == Role::Coordinator;
         let uses = TokenUses { limit: uses.max(1), spent: 0, with_responder, ephemeral };
         let create = if counts_hosts {
             let new = Box::new(CountedToken { id, secret_sha256, role, name, ttl_seconds, uses });
@@ -92,10 +88,7 @@ impl Service {
         // that has an identity prompt too.
         let command = match (role, counts_hosts) {
             _ if with_responder => "sudo netguard join -".to_owned(),
-            (Role::Coordinator, true) => "sudo netguard join --coordinator -".to_owned(),
-            (Role::Coordinator, false) => format!(
-                "sudo netguard-coordinator join --server {server} --advertise-agents HOST:7443 --advertise-peers HOST:7444"
-            ),
+            (Role::Coordinator, _) => "sudo netguard join --coordinator -".to_owned(),
             (_, true) => format!("sudo netguard-{role} enroll"),
             (_, false) => format!("sudo netguard-{role} enroll --server {server}"),
         };

@@ -1,8 +1,7 @@
 //! Streams events to people and to programs.
 
 use super::{Service, error::ServiceError};
-use crate::events::{EventStream, HISTORY_SINCE, StreamStart, WatchedEvent};
-use netguard_core::shard::NodeId;
+use crate::events::{EventStream, StreamStart, WatchedEvent};
 use std::{
     pin::Pin,
     sync::Arc,
@@ -48,13 +47,6 @@ impl Service {
     /// Errors: too many of them watch this coordinator.
     pub(super) fn component_permit(&self) -> Result<OwnedSemaphorePermit, ServiceError> {
         permit(&self.shared.component_watches)
-    }
-
-    /// Returns this coordinator while others may still run NetGuard 0.1.0, which has to be able to read the cursors
-    /// of clients.
-    pub(crate) fn node_of_mixed_cluster(&self) -> Option<NodeId> {
-        let consensus = &self.shared.consensus;
-        (consensus.ledger().version() < HISTORY_SINCE).then(|| consensus.node_id())
     }
 }
 

@@ -6,11 +6,10 @@ use super::{
 };
 use crate::caller::Caller;
 use data_encoding::BASE32_NOPAD;
-use netguard_cluster::{raft::ProposeError, wall_clock};
+use netguard_cluster::wall_clock;
 use netguard_ledger::{
     PeopleCommand, SignInProof,
     people::{CodeProof, Person, SecondFactor, SecretHash, SignedIn},
-    stored::NeedsUpgrade,
 };
 use std::time::Instant;
 
@@ -160,13 +159,10 @@ impl SignIn {
 
     /// Returns the signed-in person with the hash of their password.
     ///
-    /// Errors: the account or the cluster cannot have a second factor.
+    /// Errors: the account cannot have a second factor.
     async fn own_account(&self, caller: &Caller) -> Result<(Person, String), SignInError> {
         let SignedIn { name, .. } = session_of(caller)?;
         let ledger = self.current_ledger().await?;
-        if ledger.version() < 5 {
-            return Err(ProposeError::NeedsUpgrade(NeedsUpgrade("A second factor")).into());
-        }
         let person = ledger.people().get(name).ok_or(SignInError::Wrong)?;
         let hash = password_hash(person).ok_or(SignInError::Account(
             "a second factor needs a password here; accounts at an OpenID Connect provider use the provider's",

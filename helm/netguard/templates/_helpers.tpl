@@ -19,20 +19,9 @@ helm.sh/chart: {{ printf "%s-%s" .root.Chart.Name .root.Chart.Version }}
 {{- end }}
 {{- end }}
 
-{{/* Values of 0.3.0 and earlier have the default netguard/netguard, which anybody may hold at Docker Hub. It stands for today's default. */}}
-{{- define "netguard.repository" -}}
-{{- with .Values.image -}}
-{{ if and (eq .repository "netguard/netguard") (not .tag) (not .digest) }}netguard.invalid/netguard{{ else }}{{ .repository }}{{ end }}
-{{- end }}
-{{- end }}
-
-{{- define "netguard.pullPolicy" -}}
-{{ if and (eq (include "netguard.repository" .) "netguard/netguard") (not .Values.image.digest) }}Never{{ else }}{{ .Values.image.pullPolicy }}{{ end }}
-{{- end }}
-
 {{- define "netguard.image" -}}
 {{- with .Values.image -}}
-{{ include "netguard.repository" $ }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
+{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
 {{- end }}
 {{- end }}
 
@@ -190,7 +179,7 @@ nodeSelector:
 initContainers:
   - name: enroll
     image: {{ include "netguard.image" .root }}
-    imagePullPolicy: {{ include "netguard.pullPolicy" .root }}
+    imagePullPolicy: {{ .root.Values.image.pullPolicy }}
     command: [/usr/bin/netguard-coordinator, enroll-admin]
     args:
       - --role={{ .role }}
@@ -205,7 +194,7 @@ initContainers:
 containers:
   - name: {{ .account }}
     image: {{ include "netguard.image" .root }}
-    imagePullPolicy: {{ include "netguard.pullPolicy" .root }}
+    imagePullPolicy: {{ .root.Values.image.pullPolicy }}
     command: [/usr/bin/netguard-admin]
     args: {{ toJson .args }}
     env:

@@ -41,13 +41,7 @@ impl Passes {
         let is_valid = |ticket: &Ticket| {
             age(ticket) < PASS_SECONDS && visit.block().is_none_or(|id| id == ticket.decision)
         };
-        // Hosts with version 0.4.0 sign the name of the host in place of its domain.
-        let read = |text| {
-            [domain, request.site()]
-                .into_iter()
-                .find_map(|site| Ticket::read(text, &self.keys, site, request.agent))
-                .filter(is_valid)
-        };
+        let read = |text| Ticket::read(text, &self.keys, domain, request.agent).filter(is_valid);
 
         let solved = request.cookies("netguard_pass").filter_map(Ticket::solved_in).find_map(read);
         if let Some(ticket) = solved {

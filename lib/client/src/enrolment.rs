@@ -165,12 +165,8 @@ pub fn set_decoy(
             EnrollServiceClient::new(channel).set_decoy(SetDecoyRequest { is_wanted }),
         )
         .await;
-        match answer.ok().with_context(|| format!("{server} gave no answer"))? {
-            Err(refusal) if refusal.code() == tonic::Code::Unimplemented => {
-                anyhow::bail!("{server} needs an upgrade for this")
-            }
-            answer => Ok((server, answer.map_err(EnrollError)?.into_inner().token)),
-        }
+        let answer = answer.ok().with_context(|| format!("{server} gave no answer"))?;
+        Ok((server, answer.map_err(EnrollError)?.into_inner().token))
     })
 }
 

@@ -16,7 +16,7 @@ pub fn leave_on_stop(endpoints: &Endpoints, stop: CancellationToken) -> BoxFutur
         stop.cancelled().await;
         let Some(last) = connections.borrow().clone() else { return };
         let mut client = EnrollServiceClient::new(last.channel);
-        // After a failure the agent leaves an hour later. Coordinators of 0.2.0 refuse the call.
+        // After a failure the agent leaves an hour later.
         let _ = timeout(TIMEOUT, Box::pin(client.leave(LeaveRequest { removes_host: false }))).await;
     })
 }

@@ -11,13 +11,10 @@ use crate::{
 };
 use netguard_proto::v1::{AwaitRotationRequest, enroll_service_client::EnrollServiceClient};
 use std::{sync::Arc, time::Duration};
-use tokio::{sync::watch, time::sleep};
-use tonic::Code;
+use tokio::sync::watch;
 
 /// Shortest and longest pause before a connection is opened for this call alone.
 const PAUSES: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(60));
-/// Pause after a coordinator of 0.2.0 has refused the call. A new connection ends it.
-const OLD_COORDINATOR_PAUSE: Duration = Duration::from_secs(600);
 
 /// Changes `renew_now` whenever a coordinator requests a renewal of the identity in use.
 pub(crate) async fn follow(
@@ -69,9 +66,6 @@ async fn is_requested(connection: LastConnection, identity: &Identity, pacing: &
         match client.await_rotation(AwaitRotationRequest { trusts_two, fleet_agents }).await {
             Ok(answer) if answer.get_ref().renew => return true,
             Ok(answer) => pacing.set_fleet_agents(answer.get_ref().fleet_agents),
-            Err(status) if matches!(status.code(), Code::PermissionDenied | Code::Unimplemented) => {
-                sleep(OLD_COORDINATOR_PAUSE).await;
-            }
             Err(_) => {
                 pacing.pause();
                 return false;

@@ -91,10 +91,6 @@ pub async fn record(consensus: Consensus, ring: Arc<KeyRing>, data_dir: PathBuf)
         let _ = timeout_at(ticks::after(pause), watches.wait()).await;
         watches.take();
         watches.add_path(&directory);
-        // An older cluster cannot store them. The notes stay until it is upgraded.
-        if consensus.ledger().version() < 4 {
-            continue;
-        }
         let notes = directory.clone();
         let notes = spawn_blocking(move || read_notes(&notes)).await.unwrap_or_default();
         has_notes = !notes.is_empty();

@@ -37,8 +37,8 @@ pub enum Change {
         verb: Verb,
         target: Target,
     },
-    /// Replaces the whole never-block list, including the allowlist. Only coordinators of version 0.1.0 send
-    /// this; the ledger itself publishes differences.
+    /// Replaces the whole never-block list, including the allowlist. A responder does so for a snapshot; the ledger
+    /// itself publishes differences.
     NeverBlock(Vec<NeverBlockEntry>),
     /// Adds a prefix to the never-block list, or changes its reason.
     NeverBlockPut(NeverBlockEntry),

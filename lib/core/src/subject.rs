@@ -54,16 +54,7 @@ impl From<&Target> for Subject {
     }
 }
 
-impl Subject {
-    /// Whether only programs since NetGuard 0.2.0 can read it. A cluster of an older version must not get it.
-    #[must_use]
-    pub const fn needs_version_4(&self) -> bool {
-        match self {
-            Self::Source(_) | Self::Service(_) => false,
-            Self::Network(_) | Self::Account(_) | Self::Host(_) => true,
-        }
-    }
-}
+impl Subject {}
 
 #[cfg(test)]
 mod tests {

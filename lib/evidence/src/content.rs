@@ -24,7 +24,7 @@ pub struct ContentLink {
 #[derive(Debug)]
 pub(crate) struct ContentOutbox {
     link: ContentLink,
-    /// Whether the coordinator accepts reports. Version 0.1.0 would end the stream instead.
+    /// Whether this coordinator has sent an instruction, to which a report can refer.
     is_read: bool,
     has_report: bool,
 }

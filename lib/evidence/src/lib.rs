@@ -23,7 +23,6 @@ mod retained;
 mod sensor;
 mod spans;
 mod spool;
-mod subject_filter;
 mod summaries;
 mod totals;
 mod update;

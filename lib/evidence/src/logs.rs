@@ -8,30 +8,22 @@ use tokio::sync::watch;
 #[derive(Debug)]
 pub(crate) struct LogOutbox {
     logs: watch::Receiver<LogReport>,
-    /// Whether the coordinator accepts reports. Version 0.1.0 would end the stream instead.
-    is_read: bool,
     has_report: bool,
 }
 
 impl LogOutbox {
     pub(crate) const fn new(logs: watch::Receiver<LogReport>) -> Self {
-        Self { logs, is_read: false, has_report: false }
+        Self { logs, has_report: false }
     }
 
-    /// Pauses reports until a coordinator accepts them. Called when the coordinator has changed.
-    pub(crate) fn pause(&mut self) {
-        (self.is_read, self.has_report) = (false, false);
-    }
-
-    /// Sends the current state at once, and each change after that.
-    pub(crate) fn resume(&mut self) {
-        (self.is_read, self.has_report) = (true, true);
+    /// Sends the current state again. Called when the coordinator has changed.
+    pub(crate) fn repeat(&mut self) {
+        self.has_report = true;
     }
 
     /// Waits until the state of a log changes. Then [`Self::has_report`] is true.
     pub(crate) async fn changed(outbox: &mut Option<Self>) {
         if let Some(outbox) = outbox
-            && outbox.is_read
             && outbox.logs.changed().await.is_ok()
         {
             outbox.has_report = true;

@@ -7,7 +7,7 @@ use netguard_daemon::metrics::prometheus_client::{
 use netguard_proto::v1::EvidenceTotals;
 
 /// The reasons for which records are shed, see `docs/reference/scaling.md`.
-const REASONS: [&str; 12] = [
+const REASONS: [&str; 10] = [
     "unproven",
     "services",
     "proof",
@@ -18,8 +18,6 @@ const REASONS: [&str; 12] = [
     "invalid",
     "quarantined",
     "network_not_accepted",
-    "needs_cluster_upgrade",
-    "old_coordinator",
 ];
 
 /// Counters of the uplink.

@@ -104,7 +104,6 @@ impl Outbox {
             gathering: Duration::ZERO,
             emptied_at: None,
         });
-        self.totals.withheld = 0;
         self.retained.begin_stream();
         if !has_credits {
             self.retained.send_again();

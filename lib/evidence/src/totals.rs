@@ -15,8 +15,6 @@ pub(crate) struct Totals {
     pub(crate) sums: EvidenceTotals,
     /// The losses that the next batch reports, by "stage.reason".
     pub(crate) losses: BTreeMap<String, u64>,
-    /// Records of unacknowledged batches that an older coordinator did not get.
-    pub(crate) withheld: u64,
     last_shed: Option<Instant>,
     metrics: UplinkMetrics,
     dropped: DropCounters,
@@ -25,7 +23,7 @@ pub(crate) struct Totals {
 impl Totals {
     pub(crate) fn new(metrics: UplinkMetrics, dropped: DropCounters) -> Self {
         let (sums, losses) = Default::default();
-        Self { sums, losses, withheld: 0, last_shed: None, metrics, dropped }
+        Self { sums, losses, last_shed: None, metrics, dropped }
     }
 
     pub(crate) fn count_sent(&mut self, records: u64) {
@@ -45,16 +43,12 @@ impl Totals {
             records -= taken;
             taken
         };
-        let withheld = take(self.withheld);
-        self.withheld -= withheld;
-        self.count_shed("old_coordinator", withheld);
         let judged = take(credit.map_or(u64::MAX, |credit| credit.judged));
         self.sums.judged += judged;
         self.metrics.judged.inc_by(judged);
         if let Some(credit) = credit {
             self.count_shed("quarantined", take(credit.quarantined));
             self.count_shed("network_not_accepted", take(credit.network_not_accepted));
-            self.count_shed("needs_cluster_upgrade", take(credit.needs_cluster_upgrade));
         }
         self.count_shed("invalid", records);
     }

@@ -11,7 +11,6 @@ use crate::{
     logs::LogOutbox,
     outbox::Outbox,
     spans,
-    subject_filter::SubjectFilter,
     summaries::SummaryOutbox,
     totals::Totals,
     update::{UplinkUpdate, WatchedInterfaces},
@@ -80,7 +79,6 @@ pub(crate) struct Uplink {
     /// The current conditions of each thread.
     conditions: BTreeMap<usize, Vec<&'static str>>,
     flows: SummaryOutbox,
-    subjects: SubjectFilter,
     content: Option<ContentOutbox>,
     logs: Option<LogOutbox>,
     honeytokens: Option<watch::Sender<Arc<Honeytokens>>>,
@@ -119,7 +117,6 @@ impl Uplink {
             losses_reported_at: tokio::time::Instant::now(),
             conditions: BTreeMap::new(),
             flows: SummaryOutbox::default(),
-            subjects: SubjectFilter::default(),
             content: None,
             logs: None,
             honeytokens: None,
@@ -231,13 +228,12 @@ impl Uplink {
         // Flow summaries are sent only after the coordinator has reported how much it accepts.
         self.flows.budget = None;
         self.reads_samples = false;
-        self.subjects = SubjectFilter::default();
         // Reports on content are sent only after the first instruction about it.
         if let Some(content) = &mut self.content {
             content.pause();
         }
         if let Some(logs) = &mut self.logs {
-            logs.pause();
+            logs.repeat();
         }
         self.exchange_messages(&outgoing, &mut instructions, updates)
             .await
@@ -359,21 +355,12 @@ impl Uplink {
     }
 
     fn acknowledge(&mut self, sequence: u64, credit: Option<&Credit>) {
-        let missed = self.subjects.take_missed();
-        self.outbox.totals.count_dropped("old_coordinator", missed);
-        self.outbox.totals.withheld += missed;
         self.outbox.acknowledge(sequence, credit);
         self.metrics.acknowledged.set(i64::try_from(self.outbox.retained.acknowledged).unwrap_or(i64::MAX));
     }
 
     fn handle_instruction(&mut self, instruction: SensorInstruction) {
         self.endpoints.known().remember(&instruction.coordinators);
-        if self.subjects.learn(instruction.reads_all_subjects) {
-            self.outbox.retained.send_again();
-        }
-        if let Some(logs) = self.logs.as_mut().filter(|_| instruction.reads_logs) {
-            logs.resume();
-        }
         match instruction.of {
             Some(sensor_instruction::Of::Acknowledged(sequence)) => self.acknowledge(sequence, None),
             Some(sensor_instruction::Of::Credit(credit)) => {

@@ -148,4 +148,4 @@ pub use request_cache::MAX_CACHED_REQUESTS;
 pub use rollouts::MAX_PAST_ROLLOUTS;
 pub use room::{DecisionRoom, MAX_DECISIONS};
 pub use state::{Ledger, LedgerError};
-pub use version::{NEWEST_VERSION, OLDEST_VERSION};
+pub use version::{NEWEST_VERSION, OLDEST_VERSION, PREVIOUS_VERSION};

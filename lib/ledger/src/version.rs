@@ -6,8 +6,10 @@
 
 use super::{Ledger, Outcome, Refusal, breaker::Breaker};
 
-/// The oldest version that this program can read and use: that of NetGuard 0.1.0.
+/// The oldest version that this program can read: that of NetGuard 0.1.0.
 pub const OLDEST_VERSION: u16 = 3;
+/// The version of the previous release. A coordinator raises an older ledger to it at once.
+pub const PREVIOUS_VERSION: u16 = NEWEST_VERSION - 1;
 /// The newest version that this program can use.
 pub const NEWEST_VERSION: u16 = 8;
 

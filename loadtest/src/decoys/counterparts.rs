@@ -43,7 +43,7 @@ impl Counterpart {
     pub(super) fn decoy(arguments: &[&str]) -> anyhow::Result<Self> {
         let binaries = Binaries::find(env::var_os("NETGUARD_LAB_BIN").as_deref().map(Path::new))?;
         let program =
-            [&binaries.path("netguard-decoy")?, "try", "--directory", "decoy", "--host-name", HOST_NAME];
+            [&binaries.path("netguard-decoy")?, "try", "--data-dir", "decoy", "--host-name", HOST_NAME];
         let ports = arguments.iter().filter_map(|listener| listener.rsplit_once(':')?.1.parse().ok());
         Self::start("NetGuard", &[&program, arguments].concat(), ports.collect())
     }

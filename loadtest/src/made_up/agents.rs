@@ -24,6 +24,8 @@ use netguard_evidence::{
     DecoyLink, Producer, SensorLink, UplinkMetrics, UplinkSettings, UplinkUpdate, WatchedInterfaces,
 };
 use netguard_learn::Batch;
+use netguard_ledger::Change;
+use netguard_proto::convert::{Delta, SnapshotPart};
 use netguard_proto::{
     COORDINATOR_SERVER_NAME,
     v1::{self, responder_service_client::ResponderServiceClient},
@@ -257,8 +259,7 @@ async fn respond(channel: Channel, host: usize) -> anyhow::Result<()> {
     let request = v1::SubscribeRequest {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         backend: "nftables".to_owned(),
-        // In this format no entries are packed.
-        reads: 1,
+        reads: netguard_proto::PUSH_FORMAT,
         ..v1::SubscribeRequest::default()
     };
     let mut pushes = client.subscribe(request).await?.into_inner();
@@ -269,6 +270,7 @@ async fn respond(channel: Channel, host: usize) -> anyhow::Result<()> {
             let mut stopped = Vec::new();
             let revision = match push.of {
                 Some(v1::push::Of::Snapshot(part)) => {
+                    let part = SnapshotPart::try_from(part)?;
                     entries += part.entries.len() as u64;
                     part.revision
                 }
@@ -277,14 +279,15 @@ async fn respond(channel: Channel, host: usize) -> anyhow::Result<()> {
                     digest.revision
                 }
                 Some(v1::push::Of::Delta(delta)) => {
+                    let delta = Delta::try_from(delta)?;
                     for change in delta.changes {
-                        let Some(v1::change::Of::Put(entry)) = change.of else { continue };
+                        let Change::Put(entry) = change else { continue };
                         entries += 1;
-                        let byte = entry.decision_id.first().copied().unwrap_or_default();
-                        if (usize::from(byte) + host).is_multiple_of(16) {
-                            let packets = 20 + u64::from(byte) * 3;
+                        let id = entry.decision.0.to_be_bytes();
+                        if (usize::from(id[0]) + host).is_multiple_of(16) {
+                            let packets = 20 + u64::from(id[0]) * 3;
                             stopped.push(v1::Stopped {
-                                decision_id: entry.decision_id,
+                                decision_id: id.to_vec(),
                                 packets,
                                 bytes: packets * 60,
                             });

@@ -8,7 +8,6 @@ use crate::{
 /// A policy that uses every setting.
 const POLICY: &str = include_str!("../../../scripts/stored-data/policy.yaml");
 
-/// All blocks end within a day: 0.1.0 writes longer times in a form that Debian 12's nft refuses.
 const COMMANDS: &str = "
     admin policy apply policy.yaml
     admin policy set throttle_per_minute=40 kinds.port_scan.ttl_seconds=86400
@@ -27,13 +26,11 @@ const COMMANDS: &str = "
     admin admins revoke alice --role admin:operator --reason 'notebook stolen'
     admin block 192.88.99.0/24 --ttl 1d --canary --reason 'tried on canaries'
     until admin -o json rollouts | grep --quiet '\"state\": \"all\"'; do sleep 0.2; done
-    if [[ $(admin --version) != *' 0.1.0' ]]; then
-        admin people add carol --role owner --ttl 1d
-        admin api-tokens create scripts --person carol
-        admin alerts silence --kind host_sweep --for 1d --reason 'an inventory'
-        echo 'patterns: [{name: coupon, kind: web_scan, path: {starts_with: /cart}}]' | admin content add - --name shop
-        until admin -o json content list | grep --quiet '\"state\": \"active\"'; do sleep 0.2; done
-    fi
+    admin people add carol --role owner --ttl 1d
+    admin api-tokens create scripts --person carol
+    admin alerts silence --kind host_sweep --for 1d --reason 'an inventory'
+    echo 'patterns: [{name: coupon, kind: web_scan, path: {starts_with: /cart}}]' | admin packs add - --name shop
+    until admin -o json packs list | grep --quiet '\"state\": \"active\"'; do sleep 0.2; done
 ";
 
 pub(super) fn create(world: &World, programs: &Binaries) -> anyhow::Result<()> {

@@ -129,7 +129,7 @@ impl Upgrade<'_> {
             path_to_string(&self.world.scratch().join("owner"))?,
         );
         let servers: Vec<_> = self.world.coordinators.iter().map(agents_address).collect();
-        let arguments = ["--server", &servers.join(","), "--identity", &owner, "cluster", "upgrade"];
+        let arguments = ["--server", &servers.join(","), "--identity", &owner, "coordinators", "upgrade"];
         let output = self.world.control.run(&program, &arguments)?;
         println!("  {}", output.trim());
         Ok(())

@@ -1,9 +1,9 @@
-//! Checks that all names that users type, configure, read and call remain available. Each release has a file
-//! in this directory, with one name and its type per line. New names can be added at any time. If a name is
-//! missing or has another type, the test fails and prints that line.
+//! Checks that the names that the docs of the previous release show remain available. Its file in this directory has
+//! one name and its type per line. New names can be added at any time. If a name is missing or has another type, the
+//! test fails and prints that line.
 //!
-//! To add a release, run `NETGUARD_RELEASE=. cargo test -p netguard-lab --test repository surface -- --ignored` with the
-//! release's source tree instead of the dot.
+//! At a release, replace that file by `cargo test -p netguard-lab --test repository surface -- --ignored`, and empty
+//! `on_purpose.txt`.
 #![allow(clippy::unwrap_used, reason = "a panic reports the failure")]
 
 mod calls;
@@ -21,6 +21,7 @@ use std::{
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Surface(BTreeMap<String, String>);
 
+const PREVIOUS_RELEASE: &str = "0.5.0";
 const SEPARATOR: &str = " : ";
 
 impl Surface {
@@ -80,30 +81,19 @@ fn releases_dir() -> PathBuf {
 }
 
 #[test]
-fn all_names_of_earlier_releases_are_still_available() {
+fn all_names_of_the_previous_release_are_still_available() {
     let current = Surface::read_from(&root());
     // Intended changes, each with what users do instead. The changelog contains the same information.
     let intended_changes =
         Surface::parse(&fs::read_to_string(releases_dir().join("on_purpose.txt")).unwrap());
-    let mut releases = 0;
-    for entry in fs::read_dir(releases_dir()).unwrap() {
-        let path = entry.unwrap().path();
-        let release = path.file_stem().unwrap().to_str().unwrap().to_owned();
-        if !release.starts_with(|first: char| first.is_ascii_digit()) {
-            continue;
-        }
-        releases += 1;
-        let previous = Surface::parse(&fs::read_to_string(&path).unwrap());
-        let missing = previous.missing_in(&current);
-        let missing: Vec<_> =
-            missing.iter().filter(|line| !intended_changes.0.keys().any(|known| known == *line)).collect();
-        assert!(
-            missing.is_empty(),
-            "users of {release} still need these names: keep them beside the new ones, or explain in \
-             loadtest/tests/repository/surface/on_purpose.txt and CHANGELOG.md what to use instead:\n{missing:#?}"
-        );
-    }
-    assert!(releases > 0);
+    let path = releases_dir().join(format!("{PREVIOUS_RELEASE}.txt"));
+    let mut missing = Surface::parse(&fs::read_to_string(path).unwrap()).missing_in(&current);
+    missing.retain(|line| !intended_changes.0.contains_key(line));
+    assert!(
+        missing.is_empty(),
+        "users of {PREVIOUS_RELEASE} still need these names: keep them, or explain in \
+         loadtest/tests/repository/surface/on_purpose.txt and CHANGELOG.md what to use instead:\n{missing:#?}"
+    );
 }
 
 #[test]
@@ -161,16 +151,12 @@ fn all_groups_of_names_are_read() {
 }
 
 #[test]
-#[ignore = "writes the file of a release: NETGUARD_RELEASE is its source tree"]
+#[ignore = "writes the file of a release"]
 fn write_the_names_of_a_release() {
-    let tree = PathBuf::from(std::env::var_os("NETGUARD_RELEASE").expect("NETGUARD_RELEASE is not set"));
-    let tree = if tree.is_absolute() { tree } else { root().join(tree) };
-    let manifest = fs::read_to_string(tree.join("Cargo.toml")).unwrap();
-    let version =
-        manifest.lines().find_map(|line| line.strip_prefix("version = ")).unwrap().trim_matches('"');
+    let version = env!("CARGO_PKG_VERSION");
     let text = format!(
         "# The names that users of NetGuard {version} rely on. Never change this file.\n{}",
-        Surface::read_from(&tree).text()
+        Surface::read_from(&root()).text()
     );
     fs::write(releases_dir().join(format!("{version}.txt")), text).unwrap();
 }

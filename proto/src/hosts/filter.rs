@@ -42,8 +42,6 @@ pub enum InvalidQuery {
         "the page is not from a list in this order: copy the value at the end of the previous page, and sort as there"
     )]
     Page,
-    #[error("the coordinator is too old to select by this state: upgrade it")]
-    TooOld,
 }
 
 impl From<InvalidQuery> for tonic::Status {

@@ -156,8 +156,7 @@ impl From<v1::Status> for Status {
             notices: find_notices(&status),
             logs: status.logs.iter().filter_map(HostLog::read).collect(),
             services: status.services.into_iter().map(Into::into).collect(),
-            // NetGuard 0.1.0 does not send its version, which is 3.
-            cluster_version: if status.cluster_version == 0 { 3 } else { status.cluster_version },
+            cluster_version: status.cluster_version,
             locations: status.locations.unwrap_or_default().into(),
             backup_warning: status.backup_warning,
             memory_budget: Some(status.memory_budget).filter(|bytes| *bytes > 0),

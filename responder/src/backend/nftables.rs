@@ -14,7 +14,6 @@ mod capabilities;
 mod capacity;
 mod check;
 mod counters;
-mod legacy;
 mod listing;
 mod management;
 mod netlink;

@@ -50,7 +50,7 @@ impl ClockOffset {
 }
 
 impl<B: Backend> Service<B> {
-    /// Follows the time that came with a push; coordinators of version 0.1.0 send none. If that changes the time by
+    /// Follows the time that came with a push. If that changes the time by
     /// more than [`STEP`], the firewall is read again and its timeouts are corrected.
     pub(super) async fn follow_time(&mut self, time: v1::ClusterTime, came_at: i64) {
         if !self.follows_time {

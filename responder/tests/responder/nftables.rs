@@ -265,7 +265,7 @@ fn a_table_of_the_first_schema_is_replaced_and_its_elements_are_kept() {
     assert!(client.tcp(SERVICES[0], PORT).is_none());
 }
 
-/// The rules that matter of version 0.1.0, with its names. The new version reads its host only after its first
+/// The rules that matter of another version, with its names. The new version reads its host only after its first
 /// survey.
 #[test]
 fn an_upgrade_keeps_the_open_connections_that_manage_the_host() {

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Upgrades from the previous release with --reuse-values, which lacks the values that were added since.
+# Upgrades from the previous release as the manual says.
 source scripts/kube-test/releases.sh
 
 install_release 0.5.0

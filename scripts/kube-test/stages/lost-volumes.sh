@@ -2,7 +2,7 @@
 # Loses the volumes of coordinators: one, which the cluster repairs by itself, and then two of three.
 source scripts/kube-test/stage.sh
 
-number_of() { query ".coordinators[] | select(.peer_address | startswith(\"$1.\")) | .id" cluster status; }
+number_of() { query ".coordinators[] | select(.peer_address | startswith(\"$1.\")) | .id" coordinators status; }
 has_new_number() { [ "$(number_of "$1")" -gt "$2" ] && has_voters 3; }
 
 # lose POD…: deletes volumes and pods. Their programs are frozen first, so that they cannot hand anything over.

@@ -48,7 +48,7 @@ pub(super) const FORMER_MARK: &str = "former";
 #[derive(Debug, Args)]
 pub(crate) struct Place {
     /// One directory for settings, data and logs; the programs then run without systemd [default: /etc/netguard and /var/lib/netguard]
-    #[arg(long, alias = "dir", env = "NETGUARD_DATA_DIR", value_name = "DIR")]
+    #[arg(long, env = "NETGUARD_DATA_DIR", value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
 }
 

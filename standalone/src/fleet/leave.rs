@@ -136,7 +136,7 @@ async fn deregister(host: &Host) -> anyhow::Result<()> {
                 Err(error) => remark!("Warning: the fleet can now block {prefix}: {error:#}"),
             }
         }
-        admin.run(&["cluster", "remove", &id]).await?;
+        admin.run(&["coordinators", "remove", &id]).await?;
     }
     // The responder makes the request, so that people are notified as for any other host.
     leaving::remove_host(identity, Endpoints::new(others)?).await

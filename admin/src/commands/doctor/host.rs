@@ -71,7 +71,7 @@ impl Host {
             let part = format!("this host's {role}");
             let config = self.named.as_ref().map(|directory| format!("--config={directory}/{role}.yaml"));
             match run_self_test(&format!("netguard-{role}"), config.as_deref()).await {
-                Ok(result) => add_self_test(&part, result, found),
+                Ok(report) => add_self_test(&part, report, found),
                 Err(why) => found.add(Grade::Warning, &part, why, ""),
             }
         }
@@ -106,16 +106,6 @@ async fn run_program(program: &str, arguments: &[&str]) -> Result<std::process::
 }
 
 /// The result of `run --test`.
-#[derive(Debug)]
-enum SelfTest {
-    Report(SelfTestReport),
-    /// The result of a program of version 0.1.0, which only prints text for people.
-    Unstructured {
-        is_passed: bool,
-        output: String,
-    },
-}
-
 #[derive(Debug, Deserialize)]
 struct SelfTestReport {
     findings: Vec<SelfTestFinding>,
@@ -128,30 +118,22 @@ struct SelfTestFinding {
     text: String,
 }
 
-async fn run_self_test(program: &str, config: Option<&str>) -> Result<SelfTest, String> {
+async fn run_self_test(program: &str, config: Option<&str>) -> Result<SelfTestReport, String> {
     let output =
         run_program(program, &[&["run", "--test", "--output", "json"], config.as_slice()].concat()).await?;
-    if let Ok(report) = serde_json::from_slice(&output.stdout) {
-        return Ok(SelfTest::Report(report));
-    }
-    let output = run_program(program, &["run", "--test"]).await?;
-    let lines = String::from_utf8_lossy(&output.stderr).lines().collect::<Vec<_>>().join("; ");
-    Ok(SelfTest::Unstructured { is_passed: output.status.success(), output: lines })
+    // A program that cannot read its settings prints no report.
+    Ok(serde_json::from_slice(&output.stdout).unwrap_or_else(|_| {
+        let text = String::from_utf8_lossy(&output.stderr).lines().collect::<Vec<_>>().join("; ");
+        let part = "its self-test failed".to_owned();
+        SelfTestReport { findings: vec![SelfTestFinding { grade: Grade::Fault, part, text }] }
+    }))
 }
 
 /// Adds the problems that a program found in its self-test.
-fn add_self_test(part: &str, result: SelfTest, found: &mut Findings) {
+fn add_self_test(part: &str, report: SelfTestReport, found: &mut Findings) {
     let before = found.findings.len();
-    match result {
-        SelfTest::Report(report) => {
-            for finding in report.findings.into_iter().filter(|finding| finding.grade != Grade::Ok) {
-                found.add(finding.grade, part, format!("{}: {}", finding.part, finding.text), "");
-            }
-        }
-        SelfTest::Unstructured { is_passed: true, .. } => {}
-        SelfTest::Unstructured { output, .. } => {
-            found.add(Grade::Fault, part, format!("its self-test failed: {output}"), "");
-        }
+    for finding in report.findings.into_iter().filter(|finding| finding.grade != Grade::Ok) {
+        found.add(finding.grade, part, format!("{}: {}", finding.part, finding.text), "");
     }
     if found.findings.len() == before {
         found.ok(part, SELF_TEST_PASSED);
@@ -216,7 +198,7 @@ mod tests {
     #[test]
     fn results_of_the_self_tests_on_this_host_are_included() {
         let read = |result| findings_of(|found| add_self_test("this host's sensor", result, found));
-        let self_test = |output: &str| read(SelfTest::Report(serde_json::from_str(output).unwrap()));
+        let self_test = |output: &str| read(serde_json::from_str(output).unwrap());
         let found = self_test(
             r#"{"findings":[{"grade":"ok","part":"node","text":"x"},{"grade":"warning","part":"identity","text":"late"},
                 {"grade":"fault","part":"interface eth0","text":"down"}]}"#,
@@ -227,14 +209,6 @@ mod tests {
         );
         let passed = self_test(r#"{"findings":[{"grade":"ok","part":"node","text":"x"}]}"#);
         assert_eq!(passed.text(0), "ok     this host's sensor: its self-test found no problem");
-        let old = |is_passed| {
-            read(SelfTest::Unstructured { is_passed, output: "FAULT  identity: not enrolled".to_owned() })
-        };
-        assert_eq!(old(true).text(0), passed.text(0), "a program of version 0.1.0");
-        assert_eq!(
-            old(false).text(0),
-            "FAULT  this host's sensor: its self-test failed: FAULT  identity: not enrolled"
-        );
         let output = r#"{"backend":"nftables","why":"","can_enforce":true,"surroundings":{},
             "notes":[{"what":"a","severity":"fine","text":"b"},{"what":"c","severity":"partly","text":"d"}]}"#;
         assert_eq!(

@@ -83,10 +83,8 @@ pub(super) async fn judge_capture(
         ..judge(TestPolicyRequest { recording, ..request.clone() }, cluster).await?
     };
     options.push("--no-application".to_owned());
-    // Sensors before 0.4.0 refuse that option.
-    if let Some(Ok(CaptureEvidence { batches: recording, .. })) =
-        capture.is_file().then(|| evidence_of(capture, sensor, &options))
-    {
+    if capture.is_file() {
+        let recording = evidence_of(capture, sensor, &options)?.batches;
         let by_default = judge(TestPolicyRequest { recording, ..request }, cluster).await?.decisions;
         let by_default: std::collections::BTreeSet<_> =
             by_default.iter().map(|it| (&it.verb, &it.target)).collect();

@@ -108,9 +108,6 @@ impl Fleet {
     pub(super) fn apply_answers(&mut self, answers: Answers, now: u64) {
         let Answers { status, decisions, agents } = answers;
         self.decisions = Blocklist::from(decisions).decisions;
-        // Older coordinators return them in another order.
-        self.decisions.sort_by_key(|decision| std::cmp::Reverse(decision.created_at_us));
-        let agents = agents.paged(&v1::HostQuery::default()).unwrap_or_default();
         self.hosts = agents.page.unwrap_or_default();
         self.agents = agents.agents.into_iter().filter(|agent| !agent.revoked).collect();
         self.status = Some(status.into());

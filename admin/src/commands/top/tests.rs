@@ -72,11 +72,10 @@ fn answers() -> Answers {
         ..decision(3, 0, &[])
     };
     let decisions = v1::ListDecisionsResponse {
-        // In another order, as older coordinators return them.
         decisions: vec![
-            admin,
-            Decision { simulated: true, ..decision(2, 84, &["brute_force", "port_scan"]) },
             decision(1, 97, &["port_scan"]),
+            Decision { simulated: true, ..decision(2, 84, &["brute_force", "port_scan"]) },
+            admin,
         ],
         revision: 19,
         stopped: vec![v1::Stopped { decision_id: vec![1; 16], packets: 1_812, bytes: 99 }],

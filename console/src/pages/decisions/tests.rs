@@ -21,11 +21,11 @@ fn decision(address: u8) -> v1::Decision {
 /// Starts a cluster that has two pages of decisions, and an imported list.
 async fn cluster() -> (FakeCoordinator, Browser) {
     let fake = FakeCoordinator::start().await;
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| Ok(v1::ListAgentsResponse::default()));
+    fake.answer_agents(|_| Ok(v1::ListAgentsResponse::default()));
     fake.answer("GetReport", |_: GetReportRequest| Ok(v1::Report::default()));
     fake.answer("ListDecisions", |request: ListDecisionsRequest| {
         if request.search == "x\"" {
-            return Err(Status::invalid_argument("a search has at most 200 bytes"));
+            return Err(tonic::Status::invalid_argument("a search has at most 200 bytes"));
         }
         if request.search == "nothing" {
             return Ok(v1::ListDecisionsResponse::default());

@@ -144,7 +144,7 @@ async fn an_id_that_only_the_history_knows_leads_to_its_address_and_timeline() {
 async fn an_address_of_ours_names_its_host_and_has_traffic_in_both_directions() {
     let fake = FakeCoordinator::start().await;
     fake.answer("Explain", |_: v1::ExplainRequest| Ok(v1::Explanation::default()));
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+    fake.answer_agents(|_| {
         let agent = v1::Agent { id: "web-2".into(), address: "10.0.0.2:4711".into(), ..Default::default() };
         Ok(v1::ListAgentsResponse { agents: vec![agent], revision: 1, page: None })
     });

@@ -24,7 +24,7 @@ fn agent(id: &str, role: &str, change: impl FnOnce(&mut v1::Agent)) -> v1::Agent
 
 async fn cluster() -> FakeCoordinator {
     let fake = FakeCoordinator::start().await;
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+    fake.answer_agents(|_| {
         let agents = vec![
             agent("db-1", "sensor", |agent| {
                 let open =
@@ -133,7 +133,7 @@ async fn hosts_are_sorted_by_their_attacks_and_an_empty_fleet_says_how_to_add_on
     let rows = page.body.split_once("<tbody>").unwrap().1;
     assert!(rows.find("app-1").unwrap() < rows.find("db-1").unwrap(), "{rows}");
     assert!(rows.contains("range=24h&amp;host=app-1\">3<") && rows.contains("10.0.0.2"), "{rows}");
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| Ok(v1::ListAgentsResponse::default()));
+    fake.answer_agents(|_| Ok(v1::ListAgentsResponse::default()));
     let text = browser.get("/ui/hosts").await.text();
     assert!(text.contains("No host has joined yet") && text.contains("token create"), "{text}");
 }
@@ -187,7 +187,7 @@ async fn the_command_for_new_hosts_is_shown_once_and_never_to_another_website() 
 #[tokio::test]
 async fn a_host_that_may_be_compromised_never_looks_healthy() {
     let fake = cluster().await;
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+    fake.answer_agents(|_| {
         let page = v1::HostPage { hosts: 1, total: 1, suspected: vec!["app-1".into()], ..Default::default() };
         Ok(v1::ListAgentsResponse {
             agents: vec![agent("app-1", "sensor", |_| ())],

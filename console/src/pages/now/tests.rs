@@ -95,7 +95,7 @@ fn cluster(fake: &FakeCoordinator) {
         let entries = vec![entry("bob (token backup)")];
         Ok(v1::ListAuditResponse { entries, next: 1, matches: None })
     });
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+    fake.answer_agents(|_| {
         let agent = |id: &str, role: &str, connected| v1::Agent {
             id: id.into(),
             role: role.into(),
@@ -155,7 +155,7 @@ async fn a_condition_is_shown_once_and_a_missing_channel_is_a_notice() {
         };
         Ok(v1::ListAlertsResponse { alerts: vec![alert], count: 1 })
     });
-    fake.answer("ListAgents", move |_: v1::ListAgentsRequest| {
+    fake.answer_agents(move |_| {
         let agent = v1::Agent {
             id: "web-1".into(),
             role: "responder".into(),

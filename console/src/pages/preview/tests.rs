@@ -31,7 +31,7 @@ fn decision(address: u8) -> v1::Decision {
 async fn cluster(existing: Arc<AtomicU32>) -> FakeCoordinator {
     let fake = FakeCoordinator::start().await;
     let is_blocked = Arc::new(AtomicBool::new(false));
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+    fake.answer_agents(|_| {
         let responder = v1::Agent { role: "responder".into(), connected: true, ..v1::Agent::default() };
         Ok(v1::ListAgentsResponse { agents: vec![responder], revision: 1, page: None })
     });

@@ -71,7 +71,7 @@ async fn filters_reach_the_cluster_and_wrong_ones_are_explained() {
 #[tokio::test]
 async fn a_conversation_between_two_of_our_hosts_counts_once() {
     let (fake, browser) = cluster().await;
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| {
+    fake.answer_agents(|_| {
         let agents =
             [("web-1", "10.0.0.1:4000"), ("app-1", "198.51.100.1:4000")].map(|(id, address)| v1::Agent {
                 id: id.into(),

@@ -4,7 +4,7 @@ use crate::{
     api::relay::write_activity,
     conditions::HostCondition,
     content::IncompletePack,
-    events::FoundEvents,
+    events::{FoundEvents, WatchedEvent},
     service::{
         admins::AdminList,
         agents::AgentList,
@@ -29,7 +29,6 @@ use crate::{
         writer::Written,
     },
 };
-use netguard_core::shard::NodeId;
 use netguard_ledger::{AdminCertificate, BouncerScope, MAX_CONTENT_TOTAL};
 use netguard_proto::{
     convert::{wire_time, write_alert_sent},
@@ -82,10 +81,10 @@ impl From<ListInForce> for v1::ImportedList {
     }
 }
 
-/// Converts past events. `mixed` is this coordinator, if others may still run NetGuard 0.1.0.
-pub(super) fn write_events(found: &FoundEvents, mixed: Option<NodeId>) -> v1::ListEventsResponse {
+/// Converts past events.
+pub(super) fn write_events(found: &FoundEvents) -> v1::ListEventsResponse {
     v1::ListEventsResponse {
-        events: found.events.iter().map(|watched| watched.to_wire(mixed)).collect(),
+        events: found.events.iter().map(WatchedEvent::to_wire).collect(),
         next_page: found.next.as_ref().map(ToString::to_string).unwrap_or_default(),
         searched_to: wire_time(found.searched_to),
     }

@@ -133,7 +133,7 @@ impl Agents {
                 }
                 fleet.members.extend_from_slice(&copy.members);
             }
-            // These are components, or all agents of a coordinator of NetGuard 0.2.0.
+            // These are components.
             fleet.members.extend(state.agents.into_iter().map(|agent| Member::new(0, agent)));
         }
         let contact = |member: &Member| Reverse((member.agent.connected, member.agent.last_seen));

@@ -99,7 +99,7 @@ impl Publisher {
         let challenges = is_wanted
             || !policy.sites.is_empty()
             || policy.access.values().any(|it| !it.challenge.is_empty());
-        challenges && ledger.version() >= 6 && ledger.access().needs_new_key(now())
+        challenges && ledger.access().needs_new_key(now())
     }
 }
 

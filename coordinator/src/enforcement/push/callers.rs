@@ -61,7 +61,7 @@ impl WatchChanges {
 
 /// Returns the calls that a host has to watch.
 pub(super) fn watches(ledger: &Ledger, host: &str) -> Vec<String> {
-    if ledger.version() < 7 || !ledger.collects_signs() {
+    if !ledger.collects_signs() {
         return Vec::new();
     }
     ledger.suspects().watches(host, now()).iter().map(Watch::to_string).collect()
@@ -80,7 +80,7 @@ pub(super) async fn record(
     let callers = wire.callers.iter().take(Watch::MAX).map(read).collect();
     let report = CallerReport { host, callers, problem: Sign::fit(&wire.problem, Sign::MAX_TEXT) };
     let ledger = consensus.ledger();
-    if ledger.version() < 7 || ledger.suspects().with_callers(&report, now()).is_none() {
+    if ledger.suspects().with_callers(&report, now()).is_none() {
         return Ok(());
     }
     let actor = Actor::Judge(consensus.node_id());

@@ -81,16 +81,6 @@ impl Feed {
         self.deltas_since_digest = 0;
     }
 
-    /// Returns the subscriber's revision, or 0 if it has none.
-    pub(super) fn revision(&self) -> u64 {
-        self.revision.unwrap_or_default()
-    }
-
-    /// Requests a snapshot, because the last deltas could not be sent.
-    pub(super) fn request_snapshot(&mut self) {
-        self.revision = None;
-    }
-
     /// Requests a snapshot of any age, because the cluster has lost the subscriber's revision.
     pub(super) fn request_any_snapshot(&mut self) {
         (self.revision, self.at_least) = (None, 0);

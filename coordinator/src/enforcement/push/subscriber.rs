@@ -1,9 +1,9 @@
 //! The subscription of one responder.
 
 use super::{
-    deltas::{DeltaWriter, merge_revisions},
+    deltas::{merge_revisions, split_revision},
     feed::{Feed, NextPush},
-    snapshot_messages::{packed_snapshot_messages, snapshot_messages},
+    snapshot_messages::snapshot_messages,
     ticks::Tick,
     turns::{Outbound, Turns, in_turn, wait_for_turn},
 };
@@ -36,10 +36,6 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 /// A slower reader of a snapshot encodes the rest itself, so that it keeps no old encoding in memory.
 const SHARED_FOR: Duration = Duration::from_secs(3);
-/// The first push format with packed changes.
-const PACKED_FORMAT: u32 = 2;
-/// Responders with an earlier push format end a stream that is silent for 35 s.
-const SLOW_FORMAT: u32 = 3;
 
 /// Pushes changes to one responder, as fast as it reads them.
 #[derive(Debug)]
@@ -49,8 +45,6 @@ pub(super) struct Subscriber {
     pub(super) metrics: PipelineMetrics,
     pub(super) outbound: Outbound,
     pub(super) stop: CancellationToken,
-    /// The push format that the responder supports, see [`netguard_proto::PUSH_FORMAT`].
-    pub(super) push_format: u32,
     /// Whether the responder's revision is a stored one, which may be older than its firewall's.
     pub(super) restarted: bool,
     pub(super) ticks: watch::Receiver<Arc<Tick>>,
@@ -85,7 +79,6 @@ impl Subscriber {
         let mut addresses = self.consensus.cluster().borrow().agent_addresses();
         let mut digest_due = pin!(sleep(DIGEST_INTERVAL));
         let (mut behind_until, mut next_turn) = (None, None);
-        let mut writer = DeltaWriter::new(self.push_format, feed.revision());
         // Most steps are boxed, so that they take no memory while the subscriber is idle.
         if self.restarted || !feed.can_resume(&self.consensus) {
             Box::pin(self.wait_until_current()).await;
@@ -100,13 +93,9 @@ impl Subscriber {
                 next_turn = Some(Box::pin(wait_for_turn(turns, &self.outbound)).await.ok_or_else(stopping)?);
                 continue;
             }
-            let is_packed = self.push_format >= PACKED_FORMAT;
             match next {
-                NextPush::Snapshot(ledger) => {
-                    writer.record_snapshot(ledger.revision());
-                    Box::pin(in_turn(turn, self.send_snapshot(tick))).await?;
-                }
-                NextPush::Deltas(changes) if is_packed && (turn.is_some() || !tick.pause.is_zero()) => {
+                NextPush::Snapshot(_) => Box::pin(in_turn(turn, self.send_snapshot(tick))).await?,
+                NextPush::Deltas(changes) if turn.is_some() || !tick.pause.is_zero() => {
                     feed.postpone_digest();
                     // A digest that follows at once leaves in the same write.
                     if digest_due.deadline() < Instant::now() + DIGEST_INTERVAL / 4 {
@@ -116,14 +105,11 @@ impl Subscriber {
                 }
                 NextPush::Deltas(changes) => {
                     drop(tick);
-                    if !Box::pin(in_turn(turn, self.send_deltas(changes, &mut writer))).await? {
-                        feed.request_snapshot();
-                    }
+                    Box::pin(in_turn(turn, self.send_deltas(changes))).await?;
                 }
                 NextPush::Digest(digest) => {
                     self.metrics.digests.inc();
-                    let is_slow = self.push_format >= SLOW_FORMAT
-                        && self.report_after_ms() >= SLOW_FROM_REPORT_AFTER_MS;
+                    let is_slow = self.report_after_ms() >= SLOW_FROM_REPORT_AFTER_MS;
                     let time = self.cluster_time(&tick.ledger);
                     drop(tick);
                     Box::pin(self.send_with(
@@ -208,14 +194,8 @@ impl Subscriber {
     async fn send_snapshot(&self, tick: Arc<Tick>) -> Result<(), Option<Status>> {
         self.metrics.snapshots.inc();
         let ledger = tick.ledger.clone();
-        let shared = (self.push_format >= PACKED_FORMAT).then(|| tick.snapshot());
+        let shared = tick.snapshot();
         drop(tick);
-        let Some(shared) = shared else {
-            for part in snapshot_messages(&ledger) {
-                self.send_part(push::Of::Snapshot(part.into()), &ledger).await?;
-            }
-            return Ok(());
-        };
         let (mut sent, deadline) = (0, Instant::now() + SHARED_FOR);
         while let Some(part) = shared.get(sent) {
             let Ok(outcome) = timeout_at(deadline, self.send_part(part.clone(), &ledger)).await else {
@@ -226,7 +206,7 @@ impl Subscriber {
         }
         if sent < shared.len() {
             drop(shared);
-            for part in packed_snapshot_messages(&ledger).skip(sent) {
+            for part in snapshot_messages(&ledger).skip(sent) {
                 self.send_part(part, &ledger).await?;
             }
         }
@@ -260,19 +240,12 @@ impl Subscriber {
         self.send(part, if is_last { self.cluster_time(ledger) } else { None }).await
     }
 
-    /// Sends revisions. Returns false if the responder cannot parse one of them, and needs a snapshot.
-    async fn send_deltas(
-        &self,
-        changes: Vec<Arc<RevisionChanges>>,
-        writer: &mut DeltaWriter,
-    ) -> Result<bool, Option<Status>> {
+    /// Sends each revision as a delta of its own.
+    async fn send_deltas(&self, changes: Vec<Arc<RevisionChanges>>) -> Result<(), Option<Status>> {
         for revision in changes {
             let (trace, _span) = self.push_trace(&revision);
-            let Some(messages) = writer.write(&revision, trace, &self.consensus.ledger()) else {
-                return Ok(false);
-            };
             self.metrics.deltas.inc();
-            for delta in messages {
+            for delta in split_revision(&revision, trace) {
                 let ledger = self.consensus.ledger();
                 // Decisions from before the ledger's clock was set expire by the old time, until the following
                 // revisions arrive.
@@ -281,7 +254,7 @@ impl Subscriber {
                 self.send(push::Of::Delta(delta), time).await?;
             }
         }
-        Ok(true)
+        Ok(())
     }
 
     /// Returns the trace context for the responder's span. Only the first push of a revision creates a span here;

@@ -2,7 +2,7 @@
 
 use super::{
     convert_report,
-    deltas::{DeltaWriter, merge_revisions},
+    deltas::{merge_revisions, split_revision},
 };
 use netguard_cluster::raft::RevisionChanges;
 use netguard_core::{
@@ -11,7 +11,7 @@ use netguard_core::{
     time::Timestamp,
     trace::TraceParent,
 };
-use netguard_ledger::{Change, Entry, Ledger};
+use netguard_ledger::{Change, Entry};
 use netguard_proto::{
     convert::{Delta, SnapshotPart},
     v1::{self, push::Of},
@@ -54,15 +54,14 @@ fn bytes(hex: &str) -> Vec<u8> {
 }
 
 #[test]
-fn responders_of_0_2_0_exchange_the_bytes_of_their_version() {
+fn pushes_and_reports_keep_their_bytes() {
     let encoded = |of| v1::Push { of: Some(of), ..v1::Push::default() }.encode_to_vec();
     let entry = "0a10 00000000000000000000000000000009 1001 1a0a 0a08 0a04c0000207 1020 2064 3007";
 
     let request = v1::SubscribeRequest::decode(&*bytes("0806 12016c 2801")).unwrap();
     assert_eq!((request.from_revision, request.ledger_id.as_str(), request.restarted), (6, "l", false));
     let put = revision(7, &[Change::Put(block("192.0.2.7"))]);
-    let written = DeltaWriter::new(request.reads, 6).write(&put, TraceParent::default(), &Ledger::new());
-    let deltas: Vec<_> = written.unwrap().map(Of::Delta).map(encoded).collect();
+    let deltas: Vec<_> = split_revision(&put, TraceParent::default()).map(Of::Delta).map(encoded).collect();
     assert_eq!(deltas, [bytes(&format!("122e 0806 1007 1a26 0a24 {entry} 2801"))]);
 
     let part =

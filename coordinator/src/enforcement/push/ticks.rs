@@ -3,7 +3,7 @@
 //! Subscribers read the ledger of the last tick, not the newest one. So they pass through the same revisions, and
 //! share the encoded messages between them.
 
-use super::{feed::RevisionSource, snapshot_messages::packed_snapshot_messages};
+use super::{feed::RevisionSource, snapshot_messages::snapshot_messages};
 use crate::{events::is_large_fleet, pipeline_metrics::PipelineMetrics};
 use netguard_cluster::raft::{Consensus, RevisionChanges};
 use netguard_ledger::Ledger;
@@ -75,7 +75,7 @@ impl Tick {
 
     /// Returns the packed snapshot, which the first caller encodes.
     pub(super) fn snapshot(&self) -> Arc<[push::Of]> {
-        self.snapshot.get_or_init(|| packed_snapshot_messages(&self.ledger).collect()).clone()
+        self.snapshot.get_or_init(|| snapshot_messages(&self.ledger).collect()).clone()
     }
 
     /// Returns the packed delta from revision `previous`. Only the first caller's `encode` runs.

@@ -41,8 +41,7 @@ impl StoredPosition {
         self.stored.clone()
     }
 
-    /// Stores a position, if it has changed. If that fails, the next call does it. Clusters with coordinators of
-    /// version 0.1.0 cannot store any.
+    /// Stores a position, if it has changed. If that fails, the next call does it.
     pub(super) async fn store(&mut self, position: &Cursor) {
         if self.stored.as_ref() == Some(position) {
             return;

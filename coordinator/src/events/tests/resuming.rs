@@ -25,7 +25,7 @@ async fn a_reader_gets_all_events_of_a_coordinator_that_its_cursor_does_not_name
         hub.record_copy(EmittedEvent::lost("", None).with_id(Some(id.parse().unwrap())));
     }
     assert_eq!(events_after(&hub, "41.1_3.1.1").await, ["2.1.1", "2.1.2", "42.1"]);
-    assert_eq!(events_after(&hub, "41.1").await, ["2.1.2", "42.1"], "a cursor of NetGuard 0.1.0");
+    assert_eq!(events_after(&hub, "41.1").await, ["2.1.2", "42.1"], "only a position in the log");
 }
 
 #[tokio::test]

@@ -63,12 +63,6 @@ impl FlowQuery {
             && self.port.is_none_or(|port| entry.port == port)
     }
 
-    /// Returns whether all rows of a result match. Coordinators of NetGuard 0.2.0 ignore `either`.
-    #[must_use]
-    pub fn is_answered_by(&self, result: &FlowQueryResult) -> bool {
-        result.rows.iter().all(|(_, entry)| self.matches(entry))
-    }
-
     /// Merges several results, such as those of a sensor that moved from one coordinator to another.
     #[must_use]
     pub fn merge(&self, results: impl IntoIterator<Item = FlowQueryResult>) -> FlowQueryResult {

@@ -35,8 +35,6 @@ pub(super) struct FilteredBatch {
     pub(super) foreign: u64,
     /// The number of records about networks that the sensor names, but that are not accepted yet.
     pub(super) unconfirmed: u64,
-    /// The number of records about accounts, hosts and networks, which older coordinators of the cluster cannot read.
-    pub(super) unsupported: u64,
     /// The new offset of the sensor's clock, if it has changed.
     pub(super) changed_offset: Option<ClockOffset>,
 }
@@ -58,8 +56,8 @@ impl BatchFilter {
     }
 
     /// Replaces the accepted networks. Only records about these pass the filter.
-    pub(super) fn set_accepted(&mut self, place: Option<SensorLocation>) {
-        self.accepted = place;
+    pub(super) fn set_accepted(&mut self, place: SensorLocation) {
+        self.accepted = Some(place);
     }
 
     fn is_accepted(&self, address: IpAddr) -> bool {
@@ -90,14 +88,8 @@ impl BatchFilter {
             self.reported_offset = offset;
         }
         let mut records = std::mem::take(&mut batch.records);
-        let (mut foreign, mut unconfirmed, mut unsupported) = (0, 0, 0);
-        // In a cluster of version 3, no networks are accepted.
-        let is_version_3 = self.accepted.is_none();
+        let (mut foreign, mut unconfirmed) = (0, 0);
         records.retain(|record| {
-            if is_version_3 && record.subject.needs_version_4() {
-                unsupported += 1;
-                return false;
-            }
             let is_accepted = concerns_only(record, |address| self.is_accepted(address));
             if !is_accepted
                 && concerns_only(record, |address| self.is_accepted(address) || self.is_named(address))
@@ -111,7 +103,7 @@ impl BatchFilter {
         for record in &mut records {
             offset.correct_record(record, now);
         }
-        FilteredBatch { records, foreign, unconfirmed, unsupported, changed_offset }
+        FilteredBatch { records, foreign, unconfirmed, changed_offset }
     }
 }
 
@@ -251,7 +243,7 @@ mod tests {
             unconfirmed: ReportedNetworks::default(),
         };
         let mut filtered = |accepted: &[&str], target: &str| {
-            filter.set_accepted(Some(place(accepted)));
+            filter.set_accepted(place(accepted));
             let mut batch = batch(&[Subject::Source("203.0.113.9".parse().unwrap())]);
             batch.records[0].destinations = vec![target.parse().unwrap()];
             let filtered = filter.filter(&mut batch, NOW);
@@ -264,27 +256,6 @@ mod tests {
             (0, 0, 1),
             "nothing else is accepted"
         );
-    }
-
-    #[test]
-    fn accounts_are_left_out_while_older_coordinators_may_judge_them() {
-        let mut filter = BatchFilter::from_hello(&hello(&["10.1.0.0/16"]), "s1").unwrap();
-        let account = || {
-            let mut batch = batch(&["account:alice".parse().unwrap()]);
-            batch.records.iter_mut().for_each(|record| record.add_destination("10.1.0.1".parse().unwrap()));
-            batch
-        };
-        let filtered = filter.filter(&mut account(), NOW);
-        assert_eq!((filtered.records.len(), filtered.unsupported), (0, 1));
-        let networks = [Prefix::host("10.1.0.1".parse().unwrap())].into();
-        filter.set_accepted(Some(SensorLocation {
-            from: "10.1.0.1".parse().unwrap(),
-            pinned: ReportedNetworks { networks, ..ReportedNetworks::default() },
-            learned: ReportedNetworks::default(),
-            unconfirmed: ReportedNetworks::default(),
-        }));
-        let filtered = filter.filter(&mut account(), NOW);
-        assert_eq!((filtered.records.len(), filtered.unsupported), (1, 0));
     }
 
     #[test]

@@ -39,20 +39,16 @@ impl AcceptedNetworks {
         Self { consensus, command_counts: Arc::default() }
     }
 
-    /// Returns the networks that are accepted for the sensor. `None`: all that it names, because the cluster still runs
-    /// version 3.
-    pub(super) fn accepted_place(&self, named: &NamedNetworks) -> Option<SensorLocation> {
+    /// Returns the networks that are accepted for the sensor.
+    pub(super) fn accepted_place(&self, named: &NamedNetworks) -> SensorLocation {
         let ledger = self.consensus.ledger();
-        if ledger.version() < 4 {
-            return None;
-        }
         let place = ledger.locate_sensor(&named.sensor, named.from, named.own.clone());
         let known = ledger.agent(Role::Sensor, &named.sensor);
         if known.is_some_and(|agent| agent.place.as_ref() != Some(&place)) && self.may_propose(&named.sensor)
         {
             self.propose(named.clone());
         }
-        Some(place)
+        place
     }
 
     fn may_propose(&self, sensor: &Arc<str>) -> bool {

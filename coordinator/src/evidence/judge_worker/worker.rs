@@ -293,21 +293,12 @@ impl JudgeThread {
             if let Some(kind) = detection.kinds.first() {
                 self.metrics.detections.count(*kind);
             }
-            // Older coordinators cannot read the command.
-            if context.ledger.version() < 4 {
-                self.events.emit_warning(&detection);
-            } else if !self.proposals.report(Command::Detect(Box::new(detection.into_detection(context.now))))
-            {
+            if !self.proposals.report(Command::Detect(Box::new(detection.into_detection(context.now)))) {
                 self.metrics.count_dropped("judging", "detections_full", 1);
             }
         }
         for mut report in self.judge.take_signs() {
             report.signs.retain(|sign| !context.ledger.suspects().is_redundant(sign, context.now));
-            if context.ledger.version() < 7 {
-                // Such a ledger would open the alert for activity to review, and stores no port.
-                report.signs.retain(|sign| sign.is_certain());
-                report.signs.iter_mut().for_each(|sign| sign.port = 0);
-            }
             if context.ledger.collects_signs()
                 && !report.signs.is_empty()
                 && !self.proposals.report(Command::Signs(Box::new(report)))

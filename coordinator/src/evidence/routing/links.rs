@@ -79,14 +79,7 @@ impl PeerLinks {
         let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
         let queue = queues.entry(node).or_insert_with(|| {
             let (sender, queue) = mpsc::channel(LINK_QUEUE);
-            let link = Link {
-                node,
-                links: self.clone(),
-                queue,
-                in_flight: VecDeque::new(),
-                takes_bundles: false,
-                bundles: 0,
-            };
+            let link = Link { node, links: self.clone(), queue, in_flight: VecDeque::new(), bundles: 0 };
             tokio::spawn(self.stop.clone().run_until_cancelled_owned(link.run()));
             sender
         });
@@ -107,8 +100,6 @@ struct Link {
     links: PeerLinks,
     queue: mpsc::Receiver<QueuedSubBatch>,
     in_flight: VecDeque<InFlight>,
-    /// Whether the peer has announced on this stream that it takes bundles.
-    takes_bundles: bool,
     /// The number of the last bundle.
     bundles: u64,
 }
@@ -183,7 +174,6 @@ impl Link {
         sender: &mpsc::Sender<peer::ForwardedEvidence>,
         mut acks: Streaming<peer::ForwardAck>,
     ) -> Result<(), LinkError> {
-        self.takes_bundles = false;
         let (mut last_ack, mut unsent) = (Instant::now(), self.send(first));
         loop {
             let waiting_since =
@@ -200,7 +190,7 @@ impl Link {
                         permit.send(message);
                     }
                     let pause = self.links.sensor_count.gather_for();
-                    if self.takes_bundles && !pause.is_zero() && unsent.is_empty() && self.queue.is_empty() {
+                    if !pause.is_zero() && unsent.is_empty() && self.queue.is_empty() {
                         tokio::time::sleep(pause).await;
                     }
                 }
@@ -230,10 +220,7 @@ impl Link {
             if messages.is_empty() {
                 // No record is left to send. The receiver may have gone together with its sensor.
                 let _ = accept.send(());
-            } else if self.takes_bundles
-                && messages.len() == 1
-                && sub_batch.records.len() <= MAX_BUNDLED_RECORDS
-            {
+            } else if messages.len() == 1 && sub_batch.records.len() <= MAX_BUNDLED_RECORDS {
                 bytes += messages.iter().map(|message| message.batch.len()).sum::<usize>();
                 bundle.extend(messages);
                 accepts.push(accept);
@@ -272,7 +259,6 @@ impl Link {
     /// Processes an acknowledgement. The peer sends one for each message once its judge has accepted it, in any order.
     /// An empty one only shows that the peer is alive.
     fn acknowledge(&mut self, ack: &peer::ForwardAck) {
-        self.takes_bundles |= ack.takes_bundles;
         if let Some(batch) = &ack.decided {
             self.links.trace_feedback.report_to_sensor(&batch.sensor_id, batch.epoch, batch.sequence);
             return;

@@ -38,14 +38,6 @@ pub(crate) enum EntryKey {
     BuiltIn(Prefix),
 }
 
-/// Where a page begins.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum AllowlistStart {
-    After(EntryKey),
-    /// Number of entries before the page, as coordinators of NetGuard 0.1.0 send it.
-    Offset(usize),
-}
-
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct AllowlistPage {
     pub(crate) entries: Vec<ListedEntry>,
@@ -65,26 +57,23 @@ impl fmt::Display for EntryKey {
     }
 }
 
-impl FromStr for AllowlistStart {
+impl FromStr for EntryKey {
     type Err = ServiceError;
 
     fn from_str(page: &str) -> Result<Self, ServiceError> {
         let parse = || {
-            if page.bytes().all(|byte| byte.is_ascii_digit()) {
-                return page.parse().ok().map(Self::Offset);
-            }
             let (list, rest) = page.split_once(' ')?;
             if list == "name" {
-                return Some(Self::After(EntryKey::Name(rest.to_owned())));
+                return Some(Self::Name(rest.to_owned()));
             }
             let (prefix, owner) = rest.split_once(' ').unwrap_or((rest, ""));
             let prefix = prefix.parse().ok()?;
-            Some(Self::After(match list {
-                "operator" => EntryKey::Operator(prefix),
-                "computed" => EntryKey::Computed(owner.to_owned(), prefix),
-                "built-in" => EntryKey::BuiltIn(prefix),
+            Some(match list {
+                "operator" => Self::Operator(prefix),
+                "computed" => Self::Computed(owner.to_owned(), prefix),
+                "built-in" => Self::BuiltIn(prefix),
                 _ => return None,
-            }))
+            })
         };
         parse().ok_or_else(|| text::not_a_page(page))
     }
@@ -156,17 +145,13 @@ fn all_entries(ledger: &Ledger) -> impl Iterator<Item = Entry<'_>> {
 }
 
 /// Returns a page of at most `limit` entries; 0 stands for the whole rest of the list.
-fn page(ledger: &Ledger, start: Option<&AllowlistStart>, limit: u32) -> AllowlistPage {
+fn page(ledger: &Ledger, start: Option<&EntryKey>, limit: u32) -> AllowlistPage {
     let most = match usize::try_from(limit) {
         Ok(0) | Err(_) => usize::MAX,
         Ok(limit) => limit.min(MAX_PAGE),
     };
-    let offset = if let Some(AllowlistStart::Offset(offset)) = start { *offset } else { 0 };
-    let is_before = |entry: &Entry<'_>| match start {
-        Some(AllowlistStart::After(last)) => entry.key() <= *last,
-        Some(AllowlistStart::Offset(_)) | None => false,
-    };
-    let mut rest = all_entries(ledger).skip(offset).skip_while(is_before).peekable();
+    let is_before = |entry: &Entry<'_>| start.is_some_and(|last| entry.key() <= *last);
+    let mut rest = all_entries(ledger).skip_while(is_before).peekable();
     let (mut entries, mut bytes, mut last) = (Vec::new(), 0, None);
     while entries.len() < most
         && (limit == 0 || bytes < MAX_PAGE_BYTES)
@@ -183,7 +168,7 @@ fn page(ledger: &Ledger, start: Option<&AllowlistStart>, limit: u32) -> Allowlis
 
 impl Service {
     /// Returns a page of at most `limit` entries; 0 stands for the whole rest of the list.
-    pub(crate) fn allowlist(&self, start: Option<&AllowlistStart>, limit: u32) -> AllowlistPage {
+    pub(crate) fn allowlist(&self, start: Option<&EntryKey>, limit: u32) -> AllowlistPage {
         page(&self.ledger(), start, limit)
     }
 }
@@ -222,7 +207,7 @@ mod tests {
     }
 
     /// Returns the token of the next page as a client sends it back.
-    fn next(page: &AllowlistPage) -> Option<AllowlistStart> {
+    fn next(page: &AllowlistPage) -> Option<EntryKey> {
         page.next.as_ref().map(|key| key.to_string().parse().unwrap())
     }
 
@@ -257,13 +242,9 @@ mod tests {
     }
 
     #[test]
-    fn offsets_of_older_coordinators_still_work_and_other_texts_are_refused() {
-        let ledger = ledger();
-        let whole = page(&ledger, None, 0);
-        let rest = page(&ledger, Some(&"3".parse().unwrap()), 0);
-        assert_eq!(rest.entries, whole.entries[3..]);
+    fn other_texts_are_refused_as_pages() {
         for bad in ["x", "-1", "operator", "operator x", "other 10.0.0.1", "99999999999999999999999"] {
-            assert!(bad.parse::<AllowlistStart>().is_err(), "{bad}");
+            assert!(bad.parse::<EntryKey>().is_err(), "{bad}");
         }
     }
 }

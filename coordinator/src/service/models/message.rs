@@ -55,9 +55,7 @@ pub(super) fn overview(
 
 /// Returns why nothing is learned or used, however many samples there are.
 pub(super) fn obstacle(ledger: &Ledger) -> Option<&'static str> {
-    if ledger.version() < 5 {
-        Some("nothing is learned until the upgrade is complete: see `netguard-admin coordinators status`")
-    } else if ledger.models().is_off {
+    if ledger.models().is_off {
         Some("models are off: `netguard-admin models on` turns them on")
     } else {
         (!ledger.has_room_for_models()).then_some(NO_ROOM_FOR_MODELS)

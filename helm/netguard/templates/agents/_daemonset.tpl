@@ -63,7 +63,7 @@ spec:
       initContainers:
         - name: enroll
           image: {{ include "netguard.image" .root }}
-          imagePullPolicy: {{ include "netguard.pullPolicy" .root }}
+          imagePullPolicy: {{ .root.Values.image.pullPolicy }}
           command: [/usr/bin/netguard-{{ .role }}, enroll]
           args:
             - --data-dir=/var/lib/netguard/{{ .role }}
@@ -77,7 +77,7 @@ spec:
       containers:
         - name: {{ .role }}
           image: {{ include "netguard.image" .root }}
-          imagePullPolicy: {{ include "netguard.pullPolicy" .root }}
+          imagePullPolicy: {{ .root.Values.image.pullPolicy }}
           command: [/usr/bin/netguard-{{ .role }}]
           args: [run, --config=/etc/netguard/{{ .role }}.yaml]
           env:

@@ -19,7 +19,7 @@ securityContext:
   runAsUser: 0
   seccompProfile:
     type: RuntimeDefault
-  {{- with dig "seLinuxType" "spc_t" .Values.agents }}
+  {{- with .Values.agents.seLinuxType }}
   seLinuxOptions:
     type: {{ . }}
   {{- end }}

@@ -1,6 +1,6 @@
 {{- /* Removes rules and data from the nodes. A Job deletes the agents, and waits for a DaemonSet that takes their place. */}}
 {{- $agents := .Values.agents }}
-{{- $when := $agents.cleanup | default "onUninstall" }}
+{{- $when := $agents.cleanup }}
 {{- /* `lookup` finds nothing in `helm template`, whose output `kubectl apply` would run at once, hook or not. */}}
 {{- $isHook := and (eq $when "onUninstall") (lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" "cluster-admin") }}
 {{- $roles := list }}
@@ -133,7 +133,7 @@ spec:
 {{- define "netguard.cleanupContainer" -}}
 command: [/usr/bin/netguard]
 image: {{ include "netguard.image" . }}
-imagePullPolicy: {{ include "netguard.pullPolicy" . }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
 resources:
   {{- toYaml .Values.responder.resources | nindent 2 }}
 {{- end }}

@@ -2,7 +2,7 @@
 coordinators: [{{ include "netguard.server" . | quote }}]
 backend: nftables
 {{- /* YAML reads `on` and `off` without quotes as booleans. */}}
-{{- $ebpf := dig "ebpf" "auto" .Values.responder | toString | replace "true" "on" | replace "false" "off" }}
+{{- $ebpf := .Values.responder.ebpf | toString | replace "true" "on" | replace "false" "off" }}
 {{- if ne $ebpf "auto" }}
 ebpf: {{ quote $ebpf }}
 {{- end }}
@@ -15,12 +15,12 @@ never_block: {{ toJson . }}
 management:
   networks: {{ toJson . }}
 {{- end }}
-{{- if (.Values.responder.forwardAuth).enabled }}
+{{- if .Values.responder.forwardAuth.enabled }}
 {{- with .Values.responder.forwardAuth }}
 forward_auth:
-  listen: "{{ $.Values.coordinator.listenAddress }}:{{ .port | default 9446 }}"
+  listen: "{{ $.Values.coordinator.listenAddress }}:{{ .port }}"
   trusted_proxies: {{ .trustedProxies | default "" | required "responder.forwardAuth.trustedProxies: name the networks of the pods that query it" | toJson }}
-  challenge: {{ .challenge | default false | ternary "on" "off" | quote }}
+  challenge: {{ .challenge | ternary "on" "off" | quote }}
   {{- if .nginxChecked }}
   nginx_config: "off"
   {{- end }}
@@ -32,7 +32,7 @@ forward_auth:
 {{- if and .Values.responder.enabled (ne .Values.agents.cleanup "now") }}
 {{- /* With `ebpf: off`, it still needs BPF to remove the program of the previous pod. */}}
 {{- $responder := dict "root" . "role" "responder" "values" .Values.responder "capabilities" "NET_ADMIN, BPF" }}
-{{- $forwardAuth := .Values.responder.forwardAuth | default dict }}
+{{- $forwardAuth := .Values.responder.forwardAuth }}
 {{- if $forwardAuth.enabled }}
 {{- $_ := set $responder "tlsSecret" (required "responder.forwardAuth.tlsSecret: name a TLS Secret" $forwardAuth.tlsSecret) }}
 {{- end }}
@@ -54,6 +54,6 @@ spec:
     {{- include "netguard.selector" (dict "root" . "component" "responder") | nindent 4 }}
   ports:
     - name: https
-      port: {{ $forwardAuth.port | default 9446 }}
+      port: {{ $forwardAuth.port }}
 {{- end }}
 {{- end }}

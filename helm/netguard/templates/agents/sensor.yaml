@@ -6,7 +6,7 @@ data_dir: /var/lib/netguard/sensor
 {{- end }}
 {{- if and .Values.sensor.enabled (ne .Values.agents.cleanup "now") }}
 {{- $reads := dict }}
-{{- if dig "podLogs" true .Values.sensor }}
+{{- if .Values.sensor.podLogs }}
 {{- $reads = dict "pod-logs" "/var/log/pods" "pod-networks" "/var/lib/cni/results" }}
 {{- end }}
 {{- with .Values.sensor.zeekDir }}

@@ -1,5 +1,5 @@
-{{- $scaling := (.Values.console).autoscaling | default dict }}
-{{- if and (.Values.console).enabled $scaling.maxReplicas }}
+{{- $scaling := .Values.console.autoscaling }}
+{{- if and .Values.console.enabled $scaling.maxReplicas }}
 {{- if lt (int $scaling.maxReplicas) (int .Values.console.replicas) }}
 {{- fail "console.autoscaling.maxReplicas is less than console.replicas" }}
 {{- end }}
@@ -25,5 +25,5 @@ spec:
         # A share of the request would add consoles far too early, because the request is that of an idle one.
         target:
           type: AverageValue
-          averageValue: {{ $scaling.cpu | default "500m" }}
+          averageValue: {{ $scaling.cpu }}
 {{- end }}

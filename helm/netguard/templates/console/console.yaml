@@ -16,7 +16,7 @@ trusted_proxies: {{ toJson . }}
 {{- end }}
 {{ include "netguard.telemetry" . }}
 {{- end }}
-{{- if (.Values.console).enabled }}
+{{- if .Values.console.enabled }}
 {{- $name := printf "%s-console" (include "netguard.name" .) }}
 {{- $labels := include "netguard.labels" (dict "root" . "component" "console") }}
 {{- $selector := include "netguard.selector" (dict "root" . "component" "console") }}
@@ -52,7 +52,7 @@ metadata:
   labels:
     {{- $labels | nindent 4 }}
 spec:
-  {{- if not (.Values.console.autoscaling).maxReplicas }}
+  {{- if not .Values.console.autoscaling.maxReplicas }}
   replicas: {{ .Values.console.replicas }}
   {{- end }}
   selector:
@@ -93,7 +93,7 @@ spec:
       containers:
         - name: console
           image: {{ include "netguard.image" . }}
-          imagePullPolicy: {{ include "netguard.pullPolicy" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/usr/bin/netguard-console]
           # The console enrols when it starts.
           args:

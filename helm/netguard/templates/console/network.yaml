@@ -1,4 +1,4 @@
-{{- if (.Values.console).enabled }}
+{{- if .Values.console.enabled }}
 {{- $name := printf "%s-console" (include "netguard.name" .) }}
 {{- $labels := include "netguard.labels" (dict "root" . "component" "console") }}
 {{- $selector := include "netguard.selector" (dict "root" . "component" "console") }}
@@ -9,7 +9,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- $labels | nindent 4 }}
-  {{- with (.Values.console.service).annotations }}
+  {{- with .Values.console.service.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}

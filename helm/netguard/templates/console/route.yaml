@@ -1,4 +1,4 @@
-{{- if and (.Values.console).enabled ((.Values.console).httpRoute).parentRefs }}
+{{- if and .Values.console.enabled .Values.console.httpRoute.parentRefs }}
 {{- $name := printf "%s-console" (include "netguard.name" .) }}
 {{- $labels := include "netguard.labels" (dict "root" . "component" "console") }}
 {{- $url := urlParse (required "set console.publicUrl to the address that people open" .Values.console.publicUrl) }}

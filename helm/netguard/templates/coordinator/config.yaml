@@ -31,7 +31,7 @@ kubernetes:
     {{ .Release.Namespace }}/{{ $name }}-test: admin:viewer
     {{ .Release.Namespace }}/{{ $name }}-relay: relay
     {{ .Release.Namespace }}/{{ $name }}-console: console
-    {{- if (.Values.decoy).enabled }}
+    {{- if .Values.decoy.enabled }}
     {{ .Release.Namespace }}/{{ $name }}-decoy: decoy
     {{- end }}
     {{ .Values.agents.namespace }}/{{ $name }}-sensor: sensor
@@ -39,7 +39,7 @@ kubernetes:
 {{- with .Values.coordinator.history }}
 history: {{ toJson . }}
 {{- end }}
-{{- $geoip := .Values.geoip | default dict }}
+{{- $geoip := .Values.geoip }}
 {{- if ne (empty $geoip.files) (empty $geoip.volume) }}
 {{- fail "set both geoip.files and geoip.volume, or neither" }}
 {{- end }}
@@ -50,12 +50,12 @@ geoip:
   {{- end }}
 {{- end }}
 feeds:
-  sources: {{ (.Values.feeds).sources | default list | toJson }}
-  {{- with (.Values.feeds).caKey }}
+  sources: {{ .Values.feeds.sources | default list | toJson }}
+  {{- with .Values.feeds.caKey }}
   {{- $_ := required "feeds.caKey needs feeds.secret" $.Values.feeds.secret }}
   ca_file: {{ printf "/etc/netguard/feeds/%s" . | quote }}
   {{- end }}
-  {{- with (.Values.feeds).proxy }}
+  {{- with .Values.feeds.proxy }}
   proxy: {{ . | quote }}
   {{- end }}
 {{ include "netguard.telemetry" . }}

@@ -56,7 +56,7 @@ spec:
         - port: {{ regexFind "[0-9]+$" . }}
         {{- end }}
         {{- /* The servers of declared feeds, and their proxy. */}}
-        {{- range append ((.Values.feeds).sources | default list) (dict "url" (.Values.feeds).proxy) }}
+        {{- range append (.Values.feeds.sources | default list) (dict "url" .Values.feeds.proxy) }}
         {{- $origin := regexFind "^https?://[^/?]+" (.url | default "") }}
         {{- with regexFind ":[0-9]+$" $origin | trimPrefix ":" | default (ternary "80" "" (hasPrefix "http:" $origin)) }}
         - port: {{ . }}

@@ -1,5 +1,5 @@
 {{- $name := include "netguard.name" . }}
-{{- $fleet := .Values.fleet | default dict }}
+{{- $fleet := .Values.fleet }}
 {{- if and .Values.policy.mode $fleet.file }}
 {{- fail "policy.mode and fleet.file are both set: put the mode into the policy of that file" }}
 {{- end }}

@@ -75,7 +75,7 @@ spec:
       containers:
         - name: coordinator
           image: {{ include "netguard.image" . }}
-          imagePullPolicy: {{ include "netguard.pullPolicy" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/usr/bin/netguard-coordinator]
           args: [run, --config=/etc/netguard/coordinator.yaml]
           env:
@@ -148,12 +148,12 @@ spec:
               mountPath: /etc/netguard/secrets
               readOnly: true
             {{- end }}
-            {{- if (.Values.feeds).secret }}
+            {{- if .Values.feeds.secret }}
             - name: feeds
               mountPath: /etc/netguard/feeds
               readOnly: true
             {{- end }}
-            {{- if (.Values.geoip).volume }}
+            {{- if .Values.geoip.volume }}
             - name: geoip
               mountPath: /var/lib/geoip
               readOnly: true
@@ -180,7 +180,7 @@ spec:
             secretName: {{ . }}
             defaultMode: 0440
         {{- end }}
-        {{- with (.Values.feeds).secret }}
+        {{- with .Values.feeds.secret }}
         - name: feeds
           secret:
             secretName: {{ . }}
@@ -188,7 +188,7 @@ spec:
             # Without it, only the feeds that need it fail.
             optional: true
         {{- end }}
-        {{- with (.Values.geoip).volume }}
+        {{- with .Values.geoip.volume }}
         - name: geoip
           {{- toYaml . | nindent 10 }}
         {{- end }}

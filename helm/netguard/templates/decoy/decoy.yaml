@@ -17,22 +17,7 @@ telemetry: {{ omit (include "netguard.telemetry" . | fromYaml).telemetry "otlp_e
 {{- end }}
 {{- toJson $ports }}
 {{- end }}
-{{/* Adds the values that `helm upgrade --reuse-values` leaves out. scripts/gate/chart.sh compares them with values.yaml. */}}
-{{- define "netguard.decoyDefaults" -}}
-{{- $resources := dict "requests" (dict "cpu" "20m" "memory" "64Mi") "limits" (dict "memory" "768Mi") }}
-{{- $service := lookup "v1" "Service" .Release.Namespace (printf "%s-decoy" (include "netguard.name" .)) }}
-{{- /* Reused values of 0.3.0 have its defaults, a load balancer on port 22. They hold only for a decoy that has that port already. */}}
-{{- $hasOldDefaults := and .Release.IsUpgrade (eq (toJson .Values.decoy.listen) `["ssh","telnet","mysql"]`) (eq (toString .Values.decoy.serviceType) "LoadBalancer") }}
-{{- if and $hasOldDefaults (not (dig "spec" "ports" list $service | toJson | contains `"tcp-22"`)) }}
-{{- $_ := unset (unset .Values.decoy "listen") "serviceType" }}
-{{- end }}
-{{- $_ := set .Values.decoy "serviceType" (.Values.decoy.serviceType | default (dig "spec" "type" "NodePort" $service)) }}
-{{- range $name, $default := dict "listen" (list "ssh:2222" "telnet" "mysql") "storage" "1Gi" "resources" $resources }}
-{{- $_ := set $.Values.decoy $name (dig $name $default $.Values.decoy) }}
-{{- end }}
-{{- end }}
-{{- if (.Values.decoy).enabled }}
-{{- include "netguard.decoyDefaults" . }}
+{{- if .Values.decoy.enabled }}
 {{- $name := printf "%s-decoy" (include "netguard.name" .) }}
 {{- $labels := include "netguard.labels" (dict "root" . "component" "decoy") }}
 {{- $selector := include "netguard.selector" (dict "root" . "component" "decoy") }}
@@ -99,7 +84,7 @@ spec:
       containers:
         - name: decoy
           image: {{ include "netguard.image" . }}
-          imagePullPolicy: {{ include "netguard.pullPolicy" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/usr/bin/netguard-decoy]
           # The decoy enrols when it starts.
           args:

@@ -1,5 +1,4 @@
-{{- if (.Values.decoy).enabled }}
-{{- include "netguard.decoyDefaults" . }}
+{{- if .Values.decoy.enabled }}
 {{- $name := printf "%s-decoy" (include "netguard.name" .) }}
 {{- $labels := include "netguard.labels" (dict "root" . "component" "decoy") }}
 {{- $selector := include "netguard.selector" (dict "root" . "component" "decoy") }}
@@ -16,8 +15,9 @@ metadata:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  type: {{ .Values.decoy.serviceType }}
-  {{- if ne .Values.decoy.serviceType "ClusterIP" }}
+  {{- $type := .Values.decoy.serviceType | default (lookup "v1" "Service" .Release.Namespace $name | dig "spec" "type" "NodePort") }}
+  type: {{ $type }}
+  {{- if ne $type "ClusterIP" }}
   # Otherwise the decoy would take a node for the source.
   externalTrafficPolicy: Local
   {{- end }}

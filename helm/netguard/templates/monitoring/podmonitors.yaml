@@ -2,8 +2,8 @@
 {{- $places := list
   (dict "component" "coordinator" "namespace" .Release.Namespace "port" "health" "enabled" true)
   (dict "component" "relay" "namespace" .Release.Namespace "port" "metrics" "enabled" (include "netguard.relays" .))
-  (dict "component" "console" "namespace" .Release.Namespace "port" "metrics" "enabled" (.Values.console).enabled)
-  (dict "component" "decoy" "namespace" .Release.Namespace "port" "metrics" "enabled" (.Values.decoy).enabled)
+  (dict "component" "console" "namespace" .Release.Namespace "port" "metrics" "enabled" .Values.console.enabled)
+  (dict "component" "decoy" "namespace" .Release.Namespace "port" "metrics" "enabled" .Values.decoy.enabled)
   (dict "component" "sensor" "namespace" .Values.agents.namespace "port" "metrics" "enabled" .Values.sensor.enabled)
   (dict "component" "responder" "namespace" .Values.agents.namespace "port" "metrics" "enabled" .Values.responder.enabled) }}
 {{- range $places }}

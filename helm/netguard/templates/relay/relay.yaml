@@ -1,6 +1,6 @@
 {{/* Not empty if there is something to send. */}}
 {{- define "netguard.relays" -}}
-{{- if or (.Values.relay).enabled (.Values.relay).outputs (.Values.relay).alerts (.Values.relay).heartbeat }}yes{{ end }}
+{{- if or .Values.relay.enabled .Values.relay.outputs .Values.relay.alerts .Values.relay.heartbeat }}yes{{ end }}
 {{- end }}
 {{- define "netguard.relayConfig" -}}
 coordinators: [{{ include "netguard.server" . | quote }}]
@@ -97,7 +97,7 @@ spec:
       containers:
         - name: relay
           image: {{ include "netguard.image" . }}
-          imagePullPolicy: {{ include "netguard.pullPolicy" . }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/usr/bin/netguard-relay]
           # The relay enrols when it starts.
           args:

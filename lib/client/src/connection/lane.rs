@@ -5,7 +5,7 @@ use crate::identity::Identity;
 use netguard_core::identity::Role;
 use std::time::Duration;
 
-/// What a client announces as a second ALPN protocol beside `h2`. Coordinators of 0.2.0 ignore it. Any client can
+/// What a client announces as a second ALPN protocol beside `h2`. Any client can
 /// announce any lane, so a lane grants no rights.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Lane {

@@ -1,6 +1,11 @@
 //! A coordinator on loopback whose answers a test makes.
 
 use super::Ca;
+use netguard_proto::{
+    convert::AgentStatus,
+    hosts::{self, Row},
+    v1,
+};
 use prost::{
     Message,
     bytes::{Buf as _, BufMut as _, Bytes},
@@ -82,6 +87,23 @@ impl FakeCoordinator {
         mut answer: impl FnMut(Req) -> Result<Res, Status> + Send + 'static,
     ) {
         self.stream(call, move |request| Ok(vec![Ok(answer(request)?)]));
+    }
+
+    /// Answers `ListAgents` with the requested page of all agents that `list` returns.
+    pub fn answer_agents(
+        &self,
+        mut list: impl FnMut(v1::ListAgentsRequest) -> Result<v1::ListAgentsResponse, Status> + Send + 'static,
+    ) {
+        self.answer("ListAgents", move |request: v1::ListAgentsRequest| {
+            let query = request.hosts.clone();
+            let all = list(request)?;
+            let Some(query) = query.filter(|_| all.page.is_none()) else { return Ok(all) };
+            let agents: Vec<AgentStatus> = all.agents.into_iter().map(Into::into).collect();
+            let rows = agents.iter().map(|agent| Row::of(agent, all.revision)).collect();
+            let (rows, page) = hosts::select(rows, &query)?;
+            let agents = rows.iter().map(|row| row.live.clone().into()).collect();
+            Ok(v1::ListAgentsResponse { agents, revision: all.revision, page: Some(page) })
+        });
     }
 
     /// Sets the messages of the stream that answers all further calls with this name.

@@ -10,7 +10,7 @@ use netguard_ledger::{Change, Ledger};
 use postcard::experimental::serialized_size;
 use std::{
     collections::VecDeque,
-    sync::{Arc, Mutex, OnceLock, PoisonError, atomic::AtomicBool},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
 };
 use tokio::sync::watch;
 
@@ -35,8 +35,6 @@ pub(super) struct AppliedLedger {
     ledger: ArcSwap<Ledger>,
     applied: watch::Sender<AppliedPoint>,
     recent: Mutex<RecentHistory>,
-    /// Whether the leader must not raise the version by itself.
-    pub(super) is_upgrade_held: AtomicBool,
     pub(super) recorded_events: RecordedEvents,
 }
 
@@ -106,7 +104,6 @@ impl AppliedLedger {
             ledger: ArcSwap::default(),
             applied: watch::Sender::default(),
             recent: Mutex::default(),
-            is_upgrade_held: AtomicBool::new(false),
             recorded_events: RecordedEvents::default(),
         };
         published.reset(ledger, log_index);

@@ -107,11 +107,6 @@ impl Consensus {
         self.inner.published.changes_after(revision)
     }
 
-    /// Keeps this node from raising the version of the cluster by itself, or allows that again.
-    pub fn hold_upgrade(&self, is_held: bool) {
-        self.inner.published.is_upgrade_held.store(is_held, std::sync::atomic::Ordering::Relaxed);
-    }
-
     /// Returns when a revision was committed, by the cluster's clock. `None` if that was too long ago.
     #[must_use]
     pub fn committed_at(&self, revision: u64) -> Option<Timestamp> {

@@ -25,8 +25,8 @@ pub(super) struct PeerStatus {
     has_timed_out: bool,
     /// The leader that it follows, or itself if it is the leader.
     pub(super) leader: Option<NodeId>,
-    /// Time for which it had received nothing from a leader. NetGuard 0.1.0 does not report it.
-    pub(super) silence: Option<Duration>,
+    /// Time for which it had received nothing from a leader.
+    pub(super) silence: Duration,
     /// The index of the last entry of its log.
     pub(super) last_log: u64,
     /// Whether it is a leader that hands over the leadership.
@@ -40,7 +40,7 @@ impl PeerStatus {
             is_unresponsive: false,
             has_timed_out: false,
             leader: Some(answer.leader).filter(|leader| *leader != 0),
-            silence: answer.leader_silence_ms.map(Duration::from_millis),
+            silence: Duration::from_millis(answer.leader_silence_ms()),
             last_log: answer.last_log,
             is_handing_over: answer.steps_aside,
         }
@@ -59,10 +59,9 @@ impl PeerStatus {
 
     /// Returns the time for which the member has received nothing from a leader. The time since its answer is added
     /// only if a heartbeat was already overdue then: otherwise the next one may have arrived meanwhile.
-    fn leader_silence(&self, now: Instant, lease: Duration) -> Option<Duration> {
-        let reported = self.silence?;
+    fn leader_silence(&self, now: Instant, lease: Duration) -> Duration {
         let since = now.saturating_duration_since(self.answered_at);
-        Some(if reported >= lease * 2 / 3 { reported + since } else { reported })
+        if self.silence >= lease * 2 / 3 { self.silence + since } else { self.silence }
     }
 }
 
@@ -99,16 +98,9 @@ pub(super) enum ElectionDecision {
 
 /// Returns the time that a vote gets before this node stands for election itself.
 ///
-/// A vote takes two syncs, one at each end, and the new leader's first entry takes a third. But members of NetGuard
-/// 0.1.0 whose log is incomplete stand again after 950 ms. They cannot win, but their higher term removes whichever
-/// leader there is by then. So before that a new leader has to be elected, and those members have to follow it.
-pub(super) fn vote_timeout(
-    peers: &BTreeMap<NodeId, PeerStatus>,
-    lease: Duration,
-    slowest_sync: Duration,
-) -> Duration {
-    let has_older = peers.values().any(|peer| peer.silence.is_none());
-    if has_older { lease } else { (lease * 2).max(slowest_sync * 4) }
+/// A vote takes two syncs, one at each end, and the new leader's first entry takes a third.
+pub(super) fn vote_timeout(lease: Duration, slowest_sync: Duration) -> Duration {
+    (lease * 2).max(slowest_sync * 4)
 }
 
 /// Decides whether to stand for election. `lease` is the time for which a member that has heard from a leader votes for
@@ -146,14 +138,11 @@ pub(super) fn decide(situation: &ElectionState<'_>, lease: Duration) -> Election
     if answering.iter().any(is_slow) || answering.len() + 1 < majority {
         return ElectionDecision::Wait;
     }
-    // A member that hears from the leader votes for no other. Members of NetGuard 0.1.0 do not report whether they do.
-    let silences: Vec<Option<Duration>> =
-        answering.iter().map(|(_, peer)| peer.leader_silence(now, lease)).chain([Some(silence)]).collect();
-    let may_vote = silences.iter().filter(|silence| silence.is_none_or(|silence| silence >= lease)).count();
-    if silence < lease || may_vote < majority {
+    // A member that hears from the leader votes for no other.
+    let other_votes = answering.iter().filter(|(_, peer)| peer.leader_silence(now, lease) >= lease).count();
+    if silence < lease || other_votes + 1 < majority {
         return ElectionDecision::Wait;
     }
-    let will_vote = silences.iter().filter(|silence| silence.is_some_and(|silence| silence >= lease)).count();
     // The members stand one after the other, and start again after a vote that nobody won. Two that always stood
     // together would split the votes for ever.
     let better = |(id, peer): &&(NodeId, &PeerStatus)| {
@@ -162,18 +151,13 @@ pub(super) fn decide(situation: &ElectionState<'_>, lease: Duration) -> Election
     let before = answering.iter().filter(better).count() + if is_clock_off { voters.len() } else { 0 };
     let rank = u32::try_from(before).unwrap_or(u32::MAX);
     let is_turn = silence.saturating_sub(lease).min(no_vote_for) >= turn.saturating_mul(rank);
-    match (will_vote >= majority, is_turn) {
-        (true, true) => ElectionDecision::Stand,
-        (true, false) => ElectionDecision::Wait,
-        (false, false) if is_clock_off => ElectionDecision::Wait,
-        (false, _) => ElectionDecision::RaftTimers,
-    }
+    if is_turn { ElectionDecision::Stand } else { ElectionDecision::Wait }
 }
 
 #[cfg(test)]
 mod tests {
     use super::{
-        ElectionDecision::{RaftTimers, Stand, Wait},
+        ElectionDecision::{Stand, Wait},
         *,
     };
 
@@ -189,7 +173,7 @@ mod tests {
             is_unresponsive: false,
             has_timed_out: false,
             leader: Some(leader),
-            silence: Some(millis(silence)),
+            silence: millis(silence),
             last_log: 10,
             is_handing_over: false,
         }
@@ -265,23 +249,5 @@ mod tests {
             |age| PeerStatus { answered_at: now.checked_sub(millis(age)).unwrap(), ..peer(now, 1, 250) };
         let others = [(1, dead(now)), (3, follower(0)), (4, follower(500)), (5, follower(500))];
         assert_eq!(decide_as_node_2(now, 9_000, others), Wait, "only the link to the leader is cut");
-    }
-
-    #[test]
-    fn a_vote_ends_before_a_member_of_an_older_program_is_a_candidate_again() {
-        let now = Instant::now();
-        let old = PeerStatus { silence: None, last_log: 0, ..peer(now, 1, 0) };
-        let mixed = BTreeMap::from([(1, peer(now, 1, 0)), (3, old)]);
-        assert!(vote_timeout(&mixed, LEASE, millis(500)) < millis(950));
-        let same = BTreeMap::from([(1, peer(now, 1, 0)), (3, peer(now, 1, 0))]);
-        assert_eq!(vote_timeout(&same, LEASE, millis(500)), millis(2_000));
-    }
-
-    #[test]
-    fn with_members_of_an_older_program_raft_timers_decide() {
-        let now = Instant::now();
-        let old = || PeerStatus { silence: None, last_log: 0, ..peer(now, 1, 0) };
-        assert_eq!(decide_as_node_2(now, 800, [(1, dead(now)), (3, old())]), RaftTimers);
-        assert_eq!(decide_as_node_2(now, 800, [(1, old()), (3, old())]), Wait, "the leader answers");
     }
 }

@@ -26,7 +26,6 @@ type EmptyStream<T> = tokio_stream::Empty<Result<T, Status>>;
 
 impl service::ClusterService for ForwardingService {
     type ForwardEvidenceStream = EmptyStream<peer::ForwardAck>;
-    type WatchLocalEventsStream = EmptyStream<netguard_proto::v1::Event>;
     type ReadHistoryStream = HistoryParts;
     type ReadContentStream = EmptyStream<netguard_proto::v1::ContentPart>;
     type FetchPacketsStream = EmptyStream<netguard_proto::v1::PacketsChunk>;
@@ -116,13 +115,6 @@ impl service::ClusterService for ForwardingService {
         &self,
         _: Request<netguard_proto::v1::ListFlowsRequest>,
     ) -> Result<Response<netguard_proto::v1::ListFlowsResponse>, Status> {
-        Err(Status::unimplemented("not here"))
-    }
-
-    async fn watch_local_events(
-        &self,
-        _: Request<peer::WatchLocalEventsRequest>,
-    ) -> Result<Response<Self::WatchLocalEventsStream>, Status> {
         Err(Status::unimplemented("not here"))
     }
 

@@ -7,10 +7,7 @@ use super::{
 use netguard_core::{shard::NodeId, time::Timestamp, trace::TraceParent};
 use netguard_ledger::{Actor, Command, Request, RequestId};
 use openraft::Raft;
-use std::{
-    sync::{Arc, atomic::Ordering},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 use tokio::{
     sync::watch,
     time::{Instant, MissedTickBehavior, interval, sleep, timeout},
@@ -80,12 +77,7 @@ pub(super) async fn raise_version(
         known = newer.map(|to| known.filter(|(before, _)| *before == to).unwrap_or((to, Instant::now())));
         let wait = match known {
             Some((to, since)) if leads => {
-                let least = if published.is_upgrade_held.load(Ordering::Relaxed) {
-                    MAX_SLEEP
-                } else {
-                    Duration::ZERO
-                };
-                let wait = patience.saturating_sub(since.elapsed()).max(least);
+                let wait = patience.saturating_sub(since.elapsed());
                 if wait.is_zero() && commit_as_leader(node_id, &writer, Command::RaiseVersion { to }).await {
                     tracing::info!(version = to, "the cluster uses a newer version from now on");
                 }
@@ -117,7 +109,7 @@ pub(super) async fn prune_agents(
             let next = ledger.next_agent_removal();
             let is_due = next.is_some_and(|at| at <= clock.now().max(ledger.now()));
             let prune = Command::AgentsPrune { at_once: false };
-            if ledger.version() < 4 || !is_due || !commit_as_leader(node_id, &writer, prune).await {
+            if !is_due || !commit_as_leader(node_id, &writer, prune).await {
                 break;
             }
             sleep(COMMAND_PAUSE).await;

@@ -198,7 +198,7 @@ impl ClusterMonitor {
             term.rose_at = Some(now);
         }
         let lease = self.timing.election_max;
-        let round = vote_timeout(statuses, lease, self.syncs.slowest()).min(lease * MAX_VOTE_LEASES);
+        let round = vote_timeout(lease, self.syncs.slowest()).min(lease * MAX_VOTE_LEASES);
         let voters: Vec<NodeId> = metrics.membership_config.voter_ids().collect();
         let silence = self.silence(&metrics);
         // A message from a leader of this term shows that the vote is over, even if that leader has left the cluster

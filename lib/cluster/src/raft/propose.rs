@@ -41,16 +41,9 @@ impl Consensus {
         id: RequestId,
         actor: Actor,
         trace: TraceParent,
-        mut command: Command,
+        command: Command,
     ) -> BoxFuture<'_, Result<Applied, ProposeError>> {
         Box::pin(async move {
-            // An older cluster cannot store these details, and has to decide without them.
-            match &mut command {
-                _ if self.inner.published.version() >= 5 => {}
-                Command::Propose { decision } => (decision.service, decision.behaviour) = (None, None),
-                Command::Detect(detection) => detection.pack_techniques.clear(),
-                _ => {}
-            }
             // The leader sets the time.
             let request = Request { id, at: Timestamp::default(), actor, trace, command };
             let encoded = self.encode(&request)?;

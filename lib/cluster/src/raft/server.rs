@@ -22,9 +22,6 @@ use std::{
 };
 use tonic::{Request, Response, Status};
 
-/// The first cluster version in which every message names its receiver.
-const RECEIVER_REQUIRED_SINCE: u16 = 4;
-
 /// Receives Raft's messages from other members.
 #[derive(Clone)]
 pub struct RaftRpc {
@@ -86,9 +83,7 @@ impl RaftRpc {
 
     /// Refuses a message for another node, such as a dead one that had this address before.
     fn check_receiver(&self, to: NodeId) -> Result<(), Status> {
-        let may_be_missing = self.published.ledger().version() < RECEIVER_REQUIRED_SINCE;
-        if to == self.node_id || (to == 0 && may_be_missing) || is_planted(PlantedFault::AnswerForAnotherNode)
-        {
+        if to == self.node_id || is_planted(PlantedFault::AnswerForAnotherNode) {
             return Ok(());
         }
         Err(Status::failed_precondition(format!("this is node {}, not {to}", self.node_id)))

@@ -4,7 +4,6 @@ use super::{MAX_LOG_HOSTS, Uplink};
 use crate::{clock::now, spans, update::UplinkUpdate};
 use netguard_core::trace::TraceParent;
 use netguard_proto::ingest::{Of, SensorMessage, cost};
-use prost::Message as _;
 use std::{collections::BTreeSet, time::Duration};
 
 /// Shortest interval between reports of losses without evidence.
@@ -57,13 +56,7 @@ impl Uplink {
         if !batch.header.again && TraceParent::parse(&batch.header.traceparent).is_sampled() {
             spans::export(&self.identity.borrow().spiffe.id, &batch.decode());
         }
-        let encoded = if self.subjects.reads_all() {
-            batch.encode()
-        } else {
-            let mut readable = batch.decode();
-            self.subjects.filter(&mut readable);
-            readable.encode_to_vec()
-        };
+        let encoded = batch.encode();
         self.outbox.spend(cost(&encoded));
         Some(SensorMessage { of: Some(Of::Batch(encoded.into())) })
     }

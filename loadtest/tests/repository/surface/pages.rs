@@ -7,18 +7,10 @@ use std::{fs, path::Path};
 
 pub(super) fn read(root: &Path, surface: &mut Surface) {
     let page = |name: &str| fs::read_to_string(root.join("docs/reference").join(name)).unwrap();
-    // Releases up to 0.4.0 have a page for each program, and repeat the settings that files have in common.
-    let is_whole = root.join("docs/reference/netguard-admin.md").exists();
     for program in netguard::pages::programs() {
-        let text = if is_whole {
-            page(&format!("{}.md", program.get_name()))
-        } else {
-            crate::reference::commands::render(with_former_names(program))
-        };
-        add_commands(&text, surface);
+        add_commands(&crate::reference::commands::render(with_former_names(program)), surface);
     }
-    let settings =
-        if is_whole { page("configuration.md") } else { crate::reference::configuration::render(None) };
+    let settings = crate::reference::configuration::render(None);
     add_settings(&settings, surface);
     // The former name of that file is read with the same type.
     add_settings(&settings.replace("## netguard.yaml", "## standalone.yaml"), surface);

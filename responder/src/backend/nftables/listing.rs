@@ -4,7 +4,6 @@
 //! It uses netlink, since `nft list` loads every element first, even if only chains are requested.
 
 use super::{
-    legacy::{INTERVAL_SETS, IntervalSet},
     message::{attribute, be32, be64, text},
     netlink::{Netlink, Objects},
     ruleset::{
@@ -135,15 +134,9 @@ impl Listing {
         ShardedSets(places.filter(|place| place.shard.is_some()).map(|place| place.set).collect())
     }
 
-    /// Returns the interval sets in the table, if the first schema created it.
-    pub(super) fn interval_sets(&self) -> impl Iterator<Item = IntervalSet> {
-        INTERVAL_SETS.iter().copied().filter(|set| self.sets.contains(set.name))
-    }
-
     /// Whether another version created the table. Its sets may have other types, which cannot be changed.
     pub(super) fn has_other_schema(&self) -> bool {
-        self.interval_sets().next().is_some()
-            || self.chains.values().flat_map(|chain| &chain.rules).any(|rule| has_other_schema(rule))
+        self.chains.values().flat_map(|chain| &chain.rules).any(|rule| has_other_schema(rule))
     }
 
     pub(super) fn has_set(&self, name: &str) -> bool {

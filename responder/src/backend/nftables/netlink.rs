@@ -33,7 +33,6 @@ const LIST_SET: u16 = 2;
 pub(super) const LIST_ELEMENTS: u16 = 3;
 pub(super) const LIST_ELEMENT: u16 = 1;
 pub(super) const ELEMENT_KEY: u16 = 1;
-const ELEMENT_FLAGS: u16 = 3;
 pub(super) const ELEMENT_EXPIRATION: u16 = 5;
 pub(super) const DATA_VALUE: u16 = 1;
 const ELEMENT_EXPRESSION: u16 = 7;
@@ -41,14 +40,11 @@ const EXPRESSION_NAME: u16 = 1;
 const EXPRESSION_DATA: u16 = 2;
 const COUNTER_BYTES: u16 = 1;
 const COUNTER_PACKETS: u16 = 2;
-const INTERVAL_END: u32 = 1;
 
 /// One element as the kernel reports it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct RawElement<'a> {
     pub key: &'a [u8],
-    /// It only ends the interval before it and is not an element.
-    pub is_interval_end: bool,
     /// The rest of its timeout; `None` if it has no timeout.
     pub expires_in: Option<Duration>,
     /// Packets and bytes that matched it, if the set has counters.
@@ -200,10 +196,9 @@ fn for_each_element(payload: &[u8], mut each: impl FnMut(RawElement<'_>)) {
         let Some(key) = attribute(element, ELEMENT_KEY).and_then(|key| attribute(key, DATA_VALUE)) else {
             continue;
         };
-        let flags = attribute(element, ELEMENT_FLAGS).and_then(be32).unwrap_or(0);
         let expires_in = attribute(element, ELEMENT_EXPIRATION).and_then(be64).map(Duration::from_millis);
         let stopped = attribute(element, ELEMENT_EXPRESSION).and_then(read_counter).unwrap_or_default();
-        each(RawElement { key, is_interval_end: flags & INTERVAL_END != 0, expires_in, stopped });
+        each(RawElement { key, expires_in, stopped });
     }
 }
 

@@ -38,12 +38,7 @@ impl Nftables {
         }
         // Building the map from sorted elements needs no copy and leaves no unused memory.
         elements.sort_unstable();
-        let mut elements: Elements = elements.into_iter().collect();
-        for set in listing.interval_sets() {
-            let bounds = self.netlink()?.dump(set.name, |raw| set.bound(raw, now)).map_err(netlink_error)?;
-            elements.extend(set.elements(&bounds));
-        }
-        Ok(elements)
+        Ok(elements.into_iter().collect())
     }
 
     fn read_into(

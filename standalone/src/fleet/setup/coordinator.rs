@@ -98,14 +98,17 @@ impl Setup<'_> {
                 super::member(&status, id).is_some_and(|own| own["membership"] == "voter"),
                 "it is no voter"
             );
-            Ok(status)
+            let is_raised =
+                status["cluster_version"].as_u64() >= Some(netguard_ledger::PREVIOUS_VERSION.into());
+            anyhow::ensure!(is_raised, "its ledger still has the version of an old release");
+            Ok(())
         };
-        let status = self.wait_for(ROLE, votes).await?;
+        self.wait_for(ROLE, votes).await?;
         self.remark_typed_name();
-        self.take_over_name(&admin, &status).await?;
+        self.take_over_name(&admin).await?;
         self.add_role(Role::Sensor).await?;
         self.add_role(Role::Responder).await?;
-        self.claim_host(&admin, &status, id).await?;
+        self.claim_host(&admin, id).await?;
 
         self.add_roles(&self.host.optional_roles()?).await;
         self.enforce_if_set().await?;
@@ -119,11 +122,7 @@ impl Setup<'_> {
     }
 
     /// Takes the name of this host from the agents that have it in the fleet, if those are away, or are this host's own.
-    async fn take_over_name(
-        &mut self,
-        admin: &crate::admin::Admin,
-        status: &serde_json::Value,
-    ) -> anyhow::Result<()> {
+    async fn take_over_name(&mut self, admin: &crate::admin::Admin) -> anyhow::Result<()> {
         let lacks_sensor = self.needs_identity(Role::Sensor, Some(&admin.server)).await?;
         let lacks_responder = self.needs_identity(Role::Responder, Some(&admin.server)).await?;
         // The fleet gives an agent a new identity only together with the others of its host.
@@ -144,14 +143,6 @@ impl Setup<'_> {
             is_own || host["sensor"]["connected"] == false && host["responder"]["connected"] != true
         }) {
             remark!("This machine takes the place of the former {}.", self.name);
-            // Earlier versions cannot free a name. The only coordinator of a restored cluster runs this program.
-            let is_alone = status["coordinators"].as_array().is_some_and(|all| all.len() == 1);
-            if is_alone && status["cluster_version"].as_u64() < Some(6) {
-                remark!(
-                    "For that, the fleet enables the features of this release. Upgrade its other hosts too."
-                );
-                admin.run(&["cluster", "upgrade"]).await?;
-            }
             let token = admin.run(&["hosts", "replace", &self.name, "--agents-only", "--ttl", "10m"]).await?;
             for role in [Role::Sensor, Role::Responder] {
                 self.prepare(role).await?;
@@ -162,20 +153,15 @@ impl Setup<'_> {
     }
 
     /// Records the host of this coordinator, and removes the dead coordinator that it had before a reinstallation.
-    async fn claim_host(
-        &self,
-        admin: &crate::admin::Admin,
-        status: &serde_json::Value,
-        id: u64,
-    ) -> anyhow::Result<()> {
-        if !self.has_changed || status["cluster_version"].as_u64() < Some(6) {
+    async fn claim_host(&self, admin: &crate::admin::Admin, id: u64) -> anyhow::Result<()> {
+        if !self.has_changed {
             return Ok(());
         }
         admin.run(&["hosts", "label", &self.name, "--coordinator", &id.to_string()]).await?;
         let status = admin.json(&["status"]).await?;
         for other in status["coordinators"].as_array().into_iter().flatten() {
             if other["host"] == self.name.as_str() && other["live"] == false {
-                admin.run(&["cluster", "remove", &other["id"].to_string()]).await?;
+                admin.run(&["coordinators", "remove", &other["id"].to_string()]).await?;
             }
         }
         Ok(())

@@ -17,7 +17,7 @@ use std::{net::SocketAddr, time::Duration};
 #[derive(Debug, Args)]
 pub(in crate::fleet) struct SetupOptions {
     /// Name of this host in the fleet [default: its host name, without the domain]
-    #[arg(long, alias = "id", value_parser = parse_name)]
+    #[arg(long, value_parser = parse_name)]
     pub(in crate::fleet) name: Option<String>,
     /// Name or address at which other hosts reach this coordinator; coordinators use the next port [default: its own address, port 7443]
     #[arg(long, value_name = "HOST[:PORT]", value_parser = address::parse)]

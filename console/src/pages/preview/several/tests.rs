@@ -12,7 +12,7 @@ const THREE: &str =
 /// Starts a cluster that refuses what is no address. `state` is the fingerprint of all outcomes.
 async fn cluster(state: Arc<AtomicU8>) -> (FakeCoordinator, Browser) {
     let fake = FakeCoordinator::start().await;
-    fake.answer("ListAgents", |_: v1::ListAgentsRequest| Ok(v1::ListAgentsResponse::default()));
+    fake.answer_agents(|_| Ok(v1::ListAgentsResponse::default()));
     fake.answer("Preview", move |request: v1::PreviewRequest| {
         let Some(Request::AddAllowlist(v1::AllowlistEntry { prefix, .. })) = request.change else {
             return Ok(v1::PreviewResponse::default());

@@ -1,7 +1,7 @@
 //! Tests that a subscriber has the decisions of the ledger after any sequence of changes, failures and moves to another
 //! coordinator.
 
-use super::super::{deltas::DeltaWriter, snapshot_messages::snapshot_messages};
+use super::super::{deltas::split_revision, snapshot_messages::snapshot_messages};
 use super::*;
 use netguard_core::{
     decision::{DecisionId, Target, Verb},
@@ -81,9 +81,6 @@ struct Responder {
     holds: BTreeMap<RolloutId, Hold>,
     never_block: NeverBlockList,
     building: (Vec<Entry>, Vec<NeverBlockEntry>, Vec<Hold>),
-    /// The number of whole never-block lists received in deltas, and of changes to the list.
-    lists: usize,
-    differences: usize,
     snapshots: usize,
     digests: usize,
 }
@@ -126,17 +123,12 @@ impl Responder {
                         Change::Remove { verb, target } => {
                             assert!(self.entries.remove(&(verb, target)).is_some());
                         }
-                        Change::NeverBlock(entries) => {
-                            self.never_block = entries.into_iter().collect();
-                            self.lists += 1;
-                        }
+                        Change::NeverBlock(_) => panic!("coordinators send differences"),
                         Change::NeverBlockPut(entry) => {
                             self.never_block.insert(entry);
-                            self.differences += 1;
                         }
                         Change::NeverBlockRemove(prefix) => {
                             self.never_block.remove(&prefix);
-                            self.differences += 1;
                         }
                         Change::Hold(hold) => {
                             self.holds.insert(hold.rollout, hold);
@@ -153,30 +145,21 @@ impl Responder {
                 assert_eq!(digest.revision, self.revision);
                 let digest = convert::Digest::try_from(digest).unwrap();
                 assert_eq!(digest.entries, self.digest());
-                // A whole never-block list may be newer than the revision.
-                if self.lists == 0 {
-                    assert_eq!(digest.never_block, Some(self.never_block.digest()));
-                }
+                assert_eq!(digest.never_block, Some(self.never_block.digest()));
                 self.digests += 1;
             }
         }
     }
 }
 
-fn messages(next: NextPush, writer: &mut DeltaWriter, ledger: &Ledger) -> Vec<v1::push::Of> {
+fn messages(next: NextPush) -> Vec<v1::push::Of> {
     match next {
-        NextPush::Snapshot(ledger) => {
-            writer.record_snapshot(ledger.revision());
-            snapshot_messages(&ledger).map(|part| v1::push::Of::Snapshot(part.into())).collect()
-        }
-        NextPush::Deltas(changes) => {
-            let mut written = |changes| writer.write(changes, TraceParent::default(), ledger).unwrap();
-            changes
-                .iter()
-                .flat_map(|changes| written(changes).collect::<Vec<_>>())
-                .map(v1::push::Of::Delta)
-                .collect()
-        }
+        NextPush::Snapshot(ledger) => snapshot_messages(&ledger).collect(),
+        NextPush::Deltas(changes) => changes
+            .iter()
+            .flat_map(|revision| split_revision(revision, TraceParent::default()))
+            .map(v1::push::Of::Delta)
+            .collect(),
         NextPush::Digest(digest) => vec![v1::push::Of::Digest(digest.into())],
         NextPush::Nothing | NextPush::Behind { .. } => Vec::new(),
     }
@@ -270,12 +253,11 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_subscriber_has_the_ledgers_decisions_after_any_failure(steps in steps(), reads in 0..2_u32) {
+    fn a_subscriber_has_the_ledgers_decisions_after_any_failure(steps in steps()) {
         let (mut log, mut coordinators) = start();
         let mut at = 0;
         let mut responder = Responder::default();
         let mut feed = Feed::new(0, String::new());
-        let mut writer = DeltaWriter::new(reads, 0);
         // The decisions at each revision, from a coordinator that applies every entry immediately.
         let mut reference = coordinators[0].clone();
         let mut sets = BTreeMap::from([(reference.ledger.revision(), reference.ledger.clone())]);
@@ -289,20 +271,18 @@ proptest! {
                 Step::Apply(coordinator) => coordinators[coordinator].apply(&log),
                 Step::Push(broken_after) => {
                     let before = responder.revision;
-                    let sent = messages(feed.next(&coordinators[at]), &mut writer, &coordinators[at].ledger);
+                    let sent = messages(feed.next(&coordinators[at]));
                     let arrived = broken_after.unwrap_or(usize::MAX);
                     sent.into_iter().take(arrived).for_each(|push| responder.apply(push));
                     prop_assert!(responder.revision >= before);
                     if broken_after.is_some() {
                         responder.building = Default::default();
                         feed = Feed::new(responder.revision, responder.ledger_id.clone());
-                        writer = DeltaWriter::new(reads, responder.revision);
                     }
                 }
                 Step::Move(to) => {
                     at = to;
                     feed = Feed::new(responder.revision, responder.ledger_id.clone());
-                    writer = DeltaWriter::new(reads, responder.revision);
                 }
             }
             if responder.snapshots > 0 {
@@ -310,11 +290,7 @@ proptest! {
                 prop_assert_eq!(responder.digest(), expected.digest());
                 prop_assert_eq!(responder.entries.len(), expected.entries().count());
                 prop_assert!(responder.holds.values().cloned().eq(expected.holds()));
-                // A whole never-block list is from the coordinator's newest revision, which the subscriber reaches only
-                // later.
-                if reads > 0 {
-                    prop_assert!(responder.never_block.entries().eq(expected.never_block().entries()));
-                }
+                prop_assert!(responder.never_block.entries().eq(expected.never_block().entries()));
             }
         }
         // At the end, all coordinators catch up and a digest proves that the subscriber is equal.
@@ -325,7 +301,7 @@ proptest! {
         }
         feed.request_digest();
         loop {
-            let sent = messages(feed.next(&coordinators[at]), &mut writer, &coordinators[at].ledger);
+            let sent = messages(feed.next(&coordinators[at]));
             if sent.is_empty() {
                 break;
             }
@@ -334,7 +310,6 @@ proptest! {
         prop_assert_eq!(responder.revision, reference.ledger.revision());
         prop_assert!(responder.digests > 0);
         prop_assert!(responder.never_block.entries().eq(reference.ledger.never_block().entries()));
-        prop_assert_eq!(if reads > 0 { responder.lists } else { responder.differences }, 0);
     }
 }
 
@@ -395,16 +370,11 @@ fn a_snapshot_is_never_older_than_the_enforced_revision() {
 }
 
 #[test]
-fn a_large_snapshot_is_split_and_complete_after_the_last_message() {
-    let (_, coordinator) = grown(super::super::snapshot_messages::ENTRIES_PER_MESSAGE + 1);
-    let parts: Vec<_> = snapshot_messages(&coordinator.ledger).collect();
-    assert_eq!(parts.iter().map(|part| part.last).collect::<Vec<_>>(), [false, true]);
-    assert_eq!(
-        parts.iter().map(|part| part.entries.len()).sum::<usize>(),
-        coordinator.ledger.entries().count()
-    );
+fn a_large_snapshot_is_complete_after_the_last_message() {
+    let (_, coordinator) = grown(5_001);
     let mut responder = Responder::default();
-    parts.into_iter().for_each(|part| responder.apply(v1::push::Of::Snapshot(part.into())));
+    snapshot_messages(&coordinator.ledger).for_each(|part| responder.apply(part));
+    assert_eq!(responder.snapshots, 1);
     assert_eq!(responder.digest(), coordinator.ledger.digest());
 }
 

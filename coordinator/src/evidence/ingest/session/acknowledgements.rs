@@ -60,7 +60,6 @@ impl Acknowledgements {
                 credit.judged += outcome.judged;
                 credit.quarantined += outcome.quarantined;
                 credit.network_not_accepted += outcome.network_not_accepted;
-                credit.needs_cluster_upgrade += outcome.needs_cluster_upgrade;
             }
             connection.record_acknowledged(credit.acknowledged);
             self.changed.notify_one();

@@ -104,11 +104,6 @@ impl SensorSession {
         if filtered.foreign > 0 {
             metrics.count_dropped("ingest", "not_on_sensors_networks", filtered.foreign);
         }
-        if filtered.unsupported > 0 {
-            outcome.needs_cluster_upgrade = filtered.unsupported;
-            metrics.count_dropped("ingest", "needs_cluster_upgrade", filtered.unsupported);
-            self.losses.add("coordinator.needs_cluster_upgrade", filtered.unsupported);
-        }
         if filtered.unconfirmed > 0 {
             outcome.network_not_accepted = filtered.unconfirmed;
             metrics.count_dropped("ingest", "network_not_accepted", filtered.unconfirmed);

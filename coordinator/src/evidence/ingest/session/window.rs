@@ -25,7 +25,6 @@ pub(super) struct BatchOutcome {
     pub(super) judged: u64,
     pub(super) quarantined: u64,
     pub(super) network_not_accepted: u64,
-    pub(super) needs_cluster_upgrade: u64,
 }
 
 /// A batch that waits for its acknowledgements.

@@ -5,15 +5,8 @@ use crate::{
     raft::{MembershipError, ProposeError, Timing},
     store::{Log, StoreKind},
 };
-use netguard_core::{
-    decision::{Decision, DecisionId, Origin, Proof, Score, Target, Verb},
-    identity::Role,
-    kind::Kind,
-    net::{Protocol, ServicePort},
-    time::Timestamp,
-    trace::TraceParent,
-};
-use netguard_ledger::{Actor, Command, NEWEST_VERSION, OLDEST_VERSION, PeopleCommand, RequestId, TokenId};
+use netguard_core::{identity::Role, trace::TraceParent};
+use netguard_ledger::{Actor, Command, NEWEST_VERSION, OLDEST_VERSION, RequestId, TokenId};
 use std::time::Duration;
 
 /// Returns the log on a stopped node's disk.
@@ -99,78 +92,4 @@ async fn a_console_cannot_enrol_before_the_cluster_knows_its_role() {
     });
     let refused = refused.await;
     assert!(matches!(refused, Err(ProposeError::NeedsUpgrade(_))), "{refused:?}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_older_cluster_decides_without_the_attacked_service_and_has_no_second_factors() {
-    let guessing = Decision {
-        id: DecisionId(1),
-        verb: Verb::Block,
-        target: Target::Source("192.0.2.1".parse().unwrap()),
-        origin: Origin::Detector,
-        kinds: vec![Kind::BruteForce],
-        score: Score::default(),
-        proof: Proof::Handshake,
-        sensors: vec!["web-1".into()],
-        sample_flows: Vec::new(),
-        reason: "guessed".into(),
-        created_at: Timestamp::from_secs(0),
-        expires_at: Timestamp::from_secs(3_600),
-        revision: 0,
-        trace: TraceParent::default(),
-        simulated_because: None,
-        first_packet_at: None,
-        threshold_at: None,
-        service: ServicePort::new(Protocol::TCP, 22),
-        behaviour: Some(Box::default()),
-    };
-    for version in OLDEST_VERSION..=NEWEST_VERSION {
-        let timing =
-            Timing { newest_version: version, raise_version_after: Duration::ZERO, ..Timing::default() };
-        let cluster = Cluster::with_one_node(StoreKind::Redb, timing).await;
-        let node = cluster.node(1);
-        wait_for(&mut node.applied(), |_| node.ledger().version() == version).await;
-        let propose =
-            |id, command| node.propose(RequestId(id), Actor::Leader(1), TraceParent::default(), command);
-        propose(7_001, Command::Propose { decision: Box::new(guessing.clone()) })
-            .await
-            .unwrap()
-            .outcome
-            .unwrap();
-        let services: Vec<_> = node.ledger().decisions().map(|decision| decision.service).collect();
-        assert_eq!(services, [guessing.service.filter(|_| version >= 5)]);
-
-        let remove = PeopleCommand::RemoveSecondFactor { name: "alice".into(), code: None };
-        let answer = propose(7_002, Command::People(remove)).await;
-        assert_eq!(matches!(answer, Err(ProposeError::NeedsUpgrade(_))), version < 5, "{answer:?}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_held_upgrade_follows_when_it_is_allowed() {
-    let new = Timing { raise_version_after: Duration::ZERO, ..Timing::default() };
-    let mut cluster =
-        Cluster::with_one_node(StoreKind::Redb, Timing { newest_version: OLDEST_VERSION, ..new }).await;
-    for id in [2, 3] {
-        assert_eq!(cluster.enrol().await, id);
-        cluster.start(id).await;
-        cluster.add(id).await;
-    }
-    cluster.timing = new;
-    for id in [1, 2, 3] {
-        cluster.kill(id).await;
-        cluster.start(id).await;
-        cluster.node(id).hold_upgrade(true);
-    }
-    for id in [1, 2, 3] {
-        wait_for(&mut cluster.node(id).cluster(), |view| {
-            view.common_version() == Some(NEWEST_VERSION) && view.leader.is_some()
-        })
-        .await;
-    }
-    let node = cluster.node(1);
-    cluster.block(node, 1).await;
-    assert_eq!(node.ledger().version(), OLDEST_VERSION);
-    (1..=3).for_each(|id| cluster.node(id).hold_upgrade(false));
-    wait_for(&mut node.applied(), |_| node.ledger().version() == NEWEST_VERSION).await;
 }
