@@ -65,33 +65,6 @@ mod suspects;
 mod tests;
 mod version;
 
-/// The components of the state, for [`crate::stored`].
-pub(crate) mod parts {
-    pub(crate) use super::{
-        admins::Admins,
-        agents::Registry,
-        alerts::AlertState,
-        audit::Audit,
-        authorities::AuthorityState,
-        capture::Pauses,
-        claims::Claims,
-        clock::{Clock, PostponedExpiry},
-        content::Contents,
-        decisions::Decisions,
-        decoys::Decoys,
-        departures::Departed,
-        detections::Detections,
-        feeds::Feeds,
-        offences::{Offence, Offences},
-        policies::Policies,
-        quotas::{Charge, Quota, Quotas},
-        relay::Relay,
-        removals::Removals,
-        request_cache::RequestCache,
-        rollouts::Rollouts,
-    };
-}
-
 pub use access::{Access, AccessCommand, MAX_RANGES_BYTES, Ranges, RuleTrial};
 pub use admins::{AdminCertificate, Admins, IdentityCommand, MAX_CERTIFICATES};
 pub use agents::{Agent, MAX_AGENTS, MAX_OPEN_TOKENS, MAX_PRUNED_AT_ONCE, RENEWAL_GRACE, Revocation};

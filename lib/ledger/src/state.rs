@@ -29,7 +29,7 @@ use super::{
 };
 use crate::{
     people::People,
-    stored::{NeedsUpgrade, Stored, v3, v4, v5, v6, v7, v8},
+    stored::{self, Checked, NeedsUpgrade},
 };
 use netguard_core::{
     audit_chain::AuditChain,
@@ -394,14 +394,7 @@ impl Ledger {
     /// Errors: those of the encoder, which do not occur in practice.
     pub fn to_bytes(&self) -> Result<Vec<u8>, LedgerError> {
         let version = self.version();
-        Ok(match version {
-            OLDEST_VERSION => postcard::to_stdvec(&(version, v3::Ledger::store(self)?))?,
-            4 => postcard::to_stdvec(&(version, v4::Ledger::store(self)?))?,
-            5 => postcard::to_stdvec(&(version, v5::Ledger::store(self)?))?,
-            6 => postcard::to_stdvec(&(version, v6::Ledger::store(self)?))?,
-            7 => postcard::to_stdvec(&(version, v7::Ledger::store(self)?))?,
-            _ => postcard::to_stdvec(&(version, v8::Ledger::store(self)?))?,
-        })
+        Ok(postcard::to_stdvec(&(version, Checked::new(self, version)?))?)
     }
 
     /// Decodes what [`Self::to_bytes`] wrote.
@@ -413,14 +406,7 @@ impl Ledger {
         if !(OLDEST_VERSION..=NEWEST_VERSION).contains(&version) {
             return Err(LedgerError::Version { found: version });
         }
-        let (mut ledger, rest) = match version {
-            OLDEST_VERSION => read::<v3::Ledger>(rest)?,
-            4 => read::<v4::Ledger>(rest)?,
-            5 => read::<v5::Ledger>(rest)?,
-            6 => read::<v6::Ledger>(rest)?,
-            7 => read::<v7::Ledger>(rest)?,
-            _ => read::<v8::Ledger>(rest)?,
-        };
+        let (mut ledger, rest) = stored::take_from_bytes::<Self>(rest, version)?;
         ledger.version = Version(version);
         if !rest.is_empty() {
             return Err(LedgerError::Damaged("unexpected bytes follow it"));
@@ -481,10 +467,6 @@ impl Ledger {
         }
         self.derived.computed = Arc::new(NeverBlock::with_builtin(computed));
     }
-}
-
-fn read<S: Stored<Domain = Ledger>>(bytes: &[u8]) -> Result<(Ledger, &[u8]), postcard::Error> {
-    postcard::take_from_bytes::<S>(bytes).map(|(stored, rest)| (stored.restore(), rest))
 }
 
 /// The error of reading a ledger.

@@ -1,27 +1,26 @@
-//! The formats in which ledger data is written to disks and sent between coordinators. They are separate from
-//! the types that the program works with.
+//! The formats in which ledger data is written to disks and sent between coordinators.
 //!
-//! Invariants: the types of a version never change after its release (`tests/` has digests of their bytes).
-//! Every conversion names all fields, so that a new field does not compile before its stored form is declared
-//! here. What an older version cannot represent is refused, never dropped.
+//! Invariants: the bytes of a version never change after its release (`tests/` has their digests). Each
+//! declaration names all fields and variants with their types, so that a change of a type does not compile before
+//! its format is declared here. What an older version cannot represent is refused, never dropped.
 //!
-//! [`v3`] to [`v7`] are released. To store a new field or variant, copy its type into the module of the next
-//! version, with all types that contain it, and add it there. In the released versions, only list it under
-//! `without`, with the value that its absence stands for.
+//! `types/` declares each type once, for all versions. Versions 3 to 7 are released. To store a new field or
+//! variant, add it to the declaration and mark it with `since`, as `declare.rs` describes.
 
 mod convert;
 #[macro_use]
 mod declare;
 mod encoding;
-mod read;
+mod format;
+mod in_version;
+mod standard;
 #[cfg(test)]
 mod tests;
-pub mod v3;
-pub mod v4;
-pub mod v5;
-pub mod v6;
-pub mod v7;
-pub mod v8;
+mod types;
+mod versions;
 
-pub use convert::{ByPrefix, Map, NeedsUpgrade, Stored};
+pub use convert::{NeedsUpgrade, Stored};
 pub use encoding::{EncodingError, decode, encode};
+pub use in_version::InVersion;
+pub(crate) use in_version::{Checked, take_from_bytes};
+pub use versions::{v3, v4, v5, v6, v7, v8};

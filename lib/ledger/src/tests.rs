@@ -332,10 +332,10 @@ fn only_an_installation_that_began_with_version_5_stops_web_scanners_by_default(
 
 #[test]
 fn inside_networks_are_stored_since_version_8_and_their_number_is_limited() {
-    use stored::{NeedsUpgrade, Stored, v7};
+    use stored::{InVersion, NeedsUpgrade, Stored};
     let networks = vec!["192.168.0.0/16".parse().unwrap()];
     let policy = Policy { block_inside: networks.clone(), ..Policy::default() };
-    assert_eq!(v7::Policy::store(&policy).unwrap_err(), NeedsUpgrade("Policy.block_inside"));
+    assert_eq!(InVersion::<Policy, 7>::store(&policy).unwrap_err(), NeedsUpgrade("Policy.block_inside"));
 
     let mut test = TestLedger::new();
     test.accepted(Command::PolicyApply { policy: Box::new(policy), base_version: 0 });

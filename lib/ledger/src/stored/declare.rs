@@ -1,196 +1,189 @@
-//! The macro that declares stored forms.
+//! The macro that declares the format of a type.
 
-/// Declares the form in which a version stores a type, and the conversions in both directions.
+/// Declares how all versions store a struct or an enum.
 ///
-/// Fields and variants are written in the order in which they are listed, each with its stored type. All that
-/// the domain type has must be named: `without` lists what this version does not have, with the value that
-/// its absence stands for, and `derived` what is not stored because it is computed from the rest. Another
-/// value of a field under `without` is refused.
+/// Fields and variants are written in the order in which they are listed, each with its format. All that the type
+/// has must be named. `derived` lists the fields that are not stored because they are computed from the rest.
+///
+/// * `#[since(5, absent = value)]` marks a field that the versions before 5 do not have. They read it as `value`,
+///   and refuse to write any other value, unless `drops_others = true` follows.
+/// * `#[until(7, absent = value)]` does the same for the versions after 7.
+/// * `#[since(5)]` marks a variant that the versions before 5 refuse. The number of a variant is its position, so
+///   a new one is listed last.
+///
+/// `Type as Marker` declares the format for a marker type, which a hand-written format of `Type` then uses. Such an
+/// enum lists under `without` the variants that it refuses in all versions.
 macro_rules! stored {
-    (
-        $(#[$attribute:meta])*
-        $vis:vis struct $name:ident for $domain:ty { $($field:ident: $type:ty),* $(,)? }
-        $(without { $($newer:ident = $implied:expr),* $(,)? })?
-        $(derived { $($computed:ident),* $(,)? })?
-    ) => {
-        $(#[$attribute])*
-        #[derive(Debug, Clone, serde::Serialize)]
-        $vis struct $name { $($field: $type),* }
+    (struct $domain:ident($type:ty)) => {
+        impl $crate::stored::format::Format for $domain {
+            type Domain = Self;
 
-        stored!(@read $name from fields { Ok(Self { $($field: $crate::stored::read::next(fields)?),* }) });
+            fn write<W: $crate::stored::format::Writer>(
+                value: &Self,
+                version: u16,
+                writer: &mut W,
+            ) -> Result<(), W::Error> {
+                stored!(@format $type, write(&value.0, version, writer))
+            }
 
-        impl TryFrom<&$domain> for $name {
-            type Error = $crate::stored::NeedsUpgrade;
-
-            fn try_from(domain: &$domain) -> Result<Self, Self::Error> {
-                type Domain = $domain;
-                let Domain { $($field,)* $($($newer,)*)? $($($computed: _,)*)? } = domain;
-                $($(
-                    if *$newer != $implied {
-                        let what = concat!(stringify!($name), ".", stringify!($newer));
-                        return Err($crate::stored::NeedsUpgrade(what));
-                    }
-                )*)?
-                Ok(Self { $($field: $crate::stored::Stored::store($field)?),* })
+            fn read<'de, R: serde::de::SeqAccess<'de>>(version: u16, reader: &mut R) -> Result<Self, R::Error> {
+                stored!(@format $type, read(version, reader)).map(Self)
             }
         }
-
-        impl From<$name> for $domain {
-            fn from(stored: $name) -> Self {
-                type Domain = $domain;
-                Domain {
-                    $($field: $crate::stored::Stored::restore(stored.$field),)*
-                    $($($newer: $implied,)*)?
-                    $($($computed: Default::default(),)*)?
-                }
-            }
-        }
-
-        stored!(@convert $name for $domain);
-        stored!(@sample $name { $($field: $type),* });
-    };
-    (
-        $(#[$attribute:meta])*
-        $vis:vis struct $name:ident($type:ty) for $domain:ty
-    ) => {
-        $(#[$attribute])*
-        #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
-        $vis struct $name($type);
-
-        impl TryFrom<&$domain> for $name {
-            type Error = $crate::stored::NeedsUpgrade;
-
-            fn try_from(domain: &$domain) -> Result<Self, Self::Error> {
-                Ok(Self($crate::stored::Stored::store(&domain.0)?))
-            }
-        }
-
-        impl From<$name> for $domain {
-            fn from(stored: $name) -> Self {
-                type Domain = $domain;
-                Domain { 0: $crate::stored::Stored::restore(stored.0) }
-            }
-        }
-
-        stored!(@convert $name for $domain);
 
         #[cfg(test)]
-        impl $crate::stored::tests::Sample for $name {
-            fn samples(numbers: &mut $crate::stored::tests::Numbers) -> Vec<Self> {
-                <$type as $crate::stored::tests::Sample>::samples(numbers).into_iter().map(Self).collect()
+        impl $crate::stored::tests::Sample for $domain {
+            fn samples(version: u16, numbers: &mut $crate::stored::tests::Numbers) -> Vec<Self> {
+                stored!(@samples $type, version, numbers).into_iter().map(Self).collect()
             }
         }
     };
+    ($keyword:ident $domain:ident { $($members:tt)* } $($lists:tt)*) => {
+        stored! { $keyword $domain as $domain { $($members)* } $($lists)* }
+    };
     (
-        $(#[$attribute:meta])*
-        $vis:vis enum $name:ident for $domain:ty {
-            $($variant:ident $({ $($field:ident: $type:ty),* $(,)? })? $(($($inner:ident: $inner_type:ty),+))?),* $(,)?
+        struct $domain:ident as $format:ident {
+            $(
+                $(#[$mark:ident($limit:literal, absent = $absent:expr $(, drops_others = $drops:literal)?)])?
+                $field:ident: $type:ty
+            ),* $(,)?
         }
-        $(without { $($newer:ident),* $(,)? })?
+        $(derived { $($computed:ident),* $(,)? })?
     ) => {
-        $(#[$attribute])*
-        #[derive(Debug, Clone, serde::Serialize)]
-        $vis enum $name { $($variant $({ $($field: $type),* })? $(($($inner_type),+))?),* }
+        impl $crate::stored::format::Format for $format {
+            type Domain = $domain;
 
-        stored!(@read $name from fields {
-            #[allow(clippy::enum_variant_names, reason = "the names are those of the stored type")]
-            enum Number { $($variant),* }
-            let number: u32 = $crate::stored::read::next(fields)?;
-            $(if number == Number::$variant as u32 {
-                return Ok(Self::$variant
-                    $({ $($field: $crate::stored::read::next(fields)?),* })?
-                    $(($($crate::stored::read::next::<$inner_type, _>(fields)?),+))?);
-            })*
-            Err(serde::de::Error::custom("unknown variant"))
-        });
+            fn write<W: $crate::stored::format::Writer>(
+                value: &$domain,
+                version: u16,
+                writer: &mut W,
+            ) -> Result<(), W::Error> {
+                let $domain { $($field,)* $($($computed: _,)*)? } = value;
+                $($(
+                    if !stored!(@has version, $mark $limit) $(&& !$drops)? {
+                        let absent: <$type as $crate::stored::format::Format>::Domain = $absent;
+                        if *$field != absent {
+                            return Err(W::refuse(stored!(@needs_upgrade $domain.$field)));
+                        }
+                    }
+                )?)*
+                $(
+                    if stored!(@has version $(, $mark $limit)?) {
+                        stored!(@format $type, write($field, version, writer))?;
+                    }
+                )*
+                Ok(())
+            }
 
-        impl TryFrom<&$domain> for $name {
-            type Error = $crate::stored::NeedsUpgrade;
-
-            // Not `Self::Error`, since that can be a variant.
-            fn try_from(domain: &$domain) -> Result<Self, $crate::stored::NeedsUpgrade> {
-                type Domain = $domain;
-                Ok(match domain {
-                    $(Domain::$variant $({ $($field),* })? $(($($inner),+))? => {
-                        Self::$variant
-                            $({ $($field: $crate::stored::Stored::store($field)?),* })?
-                            $(($($crate::stored::Stored::store($inner)?),+))?
-                    })*
-                    $($(Domain::$newer { .. } => {
-                        let what = concat!(stringify!($name), ".", stringify!($newer));
-                        return Err($crate::stored::NeedsUpgrade(what));
-                    })*)?
+            fn read<'de, R: serde::de::SeqAccess<'de>>(version: u16, reader: &mut R) -> Result<$domain, R::Error> {
+                Ok($domain {
+                    $($field: match version {
+                        $(_ if !stored!(@has version, $mark $limit) => $absent,)?
+                        _ => stored!(@format $type, read(version, reader))?,
+                    },)*
+                    $($($computed: Default::default(),)*)?
                 })
             }
         }
 
-        impl From<$name> for $domain {
-            fn from(stored: $name) -> Self {
-                match stored {
-                    $($name::$variant $({ $($field),* })? $(($($inner),+))? => {
-                        Self::$variant
-                            $({ $($field: $crate::stored::Stored::restore($field)),* })?
-                            $(($($crate::stored::Stored::restore($inner)),+))?
-                    })*
-                }
+        #[cfg(test)]
+        impl $crate::stored::tests::Sample for $format {
+            fn samples(version: u16, numbers: &mut $crate::stored::tests::Numbers) -> Vec<$domain> {
+                $(
+                    if stored!(@has version $(, $mark $limit)?) {
+                        numbers.name(&[stringify!($field)]);
+                    }
+                )*
+                $(let $field = match version {
+                    $(_ if !stored!(@has version, $mark $limit) => vec![$absent],)?
+                    _ => stored!(@samples $type, version, numbers),
+                };)*
+                let most = [$($field.len()),*].into_iter().max().unwrap_or_default();
+                let sample = |n: usize| $domain {
+                    $($field: $field[n % $field.len()].clone(),)*
+                    $($($computed: Default::default(),)*)?
+                };
+                (0..most).map(sample).collect()
             }
         }
+    };
+    (
+        enum $domain:ident as $format:ident {
+            $(
+                $(#[since($first:literal)])?
+                $variant:ident $({ $($field:ident: $type:ty),* $(,)? })? $(($($inner:ident: $inner_type:ty),+))?
+            ),* $(,)?
+        }
+        $(without { $($refused:ident),* $(,)? })?
+    ) => {
+        const _: () = {
+            #[allow(clippy::enum_variant_names, reason = "the names are those of the stored type")]
+            enum Number { $($variant),* }
 
-        stored!(@convert $name for $domain);
+            #[allow(unused_variables, reason = "an enum without fields and marks does not need the version")]
+            impl $crate::stored::format::Format for $format {
+                type Domain = $domain;
+
+                fn write<W: $crate::stored::format::Writer>(
+                    value: &$domain,
+                    version: u16,
+                    writer: &mut W,
+                ) -> Result<(), W::Error> {
+                    match value {
+                        $($domain::$variant $({ $($field),* })? $(($($inner),+))? => {
+                            $(if version < $first {
+                                return Err(W::refuse(stored!(@needs_upgrade $domain.$variant)));
+                            })?
+                            writer.put(&(Number::$variant as u32))?;
+                            $($(stored!(@format $type, write($field, version, writer))?;)*)?
+                            $($(stored!(@format $inner_type, write($inner, version, writer))?;)+)?
+                            Ok(())
+                        })*
+                        $($($domain::$refused { .. } => Err(W::refuse(stored!(@needs_upgrade $domain.$refused))),)*)?
+                    }
+                }
+
+                fn read<'de, R: serde::de::SeqAccess<'de>>(version: u16, reader: &mut R) -> Result<$domain, R::Error> {
+                    let number: u32 = $crate::stored::format::next(reader)?;
+                    $(if number == Number::$variant as u32 $(&& version >= $first)? {
+                        return Ok($domain::$variant
+                            $({ $($field: stored!(@format $type, read(version, reader))?),* })?
+                            $(($(stored!(@format $inner_type, read(version, reader))?),+))?);
+                    })*
+                    Err(serde::de::Error::custom("unknown variant"))
+                }
+            }
+        };
 
         #[cfg(test)]
-        impl $crate::stored::tests::Sample for $name {
-            fn samples(_numbers: &mut $crate::stored::tests::Numbers) -> Vec<Self> {
+        #[allow(unused_variables, reason = "an enum without fields and marks does not need the version")]
+        impl $crate::stored::tests::Sample for $format {
+            fn samples(version: u16, numbers: &mut $crate::stored::tests::Numbers) -> Vec<$domain> {
                 let mut samples = Vec::new();
-                $({
-                    _numbers.name(&[stringify!($variant), $($(stringify!($field)),*)?]);
-                    $($(let $field = <$type as $crate::stored::tests::Sample>::samples(_numbers);)*)?
-                    $($(let $inner = <$inner_type as $crate::stored::tests::Sample>::samples(_numbers);)+)?
+                $(if stored!(@has version $(, since $first)?) {
+                    numbers.name(&[stringify!($variant), $($(stringify!($field)),*)?]);
+                    $($(let $field = stored!(@samples $type, version, numbers);)*)?
+                    $($(let $inner = stored!(@samples $inner_type, version, numbers);)+)?
                     let most = [1, $($($field.len(),)*)? $($($inner.len(),)+)?].into_iter().max().unwrap_or_default();
-                    samples.extend((0..most).map(|_n| {
-                        Self::$variant
-                            $({ $($field: $field[_n % $field.len()].clone()),* })?
-                            $(($($inner[_n % $inner.len()].clone()),+))?
+                    samples.extend((0..most).map(|n| {
+                        $domain::$variant
+                            $({ $($field: $field[n % $field.len()].clone()),* })?
+                            $(($($inner[n % $inner.len()].clone()),+))?
                     }));
                 })*
                 samples
             }
         }
     };
-    (@read $name:ident from $fields:ident $body:block) => {
-        impl $crate::stored::read::FromFields for $name {
-            fn from_fields<'de, A: serde::de::SeqAccess<'de>>($fields: &mut A) -> Result<Self, A::Error> $body
-        }
-
-        impl<'de> serde::Deserialize<'de> for $name {
-            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                $crate::stored::read::deserialize(deserializer)
-            }
-        }
+    // Whether a version has the field or variant with this mark.
+    (@has $version:ident) => { true };
+    (@has $version:ident, since $first:literal) => { $version >= $first };
+    (@has $version:ident, until $last:literal) => { $version <= $last };
+    (@needs_upgrade $domain:ident.$member:ident) => {
+        $crate::stored::convert::NeedsUpgrade(concat!(stringify!($domain), ".", stringify!($member)))
     };
-    // Also for types whose conversions are written by hand.
-    (@sample $name:ident { $($field:ident: $type:ty),* }) => {
-        #[cfg(test)]
-        impl $crate::stored::tests::Sample for $name {
-            fn samples(numbers: &mut $crate::stored::tests::Numbers) -> Vec<Self> {
-                numbers.name(&[$(stringify!($field)),*]);
-                $(let $field = <$type as $crate::stored::tests::Sample>::samples(numbers);)*
-                let most = [$($field.len()),*].into_iter().max().unwrap_or_default();
-                (0..most).map(|n| Self { $($field: $field[n % $field.len()].clone()),* }).collect()
-            }
-        }
-    };
-    (@convert $name:ident for $domain:ty) => {
-        impl $crate::stored::Stored for $name {
-            type Domain = $domain;
-
-            fn store(domain: &$domain) -> Result<Self, $crate::stored::NeedsUpgrade> {
-                domain.try_into()
-            }
-
-            fn restore(self) -> $domain {
-                self.into()
-            }
-        }
+    (@format $type:ty, $($call:tt)*) => { <$type as $crate::stored::format::Format>::$($call)* };
+    (@samples $type:ty, $version:ident, $numbers:ident) => {
+        <$type as $crate::stored::tests::Sample>::samples($version, $numbers)
     };
 }

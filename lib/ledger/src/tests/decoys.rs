@@ -1,7 +1,7 @@
 //! Honeytokens, the ports of decoys, and their decisions.
 
 use super::*;
-use crate::stored::{Stored, v4};
+use crate::stored::{InVersion, Stored};
 use netguard_core::{honeytoken::HoneytokenKind, identity::Role};
 
 fn decoy(command: DecoyCommand) -> Command {
@@ -110,7 +110,10 @@ fn proof_and_the_allowlist_hold_for_decoys() {
 
 #[test]
 fn version_4_knows_nothing_of_decoys() {
-    assert!(v4::Command::store(&token(1)).is_err() && v4::Command::store(&add("a", "b")).is_err());
+    assert!(
+        InVersion::<Command, 4>::store(&token(1)).is_err()
+            && InVersion::<Command, 4>::store(&add("a", "b")).is_err()
+    );
     let mut test = TestLedger { ledger: Ledger::new(), now: 1_000_000, next: 1 };
     let policy =
         Policy { kinds: [("honeytoken".to_owned(), Default::default())].into(), ..Policy::default() };

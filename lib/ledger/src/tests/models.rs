@@ -1,5 +1,5 @@
 use super::*;
-use crate::stored::{Stored, v4};
+use crate::stored::{InVersion, Stored};
 use ModelState::{Active, Ready, Refused, Retired, Shadow};
 use netguard_core::{
     content::ContentDigest,
@@ -145,10 +145,13 @@ fn a_model_neither_causes_nor_lengthens_a_block() {
 #[test]
 fn version_4_stores_only_the_default_settings_of_models() {
     let mut policy = Box::<Policy>::default();
-    assert!(v4::Command::store(&Command::PolicyApply { policy: policy.clone(), base_version: 0 }).is_ok());
+    assert!(
+        InVersion::<Command, 4>::store(&Command::PolicyApply { policy: policy.clone(), base_version: 0 })
+            .is_ok()
+    );
     policy.models.activation = Activation::Auto;
-    assert!(v4::Command::store(&Command::PolicyApply { policy, base_version: 0 }).is_err());
-    assert!(v4::Command::store(&activate(1)).is_err());
+    assert!(InVersion::<Command, 4>::store(&Command::PolicyApply { policy, base_version: 0 }).is_err());
+    assert!(InVersion::<Command, 4>::store(&activate(1)).is_err());
 }
 
 #[test]

@@ -62,7 +62,7 @@ fn lifting_returns_the_quota_and_forgets_the_offences() {
         reason: String::new(),
     });
     assert!(test.ledger.sensors_at_quota().is_empty() && test.ledger.offences.by_source.is_empty());
-    assert_eq!(test.ledger.quotas, parts::Quotas::default());
+    assert_eq!(test.ledger.quotas, crate::quotas::Quotas::default());
 }
 
 #[test]

@@ -1,9 +1,20 @@
-use super::{Numbers, Sample};
+use super::samples::{Numbers, Sample};
 use crate::{
-    NEWEST_VERSION,
-    stored::{Stored, v3, v4, v5, v6, v7, v8},
+    Ledger, NEWEST_VERSION,
+    stored::{InVersion, Stored, v3, v4, v5, v6, v7, v8},
 };
 use sha2::{Digest, Sha256};
+
+/// A stored form with the samples of its version.
+trait StoredSamples: Stored {
+    fn samples(numbers: &mut Numbers) -> Vec<Self>;
+}
+
+impl<T: Sample<Domain = T> + Clone, const VERSION: u16> StoredSamples for InVersion<T, VERSION> {
+    fn samples(numbers: &mut Numbers) -> Vec<Self> {
+        T::samples(VERSION, numbers).iter().map(|sample| Self::store(sample).unwrap()).collect()
+    }
+}
 
 fn digest(bytes: &[u8]) -> String {
     Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
@@ -14,21 +25,21 @@ fn digest(bytes: &[u8]) -> String {
 fn assert_unchanged(what: &str, bytes: &[u8], released: &str) {
     assert!(
         digest(bytes) == released,
-        "{what} is stored differently now, so that the data of users would be misread. Undo that, and declare new \
-         fields and variants in the next version: see the module `stored`"
+        "{what} is stored differently now, so that the data of users would be misread. Undo that, and mark new \
+         fields and variants with `since` and the next version: see the module `stored`"
     );
 }
 
 /// Checks the bytes of the samples of a type, which contain every variant and field, and reads them back.
 /// Returns the names of the fields and variants in their stored order.
-fn check<S: Stored + Sample>(what: &str, released: &str) -> String {
+fn check<S: StoredSamples>(what: &str, released: &str) -> String {
     let (bytes, names) = written::<S>(what);
     assert_unchanged(what, &bytes, released);
     names
 }
 
 /// Writes the samples of a type and reads them back. Returns their bytes, and the names as [`check`] does.
-fn written<S: Stored + Sample>(what: &str) -> (Vec<u8>, String) {
+fn written<S: StoredSamples>(what: &str) -> (Vec<u8>, String) {
     let mut numbers = Numbers::default();
     let written = postcard::to_stdvec(&S::samples(&mut numbers)).unwrap();
     let read: Vec<S> = postcard::from_bytes(&written).unwrap();
@@ -55,7 +66,7 @@ fn the_stored_format_of_version_3_is_unchanged() {
             "a version 3 outcome",
             "86c926d0f45342d83531058cb2ddccd628d5ca502ca71825f4de05d1706dd8a9",
         ),
-        check::<v3::Ledger>(
+        check::<InVersion<Ledger, 3>>(
             "a version 3 ledger",
             "87b51cbe8806cb410cd99cc33dca5df5ec68c0e79528ebabd3f5343fc7619214",
         ),
@@ -75,7 +86,7 @@ fn the_stored_format_of_version_4_is_unchanged() {
             "a version 4 outcome",
             "5f5a093ba58cb7511d649468c033a4068a3c8fd9b01c9bb87323bdef650a65d2",
         ),
-        check::<v4::Ledger>(
+        check::<InVersion<Ledger, 4>>(
             "a version 4 ledger",
             "3391e9d573bd1d33f4495991be7077d193a94d0314dfea052234ad835b9a7d33",
         ),
@@ -95,7 +106,7 @@ fn the_stored_format_of_version_5_is_unchanged() {
             "a version 5 outcome",
             "29dd12fa4c3d0119b39970143cc218be50370a7dfdea8d005c90e9df5bc95b9b",
         ),
-        check::<v5::Ledger>(
+        check::<InVersion<Ledger, 5>>(
             "a version 5 ledger",
             "60428fa0a6f7cfd3385328d286f6a8aaf7062d78fca7fe012649f420f46626b3",
         ),
@@ -115,7 +126,7 @@ fn the_stored_format_of_version_6_is_unchanged() {
             "a version 6 outcome",
             "8e5fb74d516550c4ebfb135a9dfd7267fa15f4950853af028c8a4c6e8524b739",
         ),
-        check::<v6::Ledger>(
+        check::<InVersion<Ledger, 6>>(
             "a version 6 ledger",
             "2738c68c9356e5bdd219d9ce34d68d41c0b7ba1742f4fad8069cadae387a8e1f",
         ),
@@ -131,7 +142,7 @@ fn the_stored_format_of_version_7_is_unchanged() {
             "a version 7 request",
             "568075b70209ecae3dc70283896fce06fc7e94704bbddbf18624bed5ca1e1f85",
         ),
-        check::<v7::Ledger>(
+        check::<InVersion<Ledger, 7>>(
             "a version 7 ledger",
             "b99b45f50d214db50844114bb03d2efc5a76df23a95b61ef82a1407fdaea0e24",
         ),
@@ -143,6 +154,6 @@ fn the_stored_format_of_version_7_is_unchanged() {
 #[test]
 fn version_8_reads_what_it_writes() {
     written::<v8::Request>("a version 8 request");
-    written::<v8::Ledger>("a version 8 ledger");
+    written::<InVersion<Ledger, 8>>("a version 8 ledger");
     assert_eq!(NEWEST_VERSION, 8, "add such a test for the newest version");
 }

@@ -1,0 +1,32 @@
+//! The format of each type that the ledger stores, by subject.
+
+mod access;
+mod admins;
+mod agents;
+mod alert;
+mod allowlist;
+mod audit;
+mod authorities;
+mod bouncer;
+mod capture;
+mod channel;
+mod content;
+pub(super) mod decision;
+mod decision_set;
+mod decoy;
+mod detection;
+mod feed;
+mod hosts;
+mod identity;
+pub(super) mod kind;
+mod ledger;
+mod model;
+mod network;
+mod outcome;
+mod people;
+pub(super) mod policy;
+mod quality;
+mod relay;
+mod request;
+mod rollout;
+mod suspects;
