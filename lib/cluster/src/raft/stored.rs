@@ -94,8 +94,8 @@ impl Versioned for Applied {
     type V4 = v4::Applied;
     type V5 = v5::Applied;
     type V6 = v6::Applied;
-    type V7 = v6::Applied;
-    type V8 = v6::Applied;
+    type V7 = v7::Applied;
+    type V8 = v8::Applied;
 }
 
 impl Versioned for Entry<TypeConfig> {
