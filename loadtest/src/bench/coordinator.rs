@@ -1,6 +1,6 @@
 //! Measures whether the memory of a coordinator levels off while short blocks come and go for days.
 //!
-//! The coordinator runs in this process, with the smallest budget, and its clock skips ahead after each batch of decisions.
+//! The coordinator runs in this process, and its clock skips ahead after each batch of decisions.
 
 use crate::{figures::conclude, memory::memory_mib};
 use anyhow::Context as _;
@@ -23,7 +23,8 @@ use serde::Serialize;
 use std::{net::Ipv4Addr, process::ExitCode, time::Duration};
 use tokio::{runtime::Builder, task::JoinSet};
 
-const BUDGET_MIB: u32 = 128;
+/// The memory of the smallest coordinator of a fleet, and the default budget of a machine with 1 GiB.
+const BUDGET_MIB: u32 = 256;
 /// Ten decisions a second, of which 600 are in force at a time.
 const BATCH: u32 = 100;
 const TIME_OF_BATCH: Duration = Duration::from_secs(10);

@@ -67,6 +67,12 @@ impl Service {
         }
     }
 
+    /// Returns whether the program runs or is being started. A unit has no process while it tests its settings.
+    pub(super) fn is_up(&self) -> bool {
+        let has_job = |unit| systemctl(&["show", "--value", "--property=Job", unit]).is_ok_and(|job| !job.is_empty());
+        matches!(self, Self::Unit(unit) if has_job(unit)) || self.pid().is_some()
+    }
+
     /// Returns whether an admin has switched the unit off for good.
     pub(super) fn is_masked(&self) -> bool {
         let Self::Unit(unit) = self else { return false };

@@ -269,7 +269,7 @@ impl<'a> Setup<'a> {
                 Ok(found) => return Ok(found),
                 Err(why) => why,
             };
-            anyhow::ensure!(service.pid().is_some(), "the {role} has stopped. {}", service.end_of_log());
+            anyhow::ensure!(service.is_up(), "the {role} has stopped. {}", service.end_of_log());
             anyhow::ensure!(
                 started.elapsed() < self.options.wait,
                 "the {role} does not work yet: {why:#}{hint}. Correct that, and repeat this command. {}",
