@@ -14,10 +14,10 @@ const GROUPS: [(&str, &str); 7] = [
     ("Investigate", "suspects events watch detections flows campaigns capture audit"),
     (
         "Detection and enforcement",
-        "enforce policy access forget rollouts content feeds decoys honeytoken models quality",
+        "enforce policy access forget rollouts packs feeds decoys honeytoken models quality",
     ),
     ("Other systems", "import export outputs bouncers proxy-config"),
-    ("Fleet", "config token sensors responders relays consoles agents cluster"),
+    ("Fleet", "config token sensors responders relays consoles agents coordinators"),
     ("Access", "sign-in people api-tokens admins ca"),
     ("Maintenance", "doctor backup snapshot support completions"),
 ];

@@ -69,7 +69,8 @@ impl Service {
 
     /// Returns whether the program runs or is being started. A unit has no process while it tests its settings.
     pub(super) fn is_up(&self) -> bool {
-        let has_job = |unit| systemctl(&["show", "--value", "--property=Job", unit]).is_ok_and(|job| !job.is_empty());
+        let has_job =
+            |unit| systemctl(&["show", "--value", "--property=Job", unit]).is_ok_and(|job| !job.is_empty());
         matches!(self, Self::Unit(unit) if has_job(unit)) || self.pid().is_some()
     }
 

@@ -8,6 +8,7 @@ use super::{
 };
 use netguard_core::event::{Event, EventRecord};
 use netguard_proto::v1::{self, Agent, Coordinator, Decision, Origin, Prefix, Score, Target, Verb, target};
+use netguard_proto::{convert::AgentStatus, hosts};
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use serde_json::{Value, json};
 use std::{fs, path::Path, time::Duration};
@@ -85,7 +86,10 @@ fn answers() -> Answers {
     let lossy = Agent { losses: [("capture.ring".to_owned(), 7)].into(), ..agent("web-1", "sensor") };
     let revoked = Agent { revoked: true, ..agent("old", "sensor") };
     let agents = vec![lossy, agent("web-1", "responder"), behind, agent("web-2", "sensor"), revoked];
-    Answers { status, decisions, agents: v1::ListAgentsResponse { agents, revision: 19, page: None } }
+    let statuses: Vec<AgentStatus> = agents.iter().cloned().map(Into::into).collect();
+    let rows = statuses.iter().map(|agent| hosts::Row::of(agent, 19)).collect();
+    let (_, page) = hosts::select(rows, &v1::HostQuery::default()).unwrap();
+    Answers { status, decisions, agents: v1::ListAgentsResponse { agents, revision: 19, page: Some(page) } }
 }
 
 fn event(event_type: &str, netguard: &Value) -> Update {

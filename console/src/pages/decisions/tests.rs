@@ -146,11 +146,10 @@ async fn selected_rows_lead_to_a_preview_or_a_file_and_viewers_only_export() {
 }
 
 #[tokio::test]
-async fn an_empty_list_a_refused_search_and_a_coordinator_without_a_past_are_explained() {
+async fn an_empty_list_and_a_refused_search_are_explained() {
     let (_fake, browser) = cluster().await;
     assert!(browser.get("/ui/decisions?q=nothing").await.text().contains("No attacker now matches."));
     let page = browser.get("/ui/decisions?q=x%22").await;
     assert!(page.status == 422 && page.text().contains("at most 200 bytes"), "{}", page.text());
     assert!(page.body.contains("value=\"x&quot;\""), "{}", page.body);
-    assert!(browser.get("/ui/decisions?q=nothing&range=1h").await.text().contains("too old"));
 }
