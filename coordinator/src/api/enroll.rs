@@ -466,10 +466,17 @@ impl EnrollService for EnrolmentService {
         }
         let token = self.check_token(&request.get_ref().token).await.map_err(|error| error.status())?;
         self.limit.refund(remote);
+        let is_open = token.state == TokenState::Open;
+        // The ledger forgets a replacement at its first use, but an interrupted host still has to finish it.
+        let replaces = if is_open {
+            self.consensus.ledger().host_replaced_with(token.id).map(str::to_owned)
+        } else {
+            token.name
+        };
         Ok(Response::new(v1::TokenPurpose {
             is_for_coordinator: token.role == Role::Coordinator,
-            replaces: self.consensus.ledger().host_replaced_with(token.id).unwrap_or_default().to_owned(),
-            is_open: token.state == TokenState::Open,
+            replaces: replaces.unwrap_or_default(),
+            is_open,
         }))
     }
 

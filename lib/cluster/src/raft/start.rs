@@ -53,9 +53,10 @@ impl Consensus {
     /// Errors: the store cannot be opened, or the settings are not valid. What makes the data directory [`Unfit`] is recorded there.
     pub async fn start(settings: RaftSettings) -> anyhow::Result<Self> {
         let data_dir = settings.data_dir.clone();
-        // Its successor may be down, and the other replaced coordinators may still be a majority.
-        if let Some(replaced) = Unfit::recorded(&data_dir).filter(|unfit| unfit.cause == Cause::Replaced) {
-            return Err(replaced.into());
+        // Only other coordinators show these causes, and they may be down now.
+        let is_lasting = |unfit: &Unfit| matches!(unfit.cause, Cause::Replaced | Cause::Reverted);
+        if let Some(unfit) = Unfit::recorded(&data_dir).filter(is_lasting) {
+            return Err(unfit.into());
         }
         let consensus = Self::open_and_start(settings).await.inspect_err(|error| {
             if let Some(unfit) = find_unfit(error, &data_dir) {

@@ -77,13 +77,15 @@ impl Plan {
             (None, Some(known)) if token.is_some() => choose_name(join, host, state, claim, &known)?,
             (None, _) => (Intent::Keep, None),
         };
+        // A fleet of one or two coordinators cannot admit a new one without the present one.
+        let is_dispensable = host.other_coordinators().len() >= 2;
         let is_given_up = token.is_some()
             && !host.is_joining()
             && (intent == Intent::NewHost
                 || state.has_unfit_coordinator()
                 || is_other_fleet
                 || (intent == Intent::Replace
-                    && !host.is_only_coordinator()
+                    && is_dispensable
                     && host.check(Role::Coordinator).await.is_err()));
         let is_wanted =
             join.coordinator || (purpose.is_for_coordinator && name.is_some() && intent != Intent::NewHost);

@@ -100,6 +100,29 @@ async fn the_only_coordinator_keeps_its_fleet_with_a_new_id() -> anyhow::Result<
 }
 
 #[tokio::test]
+async fn a_replacement_keeps_a_needed_coordinator_and_goes_on_after_an_interruption() -> anyhow::Result<()> {
+    with_root(async |world| {
+        let mut fleet = Fleet::start(world, 2, 1).await?;
+        let [of_coordinator, of_member] =
+            ["b", "c"].map(|name| fleet.first().run(&format!("hosts replace {name}")));
+        fleet.coordinators[1].power_off().await?;
+        fleet.coordinators[1].set_up(&format!("join {}", of_coordinator?.trim()))?;
+
+        let (member, join) = (&fleet.members[0], format!("join {}", of_member?.trim()));
+        member.shell_in_place("cd $NETGUARD_DATA_DIR; cp -a responder/identity former")?;
+        member.set_up(&join)?;
+        member.power_off().await?;
+        // The token is spent, and the responder's new identity is not in its place yet.
+        member.shell_in_place(
+            "cd $NETGUARD_DATA_DIR/responder; mv identity identity.new; mv ../former identity",
+        )?;
+        member.set_up(&join)?;
+        fleet.check().await
+    })
+    .await
+}
+
+#[tokio::test]
 async fn all_coordinators_move_at_once() -> anyhow::Result<()> {
     with_root(async |world| {
         let mut fleet = Fleet::start(world, 3, 1).await?;

@@ -60,6 +60,13 @@ async fn an_old_copy_of_a_directory_is_refused_for_its_missing_entries() {
         let recorded = async || Unfit::recorded(&cluster.dir.join(follower.to_string()));
         assert_eq!(until("the cause is recorded for `status`", recorded).await.cause, Cause::Reverted);
         cluster.block(cluster.leader(), 2).await;
+        for other in [1, 2, 3].into_iter().filter(|id| *id != follower) {
+            cluster.kill(other).await;
+        }
+        assert!(
+            refusal(&cluster, follower).await.contains("gone back in time"),
+            "it runs while the others are down"
+        );
     }
 }
 
