@@ -64,7 +64,7 @@ async fn every_role_may_only_use_its_own_calls() {
         cluster.admin(&operator).await.create_token(token).await.unwrap_err().code(),
         Code::PermissionDenied
     );
-    let subscribe = SubscribeRequest::default();
+    let subscribe = SubscribeRequest { reads: netguard_proto::PUSH_FORMAT, ..Default::default() };
     let mut as_sensor = ResponderServiceClient::new(cluster.connect(&sensor).await);
     assert_eq!(as_sensor.subscribe(subscribe.clone()).await.unwrap_err().code(), Code::PermissionDenied);
     let mut as_responder = ResponderServiceClient::new(cluster.connect(&responder).await);

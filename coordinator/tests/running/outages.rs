@@ -58,7 +58,10 @@ async fn renew(cluster: &Cluster, identity: &Identity) -> Result<(), Code> {
 }
 
 async fn subscribe(channel: Channel) -> Result<tonic::Streaming<netguard_proto::v1::Push>, Status> {
-    Ok(ResponderServiceClient::new(channel).subscribe(SubscribeRequest::default()).await?.into_inner())
+    Ok(ResponderServiceClient::new(channel)
+        .subscribe(SubscribeRequest { reads: netguard_proto::PUSH_FORMAT, ..Default::default() })
+        .await?
+        .into_inner())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

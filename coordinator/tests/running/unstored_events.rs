@@ -27,7 +27,12 @@ async fn run_until_equal(cluster: &Cluster, third: FurtherCoordinator, start: u8
     let responder = cluster.enrol("responder", &format!("web-{start}")).await;
     let mut client =
         ResponderServiceClient::new(connect(&responder, &third.running.agents.to_string()).await);
-    drop(client.subscribe(SubscribeRequest::default()).await.unwrap());
+    drop(
+        client
+            .subscribe(SubscribeRequest { reads: netguard_proto::PUSH_FORMAT, ..Default::default() })
+            .await
+            .unwrap(),
+    );
     let this_start = format!("{start}.");
     eventually("both histories have the same events", || async {
         let own = events_of_third(cluster, &third.running).await;

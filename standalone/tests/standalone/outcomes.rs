@@ -143,6 +143,8 @@ async fn a_blocked_attacker_that_still_gets_answers_is_a_problem() -> anyhow::Re
         let problem =
             format!("{} was blocked, and still got answers at port 8081", world.attackers[0].address());
         request(&world.attackers[0], host.namespace.address(), PROBES, &[]);
+        // An inside address that is served before its block would be spared.
+        host.wait_for(&["blocklist"], &world.attackers[0].address().to_string(), true).await?;
         repeat_until(&host, || {
             request(&world.attackers[0], host.namespace.address(), "/", &[]);
             host.admin(&["status"]).unwrap().contains(&problem)

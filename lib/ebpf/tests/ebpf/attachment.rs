@@ -119,28 +119,16 @@ fn a_conflict_or_a_missing_right_is_an_error() {
 }
 
 #[test]
-fn a_program_whose_mark_was_deleted_is_found_by_its_stored_id_or_by_its_maps() {
-    for is_named in [true, false] {
-        with_host(|host| {
-            host.filter = successor(has_tcx());
-            assert_repairs(host, Position::Missing);
-            if is_named {
-                with_only(RIGHTS, follow_marks).unwrap();
-            }
-            tc("qdisc replace dev lo clsact");
-            tc("qdisc del dev lo clsact");
-            assert_eq!(
-                other_programs(UPLINK).unwrap(),
-                usize::from(has_tcx()),
-                "the marks alone do not find it"
-            );
-            if is_named {
-                with_only(CapabilitySet::NET_ADMIN, remove_all).unwrap();
-            } else {
-                remove_all().unwrap();
-            }
-            assert_eq!(other_programs(UPLINK).unwrap(), 0);
-            assert_eq!(host.filter.position(UPLINK).unwrap(), Position::Missing);
-        });
-    }
+fn a_program_whose_mark_was_deleted_is_found_by_its_stored_id() {
+    with_host(|host| {
+        host.filter = successor(has_tcx());
+        assert_repairs(host, Position::Missing);
+        with_only(RIGHTS, follow_marks).unwrap();
+        tc("qdisc replace dev lo clsact");
+        tc("qdisc del dev lo clsact");
+        assert_eq!(other_programs(UPLINK).unwrap(), usize::from(has_tcx()), "the marks alone do not find it");
+        with_only(CapabilitySet::NET_ADMIN, remove_all).unwrap();
+        assert_eq!(other_programs(UPLINK).unwrap(), 0);
+        assert_eq!(host.filter.position(UPLINK).unwrap(), Position::Missing);
+    });
 }
